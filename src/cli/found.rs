@@ -16,13 +16,14 @@ use crate::{
     api::links::Parent,
     client::{
         AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, Result,
-        ZoneFile, founding::Founding, links::LinkRequest, participant, presence::person_name,
-        propose::hosts::Ending,
+        ZoneFile, founding::Founding, links::LinkRequest, pages::lookup, participant,
+        presence::person_name, propose::hosts::Ending,
     },
     clock,
     page::outside_use::OutsideUse,
     text::{
         bare,
+        founding::no_https,
         links::{link_command, parent_of},
         page_title,
         shell_word::typed_page,
@@ -43,7 +44,10 @@ use crate::{
 ///
 /// NAME can be any name, also `.` for the root of a hierarchy. If this machine trusts the page directly above NAME, the command
 /// offers to request a link there. With that link, your names resolve for all readers of that page. To request it
-/// later, run `djdns request PAGE link LABEL PAGE-ID`. `djdns page list` shows your page's id.
+/// later, run `djdns request PAGE link LABEL NAME`.
+///
+/// A page cannot be renamed. If its name ends in a public or special domain, such as `club`, `home` or `lan`, its sites can never
+/// have https. The command says so first, and a terminal asks.
 #[derive(Args)]
 #[command(
     group(ArgGroup::new("founders").required(true).args(["friends", "alone"])),
@@ -71,6 +75,9 @@ pub struct FoundCommand {
     /// If a page above has records for NAME, hide them on this machine without asking
     #[arg(long)]
     replace: bool,
+    /// Do not ask about a name that rules out https
+    #[arg(long)]
+    yes: bool,
     /// Your name, as your friends see it [default: the name of your key]
     #[arg(long, value_name = "NAME", value_parser = person_name)]
     name: Option<String>,
@@ -106,6 +113,8 @@ impl FoundCommand {
                 "--wait needs a terminal here, to confirm each friend\nUse `djdns admit` after the friends have joined",
             ));
         }
+
+        self.confirm_name(context)?;
 
         let zone = match &self.zone {
             Some(file) => Some(ZoneFile::new(file, zone::read(file)?)),
@@ -177,6 +186,23 @@ impl FoundCommand {
             &AdmitOptions { key: Some(founded.founder.to_string()), done: false },
         )
     }
+
+    /// Says before the founding if the name rules out https. A terminal asks.
+    fn confirm_name(&self, context: &mut Context) -> Result<()> {
+        let Some(warning) = no_https(&self.page) else { return Ok(()) };
+
+        // The command can be repeated for a page that exists.
+        if context.page_name(&self.page.to_string()).is_ok() {
+            return Ok(());
+        }
+
+        if self.yes || !context.ui().can_confirm() {
+            context.warn(warning);
+        } else if !context.confirm(&format!("{warning}\nFound the page with this name?"))? {
+            return Err(ClientError::refused("nothing was founded"));
+        }
+        Ok(())
+    }
 }
 
 /// Reads the page's name. For a name with spaces, the error suggests a valid name.
@@ -223,6 +249,15 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
     let name = &founded.invitation.name;
     let parent = match context.parent_of(name)? {
         Parent::Stored { page, linked: None } => page,
+        Parent::None if is_below_demonstration(context, name)? => {
+            context.note(format!(
+                "{0} on this machine is only the demonstration, so a link there reaches no other machine\n\
+                 Your names resolve here without a link. To try a link: `{1} --as demo:alice`",
+                parent_of(name),
+                link_command("propose", name, founded.invitation.page)
+            ));
+            return Ok(false);
+        }
         Parent::None if !is_below_missing_link(context, name)? => return Ok(false),
         Parent::None | Parent::Unavailable => {
             context.note(format!(
@@ -250,6 +285,15 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
     let command = link_command(verb, name, founded.invitation.page);
     context.note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
     Ok(false)
+}
+
+/// Whether the page directly above `name` is a demonstration. The demonstration's root is above every club, and does not count.
+fn is_below_demonstration(context: &mut Context, name: &Name) -> Result<bool> {
+    let Some(above) = name.parent().filter(|above| !above.is_root()) else { return Ok(false) };
+
+    let above = above.to_string();
+    let pages = lookup::all(context)?;
+    Ok(pages.iter().any(|page| page.name == above && page.demonstration && page.linked))
 }
 
 /// Whether this machine has the page two levels above `name`, and that page does not link the name's parent.

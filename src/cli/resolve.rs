@@ -17,7 +17,7 @@ use crate::{
         request::Failure,
     },
     client::{ClientError, ResponseCode, Result},
-    page::{name::Name, record::RecordType},
+    page::{name::Name, outside_use::allows_https, record::RecordType},
     text::answer_source,
     util::plural::padded_percent,
 };
@@ -64,9 +64,16 @@ impl Resolve {
             let host = name.to_host();
             let label = host.rsplit('.').next().unwrap_or_default();
             context.note(web.lines(&host));
+
+            let others = if allows_https(&name) {
+                format!("find it only with `djdns system enable` and `djdns system https {label}`")
+            } else {
+                format!(
+                    "cannot open it by its name, because djdns makes no certificates below `{label}`"
+                )
+            };
             context.note(format!(
-                "It needs no address, so it has no {rtype} record\n\
-                 Other programs find it only with `djdns system enable` and `djdns system https {label}`"
+                "It needs no address, so it has no {rtype} record\nOther programs {others}"
             ));
             return Ok(());
         }

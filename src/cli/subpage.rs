@@ -2,22 +2,25 @@
 
 use clap::Args;
 
-use crate::client::{Change, links::is_invitation, parse};
+use crate::client::{Change, Name, links::is_invitation, parse};
 
 #[derive(Args)]
 pub struct SubpageArgs {
     /// One label, directly below the page
     label: String,
-    /// The subpage's id, or an invitation to it. Six or more digits are enough if the page is on this machine
-    #[arg(value_name = "PAGE-ID", value_parser = id_or_invitation)]
+    /// The subpage's id, or an invitation to it. If the page is on this machine, its name or six digits are enough
+    #[arg(value_name = "PAGE-ID", value_parser = subpage)]
     subpage: String,
     /// The further words of an invitation without quotes
     #[arg(hide = true)]
     rest: Vec<String>,
 }
 
-fn id_or_invitation(text: &str) -> Result<String, String> {
-    if is_invitation(text) { Ok(text.to_owned()) } else { parse::prefix(text) }
+fn subpage(text: &str) -> Result<String, String> {
+    match parse::prefix(text) {
+        Err(_) if is_invitation(text) || Name::parse(text).is_ok() => Ok(text.to_owned()),
+        digits => digits,
+    }
 }
 
 impl SubpageArgs {

@@ -20,6 +20,7 @@ use crate::{
         name::{Name, Owner},
         record::PageLink,
     },
+    text::bare,
 };
 
 /// The unchecked links of one command that get a warning (choice: a zone file may have thousands).
@@ -54,7 +55,7 @@ impl Client {
         self.call(links::parent(name.clone()))
     }
 
-    /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id or its first digits.
+    /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id, its first digits, or the name itself.
     pub(crate) fn new_link(&mut self, parent: &str, name: Name, subpage: &str) -> Result<NewLink> {
         let (page, invitation) = match subpage.parse::<Invitation>() {
             Ok(Invitation { name: actual, page, .. }) if actual != name => {
@@ -65,8 +66,19 @@ impl Client {
                 dht_entry::permit(self, Some(page), false);
                 (page, Some(subpage.to_owned()))
             }
+            Err(InvitationRefusal::Foreign)
+                if parse::prefix(subpage).is_err()
+                    && Name::parse(subpage).is_ok_and(|typed| typed == name) =>
+            {
+                (lookup::named(self, &name)?, None)
+            }
             Err(InvitationRefusal::Foreign) => {
-                let digits = parse::prefix(subpage).map_err(ClientError::invalid)?;
+                let digits = parse::prefix(subpage).map_err(|refusal| {
+                    ClientError::invalid(format!(
+                        "{refusal}\nGive the subpage's id, or its name: {}",
+                        bare(&name)
+                    ))
+                })?;
                 (lookup::meant(self, &digits)?.id, None)
             }
             Err(damage) => return Err(ClientError::invalid(damage)),

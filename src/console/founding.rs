@@ -95,6 +95,7 @@ fn more_options(form: &Form) -> Markup {
                 }
             }
         }
+        @if form.is_about("no-https") || form.has("no-https", "on") { (checkbox(form, "no-https", "Use this name, without https")) }
         @if form.is_about("replace") { (checkbox(form, "replace", "Replace these names on this machine")) }
     }
 }

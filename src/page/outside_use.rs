@@ -60,9 +60,37 @@ impl OutsideUse {
     }
 }
 
+/// Whether djdns can make certificates for the names below a name. Without them, only `djdns open` leads to a site.
+pub(crate) fn allows_https(name: &Name) -> bool {
+    let Some(top) = name.labels().next_back() else { return true };
+    OutsideUse::of(name).is_none() && str::from_utf8(top).is_ok_and(is_browser_label)
+}
+
+/// Whether browsers accept a host name that ends in this label, which is in lower case.
+pub(crate) fn is_browser_label(label: &str) -> bool {
+    let is_host_character = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    let is_host_label = (1..=63).contains(&label.len())
+        && label.chars().all(is_host_character)
+        && !label.starts_with('-')
+        && !label.ends_with('-');
+    // The URL Standard reads a host that ends in a number as an IPv4 address.
+    let is_number = match label.strip_prefix("0x") {
+        Some(digits) => digits.chars().all(|c| c.is_ascii_hexdigit()),
+        None => label.chars().all(|c| c.is_ascii_digit()),
+    };
+    is_host_label && !is_number
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_name_of_its_own_allows_https() {
+        let allows = |name| allows_https(&Name::parse(name).unwrap());
+        assert!([".", "ourclub", "home.ct"].into_iter().all(allows));
+        assert!(!["home", "lan", "family", "our.club", "1984", "a_b"].into_iter().any(allows));
+    }
 
     #[test]
     fn public_and_special_names_are_recognized() {

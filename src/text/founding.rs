@@ -1,8 +1,12 @@
-//! The notice about a page that is being founded.
+//! The notices before and during the founding of a page.
 
-use super::{page_title, shell_word::typed_page};
+use super::{advice::Advice, bare, page_title, shell_word::typed_page};
 use crate::{
     api::{admissions::founder, report::PageReport},
+    page::{
+        name::Name,
+        outside_use::{OutsideUse, allows_https},
+    },
     util::plural::counted,
 };
 
@@ -36,5 +40,30 @@ pub(crate) fn founding_notice(
     Some(format!(
         "{} is being founded, and {founder} {rule}. {next}",
         page_title(&page.summary.name)
+    ))
+}
+
+/// The warning before a page is founded whose sites can have no https. `None` for other names, and for reverse zones.
+pub(crate) fn no_https(name: &Name) -> Option<Advice> {
+    let top = name.labels().next_back()?;
+    let is_reverse = top == b"arpa" && name.labels().all(|label| label != b"home");
+
+    // A page cannot have a name below `localhost` at all.
+    if allows_https(name) || is_reverse || top == b"localhost" {
+        return None;
+    }
+
+    let page = bare(name);
+    let cause = match OutsideUse::of(name) {
+        Some(usage) => format!("{page} {}, so djdns makes no certificates for it", usage.fact()),
+        None => "Browsers accept no certificate for a name with this ending".to_owned(),
+    };
+    Some(Advice::new(
+        format!("djdns can never give https to the sites of {page}"),
+        format!(
+            "{cause}\n\
+             A browser opens its sites and services only with `djdns open` or through a public gateway, and not by their names\n\
+             A page cannot be renamed. A made-up name, such as ourclub, has no such limit"
+        ),
     ))
 }

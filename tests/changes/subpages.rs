@@ -5,8 +5,8 @@ use super::club::{Club, items, text};
 /// Ann and Ben are the members of `ourclub` and of `games.ourclub`.
 fn with_subpage() -> Club {
     let mut club = Club::new(2, "www A 192.0.2.1\n", "");
-    let games = club.run("page create games.ourclub --participant ann --participant ben");
-    club.run(&format!("propose ourclub link games {games} --as ann"));
+    club.run("page create games.ourclub --participant ann --participant ben");
+    club.run("propose ourclub link games games.ourclub --as ann");
     club.approve_all("host", "ben");
     club.run("host games.ourclub --as ann");
     club
@@ -40,4 +40,31 @@ fn a_new_name_holds_for_subpages() {
         items(&page["roster"]).iter().map(|it| text(&it["name"])).collect();
     names.sort();
     assert_eq!(names, ["Annie", "Referee"]);
+}
+
+#[test]
+fn a_link_takes_a_name_that_only_one_page_has() {
+    let mut club = Club::new(2, "www A 192.0.2.1\n", "");
+    let link = "propose ourclub link games games.ourclub --as ann";
+    club.says(link, 3, "no page named games.ourclub");
+
+    club.run("page create games.ourclub --participant ann");
+    club.says("propose ourclub link games chess.ourclub --as ann", 2, "or its name: games.ourclub");
+
+    club.run("page create games.ourclub --participant ben");
+    club.says(link, 1, "several pages named games.ourclub");
+}
+
+#[test]
+fn found_asks_about_a_name_without_https() {
+    let mut club = Club::new(1, "www A 192.0.2.1\n", "");
+
+    let (is_founded, shown) = club.replying("found home --alone --as ann", "n\n");
+    assert!(!is_founded && shown.contains("can never give https"), "{shown}");
+    assert!(!club.run("page list").contains("home"));
+
+    club.says("found home --alone --as ann", 0, "warning: djdns can never give https");
+    club.write("site/index.html", "hello");
+    club.run("site publish site www.home --as ann");
+    club.says("resolve www.home", 0, "djdns makes no certificates below `home`");
 }

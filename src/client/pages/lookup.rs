@@ -1,4 +1,4 @@
-//! Finds pages by their id, or by its first digits if the page is on this machine.
+//! Finds pages by their id, or by its first digits or their name if the page is on this machine.
 
 use crate::{
     api::{
@@ -6,9 +6,12 @@ use crate::{
         page::PageRow,
         report::{PageSummary, UNKNOWN_NAME},
     },
-    client::{Client, ClientError, Result, report_fields as field},
+    client::{Client, ClientError, Result, report_fields as field, text::short},
     control::calls,
     id::Id,
+    page::name::Name,
+    text::bare,
+    util::plural::joined,
 };
 
 /// The page that an id names.
@@ -25,6 +28,24 @@ pub struct Meant {
 /// When no page on this machine has them, or several do. A whole id is always accepted.
 pub fn meant(client: &mut Client, digits: &str) -> Result<Meant> {
     among(&all(client)?, digits)
+}
+
+/// The only page on this machine that has this name.
+pub(crate) fn named(client: &mut Client, name: &Name) -> Result<Id> {
+    let mut pages = all(client)?;
+    pages.retain(|page| page.name == name.to_string());
+
+    let name = bare(name);
+    match &pages[..] {
+        [page] => field::id(&page.page_id),
+        [] => Err(ClientError::not_found(format!(
+            "this machine has no page named {name}\nGive the page's id, or an invitation to it"
+        ))),
+        _ => Err(ClientError::refused(format!(
+            "this machine has several pages named {name}\nGive one of their ids: {}",
+            joined(pages.iter().map(|page| short(&page.page_id)), ", ")
+        ))),
+    }
 }
 
 /// All pages on this machine.

@@ -22,7 +22,7 @@ use crate::{
     },
     governance::founding::FRIENDS_MAX,
     page::icann,
-    text::{advice::Advice, bare, links::parent_of, page_title},
+    text::{advice::Advice, bare, founding::no_https, links::parent_of, page_title},
     util::plural::counted,
 };
 
@@ -281,6 +281,10 @@ fn ending(
 fn found(form: &mut Submission<'_>) -> Parsed {
     let name = club_name(form)?;
     form.command.arguments(&["found", &bare(&name)]);
+
+    if let Some(warning) = no_https(&name).filter(|_| !form.is_checked("no-https")) {
+        return Err(Refusal::at("no-https", warning.to_string()));
+    }
 
     let wants_link = form.is_checked("request-link");
     let friends = friends(form)?;

@@ -31,24 +31,17 @@ use crate::{
         HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFE, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
         HTTPS_ROOT_LIFE, HTTPS_ROOT_RENEWAL,
     },
-    page::{icann, outside_use::RESERVED},
+    page::{
+        icann,
+        outside_use::{RESERVED, is_browser_label},
+    },
     time::Timestamp,
     util::mutex::lock,
 };
 
 /// Checks that a root may be made for this label, which is in lower case and has no dot.
 pub(crate) fn check_label(label: &str) -> Result<(), String> {
-    let is_host_character = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-    let is_host_label = (1..=63).contains(&label.len())
-        && label.chars().all(is_host_character)
-        && !label.starts_with('-')
-        && !label.ends_with('-');
-    // The URL Standard reads a host that ends in a number as an IPv4 address.
-    let is_number = match label.strip_prefix("0x") {
-        Some(digits) => digits.chars().all(|c| c.is_ascii_hexdigit()),
-        None => label.chars().all(|c| c.is_ascii_digit()),
-    };
-    if !is_host_label || is_number {
+    if !is_browser_label(label) {
         return Err(format!(
             "browsers accept no certificate for names below `{label}`\n\
              A label needs a letter, and may have only letters, digits and inner hyphens"
