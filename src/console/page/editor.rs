@@ -4,7 +4,9 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
-    client::{ClientError, Result, propose::batch::first_names, signing::drafted},
+    client::{
+        ClientError, Result, propose::batch::first_names, report_fields as field, signing::drafted,
+    },
     console::{
         Console, Fields, View,
         form::{Form, Input},
@@ -13,6 +15,7 @@ use crate::{
         proposals::hidden,
         ui::{self, Icon, command, icon},
     },
+    control::calls,
     demo,
     hooks::Features,
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
@@ -216,11 +219,7 @@ pub(super) fn name_view(
     query: &Fields,
 ) -> Result<View> {
     let owner = Owner::parse(query.get("name"), &page.name).map_err(ClientError::refused)?;
-    // A draft has the whole entry, for any author.
-    let author = demo::key(demo::NAMES[0]).ok_or(ClientError::UnexpectedResponse)?;
-    let entries =
-        drafted(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?.entries;
-    let sets: Vec<RecordSet> = entries.into_iter().flat_map(|(_, sets)| sets).collect();
+    let (sets, is_proposed) = records_to_edit(console, page, &owner)?;
     let buttons = Features::name_buttons(console);
     let (title, word) = (full_name(&page.name, &owner), owner.to_string());
     let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
@@ -238,7 +237,10 @@ pub(super) fn name_view(
     let main = html! {
         (ui::back_link(&page.link(""), &crate::text::bare(page.title())))
         (ui::page_header(&title, html! {}, actions))
-        @if sets.is_empty() { (ui::empty(Icon::Name, "This name does not exist", "It was removed, or it still waits for votes.", html! {})) }
+        @if is_proposed {
+            (ui::notice(Tone::Dim, "", html! { p { "These records include your proposal, which waits for votes. A change here corrects it." } }))
+        }
+        @if sets.is_empty() { (ui::empty(Icon::Name, "This name does not exist", "It was removed, or another member's proposal of it still waits for votes.", html! {})) }
         @for (set, data, description) in described.iter().take(RECORDS_SHOWN) {
             @let (kind, values) = record_kinds::fields(set.rtype, data);
             @let old = data_text(set.rtype, data);
@@ -279,6 +281,27 @@ pub(super) fn name_view(
         @if can_edit && !sets.is_empty() { (removal(console, page, &owner, &title)) }
     };
     Ok(View::new(clean(&title), main))
+}
+
+/// The records of a name with the user's open proposal, or else the served records. Also whether they are proposed.
+fn records_to_edit(
+    console: &mut Console<'_>,
+    page: &OpenPage,
+    owner: &Owner,
+) -> Result<(Vec<RecordSet>, bool)> {
+    let id = field::id(page.id())?;
+    for seat in &page.seats {
+        let call = calls::plan::entries(id, Some(seat.public), vec![owner.clone()]);
+        let pending = console.client.call(call)?.pop().and_then(|draft| draft.pending);
+        if let Some(sets) = pending.filter(|sets| !sets.is_empty()) {
+            return Ok((sets, true));
+        }
+    }
+
+    // A draft has the whole entry, for any author.
+    let author = demo::key(demo::NAMES[0]).ok_or(ClientError::UnexpectedResponse)?;
+    let draft = drafted(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?;
+    Ok((draft.entries.into_iter().flat_map(|(_, sets)| sets).collect(), false))
 }
 
 /// The form that removes a whole name.

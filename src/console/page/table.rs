@@ -14,7 +14,7 @@ use crate::{
         ui::{self, Icon, command, icon},
     },
     hooks::Features,
-    page::record::RecordType,
+    page::{name::Owner, record::RecordType},
     text::change::full_name,
 };
 
@@ -69,7 +69,10 @@ pub(super) fn section(
                                 tr .proposed {
                                     th scope="row" { (name_cell(page, &row.owner.to_string())) }
                                     td { (badge(Tone::Dim, "Proposed, waits for votes")) }
-                                    td .actions { a .button .quiet .small href=(proposals) { "See the votes" } }
+                                    td .actions {
+                                        a .button .quiet .small href=(proposals) { "See the votes" }
+                                        (edit_link(page, &row.owner, can_edit))
+                                    }
                                 }
                             }
                             @for row in names {
@@ -141,7 +144,6 @@ fn table_row(
     let owner = row.owner.to_string();
     let has = |wanted| row.records.iter().any(|record| record.rtype == wanted);
     let unlisted = row.records.len().saturating_sub(RECORDS_SHOWN) + row.more;
-    let details = link("page", &[("id", page.id()), ("show", "name"), ("name", &owner)]);
     html! {
         tr id={ "name-" (owner) } {
             th scope="row" { (name_cell(page, &owner)) }
@@ -156,11 +158,19 @@ fn table_row(
             }
             td .actions {
                 @if let Ok(name) = row.owner.at(&page.name) { (buttons.main(&name, &has)) }
-                a .button .quiet .small href=(details) {
-                    @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
-                    span .visually-hidden { " " (clean(&full_name(&page.name, &row.owner))) }
-                }
+                (edit_link(page, &row.owner, can_edit))
             }
+        }
+    }
+}
+
+/// The link to the view of one name.
+fn edit_link(page: &OpenPage, owner: &Owner, can_edit: bool) -> Markup {
+    let view = link("page", &[("id", page.id()), ("show", "name"), ("name", &owner.to_string())]);
+    html! {
+        a .button .quiet .small href=(view) {
+            @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
+            span .visually-hidden { " " (clean(&full_name(&page.name, owner))) }
         }
     }
 }
