@@ -19,6 +19,8 @@ mod changes {
     mod library;
     mod members;
     mod name_lists;
+    mod objections;
+    mod old_votes;
     mod random_stories;
     mod references;
     mod requests;

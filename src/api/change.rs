@@ -60,6 +60,18 @@ pub struct Change {
     /// The work of other people that an open change undoes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) undoes: Vec<UndoneWork>,
+    /// Set if its author no longer wants it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) withdrawal: Option<Withdrawal>,
+}
+
+/// How an author has given up her proposal. Other members can still pass it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Withdrawal {
+    /// She has withdrawn her vote, or rejects the proposal.
+    TakenBack,
+    /// She has made a later change in its place.
+    Replaced,
 }
 
 /// A person's changes of one name that a proposal undoes.

@@ -53,6 +53,8 @@ pub enum InternalRequest {
     Links(LinksRequest),
     /// The recent admissions and removals of these keys.
     MembershipNews(Vec<crate::key::PublicKey>),
+    /// The rejections of the proposals that these keys have open.
+    Objections(Vec<crate::key::PublicKey>),
     /// The recent changes that became final by an approval that one of these keys had taken back.
     OverriddenVotes(Vec<crate::key::PublicKey>),
     /// A step of a change of names.
@@ -93,7 +95,10 @@ impl InternalRequest {
     /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
     pub(crate) fn since(&self) -> &'static str {
         match self {
-            InternalRequest::Successors(SuccessorRequest::IsSealOverdue { .. }) => "0.8.0",
+            InternalRequest::Successors(SuccessorRequest::IsSealOverdue { .. })
+            | InternalRequest::Objections(_)
+            | InternalRequest::Timeline(super::timeline::TimelineRequest::Events(..))
+            | InternalRequest::Vote(VoteRequest::CountOpen(_)) => "0.8.0",
             InternalRequest::Trust(_)
             | InternalRequest::Transfer(
                 TransferRequest::ExportIncrement(..) | TransferRequest::ImportIncrement(_),

@@ -67,6 +67,10 @@ pub enum NewsKind {
     Membership(MembershipEvent),
     /// A seal has counted an approval that the reader had taken back. Only [`crate::control::calls::overridden_votes`] returns this.
     Overridden,
+    /// A member has rejected the reader's proposal, which can still pass. Only [`crate::control::calls::objections`] returns this.
+    Objection { ballot: Id, voter: PublicKey, reason: String },
+    /// On a large page, the summary that takes the place of each [`NewsKind::Objection`].
+    Objections { voters: usize },
     /// A successor of the club waits for the reader's decision. The client makes this item.
     Renewal(super::successors::SuccessorEvent),
 }
@@ -143,7 +147,7 @@ pub enum OwnMachine {
 }
 
 impl NewsKind {
-    /// The name of the kind for scripts. Each id gets one notice under each name.
+    /// The name of the kind for scripts. Each id gets one notice under each name, except for objections.
     pub fn topic(&self) -> &'static str {
         match self {
             NewsKind::Vote => "vote",
@@ -155,6 +159,7 @@ impl NewsKind {
             NewsKind::Answered { .. } => "refused",
             NewsKind::Expiring => "expiring",
             NewsKind::Overridden => "overridden",
+            NewsKind::Objection { .. } | NewsKind::Objections { .. } => "objection",
             NewsKind::Setback(own)
                 if own.setback.awaits_votes() || own.setback == Setback::Blocked =>
             {

@@ -226,7 +226,7 @@ impl Petition {
         self.proposal_state.is_some_and(ProposalState::has_failed)
     }
 
-    /// The state in JSON and in tables.
+    /// The state in JSON.
     pub(crate) fn state_word(&self) -> &'static str {
         match self.state {
             PetitionState::Refused if self.is_withdrawn() => "withdrawn",

@@ -66,6 +66,9 @@ pub struct Review {
     pub previews: Vec<(String, String)>,
     /// `None` for a petition, and if the votes on an ended proposal were not looked up.
     pub votes: Option<Votes>,
+    /// Whether its author no longer wants it.
+    #[serde(default)]
+    pub(crate) is_taken_back: bool,
     /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
     #[serde(skip)]
     pub diffs: Vec<Diff>,

@@ -1,11 +1,13 @@
-//! Requests for parts of a page's timeline: the last change of a name, the changes that a member has not seen, and the
-//! changes that a proposal would undo.
+//! Requests for parts of a page's timeline: the last change of a name, the proposals of events, the changes that a member has
+//! not seen, and the changes that a proposal would undo.
 
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::{Change, UndoneWork},
-    review::FinalChange,
+    proposal::ProposalState,
+    review::{FinalChange, ReplacedKey},
+    sentence::Review,
 };
 use crate::{
     id::Id,
@@ -20,6 +22,8 @@ use crate::{
 pub enum TimelineRequest {
     /// The final change to which a name of a page owes its records, or its absence.
     LastChange(Id, Owner),
+    /// The proposals that these events of a page's history are about. The events come newest first.
+    Events(String, Vec<Id>),
     /// The final changes that these keys have not seen, up to about `count` for each page.
     Unseen { keys: Vec<PublicKey>, seen: Vec<Seen>, count: usize },
     /// The work of other people that a file or a folder of this author would undo.
@@ -30,8 +34,19 @@ pub enum TimelineRequest {
 pub enum TimelineAnswer {
     /// `None` if the name is as the page was founded.
     LastChange(Option<Box<LastChange<Change>>>),
+    Events(EventCards),
     Unseen(Vec<Unseen<Change>>),
     Undone(Vec<UndoneWork>),
+}
+
+/// The proposals of some events, in sentences, whose size is bounded.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct EventCards {
+    /// Each proposal once, after the newest of its events. The settings that a seal has made final are listed too.
+    pub cards: Vec<(Id, Review)>,
+    /// How the ended proposals among them have failed.
+    pub failures: Vec<(Id, ProposalState)>,
+    pub(crate) replaced_keys: Vec<ReplacedKey>,
 }
 
 /// The last final change of a name. `R` is a change as data or in sentences.

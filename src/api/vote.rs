@@ -10,7 +10,12 @@ use super::{
     report::machines::PageMachines,
     sentence::Review,
 };
-use crate::{governance::owners::direct::Companion, id::Id, key::RawKey, page::entry::Rdata};
+use crate::{
+    governance::owners::direct::Companion,
+    id::Id,
+    key::{PublicKey, RawKey},
+    page::entry::Rdata,
+};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum VoteRequest {
@@ -22,6 +27,8 @@ pub enum VoteRequest {
     Tally(TallyRequest),
     /// Counts the proposals of a page that wait for votes. A batch counts once.
     CountAwaited(PageSelector),
+    /// Counts the open proposals of a page, or of the user's pages. A batch counts once.
+    CountOpen(Option<PageSelector>),
 }
 
 /// Asks for the votes on some proposals and batches.
@@ -62,6 +69,15 @@ pub struct BallotDraft {
     pub remainders: Vec<(Id, Vec<Id>)>,
     #[serde(default)]
     pub cautions: Vec<Caution>,
+    /// The batches that have lost a change, and whose rest an approval covers. A released client cannot read a new [`Caution`].
+    #[serde(default)]
+    pub partial: Vec<Id>,
+    /// The targets that their authors have taken back, each with its author.
+    #[serde(default)]
+    pub taken_back: Vec<(Id, PublicKey)>,
+    /// The voter's own batches that she has corrected, each with the later batch.
+    #[serde(default)]
+    pub own_corrections: Vec<(Id, Id)>,
     pub draft: Draft,
 }
 
@@ -72,7 +88,7 @@ pub enum Caution {
     Part { target: Id, batch: Id },
     /// The author has corrected the target. An approval covers only the changes that the later batch shares with it.
     Corrected { target: Id, later: Id },
-    /// This batch has lost a change, and gets no approval.
+    /// This batch has lost a change that its rest may need, and gets no approval.
     Incomplete(Id),
     /// This operation could take a name from a batch that is in effect, and gets no approval.
     WouldSplit(Id),

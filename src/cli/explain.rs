@@ -123,7 +123,7 @@ impl Explain {
         if let Some(page) = &explanation.page {
             out += &resolve::page_text(page, style, false);
         }
-        let cards = Cards { known: &known, reviews: &Reviews::default(), style };
+        let cards = Cards::new(&known, style);
         for last in timeline::last_changes(context, explanation) {
             out.extend(last.row.map(|row| cards.final_change(&row)));
         }

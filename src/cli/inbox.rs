@@ -49,8 +49,8 @@ mod unseen;
 /// Show what waits for your vote, on all pages.
 ///
 /// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
-/// Also lists requests by people who are not participants. For some days it lists your
-/// proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
+/// Also lists requests by people who are not participants. It lists your open proposals that a member has rejected,
+/// and for some days your proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
 /// or given to another page, and when a name was taken from you. On a terminal it lists, once, the changes that other
 /// members have made since you last looked.
 ///
@@ -95,6 +95,8 @@ impl Inbox {
         notices.extend(context.flow_notices(self.author.key.as_deref())?);
         let renewals = successors::waiting(context, self.author.key.as_deref())?;
         if context.json {
+            notices.extend(context.objection_notices(self.author.key.as_deref())?);
+
             // Requests that peers offer to one key do not keep a script from the inbox of another.
             let mut waiting: Vec<_> =
                 inboxes.iter().filter(|inbox| !inbox.is_empty_here()).collect();
@@ -140,7 +142,11 @@ impl Inbox {
         let asked = if is_at_terminal { review::signable(context, &inboxes)? } else { Vec::new() };
 
         let mut text = successors::render_waiting(context, &renewals)?;
-        text += &retry::notices(context, &setbacks, &known);
+        let keys = context.reader_keys(self.author.key.as_deref())?;
+        let cards = Cards::new(&known, context.style);
+        text.extend(setbacks.iter().map(|own| cards.setback(own)));
+        text.extend(context.objected_proposals(&keys)?.iter().map(|own| cards.objected(own)));
+
         let mut shown = HashSet::new();
         let view = View {
             style: context.style,

@@ -14,12 +14,13 @@ use super::{
     members,
     output::{self, Paint},
     page::{invite, leave::Leave},
+    proposals::cards::Cards,
     status,
     table::{Table, text},
 };
 use crate::{
     api::{
-        change::{Subject, Tense},
+        change::Subject,
         report::{BatchReport, OperationReport},
         request::PageSelector,
     },
@@ -259,18 +260,9 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     let ids = batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|one| one.id));
     let ids: Vec<_> = ids.collect();
     let reviews = context.reviews(club, ids.iter().copied())?;
-    let reader = known.reader();
+    let cards = Cards::new(&known, style);
     for review in ids.iter().filter_map(|id| reviews.get(*id)) {
-        let votes = review.votes.as_ref().map(|votes| {
-            if votes.is_accepted {
-                "It has its votes, and is not final yet.".to_owned()
-            } else {
-                votes.line(reader)
-            }
-        });
-        let sentence =
-            review.description.sentence(&review.author, Tense::Wants, reader).line(reader);
-        out += &list_item(format!("{sentence}\n{}", votes.unwrap_or_default()).trim_end());
+        out += &cards.waiting(review);
     }
     let step = if page.participants.iter().any(|one| one.is_own) {
         format!("To decide: `djdns admit {}`", typed_page(club))

@@ -194,8 +194,8 @@ enum Action {
     },
     /// Show the state of your requests.
     ///
-    /// A request is waiting, taken up (proposed by a participant), refused (with a reason), withdrawn, replaced by
-    /// your later change, or expired.
+    /// A request is waiting, being voted on, granted, not accepted, refused (with a reason), withdrawn, replaced by
+    /// your later change, or expired. In JSON, a request that a participant has proposed is `taken up`.
     #[command(
         override_usage = "djdns request status [OPTIONS] [ID]",
         after_help = "EXAMPLE\n  djdns request status 4c5d6e --json"
@@ -386,7 +386,7 @@ pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> 
     }
     output::print(&format!("{}\n", report.id))?;
 
-    let mut change = report.summary.clone();
+    let mut change = report.aim();
     for line in report.lines.iter().filter(|line| line.kind == Some(ChangeKind::Added)) {
         change += &format!("\n{line}");
     }
@@ -400,7 +400,7 @@ pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> 
         }
         _ => format!("It waits for the participants of {page}, for 14 days at most"),
     };
-    context.note(format!("you asked for: {change}\n{awaits}\nSee `djdns request status {id}`"));
+    context.note(format!("you asked to {change}\n{awaits}\nSee `djdns request status {id}`"));
     Ok(())
 }
 

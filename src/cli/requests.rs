@@ -29,7 +29,7 @@ use crate::{
         signing::{self, Acquaintances},
     },
     clock,
-    text::request,
+    text::request::{self, Progress},
     time::{self, Timestamp, left as time_left},
     util::plural::{counted, texts},
 };
@@ -229,7 +229,7 @@ pub fn render_reviewed(
             text(state).painted(paint),
             text(left),
             text(known.person(&petition.author)),
-            text(petition.asks_to()),
+            text(petition.aim()),
         ]);
     }
     let (head, rows) = table.lines(style);
@@ -295,6 +295,7 @@ fn host_word(
     };
     let state = match word.state {
         PetitionState::Refused if petition.is_withdrawn() => "withdrawn",
+        PetitionState::TakenUp => "proposed",
         state => state.word(),
     };
     format!("response of {from}: {state}{why} ({when})")
@@ -364,18 +365,14 @@ fn one_line(words: &str) -> String {
 }
 
 fn state_cell(petition: &Petition) -> (&'static str, Paint) {
-    if petition.is_replaced() {
-        return ("replaced", Paint::Plain);
-    }
-
-    let paint = match petition.state {
-        PetitionState::TakenUp if petition.has_failed() => Paint::Bad,
-        PetitionState::TakenUp => Paint::Good,
-        PetitionState::Refused => Paint::Bad,
-        PetitionState::Waiting => Paint::Plain,
-        _ => Paint::Notice,
+    let progress = petition.progress();
+    let paint = match progress {
+        Progress::BeingVotedOn | Progress::Proposed | Progress::Granted => Paint::Good,
+        Progress::NotAccepted | Progress::Refused | Progress::Withdrawn => Paint::Bad,
+        Progress::Replaced | Progress::Other(PetitionState::Waiting) => Paint::Plain,
+        Progress::NotDelivered | Progress::Other(_) => Paint::Notice,
     };
-    (petition.state_word(), paint)
+    (progress.words(), paint)
 }
 
 #[cfg(test)]
@@ -389,19 +386,19 @@ mod tests {
         let known = Acquaintances::just(demo, "demo:alice");
         let petitions = [Waiting, TakenUp, Refused, Expired].map(|s| Petition::example(1, s));
         let expect = "\
-REQUEST   STATE     EXPIRES  BY             ASKS TO
-01010101  waiting   14 days  z6MkwZ5Kq26W…  set friend A
+REQUEST   STATE           EXPIRES  BY             ASKS TO
+01010101  waiting         14 days  z6MkwZ5Kq26W…  add friend.ff.ct
     + friend 3600 A 192.0.2.7
     z6MkwZ5Kq26W…: for our club
-01010101  taken up           z6MkwZ5Kq26W…  set friend A
+01010101  being voted on           z6MkwZ5Kq26W…  add friend.ff.ct
     + friend 3600 A 192.0.2.7
     z6MkwZ5Kq26W…: for our club
     proposed as operation abababab: open
-01010101  refused            z6MkwZ5Kq26W…  set friend A
+01010101  refused                  z6MkwZ5Kq26W…  add friend.ff.ct
     + friend 3600 A 192.0.2.7
     z6MkwZ5Kq26W…: for our club
     refused by demo:alice: that is ours
-01010101  expired            z6MkwZ5Kq26W…  set friend A
+01010101  expired                  z6MkwZ5Kq26W…  add friend.ff.ct
     + friend 3600 A 192.0.2.7
     z6MkwZ5Kq26W…: for our club
     no participant decided in time. Send the request again

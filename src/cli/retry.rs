@@ -1,4 +1,4 @@
-//! `djdns retry`: proposes a failed proposal again. Also the notices about such proposals in other commands.
+//! `djdns retry`: proposes a failed proposal again. Also such proposals in the JSON of other commands.
 
 use clap::Args;
 use serde::Serialize;
@@ -6,24 +6,21 @@ use serde::Serialize;
 use super::{
     args,
     context::Context,
-    output::Paint,
+    output::Style,
+    proposals::cards::Cards,
     propose::{self, batch},
 };
 use crate::{
     api::people::{OwnProposal, Setback},
     client::{ClientError, Result, propose::retry::Retried, signing::Acquaintances},
-    text::{
-        change::{key_text, own_proposal},
-        plain_text::list_item,
-        sentence::Reader,
-    },
     util::plural::texts,
 };
 
 /// Propose again what was dropped, rejected or has expired.
 ///
 /// `djdns status` and `djdns inbox` list your failed proposals, each with the reason. The new proposal builds on the
-/// club's present members and names, and keeps the records that other members have added. It has your vote, and the
+/// club's present members and names. A change that replaced records replaces them again, and names the newer records that
+/// it removes. An addition or a deletion keeps the records that other members have added. The proposal has your vote, and the
 /// other members vote again. A batch is proposed again as a whole, without the changes that are in effect.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
@@ -51,8 +48,8 @@ impl Retry {
             }
             _ => {
                 let known = Acquaintances::of(context);
-                let list: String =
-                    failed.iter().map(|own| list_item(&notice(own, &known))).collect();
+                let cards = Cards::new(&known, Style::plain());
+                let list: String = failed.iter().map(|own| cards.setback(own)).collect();
                 return Err(ClientError::invalid(format!(
                     "several of your proposals have failed\n{}",
                     list.trim_end()
@@ -67,24 +64,6 @@ impl Retry {
             Retried::Batch(proposed) => batch::show(context, &proposed, false),
         }
     }
-}
-
-/// The outcome of a proposal, its cause, and the command that proposes it again.
-fn notice(own: &OwnProposal, known: &Acquaintances) -> String {
-    let author = key_text(own.change.author);
-    let reader = Reader { people: known.people(), own: Some(&author) };
-    let mut lines: Vec<String> =
-        own_proposal::setback(own).iter().map(|text| text.line(reader)).collect();
-    lines.extend(own_proposal::remedy(own));
-    lines.join("\n")
-}
-
-/// The setbacks as items of a list.
-pub fn notices(context: &Context, setbacks: &[OwnProposal], known: &Acquaintances) -> String {
-    setbacks
-        .iter()
-        .map(|own| context.style.paint(Paint::Notice, &list_item(&notice(own, known))))
-        .collect()
 }
 
 /// A report in JSON, with the user's setbacks as a further field.

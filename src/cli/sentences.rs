@@ -32,7 +32,14 @@ pub fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> St
 /// The sentence, and below it its parts, notes and songs.
 pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String {
     let reader = known.reader();
-    let mut out = style.paint(Paint::Bold, &review.sentence(reader).line(reader)) + "\n";
+    let sentence = style.paint(Paint::Bold, &review.sentence(reader).line(reader));
+    format!("{sentence}\n{}", contents(review, known, style))
+}
+
+/// The parts, notes and songs of a review.
+pub fn contents(review: &Review, known: &Acquaintances, style: Style) -> String {
+    let reader = known.reader();
+    let mut out = String::new();
     for part in review.description.parts(review.tense) {
         out += &format!("  {}\n", words!["* ", part].line(reader));
     }

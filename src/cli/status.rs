@@ -9,7 +9,7 @@ use super::{
     hooks::CliHooks,
     inbox, json,
     output::{self, Paint, Style},
-    proposals, retry, sentences,
+    proposals::{self, cards::Cards},
     table::{Cell, Table, label, text},
     terminal::Terminal,
 };
@@ -18,13 +18,12 @@ use crate::{
         light::LightReport,
         problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
         report::{self, connections::Connections, machines::PageMachines, running::EncryptedDoors},
-        review::Votes,
-        status::{NodeStatus, Upstreams},
+        status::{NodeStatus, Upstreams, WAITING_MAX},
     },
     client::{
         Attendance, Client, ClientError, ErrorKind, NodeContact, Options, Result, UserStatus,
-        location::service_dir, participant, session::environment, signing::Acquaintances,
-        status::older, text::short,
+        location::service_dir, notices::Objected, participant, session::environment,
+        signing::Acquaintances, status::older,
     },
     clock,
     config::{self, paths},
@@ -102,8 +101,11 @@ impl Status {
         let claimed: Vec<Id> = claims.iter().map(|claim| claim.page).collect();
         let style = context.style;
 
-        let mut text = attention(context, &attendance, &status, &known)?;
-        text += &retry::notices(context, &status.setbacks, &known);
+        let objected = context.objected_proposals(&keys)?;
+        let cards = Cards::new(&known, style);
+
+        let mut text = attention(context, &attendance, &status, &objected, &known)?;
+        text.extend(status.setbacks.iter().map(|own| cards.setback(own)));
         text += &inbox::notice_list(context, &losses);
 
         text += "\n";
@@ -127,6 +129,8 @@ impl Status {
             if context.validates()? {
                 rows.push(("DNSSEC", "validation is on".to_owned()));
             }
+            status.node.open_operations =
+                context.count_proposals(None, status.node.open_operations);
             text += &machine(style, &status.node, &connections, rows);
         } else {
             let has_pages =
@@ -462,6 +466,7 @@ fn attention(
     context: &mut Context,
     attendance: &Attendance,
     UserStatus { node: status, removed, left, .. }: &UserStatus,
+    objected: &[Objected],
     known: &Acquaintances,
 ) -> Result<String> {
     let (style, problems) = (context.style, &status.problems);
@@ -487,6 +492,14 @@ fn attention(
         out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
 
+    let cards = Cards::new(known, style);
+    let (objected, more) = objected.split_at(objected.len().min(WAITING_MAX));
+    out.extend(objected.iter().map(|own| cards.objected(own)));
+    if !more.is_empty() {
+        let have = agree(more.len(), "has an objection", "have objections");
+        out += &format!("- {} more of your proposals {have}: see `djdns inbox`\n", more.len());
+    }
+
     let mut rows = status.waiting_rows(known.people());
     if !context.details {
         let mut followed: Vec<String> = rows.iter().map(|row| row.page.clone()).collect();
@@ -495,7 +508,9 @@ fn attention(
         rows.retain(|row| !followed.contains(&row.page));
     }
     for (n, waiting) in rows.iter().enumerate() {
-        out += &waiting_for(context, waiting, known)?;
+        if objected.iter().all(|own| own.review.id.to_string() != waiting.id) {
+            out += &waiting_for(context, waiting, known)?;
+        }
         let is_last = rows.get(n + 1).is_none_or(|next| next.page != waiting.page);
         let page = &waiting.page;
         let listed = rows.iter().filter(|row| row.page == *page).count();
@@ -587,7 +602,7 @@ fn listed(upstreams: &[String]) -> String {
     if upstreams.is_empty() { "no resolver".to_owned() } else { upstreams.join(", ") }
 }
 
-/// The line about a proposal that waits for votes.
+/// The card of a proposal that waits for votes, or with `--details` a line.
 fn waiting_for(
     context: &mut Context,
     waiting: &report::Waiting,
@@ -599,14 +614,7 @@ fn waiting_for(
         && let Some(id) = Id::from_hex(&waiting.id)
         && let Some(review) = context.reviews_for(&waiting.page, &[id], &viewers)?.get(id)
     {
-        let sentence = sentences::line(&review.sentence(known.reader()), known);
-        let outlook = review.votes.iter().flat_map(Votes::outlook);
-        let outlook: String =
-            outlook.map(|text| format!(" {}", sentences::line(&text, known))).collect();
-        return Ok(list_item(&format!(
-            "{sentence}\n{} waits for votes.{outlook}",
-            short(&waiting.id)
-        )));
+        return Ok(Cards::new(known, context.style).waiting(review));
     }
     let line = format!(
         "- {} waits for votes on {} ({}): {}. Not voted yet: {}",

@@ -8,16 +8,17 @@ use serde_json::json;
 use super::{
     args::{self, Author},
     context::Context,
-    output,
+    output::{self, Style},
+    proposals::cards::Cards,
 };
 use crate::{
-    api::request::PageSelector,
+    api::{request::PageSelector, sentence::Review},
     client::{ClientError, Id, Result, signing::Acquaintances},
 };
 
 /// Take back your latest proposal, or propose to revert it.
 ///
-/// It first says what it will do, and asks. An open proposal is taken back. If other members have already voted yes, your
+/// It first shows the proposal with its changes, says what it will do, and asks. An open proposal is taken back. If other members have already voted yes, your
 /// vote becomes no. If the proposal has passed, the opposite is proposed, which needs votes like any change. A site or a batch
 /// of names is undone as a whole.
 ///
@@ -50,9 +51,12 @@ impl Undo {
             let lines: Vec<String> = lines.into_iter().chain(undo.remedy()).collect();
             return Err(ClientError::refused(lines.join("\n")));
         };
+
+        let card = Cards::new(&people, Style::plain()).body(&Review::of(undo.proposal.clone()));
+        let description = format!("{subject}\n{card}{plan}");
         if !self.yes && !self.dry_run {
             // A question needs its subject, also with --quiet.
-            output::note(&format!("{subject}\n{plan}"));
+            output::note(&description);
             if !context.ui().can_confirm() {
                 return Err(ClientError::refused("nothing was undone\nTo do it, add --yes"));
             }
@@ -60,7 +64,7 @@ impl Undo {
                 return Err(ClientError::refused("nothing was undone"));
             }
         } else {
-            context.note(format!("{subject}\n{plan}"));
+            context.note(description);
         }
         let (page, id, step) = (undo.page.to_string(), undo.proposal.id, undo.step.word());
         let mut proposals = Vec::new();

@@ -20,6 +20,7 @@ use crate::{
     },
     client::{
         ClientError, ErrorKind, Result, SignOptions, Tally, input::Limit, signing::Acquaintances,
+        vote::Voting,
     },
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
@@ -31,7 +32,10 @@ use crate::{
 ///
 /// Your vote approves unless you give --reject or --withdraw. A later vote replaces your earlier vote.
 /// `djdns proposals PAGE` shows the ids of open operations, which are proposed changes. The id of a batch
-/// votes on all operations in it. A batch that has lost one of its changes gets no approval.
+/// votes on all operations in it. If a batch has lost one of its changes, an approval counts for the rest, with a warning.
+/// It counts for nothing if the rest removes a name, or may be half of a rename.
+///
+/// If its author has taken a proposal back, a terminal asks before you approve it. A script gets a warning.
 ///
 /// Rejecting is no veto: a proposal passes if it has enough approving votes, and more of them than rejecting
 /// votes. A rejected proposal stays open until it expires, so that members can change their minds.
@@ -64,6 +68,9 @@ pub struct Vote {
     /// A reason, for the other participants
     #[arg(long, value_name = "TEXT", default_value = "")]
     reason: String,
+    /// Do not ask before approving a proposal that its author has taken back
+    #[arg(long)]
+    yes: bool,
     #[command(flatten)]
     author: Author,
 }
@@ -95,14 +102,14 @@ impl Vote {
 
         let prefixes = prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
-        if context.json {
-            return print_json(&context.vote(&self.page, &prefixes, choice, &options)?);
-        }
-
         let names = if context.details { NameScope::All } else { NameScope::Mentioned };
-        let (tally, overviews) =
-            context.vote_and_describe(&self.page, &prefixes, choice, &options, Some(names))?;
-        show(context, &self.page, &tally, overviews)
+        let voting = Voting { names: (!context.json).then_some(names), asks: !self.yes };
+
+        let voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting)?;
+        if context.json {
+            return print_json(&voted.tally);
+        }
+        show(context, &self.page, &voted.tally, voted.overviews)
     }
 }
 

@@ -239,6 +239,15 @@ impl Client {
         names
     }
 
+    /// The number of open proposals of a page, or of the user's pages, which have so many open operations. A batch counts once.
+    pub(crate) fn count_proposals(&mut self, page: Option<&str>, operations: usize) -> usize {
+        if operations < 2 {
+            return operations;
+        }
+        let call = calls::vote::count_open(page.map(str::to_owned));
+        self.call_if_possible(call).unwrap_or(operations)
+    }
+
     /// The number of proposals that still wait for votes. A summary also counts the accepted changes that are not final.
     pub(crate) fn undecided_count(&mut self, page: &PageSummary) -> usize {
         let estimate = page.open_operations.saturating_sub(page.soft_entries);

@@ -16,11 +16,23 @@ use super::{
     signing::{self, Acquaintances},
 };
 use crate::{
-    api::news::{ClubNews, NewsItem, NewsKind},
+    api::{
+        news::{ClubNews, NewsItem, NewsKind},
+        sentence::Review,
+    },
     control::calls,
+    id::Id,
     key::PublicKey,
+    page::name::Name,
     text::{news::Notice, sentence::Reader},
 };
+
+/// An open proposal of the user that a member has rejected.
+pub(crate) struct Objected {
+    pub page: Name,
+    pub page_id: Id,
+    pub review: Review,
+}
 
 impl Client {
     /// The first `count` things that wait for the user, and the number of further things.
@@ -29,6 +41,7 @@ impl Client {
         let mut clubs = self.renewal_news()?;
         clubs.extend(self.flow_news(&keys)?);
         clubs.extend(self.call(calls::news(keys.clone()))?);
+        clubs.extend(self.objection_news(&keys));
         clubs.extend(self.reader_notices(&keys)?);
         let mut waiting: Vec<_> =
             items(&clubs).filter(|(_, item)| item.kind.is_waiting()).collect();
@@ -46,20 +59,45 @@ impl Client {
         }
 
         let clubs = self.name_news(&keys)?;
-        if clubs.is_empty() {
-            return Ok(Vec::new());
-        }
         self.describe_news(&Vec::from_iter(items(&clubs)), &keys)
     }
 
     fn name_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
         let mut clubs = self.call(calls::links::news(keys.to_vec()))?;
-
-        // An older daemon does not know this call, which is no reason to offer its restart.
-        if self.connect_to_current().is_ok() {
-            clubs.extend(self.call(calls::overridden_votes(keys.to_vec()))?);
-        }
+        clubs.extend(
+            self.call_if_possible(calls::overridden_votes(keys.to_vec())).unwrap_or_default(),
+        );
         Ok(clubs)
+    }
+
+    /// The objections to the open proposals of these keys. A daemon before 0.8 reports none.
+    fn objection_news(&mut self, keys: &[PublicKey]) -> Vec<ClubNews> {
+        if keys.is_empty() {
+            return Vec::new();
+        }
+        self.call_if_possible(calls::objections(keys.to_vec())).unwrap_or_default()
+    }
+
+    /// A notice for each objection to the proposals of one key, or by default of the user's keys.
+    pub(crate) fn objection_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
+        let keys = self.reader_keys(key)?;
+        let clubs = self.objection_news(&keys);
+        self.describe_news(&Vec::from_iter(items(&clubs)), &keys)
+    }
+
+    /// The open proposals of these keys that a member has rejected.
+    pub(crate) fn objected_proposals(&mut self, keys: &[PublicKey]) -> Result<Vec<Objected>> {
+        let mut proposals = Vec::new();
+        for club in self.objection_news(keys) {
+            let mut ids = Vec::from_iter(club.items.iter().map(|item| item.id));
+            ids.dedup();
+
+            let viewers = keys.iter().map(PublicKey::raw).collect();
+            for review in self.call(calls::reviews(&club.page_id.to_string(), ids, viewers))? {
+                proposals.push(Objected { page: club.page.clone(), page_id: club.page_id, review });
+            }
+        }
+        Ok(proposals)
     }
 
     /// One key, or by default the user's keys.
@@ -85,7 +123,12 @@ impl Client {
         items: &[(&ClubNews, &NewsItem)],
         keys: &[PublicKey],
     ) -> Result<Vec<Notice>> {
-        let (people, mut notices) = (Acquaintances::of(self), Vec::new());
+        if items.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let people = Acquaintances::of(self);
+        let mut notices = Vec::new();
         for (club, item) in items {
             let viewers = keys.iter().map(PublicKey::raw).collect();
             let call = calls::reviews(&club.page_id.to_string(), vec![item.id], viewers);

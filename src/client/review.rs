@@ -29,11 +29,6 @@ impl Reviews {
         self.0.extend(more.0);
     }
 
-    /// The keys that their sentences name, with repeats.
-    pub(crate) fn people(&self) -> impl Iterator<Item = &str> {
-        self.0.values().flat_map(|review| review.description.people().chain([&*review.author]))
-    }
-
     /// Whether one of the proposals adds music.
     pub(crate) fn has_albums(&self) -> bool {
         self.0.values().any(|review| !review.albums.is_empty())

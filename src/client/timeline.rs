@@ -7,10 +7,12 @@ pub(crate) mod seen;
 use super::{Client, Result, signing::Acquaintances};
 use crate::{
     api::{
+        history::Row,
         lookup::Explained,
+        report::history::RowKind,
         review::FinalChange,
         sentence::Review,
-        timeline::{LastChange, ProposedEntry, Unseen},
+        timeline::{EventCards, LastChange, ProposedEntry, Unseen},
     },
     control::calls,
     id::Id,
@@ -21,6 +23,8 @@ use crate::{
 
 /// Entries in one request for undone work (choice: as many as a request for drafts has).
 const ENTRIES_PER_REQUEST: usize = 512;
+/// Events in one request for their proposals (choice: a message holds the cards of so many full seals).
+const EVENTS_PER_REQUEST: usize = 200;
 
 /// The last final changes behind the answer for a name: its own change, and that of a wildcard or a delegation that answers for it.
 pub(crate) fn last_changes(client: &mut Client, explained: &Explained) -> Vec<LastChange<Review>> {
@@ -44,6 +48,22 @@ pub(crate) fn last_changes(client: &mut Client, explained: &Explained) -> Vec<La
         }
     }
     changes
+}
+
+/// The proposals that these rows of a page's history are about. `None` with a daemon before 0.8.
+pub(crate) fn event_cards(client: &mut Client, page: &str, rows: &[Row]) -> Option<EventCards> {
+    use RowKind::{Ballot, Batch, Operation, Seal};
+    let rows = rows.iter().filter(|row| matches!(row.kind, Operation | Batch | Ballot | Seal));
+    let events = Vec::from_iter(rows.map(|row| row.id));
+
+    let mut all = EventCards::default();
+    for part in events.chunks(EVENTS_PER_REQUEST) {
+        let part = client.call_if_possible(calls::timeline::events(page, part.to_vec()))?;
+        all.cards.extend(part.cards);
+        all.failures.extend(part.failures);
+        all.replaced_keys = part.replaced_keys;
+    }
+    Some(all)
 }
 
 /// For each club, about `count` changes that one key has not seen, or by default the user's keys.

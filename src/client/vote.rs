@@ -4,17 +4,18 @@ use std::collections::HashSet;
 
 use super::{
     Batch, Client, ClientError, Petition, Proposal, Result, SignOptions, parse, participant,
-    signing,
+    signing::{self, Acquaintances},
 };
 use crate::{
     api::{
+        draft::Draft,
         error::{action::ActionError, owner::OwnerNote},
         vote::{BallotDraft, Caution, NameScope, NotVotable, Overview, TallyReport, TallyRequest},
     },
     control::calls,
     governance::{ballot::Choice, owners::direct::Companion},
     id::Id,
-    key::SecretKey,
+    key::{PublicKey, SecretKey},
     limits::BALLOT_ROWS_MAX,
     text::review::standing,
 };
@@ -39,6 +40,26 @@ struct Vote<'a> {
     key: &'a SecretKey,
     choice: Choice,
     reason: &'a str,
+    /// Whether the user is asked before she approves a proposal that its author has taken back.
+    asks: bool,
+}
+
+/// How [`Client::vote_and_describe`] treats its user.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Voting {
+    /// The people whose names are needed to show the tally. `None` if it is not shown.
+    pub names: Option<NameScope>,
+    /// Whether she is asked before she approves a proposal that its author has taken back. Otherwise she gets a warning.
+    pub asks: bool,
+}
+
+/// The result of [`Client::vote_and_describe`].
+pub(crate) struct Voted {
+    pub tally: Tally,
+    /// The data that is needed to show the tally.
+    pub overviews: Vec<Overview>,
+    /// False if no target could get the approval.
+    pub is_cast: bool,
 }
 
 impl Client {
@@ -55,23 +76,23 @@ impl Client {
         choice: Choice,
         options: &SignOptions,
     ) -> Result<Tally> {
-        Ok(self.vote_and_describe(page, ids, choice, options, None)?.0)
+        Ok(self.vote_and_describe(page, ids, choice, options, Voting::default())?.tally)
     }
 
-    /// [`Client::vote`]. With `names`, it also returns the data that is needed to show the tally.
+    /// [`Client::vote`] for a command or a form.
     pub(crate) fn vote_and_describe(
         &mut self,
         page: &str,
         ids: &[impl AsRef<str>],
         choice: Choice,
         options: &SignOptions,
-        names: Option<NameScope>,
-    ) -> Result<(Tally, Vec<Overview>)> {
+        Voting { names, asks }: Voting,
+    ) -> Result<Voted> {
         let key = participant::signer(self, page, options.key.as_deref())?;
         let reason = options.reason.as_deref().unwrap_or_default();
         self.finish_with_unlocked(&key);
 
-        self.cast_by_prefixes(&Vote { page, key: &key, choice, reason }, ids, names)
+        self.cast_by_prefixes(&Vote { page, key: &key, choice, reason, asks }, ids, names)
     }
 
     /// [`Client::vote`] with an unlocked key.
@@ -83,7 +104,8 @@ impl Client {
         reason: &str,
         key: &SecretKey,
     ) -> Result<Tally> {
-        Ok(self.cast_by_prefixes(&Vote { page, key, choice, reason }, ids, None)?.0)
+        let vote = Vote { page, key, choice, reason, asks: false };
+        Ok(self.cast_by_prefixes(&vote, ids, None)?.tally)
     }
 
     /// Approves operations and batches whose ids are known.
@@ -100,17 +122,14 @@ impl Client {
             companions = self.call(calls::owners::companions(page, targets.to_vec()))?;
         }
         let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
+        signing::require_participant(self, page, &key.public(), &draft)?;
 
-        let vote = Vote { page, key, choice: Choice::Approve, reason };
-        let ballot = BallotDraft {
-            targets: targets.to_vec(),
-            companions,
-            remainders: Vec::new(),
-            cautions: Vec::new(),
-            draft,
-        };
+        let vote = Vote { page, key, choice: Choice::Approve, reason, asks: false };
+        let mut targets = targets.to_vec();
+        targets.extend(self.covered_companions(companions, vote.choice));
+
         let report = TallyRequest { page: page.to_owned(), targets: Vec::new(), names: None };
-        self.cast(&vote, ballot, &report).map(drop)
+        self.cast(&vote, &targets, draft, &report).map(drop)
     }
 
     fn cast_by_prefixes(
@@ -118,21 +137,23 @@ impl Client {
         vote: &Vote<'_>,
         ids: &[impl AsRef<str>],
         names: Option<NameScope>,
-    ) -> Result<(Tally, Vec<Overview>)> {
+    ) -> Result<Voted> {
         let ballot = self.prepare_ballot(vote, ids)?;
+        signing::require_participant(self, vote.page, &vote.key.public(), &ballot.draft)?;
+        let covered = self.covered(vote, &ballot)?;
 
         let mut seen = HashSet::new();
-        let mut targets = ballot.targets.clone();
+        let mut targets = ballot.targets;
         targets.retain(|id| seen.insert(*id));
 
-        let mut ballot = Some(ballot);
+        let mut draft = Some(ballot.draft);
         let mut tally = Tally::default();
         let mut overviews = Vec::new();
         for part in targets.chunks(TALLY_TARGETS_MAX) {
             let request =
                 TallyRequest { page: vote.page.to_owned(), targets: part.to_vec(), names };
-            let report = match ballot.take() {
-                Some(ballot) => self.cast(vote, ballot, &request)?,
+            let report = match draft.take() {
+                Some(draft) => self.cast(vote, &covered, draft, &request)?,
                 None => self.call(calls::vote::tally(request))?,
             };
 
@@ -141,7 +162,7 @@ impl Client {
             tally.batches.extend(list.batches);
             overviews.extend(report.overview);
         }
-        Ok((tally, overviews))
+        Ok(Voted { tally, overviews, is_cast: !covered.is_empty() })
     }
 
     fn prepare_ballot(&mut self, vote: &Vote<'_>, ids: &[impl AsRef<str>]) -> Result<BallotDraft> {
@@ -165,35 +186,75 @@ impl Client {
         }
     }
 
+    /// The operations and batches that get the vote. The user is told where they differ from her targets.
+    fn covered(&mut self, vote: &Vote<'_>, ballot: &BallotDraft) -> Result<Vec<Id>> {
+        let is_approval = vote.choice == Choice::Approve;
+        if is_approval {
+            self.confirm_taken_back(vote, &ballot.taken_back)?;
+        }
+
+        let mut targets = ballot.targets.clone();
+        targets.extend(self.covered_companions(ballot.companions.clone(), vote.choice));
+
+        for caution in &ballot.cautions {
+            if is_approval || matches!(caution, Caution::Part { .. }) {
+                self.warn(standing::caution(*caution, vote.page));
+            }
+        }
+        if !is_approval {
+            // Her vote would hit only the operations that the correction shares with the earlier batch.
+            for (target, later) in &ballot.own_corrections {
+                self.warn(standing::withdrawn_already(*target, *later, vote.page));
+                targets.retain(|other| other != target);
+            }
+            return Ok(targets);
+        }
+
+        // Approvals of a replaced change could ratify it in place of its correction.
+        for (target, remainder) in &ballot.remainders {
+            if ballot.partial.contains(target) {
+                self.warn(standing::partial_vote(*target, remainder.len()));
+            } else if remainder.is_empty()
+                && ballot.cautions.iter().all(|it| it.target() != *target)
+            {
+                self.warn(format!(
+                    "{} got no vote, because a later change has replaced it",
+                    target.short()
+                ));
+            }
+            targets.retain(|other| other != target);
+            targets.extend(remainder);
+        }
+        Ok(targets)
+    }
+
+    /// Asks or warns before an approval of proposals that their authors have taken back.
+    fn confirm_taken_back(&mut self, vote: &Vote<'_>, targets: &[(Id, PublicKey)]) -> Result<()> {
+        if targets.is_empty() {
+            return Ok(());
+        }
+
+        let known = Acquaintances::of(self);
+        for (id, author) in targets {
+            let warning = standing::taken_back(*id, &known.person(author));
+            if !vote.asks || !self.ui().can_confirm() {
+                self.warn(warning);
+            } else if !self.confirm(&format!("{warning}\nApprove it anyway?"))? {
+                return Err(ClientError::refused("no vote was cast"));
+            }
+        }
+        Ok(())
+    }
+
     /// Signs and submits a ballot. If another command of the voter was faster, it signs again with a new draft.
     fn cast(
         &mut self,
         vote: &Vote<'_>,
-        BallotDraft { mut targets, companions, remainders, cautions, draft }: BallotDraft,
+        targets: &[Id],
+        draft: Draft,
         report: &TallyRequest,
     ) -> Result<Box<TallyReport>> {
-        let Vote { page, key, choice, reason } = *vote;
-
-        targets.extend(self.covered_companions(companions, choice));
-
-        for caution in &cautions {
-            if choice == Choice::Approve || matches!(caution, Caution::Part { .. }) {
-                self.warn(standing::caution(*caution, page));
-            }
-        }
-
-        // Approvals of a replaced change could ratify it in place of its correction.
-        for (replaced, remainder) in remainders.into_iter().filter(|_| choice == Choice::Approve) {
-            if remainder.is_empty() && cautions.iter().all(|it| it.target() != replaced) {
-                self.warn(format!(
-                    "{} got no vote, because a later change has replaced it",
-                    replaced.short()
-                ));
-            }
-            targets.retain(|target| *target != replaced);
-            targets.extend(remainder);
-        }
-        signing::require_participant(self, page, &key.public(), &draft)?;
+        let Vote { page, key, choice, reason, .. } = *vote;
 
         let mut first_draft = Some(draft);
         signing::retry_overtaken(|| {
@@ -202,7 +263,7 @@ impl Client {
                 None => signing::draft(self, page, &key.public(), Vec::new(), 0)?,
             };
 
-            let ballots = signing::ballots(&draft, key, targets.clone(), choice, reason)?;
+            let ballots = signing::ballots(&draft, key, targets.to_vec(), choice, reason)?;
             let result = self.call(calls::vote::cast(signing::encode(&ballots), report.clone()))?;
             let cast = result.map_err(|error| signing::explain_refusal(self, &error))?;
             if cast.is_unsent {

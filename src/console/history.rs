@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, OwnKey,
     markup::{Tone, bare, counted, domain, link, number, plain, short, time},
-    proposals::{Place, Reviews, Voice, details, hidden},
+    proposals::{Place, Reviews, Voice, body, details, hidden},
     ui::{Icon, avatar, card, command, icon, notice, row, tile},
 };
 use crate::{
@@ -17,7 +17,7 @@ use crate::{
         history::Row,
         lookup::Explained,
         report::{PageSummary, history::RowKind},
-        review::{FinalChange, Timeline, Votes},
+        review::{FinalChange, Timeline},
         sentence::Review,
         timeline::Unseen,
     },
@@ -42,14 +42,11 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
         .client
         .timeline(&page.page_id, None, most, true)
         .map_or(Vec::new(), |it| it.changes);
-    let voice = Voice::of(console);
+    // Without seats, the rows offer no undo.
+    let place = Place { page: &page.name, id: &page.page_id, back: "", seats: &[] };
     html! {
         @if !changes.is_empty() {
-            ul .rows .history {
-                @for change in changes.iter().take(most) {
-                    (row(avatar(&voice.name(&change.review.author)), voice.sentence(&change.review), time(change.time, console.now), html! {}))
-                }
-            }
+            ul .rows .history { @for change in changes.iter().take(most) { (change_row(console, place, change)) } }
         }
     }
 }
@@ -148,18 +145,12 @@ fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<Revi
     let voice = Voice::of(console).with_people(&people);
 
     let review = &change.review;
-    let cast = review.votes.as_ref().map(Votes::cast).unwrap_or_default();
-    let voters =
-        review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
     let about = html! {
-        p { (time(change.time, console.now)) @if !cast.is_empty() { " · " (voice.texts(&cast)) } }
-        @for voter in voters.filter(|voter| !voter.reason.is_empty()) {
-            blockquote { (plain(&voice.name(&voter.key))) ": " (plain(&voter.reason)) }
-        }
-        (details(voice, review))
+        p { (time(change.time, console.now)) }
+        (body(voice, review))
         @if change.can_undo && !place.seats.is_empty() { (undo(console, place, &review.id.to_string())) }
     };
-    row(avatar(&voice.name(&review.author)), voice.sentence(review), about, html! {})
+    row(avatar(&voice.name(review.wanted_by())), voice.sentence(review), about, html! {})
 }
 
 fn undo(console: &Console<'_>, place: Place<'_>, id: &str) -> Markup {

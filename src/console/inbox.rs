@@ -7,13 +7,13 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, KEYS_ASKED, OwnKey, View,
     markup::{Tone, badge, bare, counted, domain, link, number, plain},
-    proposals::{self, Item, Place, Reviews, Voice, advice, details, hidden, signature, viewers},
+    proposals::{self, Item, Place, Reviews, Voice, advice, body, hidden, signature, viewers},
     ui::{Icon, avatar, card, command, copy_box, empty, fold, icon, notice, page_header, row},
 };
 use crate::{
     api::{proposal::Voted, sentence::Review},
-    client::{Id, Inbox, PageInbox, Petition, PetitionState, ProposalState, Result},
-    text::{advice::Advice, review::standing},
+    client::{Id, Inbox, PageInbox, Petition, PetitionState, Result},
+    text::{advice::Advice, request::Progress, review::standing},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -78,14 +78,12 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
         let voice = Voice::of(console);
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(*id)?))) {
             let title = html! { a href={ "inbox#p" (id.short()) } { (voice.sentence(review)) } };
-            let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));
-            let outlook = outlook.unwrap_or_else(|| html! { "A request to " (domain(&page.name)) });
-            rows.push(row(
-                avatar(&voice.name(&review.author)),
-                title,
-                outlook,
-                icon(Icon::Forward),
-            ));
+            let about = html! {
+                @if review.votes.is_none() { p { "A request to " (domain(&page.name)) } }
+                (body(voice, review))
+            };
+            let picture = avatar(&voice.name(review.wanted_by()));
+            rows.push(row(picture, title, about, icon(Icon::Forward)));
         }
     }
     html! { @if !rows.is_empty() { ul .rows .waiting { @for row in rows { (row) } } } }
@@ -221,10 +219,8 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
 
 fn ended_row(voice: Voice<'_>, item: Item<'_>, reviews: &Reviews) -> Option<Markup> {
     let review = reviews.get(item.id())?;
-    let votes = review.votes.as_ref()?;
-    let about = html! { (voice.texts(&votes.cast())) (details(voice, review)) };
-    let picture = avatar(&voice.name(&review.author));
-    Some(row(picture, voice.sentence(review), about, proposals::state_badge(item)))
+    let picture = avatar(&voice.name(review.wanted_by()));
+    Some(row(picture, voice.sentence(review), body(voice, review), proposals::state_badge(item)))
 }
 
 fn own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
@@ -237,7 +233,6 @@ fn own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
 
 /// The outcome of a request that this user made.
 fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
-    use ProposalState::{Open, Passed, Ratified, Sealed};
     let page = one.page_id.to_string();
     let reviews = console.load(|client| match client.reviews(&page, [one.id]) {
         // The page may be a light copy, or be gone.
@@ -245,23 +240,15 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
         reviews => reviews,
     });
     let voice = Voice::of(console);
-    let (tone, state) = match (one.state, one.proposal_state) {
-        _ if one.is_replaced() => (Tone::Dim, "replaced"),
-        (PetitionState::TakenUp, Some(Open)) => (Tone::Dim, "being voted on"),
-        (PetitionState::TakenUp, None) if one.joins_as.is_none() => (Tone::Dim, "proposed"),
-        (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => {
-            (Tone::Good, "granted")
-        }
-        (PetitionState::TakenUp, _) => (Tone::Bad, "not accepted"),
-        (PetitionState::Refused, _) if one.is_withdrawn() => (Tone::Dim, "withdrawn"),
-        (PetitionState::Refused, _) => (Tone::Bad, "refused"),
-        (PetitionState::NotTaken, _) => (Tone::Bad, "not delivered"),
-        _ => (Tone::Dim, one.state.word()),
+    let tone = match one.progress() {
+        Progress::Granted => Tone::Good,
+        Progress::NotAccepted | Progress::Refused | Progress::NotDelivered => Tone::Bad,
+        _ => Tone::Dim,
     };
     let title = html! {
         @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.aim(review)) }
-            None => { (plain(&one.asks_to())) }
+            None => { "You asked to " (plain(&one.aim())) }
         }
     };
     let about = html! {
@@ -281,7 +268,7 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let keys: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.key == author).cloned().collect();
     let end = html! {
-        (badge(tone, state))
+        (badge(tone, one.progress().words()))
         @if one.can_be_withdrawn() && !keys.is_empty() {
             form .decide-request method="post" action="do" {
                 (hidden("id", &one.id.to_string())) (signature(&keys))

@@ -7,7 +7,7 @@ mod tally;
 mod words;
 
 pub use card::state_badge;
-pub use contents::details;
+pub use contents::{body, details};
 pub use forms::{Place, hidden, signature};
 use maud::{Markup, html};
 pub use words::{Voice, advice};

@@ -5,7 +5,7 @@ use maud::html;
 use super::{
     Console, Fields, OwnKey, View,
     markup::link,
-    proposals::{Voice, details, hidden, viewers},
+    proposals::{Voice, body, hidden, viewers},
     ui::{self, Icon, command, icon},
 };
 use crate::{api::sentence::Review, client::Result, text::undo::NO_PROPOSAL};
@@ -32,7 +32,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         (header)
         section .card .stack data-still {
             p { strong { (voice.text(&undo.subject())) } }
-            (details(voice, &Review::of(undo.proposal.clone())))
+            (body(voice, &Review::of(undo.proposal.clone())))
             p { (voice.text(&undo.plan())) }
             @if let Some(action) = undo.step.action() {
                 form method="post" action="do" {

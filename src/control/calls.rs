@@ -274,6 +274,8 @@ declare_calls! {
     news(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews> = Request::News { keys }, Answer::News(clubs) => clubs;
     membership_news(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews>
         = Request::Internal(InternalRequest::MembershipNews(keys)), Answer::News(clubs) => clubs;
+    objections(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews>
+        = Request::Internal(InternalRequest::Objections(keys)), Answer::News(clubs) => clubs;
     overridden_votes(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews>
         = Request::Internal(InternalRequest::OverriddenVotes(keys)), Answer::News(clubs) => clubs;
 }

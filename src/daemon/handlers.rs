@@ -42,6 +42,7 @@ mod name_news;
 mod names;
 mod newcomers;
 pub(crate) mod news;
+mod objections;
 pub(crate) mod open_already;
 pub(crate) mod operations;
 mod overridden_votes;

@@ -147,6 +147,37 @@ impl<'p> AgendaItem<'p> {
         })
     }
 
+    /// Its operations that more approvals could put into effect, also if they are stranded.
+    pub fn viable(&self) -> impl Iterator<Item = &'p Proposal> {
+        self.operations.iter().copied().filter(|operation| {
+            self.page.state(operation) == State::Open && !has_lost(self.page, operation)
+        })
+    }
+
+    /// The later batch that has replaced this batch, and has all of its operations that are still wanted.
+    pub fn correction(&self) -> Option<&'p Statement> {
+        if !self.is_batch() || !self.page.is_batch_replaced(self.statement) {
+            return None;
+        }
+
+        // An operation that no later batch has is open for a co-author, and so is its batch.
+        let author = self.statement.author();
+        let mut later = None;
+        for operation in &self.operations {
+            let id = operation.statement.id();
+            let mut batches = self.page.batches_for(&id, &author);
+            later = Some(batches.find(|batch| !self.page.is_batch_replaced(batch))?.id());
+        }
+        self.page.batch(&later?)
+    }
+
+    /// Whether its author has withdrawn or rejected all of it.
+    pub fn is_disowned(&self) -> bool {
+        let operations = self.page.operations_behind(&self.id());
+        let mut open = operations.iter().filter_map(|id| self.page.proposal(id)).peekable();
+        open.peek().is_some() && open.all(|operation| self.page.is_disowned(operation))
+    }
+
     /// The operations that an approval should cover, if some are abandoned or stranded. `None` means the whole item.
     pub fn remainder(&self) -> Option<Vec<Id>> {
         let mut remainder = Vec::new();
@@ -204,6 +235,11 @@ impl Unit<'_> {
         let is_new = self.open.iter().any(|it| it.operation().base == page.page.seal());
         if ids.iter().any(|id| self.has_ended_in_failure(id, is_new)) {
             return true;
+        }
+
+        // An approval reopens all of a withdrawn batch, so none of its changes may have lost meanwhile.
+        if self.open.iter().all(|it| page.is_abandoned(it)) {
+            return self.open.iter().any(|it| has_lost(page, it));
         }
 
         let is_removal = |it: &Proposal| it.sets().is_some_and(RecordSets::is_empty);

@@ -114,6 +114,12 @@ impl Governance {
             && !self.is_key_contested(proposal)
     }
 
+    /// Whether the author of an operation has withdrawn her vote, or rejects it. Other participants may still approve it.
+    pub(crate) fn is_disowned(&self, proposal: &Proposal) -> bool {
+        proposal.own_cast().is_some_and(|cast| cast.choice != Choice::Approve)
+            && !self.is_key_contested(proposal)
+    }
+
     /// Whether an operation is open, and not abandoned.
     pub(crate) fn is_wanted(&self, id: &Id) -> bool {
         self.operations.get(id).is_some_and(|proposal| !self.is_abandoned(proposal))

@@ -6,6 +6,7 @@ pub mod diff;
 mod members;
 pub mod own_proposal;
 mod records;
+mod renames;
 mod requests;
 mod roster;
 pub mod summary;
@@ -21,8 +22,8 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Effect, EffectKind, Operations, Remark},
-        sentence::{Clause, Description, Text, Word},
+        change::{Change, Content, Effect, EffectKind, Operations, Remark, Tense, Withdrawal},
+        sentence::{Clause, Description, Note, Text, Word},
     },
     governance::{ballot::Choice, presence::Presence},
     hooks::Features,
@@ -50,6 +51,9 @@ pub fn describe(change: &Change) -> Description {
             Description::of(Clause::act("update", "the settings for hosting and lending".into()))
         }
     };
+    if let Some(withdrawal) = change.withdrawal {
+        description.notes.insert(0, of_withdrawal(change, withdrawal));
+    }
     description.notes.extend(change.links.iter().flat_map(super::links::notes));
     for remark in &change.remarks {
         add_remark(&change.page.name, remark, &mut description);
@@ -72,6 +76,24 @@ pub fn describe(change: &Change) -> Description {
         description.note(format!("{more} became final at the same time."));
     }
     description
+}
+
+/// Says that the author no longer wants her proposal, and who does.
+fn of_withdrawal(change: &Change, withdrawal: Withdrawal) -> Note {
+    let author = Word::Person(key_text(change.author));
+    let deed = match withdrawal {
+        Withdrawal::TakenBack => "took it back",
+        Withdrawal::Replaced => "replaced it by a later change",
+    };
+    let text = words![author, " proposed this and ", deed];
+
+    match change.votes.as_ref().map(|votes| &votes.agreed).filter(|agreed| !agreed.is_empty()) {
+        Some(agreed) => Note {
+            text: words![text, ", but ", agreed.text("and"), " approved it."],
+            is_warning: change.tense == Tense::Wants,
+        },
+        None => Note { text: text.and("."), is_warning: false },
+    }
 }
 
 fn add_remark(page: &Name, remark: &Remark, description: &mut Description) {
@@ -117,8 +139,8 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
         return description;
     }
 
-    let mut description = Description::default();
-    for effect in listed {
+    let (mut description, others) = renames::describe(&change.page, listed);
+    for effect in others {
         let part = match effect {
             Effect::Entry(effect) => requests::of_owner_record(&change.page.name, &effect.entry)
                 .unwrap_or_else(|| records::describe(&change.page, effect)),

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{
     bare, bare_ascii,
-    change::own_proposal::setback,
+    change::own_proposal,
     links,
     sentence::{Reader, count, words},
     shell_word::typed_page,
@@ -15,6 +15,7 @@ use crate::{
     api::{
         change::Diff,
         news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
+        review::Votes,
         sentence::{Review, Text, Word},
     },
     page::entry::RecordSets,
@@ -81,6 +82,12 @@ impl Notice {
             ("locked", "club", "is locked by absent members", "are locked by absent members"),
             ("lent", "vote", "was lent to you", "were lent to you"),
             ("uncast", "warning", "is about your lent vote", "are about your lent vote"),
+            (
+                "objection",
+                "objection",
+                "to your proposals has arrived",
+                "to your proposals have arrived",
+            ),
             ("expiring", "proposal", "is about to expire", "are about to expire"),
             ("delayed", "proposal", "has to wait longer", "have to wait longer"),
             ("accepted", "proposal", "was accepted", "were accepted"),
@@ -170,10 +177,12 @@ fn sentences(
     let proposal = match review {
         Some(review) => {
             let aim = cut(review.description.aim());
-            words![Word::Possessive(review.author.clone()), " proposal ", aim]
+            words![review.noun(), aim]
         }
         None => "A proposal".into(),
     };
+    let votes = review.and_then(|review| review.votes.as_ref());
+    let objections = || votes.map(|votes| cut(votes.objections())).unwrap_or_default();
     let undo_hint = || {
         if !review.is_some_and(changes_names) {
             return String::new();
@@ -244,10 +253,25 @@ fn sentences(
             undo_hint()
         ],
         NewsKind::Setback(own) => {
-            let mut sentences: Vec<String> = setback(own).into_iter().take(3).map(cut).collect();
-            sentences.extend(super::change::own_proposal::remedy(own));
-            sentences.join(" ").into()
+            let card = own_proposal::card(own);
+            let outlook = card.votes.iter().flat_map(Votes::outlook);
+            let sentences = own_proposal::setback(own).into_iter().chain(outlook).take(3);
+
+            let sentences = Vec::from_iter(sentences.map(cut)).join(" ");
+            let remedy = own_proposal::remedy(own).map(|remedy| format!(" {remedy}"));
+            words![sentences, objections(), remedy.unwrap_or_default()]
         }
+        NewsKind::Objection { voter, reason, .. } => {
+            let why = match reason.is_empty() {
+                true => ", without a reason.".to_owned(),
+                false => format!(": {}", cut(Word::Quoted(reason.clone()).into())),
+            };
+            words![proposal, " has an objection from ", Word::Person(voter.to_string()), why]
+        }
+        NewsKind::Objections { voters } => words![
+            proposal,
+            format!(" has {}. `djdns inbox` shows reasons.", count(*voters, "objection"))
+        ],
         NewsKind::ContestedKey { member } => {
             let advice = contested_key(&club.page, member, reader.people);
             format!("Alarm: {}. {}.", advice.fact, advice.remedy).into()
@@ -263,7 +287,7 @@ fn sentences(
             };
             let can_undo = *is_of_others && *result == Verdict::Accepted;
             let undo = if can_undo { undo_hint() } else { String::new() };
-            words![proposal, verb, part, reason, undo]
+            words![proposal, verb, part, reason, objections(), undo]
         }
         NewsKind::MachineNeeded { own, offline } => {
             let owners = offline.iter().map(|key| Text::from(Word::Person(key.to_string())));

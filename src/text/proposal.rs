@@ -153,13 +153,16 @@ impl Petition {
         (self.summary, self.diff) = (self.asks_to(), strings(self.lines.clone()));
     }
 
-    /// The request in one line.
+    /// The request in one line, as JSON has it.
     pub(crate) fn asks_to(&self) -> String {
+        self.with_other_parts(self.purpose.to_string())
+    }
+
+    /// Completes the words about the first name of the request.
+    pub(super) fn with_other_parts(&self, first: String) -> String {
         let purpose = match self.parts.len().saturating_sub(1) {
-            0 => self.purpose.to_string(),
-            more => {
-                format!("{}, and change {more} more {}", self.purpose, agree(more, "name", "names"))
-            }
+            0 => first,
+            more => format!("{first}, and change {more} more {}", agree(more, "name", "names")),
         };
         if self.is_whole { purpose } else { purpose + " (incomplete)" }
     }

@@ -1,15 +1,85 @@
-//! Describes the marks of waiting requests, for moderators (G15).
+//! Describes requests: what they ask for, how far they are, and their marks for moderators (G15).
 
-use super::sentence::{number, words};
+use super::{
+    change::full_name,
+    sentence::{number, words},
+};
 use crate::{
     api::{
-        petition::{Petition, mark::Mark},
+        change::Subject,
+        petition::{Petition, PetitionState, Purpose, mark::Mark},
+        proposal::ProposalState,
         sentence::{Note, Text, Word},
         zone_sender::ZoneSender,
     },
     governance::{owners::Standing, petition::request::is_zone_file},
     key::PublicKey,
+    page::change::ChangeKind,
 };
+
+/// How far a request is. It combines the request's state with the state of its proposal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Replaced,
+    Withdrawn,
+    Refused,
+    NotDelivered,
+    BeingVotedOn,
+    /// The state of its proposal is unknown here.
+    Proposed,
+    Granted,
+    NotAccepted,
+    Other(PetitionState),
+}
+
+impl Progress {
+    pub fn words(self) -> &'static str {
+        match self {
+            Progress::Replaced => "replaced",
+            Progress::Withdrawn => "withdrawn",
+            Progress::Refused => "refused",
+            Progress::NotDelivered => "not delivered",
+            Progress::BeingVotedOn => "being voted on",
+            Progress::Proposed => "proposed",
+            Progress::Granted => "granted",
+            Progress::NotAccepted => "not accepted",
+            Progress::Other(state) => state.word(),
+        }
+    }
+}
+
+impl Petition {
+    pub(crate) fn progress(&self) -> Progress {
+        use ProposalState::{Open, Passed, Ratified, Sealed, Waiting};
+        match (self.state, self.proposal_state) {
+            _ if self.is_replaced() => Progress::Replaced,
+            (PetitionState::TakenUp, Some(Open | Waiting)) => Progress::BeingVotedOn,
+            (PetitionState::TakenUp, None) if self.joins_as.is_none() => Progress::Proposed,
+            (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => Progress::Granted,
+            (PetitionState::TakenUp, _) => Progress::NotAccepted,
+            (PetitionState::Refused, _) if self.is_withdrawn() => Progress::Withdrawn,
+            (PetitionState::Refused, _) => Progress::Refused,
+            (PetitionState::NotTaken, _) => Progress::NotDelivered,
+            (state, _) => Progress::Other(state),
+        }
+    }
+
+    /// The words after "asks to", for places that list the records below them: "add eve.ourclub".
+    pub(crate) fn aim(&self) -> String {
+        let Purpose::Records(Subject::Entry { owner, is_deletion, .. }) = &self.purpose else {
+            return self.asks_to();
+        };
+
+        let verb = if *is_deletion {
+            "remove"
+        } else if self.lines.iter().any(|line| line.kind == Some(ChangeKind::Removed)) {
+            "change"
+        } else {
+            "add"
+        };
+        self.with_other_parts(format!("{verb} {}", full_name(&self.page, owner)))
+    }
+}
 
 impl Mark {
     /// The mark as people read it.

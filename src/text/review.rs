@@ -8,8 +8,8 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Diff},
-        review::{FinalChange, Group, LentVote, Needed, Timeline, Votes},
+        change::{Change, Content, Diff, Tense},
+        review::{FinalChange, Group, LentVote, Needed, Timeline, Voter, Votes},
         sentence::{Review, Text, Word},
     },
     id::Id,
@@ -19,7 +19,15 @@ use crate::{
 impl Review {
     pub fn of(change: Change) -> Review {
         let description = describe(&change);
-        let Change { id, author, page, tense, content, previews, votes, diffs, .. } = change;
+        let is_taken_back = change.withdrawal.is_some();
+        let Change { id, author, page, mut tense, content, previews, votes, diffs, .. } = change;
+
+        // No one wants it until another member approves it.
+        let has_approval = votes.as_ref().is_some_and(|votes| !votes.agreed.named.is_empty());
+        if is_taken_back && !has_approval && tense == Tense::Wants {
+            tense = Tense::Wanted;
+        }
+
         let albums = match content {
             Content::Operations(operations) => operations.music.playable,
             _ => Vec::new(),
@@ -27,7 +35,7 @@ impl Review {
         let previews =
             previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
         let (author, previews) = (key_text(author), previews.collect());
-        Review { id, author, tense, description, albums, previews, votes, diffs }
+        Review { id, author, tense, description, albums, previews, votes, is_taken_back, diffs }
     }
 
     pub fn all(changes: Vec<Change>) -> Vec<Review> {
@@ -44,8 +52,29 @@ impl Review {
         self.votes.as_ref().is_some_and(|votes| votes.viewer_decides)
     }
 
+    /// The key of the person whose wish it is: its author, or after she has taken it back, a member who has approved it.
+    pub(crate) fn wanted_by(&self) -> &str {
+        match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
+            Some(voter) if self.is_taken_back && self.tense != Tense::Wanted => &voter.key,
+            _ => &self.author,
+        }
+    }
+
+    /// "ann's proposal", or "ann's withdrawn proposal". The aim can follow.
+    pub(crate) fn noun(&self) -> Text {
+        let noun = if self.is_taken_back { " withdrawn proposal " } else { " proposal " };
+        words![Word::Possessive(self.author.clone()), noun]
+    }
+
+    /// The keys of its author, its voters and the people in its sentences, with repeats.
+    pub(crate) fn people(&self) -> impl Iterator<Item = &str> {
+        let groups = self.votes.iter().flat_map(|it| [&it.agreed, &it.against, &it.missing]);
+        let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key.as_str());
+        self.description.people().chain([self.author.as_str()]).chain(voters)
+    }
+
     pub fn sentence(&self, reader: Reader<'_>) -> Text {
-        self.description.sentence(&self.author, self.tense, reader)
+        self.description.sentence(self.wanted_by(), self.tense, reader)
     }
 
     /// The sentence, and then a line for each part and each note.
@@ -83,6 +112,12 @@ impl Group {
     }
 }
 
+impl Voter {
+    fn reason(&self) -> Text {
+        words![Word::Person(self.key.clone()), ": ", quoted(&self.reason)]
+    }
+}
+
 impl Votes {
     /// Who agreed and who is against, as sentences. Empty without votes.
     pub fn cast(&self) -> Vec<Text> {
@@ -96,7 +131,20 @@ impl Votes {
     pub(crate) fn reasons(&self) -> Vec<Text> {
         let voters = self.agreed.named.iter().chain(&self.against.named);
         let voters = voters.filter(|voter| !voter.reason.is_empty());
-        voters.map(|it| words![Word::Person(it.key.clone()), ": ", quoted(&it.reason)]).collect()
+        voters.map(Voter::reason).collect()
+    }
+
+    /// Who is against and why, for a notice, which has no card.
+    pub(crate) fn objections(&self) -> Text {
+        if self.against.is_empty() {
+            return Text::default();
+        }
+
+        let mut text = words![" ", self.against.text("and"), " voted against."];
+        for voter in self.against.named.iter().filter(|voter| !voter.reason.is_empty()) {
+            text = words![text, " ", voter.reason()];
+        }
+        text
     }
 
     /// How many more votes are needed and whose, as sentences. Empty if no vote is needed.
@@ -165,7 +213,7 @@ impl Votes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{api::review::Voter, text::sentence::tests::reader};
+    use crate::text::sentence::tests::reader;
 
     fn group(keys: &[&str], more: usize) -> Group {
         let voter = |key: &&str| Voter { key: (*key).to_owned(), ..Voter::default() };

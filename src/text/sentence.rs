@@ -206,8 +206,14 @@ impl Description {
         let summary = self.summary();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
         for (n, clause) in clauses.iter().enumerate() {
-            let clause =
-                if tense == Tense::Done { clause.action(true) } else { clause.infinitive() };
+            let clause = match tense {
+                Tense::Done => clause.action(true),
+                // "wants to remove a, and b to point to …" would read as two removals.
+                _ if n > 0 && clauses[n - 1].subject.is_empty() => {
+                    words!["to ", clause.action(false)]
+                }
+                _ => clause.infinitive(),
+            };
             text = if n == 0 { text.and(clause) } else { text.and(", and ").and(clause) };
         }
         text

@@ -32,7 +32,20 @@ fn lists_show_a_rename_as_one_proposal() {
         assert!(halves.iter().all(|half| !shown.contains(&half[..8])), "{shown}");
     }
     club.says("status", 0, "1 open proposal");
-    club.says("explain nas.ourclub", 0, "and storage.ourclub to point to 192.0.2.20");
+    for line in ["status --details", "page show ourclub"] {
+        let shown = club.run(line);
+        let row = shown.lines().find(|row| row.starts_with("proposals ")).unwrap();
+        assert!(row.ends_with(" 1"), "{shown}");
+    }
+    let list = club.run("page list");
+    let row = Vec::from_iter(list.lines().last().unwrap().split_whitespace());
+    assert_eq!(row[..5], ["ourclub", "1", "0", "1", "3"]);
+    assert_eq!(club.json_on("host", "page show ourclub")["open_operations"], 2);
+    club.says(
+        "explain nas.ourclub",
+        0,
+        "wants to rename nas.ourclub to storage.ourclub, with the address 192.0.2.20",
+    );
 
     let status = club.json_on("host", "status");
     let mut rows: Vec<String> =
@@ -81,7 +94,7 @@ fn a_rename_that_lost_its_new_name_is_one_setback() {
         assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
         assert_eq!(club.approve_all("host", "ben"), 1);
         club.seal();
-        assert_eq!(club.zone(), "storage A 192.0.2.20\nstorage A 192.0.2.77\n");
+        assert_eq!(club.zone(), "storage A 192.0.2.20\n");
         assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
     }
 }
@@ -157,7 +170,7 @@ fn a_retry_after_a_withdrawn_correction_is_whole() {
 
     club.run(&format!("retry {rename} --as ann"));
     assert_eq!(club.approve_all("host", "ben"), 1);
-    assert_eq!(club.zone(), "storage A 192.0.2.20\nstorage A 192.0.2.77\n");
+    assert_eq!(club.zone(), "storage A 192.0.2.20\n");
 }
 
 #[test]
@@ -190,7 +203,8 @@ fn two_approved_imports_are_not_mixed() {
     assert_eq!(club.inbox("host", loser).1, [lost.as_str()]);
     club.run(&format!("retry {lost} --as {loser}"));
     assert_eq!(club.approve_all("host", "cleo"), 1);
-    assert_eq!(club.zone().matches("10.0.").count(), 60);
+    assert_eq!(club.zone().matches(if loser == "ann" { "10.0.1." } else { "10.0.2." }).count(), 30);
+    assert_eq!(club.zone().matches("10.0.").count(), 30);
     assert_eq!(club.inbox("host", loser), (vec![], vec![]));
 }
 
@@ -255,11 +269,11 @@ fn a_retry_completes_a_split_batch() {
     club.says("inbox --as ann", 0, &format!("To complete it: `djdns retry {}`", &rename[..8]));
     club.run("retry --as ann");
     assert_eq!(club.approve_all("host", "ben"), 1);
-    assert_eq!(club.zone(), "storage A 192.0.2.20\nstorage A 192.0.2.77\n");
+    assert_eq!(club.zone(), "storage A 192.0.2.20\n");
 }
 
 #[test]
-fn a_retry_keeps_the_winners_records() {
+fn a_retry_merges_only_additions_and_deletions() {
     let check = |lost: &str, winner: &str, expect: &str| {
         let mut club = Club::new(3, "www A 192.0.2.1\nwww A 192.0.2.2\n", "");
         club.run(&format!("{lost} --as ann"));
@@ -272,16 +286,14 @@ fn a_retry_keeps_the_winners_records() {
         assert_eq!(club.approve_all("host", "cleo"), 1);
         assert_eq!(club.zone(), expect);
     };
+    let winner = "set www.ourclub 192.0.2.1 192.0.2.4";
+    check("set www.ourclub 192.0.2.3", winner, "www A 192.0.2.3\n");
     check(
-        "set www.ourclub 192.0.2.1 192.0.2.3",
-        "delete www.ourclub 192.0.2.1",
-        "www A 192.0.2.3\n",
+        "add www.ourclub 192.0.2.3",
+        winner,
+        "www A 192.0.2.1\nwww A 192.0.2.3\nwww A 192.0.2.4\n",
     );
-    check(
-        "add www.ourclub 2001:db8::1",
-        "set www.ourclub 192.0.2.1 2001:db8::2",
-        "www A 192.0.2.1\nwww AAAA 2001:db8::1\nwww AAAA 2001:db8::2\n",
-    );
+    check("delete www.ourclub 192.0.2.1", winner, "www A 192.0.2.4\n");
 }
 
 #[test]
@@ -295,6 +307,10 @@ fn a_retry_says_when_it_replaces_the_winner() {
     }
     club.seal();
 
-    club.says(&format!("retry {alias} --as ann"), 0, "replaces the newer records of storage");
+    club.says(
+        &format!("retry {alias} --as ann"),
+        0,
+        "replaces newer records: storage CNAME www.example.com.",
+    );
     club.says(&format!("retry {deletion} --as ann"), 1, "nothing left to change");
 }

@@ -110,17 +110,24 @@ impl Club {
 
     /// All that a command shows at a terminal of the host. It must ask no question.
     pub fn at_terminal(&mut self, line: &str) -> String {
-        self.commands.push(format!("djdns --data-dir host {line}  # at a terminal"));
+        let (is_success, shown) = self.replying(line, "");
+        assert!(is_success, "{line}: {shown}");
+        shown
+    }
+
+    /// Whether a command succeeds at a terminal where the user types a reply, and all that it shows.
+    pub fn replying(&mut self, line: &str, reply: &str) -> (bool, String) {
+        self.commands.push(format!("djdns --data-dir host {line}  # at a terminal {reply:?}"));
+        fs::write(self.path("reply"), reply).unwrap();
 
         let line = format!("'{}' --data-dir host {line}", program().display());
         let mut command = self.home.program("script".as_ref());
         command.current_dir(self.path("")).envs(self.clock.environment());
         command.envs([("NO_COLOR", "1"), ("PAGER", "cat"), ("COLUMNS", "200")]);
+        command.stdin(fs::File::open(self.path("reply")).unwrap());
         let output = command.args(["-qec", &line, "/dev/null"]).output().unwrap();
 
-        let shown = String::from_utf8(output.stdout).unwrap();
-        assert!(output.status.success(), "{line}: {shown}");
-        shown
+        (output.status.success(), String::from_utf8(output.stdout).unwrap())
     }
 
     pub fn json_on(&mut self, machine: &str, line: &str) -> Value {

@@ -88,6 +88,9 @@ fn a_replaced_key_is_named_after_its_member() {
         let explained = said(&mut club, "explain www.ourclub");
         assert_has(&explained, &[&format!("{new} (old key) made www.ourclub point to")]);
         assert_lacks(&explained, "z6Mk");
+
+        let history = said(&mut club, "page history ourclub");
+        assert_has(&history, &[&format!("{new} (old key) made www.ourclub point to")]);
     }
 }
 

@@ -273,7 +273,7 @@ fn a_single_rejection_counts_for_the_next_commit() {
 
     let second = commit(&mut club, "www A 192.0.2.66\n");
     let proposal = approve(&mut club, &second, "ben");
-    club.says(&format!("request status {second}"), 0, "taken up");
+    club.says(&format!("request status {second}"), 0, "granted");
     club.run(&format!("vote ourclub {proposal} --reject --as dan"));
 
     assert_eq!(club.zone(), WWW);

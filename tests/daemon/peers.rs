@@ -305,7 +305,7 @@ fn a_petition_reaches_the_hosts_and_is_answered() {
     two.says(&["request", "status", &taken], "waiting");
     one.types(&["propose", "club", "--from-request", &taken, "--as", "demo:alice"]);
     one.types(&["request", "refuse", &refused, "--reason", "that is ours", "--as", "demo:bob"]);
-    two.says(&["request", "status", &taken], "taken up");
+    two.says(&["request", "status", &taken], "proposed as operation");
     two.says(&["request", "status", &refused], "that is ours");
     // Forgetting a page removes its petitions.
     two.types(&["page", "forget", "club", "--yes"]);

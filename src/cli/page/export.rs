@@ -17,7 +17,7 @@ use crate::{
 /// bundle has every signed statement, so that another node can check and use the page. A snapshot is a
 /// bundle without the history, which every version of djdns imports.
 ///
-/// --height writes the records as an earlier seal made them final. `djdns page history` shows the heights.
+/// --height writes the records as an earlier seal made them final. `djdns page history --details` shows the heights.
 /// To restore these records, propose the file with `djdns names PAGE import FILE`.
 ///
 /// --since writes a small bundle with only the later seals, the open proposals and votes, and the signatures of the next seal.

@@ -1,30 +1,34 @@
 //! `djdns page history`: what happened to a page, with the records that each change removed and added.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use clap::Args;
 
 use crate::{
     api::{
         change::Tense,
-        history::{Row, Sealed, Signed},
+        history::{Contents, Row, Sealed, Signed},
+        proposal::ProposalState,
         report::history::{Event, RowKind},
         request::PageSelector,
+        sentence::Review,
+        timeline::EventCards,
     },
     cli::{
         args,
         context::Context,
         output::{self, Paint, Style, clean},
-        proposals::diff_line,
+        proposals::{cards::Cards, diff_line},
         sentences,
         table::{Table, text},
     },
     client::{
         HistoryOptions, Result, pages::history::Parts, review::Reviews, signing::Acquaintances,
+        timeline,
     },
     id::Id,
     key::PublicKey,
-    text::plain_text::one_line,
+    text::{plain_text::one_line, review::standing},
     util::{
         collect::CollectTree as _,
         plural::{agree, counted, joined},
@@ -33,6 +37,7 @@ use crate::{
 
 /// Show the history of a page, newest first.
 ///
+/// Each proposal stands once, with its changes and votes, at the time of its newest event.
 /// `djdns propose PAGE revert ID` undoes the proposal with this id. --details prints a table with the id of every
 /// event. A seal there is the signed record that makes changes final; its height is its number.
 #[derive(Args)]
@@ -59,19 +64,11 @@ impl History {
         if context.json {
             return output::print_json(&Vec::from_iter(events.into_iter().map(Event::from)));
         }
-        let (style, details, mut widest) = (context.style, context.details, None);
-        let mut render = |context: &mut Context, events: &[Row]| -> Result<String> {
-            let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
-            let votes = events.iter().filter(|event| !details && event.kind == RowKind::Ballot);
-            let reviews =
-                context.reviews(&self.page, changes.chain(votes.map(|event| event.id)))?;
-            let known = if details {
-                context.people()
-            } else {
-                Acquaintances::for_keys(context, &self.page, &mentioned(events, &reviews))
-            };
-            let mut listing = Listing { known: &known, style, details, widest: &mut widest };
-            Ok(listing.render(events, &reviews))
+
+        let mut listing = Listing::new(&self.page, context.style);
+        let mut render = |context: &mut Context, events: &[Row]| match context.details {
+            true => listing.table(context, events),
+            false => Ok(listing.cards(context, events)),
         };
         let first = render(context, &events)?;
         if !parts.has_more() {
@@ -89,8 +86,8 @@ impl History {
     }
 }
 
-/// The keys that the sentences about these events name.
-fn mentioned(events: &[Row], reviews: &Reviews) -> BTreeSet<String> {
+/// The keys that these events and their cards name.
+fn mentioned(events: &[Row], cards: &EventCards) -> BTreeSet<String> {
     let mut keys: BTreeSet<&PublicKey> =
         events.iter().flat_map(|event| &event.author).collect_tree();
     for seal in events.iter().flat_map(|event| &event.seal) {
@@ -99,80 +96,87 @@ fn mentioned(events: &[Row], reviews: &Reviews) -> BTreeSet<String> {
             keys.extend(held.signers.iter().chain(&seal.signed.signers));
         }
     }
-    let keys = keys.into_iter().map(PublicKey::to_string);
-    keys.chain(reviews.people().map(str::to_owned)).collect_tree()
+
+    let on_cards = cards.cards.iter().flat_map(|(_, review)| review.people()).map(str::to_owned);
+    keys.into_iter().map(PublicKey::to_string).chain(on_cards).collect_tree()
 }
 
-/// Renders a part of a history as sentences, or with `--details` as rows of one table.
+/// Renders the parts of a history as cards, or with `--details` as rows of one table.
 struct Listing<'a> {
-    known: &'a Acquaintances,
+    page: &'a str,
     style: Style,
-    details: bool,
+    /// The proposals and settings that have had their card.
+    shown: HashSet<Id>,
+    /// Whether the user knows that an older daemon sends no cards.
+    has_hinted: bool,
     /// The widest cells of earlier parts, so that no column gets narrower. `None` before the first part.
-    widest: &'a mut Option<[String; 5]>,
+    widest: Option<[String; 5]>,
 }
 
-impl Listing<'_> {
-    fn render(&mut self, events: &[Row], reviews: &Reviews) -> String {
-        if self.details {
-            return self.table(events, reviews);
+impl<'a> Listing<'a> {
+    fn new(page: &'a str, style: Style) -> Listing<'a> {
+        Listing { page, style, shown: HashSet::new(), has_hinted: false, widest: None }
+    }
+
+    /// A card for each proposal, and a line for each other event.
+    fn cards(&mut self, context: &mut Context, events: &[Row]) -> String {
+        let found = timeline::event_cards(context, self.page, events);
+        let has_cards = found.is_some();
+        if !has_cards && !std::mem::replace(&mut self.has_hinted, true) {
+            context.hint("to read proposals as sentences, run `djdns serve --restart`");
         }
-        events.iter().map(|event| self.sentences(event, reviews)).collect()
+        let found = found.unwrap_or_default();
+
+        let known = Acquaintances::for_keys(context, self.page, &mentioned(events, &found));
+        let known = &known.with_replaced(&found.replaced_keys);
+        let cards = Cards::new(known, self.style);
+
+        let failures = HashMap::<_, _>::from_iter(found.failures.iter().copied());
+        let mut by_event: HashMap<Id, Vec<&Review>> = HashMap::new();
+        for (event, review) in &found.cards {
+            by_event.entry(*event).or_default().push(review);
+        }
+
+        let mut out = String::new();
+        for event in events {
+            let when =
+                event.time.map(|time| self.style.paint(Paint::Dim, &time.to_string()) + "  ");
+            let when = when.unwrap_or_default();
+
+            let reviews = by_event.remove(&event.id).filter(|_| event.kind != RowKind::Fork);
+            let is_on_card = match event.kind {
+                RowKind::Operation => has_cards && event.diff.is_empty(),
+                RowKind::Batch | RowKind::Ballot => has_cards,
+                RowKind::Presence => self.shown.contains(&event.id),
+                _ => reviews.is_some(),
+            };
+            for review in reviews.into_iter().flatten() {
+                if self.shown.insert(review.id) {
+                    out += &format!("{when}{}", card(&cards, review, failures.get(&review.id)));
+                }
+            }
+            if !is_on_card {
+                out += &format!("{when}{}\n", line(event, known));
+            }
+
+            for line in &event.diff {
+                out += &format!("    {}\n", diff_line(line, self.style));
+            }
+            for node in event.seal.iter().flat_map(|seal| &seal.voted_twice) {
+                out += &format!("    {}\n", voted_twice(node, known));
+            }
+            out += &evidence(event, known);
+        }
+        out
     }
 
-    /// The time of an event, and what happened.
-    fn sentences(&self, event: &Row, reviews: &Reviews) -> String {
-        let known = self.known;
-        let change = |id: Id, tense| {
-            let mut lines = sentences::lines(reviews.get(id)?, tense, known);
-            lines[0] += &format!(" (proposal {})", id.short());
-            Some(lines)
-        };
-        let lines = match (event.kind, &event.author, &event.seal) {
-            (RowKind::Operation | RowKind::Batch, ..) => change(event.id, Tense::Wanted),
-            (RowKind::Ballot, ..) => {
-                reviews.get(event.id).map(|vote| sentences::lines(vote, Tense::Done, known))
-            }
-            (RowKind::Presence, Some(key), _) => Some(vec![format!(
-                "{} updated their name, machines or lent vote",
-                known.person(key)
-            )]),
-            (RowKind::Founded, ..) => Some(vec!["the page was founded".to_owned()]),
-            (RowKind::Jump, ..) => {
-                Some(vec!["this machine fetched the page, without its earlier history".to_owned()])
-            }
-            (RowKind::Seal, _, Some(seal)) => {
-                let (shown, more) = seal.applied.split_at(seal.applied.len().min(APPLIED_SHOWN));
-                let mut lines = vec![match seal.applied.len() {
-                    0 => "the machines confirmed the page without a change".to_owned(),
-                    changes => format!("{} became final", counted(changes, "change")),
-                }];
-                lines.extend(shown.iter().filter_map(|(id, _)| change(*id, Tense::Done)).flatten());
-                lines.extend((!more.is_empty()).then(|| format!("and {} more", more.len())));
-                lines.extend(seal.voted_twice.iter().map(|node| voted_twice(node, known)));
-                Some(lines)
-            }
-            _ => None,
-        };
-        // Forks are compared by their ids.
-        let lines = lines.unwrap_or_else(|| {
-            vec![one_line(&clean(&format!(
-                "{} {}: {}",
-                String::from(event.kind),
-                event.id.short(),
-                event.summary(known.people())
-            )))]
-        });
-        let when = event
-            .time
-            .map_or(String::new(), |time| self.style.paint(Paint::Dim, &time.to_string()) + "  ");
-        let mut out = format!("{when}{}\n", lines.join("\n    "));
-        out.extend(event.diff.iter().map(|line| format!("    {}\n", diff_line(line, self.style))));
-        out + &evidence(event, known)
-    }
+    fn table(&mut self, context: &mut Context, events: &[Row]) -> Result<String> {
+        let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
+        let reviews = &context.reviews(self.page, changes)?;
+        let known = &context.people();
 
-    fn table(&mut self, events: &[Row], reviews: &Reviews) -> String {
-        let (known, style, is_first) = (self.known, self.style, self.widest.is_none());
+        let style = self.style;
+        let is_first = self.widest.is_none();
         let widest = self.widest.get_or_insert_default();
         let mut table = Table::new(["WHEN", "WHAT", "ID", "BY", "CONTENT"]);
         let mut add = |[when, kind, id, by, content]: [String; 5]| {
@@ -219,7 +223,44 @@ impl Listing<'_> {
             }
             out += &evidence(event, known);
         }
-        out
+        Ok(out)
+    }
+}
+
+/// The card of a proposal, with its id, or of a member's settings, which have no votes.
+fn card(cards: &Cards<'_>, review: &Review, failure: Option<&ProposalState>) -> String {
+    let mut title = sentences::line(&review.sentence(cards.known.reader()), cards.known);
+    if review.votes.is_some() {
+        title += &format!(" (proposal {})", review.id.short());
+    }
+
+    let failure = failure.map(|state| format!("  It {}.\n", standing::state(*state, None)));
+    format!("{title}\n{}{}", cards.body(review), failure.unwrap_or_default())
+}
+
+/// An event that is on no card.
+fn line(event: &Row, known: &Acquaintances) -> String {
+    match (event.kind, &event.author, &event.seal) {
+        (RowKind::Presence, Some(key), _) => {
+            format!("{} updated their name, machines or lent vote", known.person(key))
+        }
+        (RowKind::Founded, ..) => "the page was founded".to_owned(),
+        (RowKind::Jump, ..) => {
+            "this machine fetched the page, without its earlier history".to_owned()
+        }
+        (RowKind::Seal, _, Some(seal)) => match seal.applied.len() {
+            0 => "the machines confirmed the page without a change".to_owned(),
+            _ if matches!(event.contents, Contents::Seal { operations: 0, .. }) => {
+                "settings of members became final".to_owned()
+            }
+            changes => format!("{} became final", counted(changes, "change")),
+        },
+        // Forks are compared by their ids.
+        _ => {
+            let kind = String::from(event.kind);
+            let summary = event.summary(known.people());
+            one_line(&clean(&format!("{kind} {}: {summary}", event.id.short())))
+        }
     }
 }
 

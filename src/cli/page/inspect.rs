@@ -203,6 +203,7 @@ impl List {
             let page = &row.page;
             // A light copy knows none of these numbers.
             let is_known = page.damaged.is_none() && row.light.is_none();
+            let proposals = context.count_proposals(Some(&page.page_id), page.open_operations);
             let figure = |n: String| number(if is_known { n } else { String::new() });
             table.row([
                 text(if details { page.name.clone() } else { bare(&page.name) })
@@ -210,7 +211,7 @@ impl List {
                 text(short(&page.page_id)),
                 figure(page.entries.to_string()),
                 figure(page.soft_entries.to_string()),
-                figure(page.open_operations.to_string()),
+                figure(proposals.to_string()),
                 figure(page.participants.to_string()),
                 text(row.remarks()).painted(Paint::Notice),
             ]);
@@ -260,7 +261,8 @@ impl Show {
         }
         row("state root", report.state_root.clone());
         row("entries", format!("{} final, {} not final yet", page.entries, page.soft_entries));
-        row("proposals", page.open_operations.to_string());
+        let proposals = context.count_proposals(Some(&page.page_id), page.open_operations);
+        row("proposals", proposals.to_string());
         row(
             "participants",
             format!("{}, with a total power of {}", page.participants, report.total_power),

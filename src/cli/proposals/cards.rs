@@ -2,10 +2,13 @@
 //!
 //! With `--details`, commands print tables instead.
 
+use std::sync::LazyLock;
+
 use super::diff_paint;
 use crate::{
     api::{
         item::Item,
+        people::OwnProposal,
         proposal::any_awaits_seal,
         report::machines::PageMachines,
         review::FinalChange,
@@ -17,16 +20,18 @@ use crate::{
         sentences,
     },
     client::{
-        Batch, Petition, Proposal, ProposalState, Result, review::Reviews, signing::Acquaintances,
+        Batch, Petition, Proposal, ProposalState, Result, notices::Objected, review::Reviews,
+        signing::Acquaintances,
     },
     clock,
     limits::REVIEW_PARTS_MAX,
     text::{
-        change::{diff, quoted},
+        change::{diff, key_text, own_proposal, quoted},
+        plain_text::list_item,
         proposal::states,
         request,
         review::standing,
-        sentence::words,
+        sentence::{Reader, words},
         shell_word::typed_page,
     },
     time::{left, since},
@@ -38,7 +43,13 @@ pub struct Cards<'a> {
     pub style: Style,
 }
 
-impl Cards<'_> {
+impl<'a> Cards<'a> {
+    /// For cards whose reviews the caller passes.
+    pub fn new(known: &'a Acquaintances, style: Style) -> Cards<'a> {
+        static NONE: LazyLock<Reviews> = LazyLock::new(Reviews::default);
+        Cards { known, reviews: &NONE, style }
+    }
+
     /// A card for each item. `None` if an item has no review.
     pub fn all(
         &self,
@@ -105,8 +116,9 @@ impl Cards<'_> {
         }
         out += &self.conflicts(Item::Batch(batch));
 
+        let has_effect = batch.states.iter().any(|(state, _)| state.is_accepted());
         let state = match batch.states[..] {
-            _ if batch.is_stranded => standing::INCOMPLETE.to_owned(),
+            _ if batch.is_stranded && !has_effect => standing::INCOMPLETE.to_owned(),
             [(only, _)] if only != ProposalState::Unknown => {
                 standing::state(only, batch.expires_in)
             }
@@ -127,7 +139,13 @@ impl Cards<'_> {
 
     /// The sentence with its notes, the files of a site, and the votes.
     pub fn change(&self, review: &Review) -> String {
-        let mut out = sentences::paragraph(review, self.known, self.style);
+        let sentence = sentences::line(&review.sentence(self.known.reader()), self.known);
+        format!("{}\n{}", self.style.paint(Paint::Bold, &sentence), self.body(review))
+    }
+
+    /// All that a card has below its first line: the changes, the notes, and the votes with their reasons.
+    pub fn body(&self, review: &Review) -> String {
+        let mut out = sentences::contents(review, self.known, self.style);
         for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::site_files) {
             let line = self.style.paint(diff_paint(&line), &clean(line.to_string().trim_start()));
             out += &format!("  {line}\n");
@@ -146,6 +164,40 @@ impl Cards<'_> {
         let state = format!("{} is final since {since}", change.review.id.short());
         let known = &self.known.with_replaced(&change.replaced_keys);
         Cards { known, ..*self }.change(&change.review) + &self.lines(Paint::Dim, &state)
+    }
+
+    /// The user's proposal that has failed or is held up, with the cause and the command that takes it further.
+    pub fn setback(&self, own: &OwnProposal) -> String {
+        let author = key_text(own.change.author);
+        let reader = Reader { people: self.known.people(), own: Some(&author) };
+        let lines = own_proposal::setback(own).into_iter().map(|text| text.line(reader));
+        let lines = Vec::from_iter(lines).join("\n");
+
+        let mut out = self.style.paint(Paint::Notice, &list_item(&lines));
+        out += &self.body(&own_proposal::card(own));
+        out + &self.lines(Paint::Notice, &own_proposal::remedy(own).unwrap_or_default())
+    }
+
+    /// The user's open proposal that a member has rejected.
+    pub fn objected(&self, Objected { page, review, .. }: &Objected) -> String {
+        let id = review.id.short();
+        let withdraw = format!("djdns vote {} {id} --withdraw", typed_page(page));
+        let last_line = format!(
+            "{id} waits for votes. Correct it with a new change, or take it back: `{withdraw}`"
+        );
+
+        let mut out = self.style.paint(Paint::Notice, &list_item(own_proposal::OBJECTION));
+        out += &format!("  {}", self.change(review));
+        out + &self.lines(Paint::Dim, &last_line)
+    }
+
+    /// A proposal that waits for votes or for its seal, as an item of a list.
+    pub fn waiting(&self, review: &Review) -> String {
+        let is_accepted = review.votes.as_ref().is_some_and(|votes| votes.is_accepted);
+        let state =
+            if is_accepted { "has its votes, and is not final yet" } else { "waits for votes" };
+        let last_line = format!("{} {state}", review.id.short());
+        format!("- {}{}", self.change(review), self.lines(Paint::Dim, &last_line))
     }
 
     /// The text that a person wrote with a request.

@@ -34,7 +34,17 @@ pub(super) struct Sent {
 }
 
 fn entry(item: &NewsItem) -> Id {
-    Id::hash(&[item.id.as_bytes(), item.kind.topic().as_bytes()])
+    let topic = item.kind.topic().as_bytes();
+    match &item.kind {
+        // A corrected batch can inherit a rejection, which is no news again.
+        NewsKind::Objection { ballot, .. } => Id::hash(&[ballot.as_bytes(), topic]),
+        // A summary is repeated when ten times as many members object.
+        NewsKind::Objections { voters } => {
+            let digits = voters.checked_ilog10().unwrap_or(0);
+            Id::hash(&[item.id.as_bytes(), topic, &digits.to_be_bytes()])
+        }
+        _ => Id::hash(&[item.id.as_bytes(), topic]),
+    }
 }
 
 impl Sent {

@@ -224,6 +224,7 @@ impl<'c> Watcher<'c> {
         clubs.extend(self.client.name_news(&keys)?);
         clubs.extend(self.client.flow_news(&keys)?);
         if !keys.is_empty() {
+            clubs.extend(self.client.objection_news(&keys));
             clubs.extend(self.client.membership_news(&keys)?);
             clubs.extend(self.client.renewal_news()?);
         }

@@ -144,6 +144,14 @@ const djdns = (() => {
     }
   }
 
+  /** The ids of the cards that can take the focus if a vote moves its own card away: the later cards, and then that card. */
+  function placesAfter(form) {
+    const own = form?.closest('.proposal');
+    if (!own) return [];
+    const cards = [...live.querySelectorAll('.proposal')];
+    return [...cards.slice(cards.indexOf(own) + 1), own].map((card) => card.id);
+  }
+
   function setLoading(is) {
     root.classList.toggle('loading', is);
     main.ariaBusy = is ? 'true' : null;
@@ -168,6 +176,7 @@ const djdns = (() => {
       }
       shownUrl = withoutHash(url);
       isRefused = page.querySelector('main[data-refused]') !== null;
+      const places = placesAfter(form);
       showFrame(page);
       (stays ? morph : replace)(live, page.getElementById('live'));
       replace(outcome, page.getElementById('outcome'));
@@ -175,7 +184,10 @@ const djdns = (() => {
       tell('');
       if (isRefused) showRefusal();
       else if (form?.isConnected) finish(form);
-      if (!main.contains(document.activeElement)) main.focus({ preventScroll: true });
+      if (!main.contains(document.activeElement)) {
+        const card = stays ? places.map((id) => document.getElementById(id)).find(Boolean) : null;
+        (card ?? main).focus({ preventScroll: true });
+      }
       repeatOutcome();
       swapped();
     } catch {

@@ -36,7 +36,7 @@ impl Cards<'_, '_> {
             Item::Operation(one) => {
                 (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
             }
-            Item::Petition(one) => (one.author, one.asks_to(), vec![(one.id, &one.lines[..])]),
+            Item::Petition(one) => (one.author, one.aim(), vec![(one.id, &one.lines[..])]),
             Item::Batch(batch) => {
                 let diffs = batch.first.iter().map(|one| (one.id, &one.lines[..])).collect();
                 (batch.author, format!("{} changes", batch.size()), diffs)
@@ -45,21 +45,19 @@ impl Cards<'_, '_> {
         let (author, expires_in) = (&author.to_string(), item.expires_in());
         let votes = review.and_then(|review| review.votes.as_ref());
         let own = votes.map_or(&[][..], |votes| &votes.own);
-        let reason = match item {
-            Item::Petition(petition) => Some(&petition.message),
-            _ => votes.and_then(|votes| {
-                let mut voters = votes.agreed.named.iter().chain(&votes.against.named);
-                voters.find(|voter| voter.key == *author).map(|voter| &voter.reason)
-            }),
+        let message = match item {
+            Item::Petition(petition) => petition.message.as_str(),
+            _ => "",
         };
+        let is_taken_back = review.is_some_and(|review| review.is_taken_back);
         let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
         // The lines of a request have all its names.
         let is_several = matches!(item, Item::Petition(petition) if petition.parts.len() > 1);
         let records = contents::records(review.filter(|_| !is_several), &diffs);
         html! {
-            article .card .proposal id={ "p" (id.short()) } {
+            article .card .proposal id={ "p" (id.short()) } tabindex="-1" {
                 header {
-                    (avatar(&voice.name(author)))
+                    (avatar(&voice.name(review.map_or(author.as_str(), Review::wanted_by))))
                     div {
                         h3 {
                             @match review {
@@ -73,7 +71,7 @@ impl Cards<'_, '_> {
                         }
                     }
                 }
-                @if let Some(reason) = reason.filter(|reason| !reason.is_empty()) { blockquote { (plain(reason)) } }
+                @if !message.is_empty() { blockquote { (plain(message)) } }
                 @match review {
                     Some(review) => { (self.contents(item, review)) }
                     // Without a sentence, the records are all that a voter can read.
@@ -82,7 +80,7 @@ impl Cards<'_, '_> {
                 @if let Item::Petition(petition) = item { (contents::notes(voice, &request::notes(petition), true)) }
                 (self.conflicts(item))
                 @if let Item::Operation(operation) = item { (self.remarks(operation)) }
-                @if let Some(votes) = votes { (tally(voice, votes, author)) }
+                @if let Some(votes) = votes { (tally(voice, votes)) }
                 (forms::own_votes(voice, own))
                 @match item {
                     Item::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
@@ -98,8 +96,9 @@ impl Cards<'_, '_> {
                             a href={ (link("page", &[("id", self.place.id)])) "#p" (batch.short()) } { "See the whole proposal" }
                         }
                     }
-                    _ => { @if expires_in.is_some() { (forms::vote(self.console, self.place, &id.to_string(), own)) } }
+                    _ => { @if expires_in.is_some() { (forms::vote(self.console, self.place, &id.to_string(), own, is_taken_back)) } }
                 }
+                @if !is_taken_back { (self.correction(item, author)) }
                 footer {
                     @if review.is_some() && !records.0.is_empty() { (fold(records_title(item), records)) }
                     (self.command(item))
@@ -118,6 +117,26 @@ impl Cards<'_, '_> {
             }
             (Features::proposal_parts(review, self.media))
         }
+    }
+
+    /// The link by which the user corrects her own proposal of names.
+    fn correction(&self, item: Item<'_>, author: &str) -> Markup {
+        if self.place.seats.iter().all(|seat| seat.key != author) {
+            return html! {};
+        }
+
+        let names = Vec::from_iter(item.awaited_names().into_iter().take(2));
+
+        let page = ("id", self.place.id);
+        let (address, label) = match &names[..] {
+            [] => return html! {},
+            [name] => {
+                let name = name.to_string();
+                (link("page", &[page, ("show", "name"), ("name", &name)]), "Correct this proposal")
+            }
+            _ => (link("page", &[page]) + "#names", "Correct one of its names"),
+        };
+        html! { p { a href=(address) { (label) } } }
     }
 
     fn conflicts(&self, item: Item<'_>) -> Markup {
@@ -158,7 +177,7 @@ impl Cards<'_, '_> {
                     }
                 }
                 Outvoted => { p .dim .small { "Another change of the same name takes precedence. To apply this change as well, propose it again." } }
-                Withdrawn => { p .dim .small { "The author withdrew this. An approval opens it again." } }
+                Withdrawn => { p .dim .small { "An approval opens this proposal again." } }
                 Waiting | Faulty => {
                     @let title = if state == Waiting { "This waits for another change" } else { "This change is not possible" };
                     (notice(Tone::Dim, title, fold("Details", html! { p { (sentence(&operation.cause.to_string())) } })))

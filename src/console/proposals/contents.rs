@@ -6,6 +6,7 @@ use super::Voice;
 use crate::{
     api::{
         change::{Line, SiteChange, Tense},
+        review::Votes,
         sentence::{Note, Review},
     },
     console::{
@@ -27,6 +28,22 @@ pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
         @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.text(part)) } } } }
         (notes(voice, &review.description.notes, review.tense == Tense::Wants))
     }
+}
+
+/// All that a row shows below the sentence of a proposal: the votes with their reasons, the parts and the notes.
+pub fn body(voice: Voice<'_>, review: &Review) -> Markup {
+    let votes = review.votes.iter().flat_map(|votes| [votes.cast(), votes.outlook()]).flatten();
+    let votes = Vec::from_iter(votes);
+    html! {
+        @if !votes.is_empty() { p { (voice.texts(&votes)) } }
+        @if let Some(votes) = &review.votes { (reasons(voice, votes)) }
+        (details(voice, review))
+    }
+}
+
+/// The reasons that voters gave, each after its voter.
+pub fn reasons(voice: Voice<'_>, votes: &Votes) -> Markup {
+    html! { @for reason in votes.reasons() { blockquote { (voice.text(&reason)) } } }
 }
 
 /// The consequences as a list, and then the warnings. Once a proposal is not open, its warnings ask for nothing.

@@ -48,7 +48,15 @@ pub fn own_votes(voice: Voice<'_>, own: &[(String, Choice)]) -> Markup {
 }
 
 /// The form that votes. `own` are the votes of the user's keys. Once all have voted, the form is folded away.
-pub fn vote(console: &Console<'_>, place: Place<'_>, id: &str, own: &[(String, Choice)]) -> Markup {
+///
+/// `is_taken_back`: the card says that the author no longer wants the proposal.
+pub fn vote(
+    console: &Console<'_>,
+    place: Place<'_>,
+    id: &str,
+    own: &[(String, Choice)],
+    is_taken_back: bool,
+) -> Markup {
     let choice = |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.key).map(|(_, it)| *it);
     let mut seats = place.seats.to_vec();
     seats.sort_by_key(|seat| choice(seat).is_some());
@@ -69,9 +77,10 @@ pub fn vote(console: &Console<'_>, place: Place<'_>, id: &str, own: &[(String, C
     let fields = html! {
         form .vote method="post" action="do" {
             (target(place, id)) (form.marker()) (form.signature(&seats))
+            @if is_taken_back { (hidden("anyway", "on")) }
             details .fold open[form.is_refused() && !form.value("reason", "").is_empty()] { summary { "Add a reason" } div { (reason) } }
             div .buttons {
-                @if only != Some(Choice::Approve) { button name="act" value="approve" { (icon(Icon::Check)) "Approve" } }
+                @if only != Some(Choice::Approve) { button name="act" value="approve" { (icon(Icon::Check)) "Approve" @if is_taken_back { " anyway" } } }
                 @if only != Some(Choice::Reject) { button .secondary name="act" value="reject" { (icon(Icon::Cross)) "Reject" } }
                 @if !own.is_empty() { button .quiet name="act" value="withdraw" { "Withdraw my vote" } }
             }

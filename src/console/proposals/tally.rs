@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::Voice;
+use super::{Voice, contents::reasons};
 use crate::{
     api::review::{Group, Needed, Voter, Votes},
     console::{
@@ -12,14 +12,12 @@ use crate::{
     text::sentence::{count, number},
 };
 
-/// `author` is the key whose reason the card shows elsewhere.
-pub fn tally(voice: Voice<'_>, votes: &Votes, author: &str) -> Markup {
+pub fn tally(voice: Voice<'_>, votes: &Votes) -> Markup {
     let groups = [
         (&votes.agreed, "Agreed", "good", Icon::Check),
         (&votes.against, "Against", "bad", Icon::Cross),
         (&votes.missing, "Not voted", "dim", Icon::Clock),
     ];
-    let voters = votes.agreed.named.iter().chain(&votes.against.named);
     html! {
         div .tally .stack {
             dl {
@@ -34,9 +32,7 @@ pub fn tally(voice: Voice<'_>, votes: &Votes, author: &str) -> Markup {
                 p .outlook { (voice.texts(&votes.outlook())) }
             }
             @for vote in &votes.lent { p .outlook { (voice.text(&vote.text())) } }
-            @for voter in voters.filter(|voter| voter.key != author && !voter.reason.is_empty()) {
-                blockquote { strong { (name(voice, &voter.key)) ":" } " " (plain(&voter.reason)) }
-            }
+            (reasons(voice, votes))
         }
     }
 }

@@ -30,13 +30,7 @@ pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String 
         Choice::Withdraw => "You withdrew your vote on ",
     };
     describe(client, page, id, "Your vote is recorded.", &|review| {
-        words![
-            verb,
-            Word::Possessive(review.author.clone()),
-            " proposal ",
-            review.description.aim(),
-            "."
-        ]
+        words![verb, review.noun(), review.description.aim(), "."]
     })
 }
 

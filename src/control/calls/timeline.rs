@@ -4,7 +4,9 @@ use crate::{
     api::{
         change::{Change, UndoneWork},
         internal::{InternalAnswer, InternalRequest},
-        timeline::{LastChange, ProposedEntry, Seen, TimelineAnswer, TimelineRequest, Unseen},
+        timeline::{
+            EventCards, LastChange, ProposedEntry, Seen, TimelineAnswer, TimelineRequest, Unseen,
+        },
     },
     control::calls::declare_calls,
     id::Id,
@@ -17,6 +19,9 @@ declare_calls! {
     last_change(page: Id, owner: Owner) -> Option<Box<LastChange<Change>>>
         = InternalRequest::Timeline(TimelineRequest::LastChange(page, owner)),
         InternalAnswer::Timeline(TimelineAnswer::LastChange(change)) => change;
+    events(page: &str, events: Vec<Id>) -> EventCards
+        = InternalRequest::Timeline(TimelineRequest::Events(page.into(), events)),
+        InternalAnswer::Timeline(TimelineAnswer::Events(cards)) => cards;
     unseen(keys: Vec<PublicKey>, seen: Vec<Seen>, count: usize) -> Vec<Unseen<Change>>
         = InternalRequest::Timeline(TimelineRequest::Unseen { keys, seen, count }),
         InternalAnswer::Timeline(TimelineAnswer::Unseen(pages)) => pages;

@@ -22,4 +22,6 @@ declare_calls! {
         = InternalRequest::Vote(VoteRequest::Tally(request)), InternalAnswer::Vote(VoteAnswer::Tally(report)) => report;
     count_awaited(page: &str) -> usize
         = InternalRequest::Vote(VoteRequest::CountAwaited(page.into())), InternalAnswer::Vote(VoteAnswer::Awaited(count)) => count;
+    count_open(page: Option<String>) -> usize
+        = InternalRequest::Vote(VoteRequest::CountOpen(page)), InternalAnswer::Vote(VoteAnswer::Awaited(count)) => count;
 }

@@ -65,7 +65,7 @@ fn open_state(proposal: &Open, state: &State) -> ProposalState {
     }
 }
 
-fn closed_state(outcome: Outcome) -> ProposalState {
+pub(super) fn closed_state(outcome: Outcome) -> ProposalState {
     match outcome {
         Outcome::Sealed(_) => ProposalState::Sealed,
         Outcome::Superseded { .. } => ProposalState::Superseded,

@@ -33,7 +33,7 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Diff, EntryChange, Remark, Tense},
+        change::{Change, Content, Diff, EntryChange, Remark, Tense, Withdrawal},
         links::{CheckedLink, LinkCheck, NewLink, SealChange},
         request::{Answer, Changes, Failure},
         review::{ReplacedKey, ReviewAnswer, ReviewRequest},
@@ -232,6 +232,7 @@ impl<'a> Reviewer<'a> {
             remarks: Vec::new(),
             dead_targets: Vec::new(),
             undoes: Vec::new(),
+            withdrawal: None,
         }
     }
 
@@ -331,7 +332,7 @@ impl<'a> Reviewer<'a> {
     fn remainder(&self, statement: &Statement) -> Option<Vec<Id>> {
         let batch = statement.as_batch()?;
         let item = AgendaItem::find(self.page, &statement.id())?;
-        if !item.is_stranded() {
+        if !item.is_stranded() && item.correction().is_none() {
             return item.remainder();
         }
 
@@ -411,10 +412,23 @@ impl<'a> Reviewer<'a> {
             }
         }
         change.votes = votes::of(self, &open, viewers);
+        if open.iter().all(|proposal| self.page.is_disowned(proposal)) {
+            let ballot = open.first().and_then(|proposal| proposal.own_cast());
+            change.withdrawal = ballot.map(|cast| votes::withdrawal(&cast.ballot));
+        }
+
+        let item = AgendaItem::find(self.page, &id);
+        let is_corrected = item.as_ref().is_some_and(|item| item.correction().is_some());
+        if is_corrected {
+            change.tense = Tense::Wanted;
+            change.withdrawal = Some(Withdrawal::Replaced);
+        }
         if let Some(votes) = &mut change.votes
-            && AgendaItem::find(self.page, &id).is_some_and(|item| item.is_stranded())
+            && item.is_some_and(|item| {
+                is_corrected || item.is_stranded() || item.operations.is_empty()
+            })
         {
-            // More votes would not help.
+            // More votes would not help, or are not wanted.
             votes.needed = None;
             votes.is_accepted = false;
         }

@@ -276,6 +276,9 @@ fn respond_internal(
         InternalRequest::MembershipNews(keys) => {
             return Ok(Answer::News(super::membership_news::collect(api.node, &keys)));
         }
+        InternalRequest::Objections(keys) => {
+            return Ok(Answer::News(super::objections::collect(api.node, &keys)));
+        }
         InternalRequest::OverriddenVotes(keys) => {
             return Ok(Answer::News(super::overridden_votes::collect(api.node, &keys)));
         }

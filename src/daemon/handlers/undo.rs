@@ -136,13 +136,8 @@ fn has_passed(page: &Governance, proposal: &Proposal) -> bool {
     matches!(page.state(proposal), State::Ratified | State::Passed)
 }
 
-/// Whether a member has withdrawn a vote on a proposal, or has voted against it.
-fn is_disowned(proposal: &Proposal, member: &PublicKey) -> bool {
-    proposal.cast().any(|(voter, cast)| voter == member && cast.choice != Choice::Approve)
-}
-
 fn is_taken_back(page: &Governance, statement: &Statement) -> bool {
-    let is_back = |it: &Proposal| is_disowned(it, &statement.author()) && !has_passed(page, it);
+    let is_back = |it: &Proposal| page.is_disowned(it) && !has_passed(page, it);
     operations(statement).iter().all(|id| page.proposal(id).is_some_and(is_back))
 }
 
@@ -155,7 +150,7 @@ fn step(
     let (ids, author) = (operations(statement), statement.author());
     let is_open = |it: &&Proposal| {
         matches!(page.state(it), State::Open | State::Outvoted(_) | State::Waiting)
-            && !is_disowned(it, &author)
+            && !page.is_disowned(it)
     };
     let open: Vec<&Proposal> =
         ids.iter().filter_map(|id| page.proposal(id)).filter(is_open).collect();

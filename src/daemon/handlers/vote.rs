@@ -5,6 +5,7 @@ mod coverage;
 use self::coverage::Coverage;
 use super::{
     Api, keys, machines, petitions, problems, proposal_list, proposals, review, statements,
+    survey::Survey,
 };
 use crate::{
     api::{
@@ -18,7 +19,7 @@ use crate::{
             VoteAnswer, VoteRequest,
         },
     },
-    governance::{Governance, owners::direct},
+    governance::{Governance, agenda, owners::direct},
     key::RawKey,
     limits::BALLOT_ROWS_MAX,
 };
@@ -44,6 +45,13 @@ pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, F
         VoteRequest::Tally(request) => VoteAnswer::Tally(tally(api, request)?),
         VoteRequest::CountAwaited(page) => {
             VoteAnswer::Awaited(problems::awaiting_votes(&api.node.select(&page)?).len())
+        }
+        VoteRequest::CountOpen(page) => {
+            let pages = match page {
+                Some(page) => vec![api.node.select(&page)?],
+                None => Survey::of(api).own,
+            };
+            VoteAnswer::Awaited(pages.iter().map(|page| agenda::of(page).len()).sum())
         }
     })
 }
@@ -89,9 +97,18 @@ fn prepare(
     covered.extend(companions.iter().map(|companion| companion.id));
     coverage.note_parts(page, voter, &covered);
 
-    let Coverage { remainders, cautions } = coverage;
+    let Coverage { remainders, cautions, partial, taken_back, own_corrections } = coverage;
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
-    Ok(Ok(Box::new(BallotDraft { targets, companions, remainders, cautions, draft })))
+    Ok(Ok(Box::new(BallotDraft {
+        targets,
+        companions,
+        remainders,
+        cautions,
+        partial,
+        taken_back,
+        own_corrections,
+        draft,
+    })))
 }
 
 /// The petition that a voter has taken for a proposal.

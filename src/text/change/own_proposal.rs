@@ -4,14 +4,13 @@ use super::{describe, key_text};
 use crate::{
     api::{
         people::{BatchParts, OwnProposal, Setback},
-        review::Votes,
-        sentence::{Text, Word},
+        sentence::{Review, Text, Word},
     },
     text::{sentence::words, shell_word::typed_page},
     util::plural::agree,
 };
 
-/// The sentences about a setback: first what happened, then why.
+/// The sentences about a setback: first what happened, then why. Who has voted is left to the [`card`].
 pub fn setback(own: &OwnProposal) -> Vec<Text> {
     let cause = match &own.cause {
         Some(cause) => {
@@ -30,7 +29,11 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
             "has its votes, but has to wait",
             words!["It builds on ", cause, ", which still needs votes."],
         ),
-        Setback::Rejected => ("was rejected", rejection(votes)),
+        // The page forgets the voters of a proposal that has ended.
+        Setback::Rejected if votes.is_none() => {
+            ("was rejected", "Too many members voted against it.".into())
+        }
+        Setback::Rejected => ("was rejected", Text::default()),
         Setback::Outranked => {
             ("will be dropped", words!["It conflicts with ", cause, ", which takes precedence."])
         }
@@ -67,10 +70,24 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
         }
     };
     let headline = words!["Your proposal ", describe(&own.change).aim(), " ", result, "."];
-    let outlook =
-        votes.filter(|_| own.setback.awaits_votes()).map(Votes::outlook).unwrap_or_default();
-    [headline, reason].into_iter().chain(progress(own)).chain(outlook).collect()
+    let reason = Some(reason).filter(|reason| !reason.is_empty());
+    [headline].into_iter().chain(reason).chain(progress(own)).collect()
 }
+
+/// The changes and the votes of a proposal with a setback.
+pub fn card(own: &OwnProposal) -> Review {
+    let mut review = Review::of(own.change.clone());
+
+    // Unless votes would help, the missing votes and the consequences of passing do not matter.
+    if !own.setback.awaits_votes() {
+        review.description.notes.clear();
+        review.votes.iter_mut().for_each(|votes| votes.needed = None);
+    }
+    review
+}
+
+/// The heading above the card of an open proposal that a member has rejected, for its author.
+pub const OBJECTION: &str = "Your proposal has an objection. It can still pass.";
 
 /// How much of a batch has taken effect, if any has.
 fn progress(own: &OwnProposal) -> Option<Text> {
@@ -102,15 +119,4 @@ pub fn retry_action(own: &OwnProposal) -> &'static str {
         _ if own.parts.in_effect > 0 => "Complete it",
         _ => "Propose it again",
     }
-}
-
-/// The page forgets the voters of a proposal that has ended.
-fn rejection(votes: Option<&Votes>) -> Text {
-    let Some(against) =
-        votes.map(|votes| &votes.against).filter(|against| !against.named.is_empty())
-    else {
-        return "Too many members voted no.".into();
-    };
-    let people = against.named.iter().map(|voter| Word::Person(voter.key.clone()).into());
-    words![Text::list(people, against.more, "and"), " voted no."]
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{bare_ascii, diff::data_text, key_text, name, quoted};
 use crate::{
     api::{
-        change::{EntryEffect, PageContext},
+        change::{EntryChange, EntryEffect, PageContext},
         sentence::{Clause, Description, Text, Word},
     },
     key::PublicKey,
@@ -30,20 +30,15 @@ const TTL_NOTED: u32 = 86_400;
 /// Never empty, unless only music changes.
 pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> Description {
     let changed = &effect.entry;
-    let (owner, before, after) = (&changed.owner, changed.known_before(), &changed.after);
-    let entry = Entry { page, effect, owner, name: name(&page.name, owner), before, after };
+    let entry = Entry::new(page, effect);
+    let Entry { owner, after, .. } = entry;
     let types = changed.changed_types();
+    let families = families(changed);
+
     let mut description = Description::default();
-    // Addresses of both families read as one list.
-    let family =
-        |rtype: &RecordType| if *rtype == RecordType::AAAA { RecordType::A } else { *rtype };
-    let families: BTreeSet<RecordType> =
-        types.iter().filter(|rtype| !rtype.is_music()).map(family).collect_tree();
     let is_plain = families.iter().all(|rtype| !rtype.is_private());
     if after.is_empty() && is_plain && (!families.is_empty() || types.is_empty()) {
-        let held = families.iter().map(|rtype| entry.things(*rtype, &records(before, *rtype)));
-        let held = Text::list(held, 0, "and");
-        let with = if held.is_empty() { held } else { words![", with ", held] };
+        let with = with_records(page, effect);
         description.clauses.push(Clause::act("remove", words![entry.name.clone(), with]));
     } else if types.is_empty() {
         let rest = words![entry.name.clone(), " with its current records"];
@@ -68,6 +63,22 @@ pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> Description 
         ]);
     }
     description
+}
+
+/// The records of a removed name, as words that follow the name: ", with the address 192.0.2.1".
+pub(super) fn with_records(page: &PageContext, effect: &EntryEffect) -> Text {
+    let entry = Entry::new(page, effect);
+    let held = families(&effect.entry).into_iter();
+    let held = held.map(|rtype| entry.things(rtype, &records(entry.before, rtype)));
+
+    let held = Text::list(held, 0, "and");
+    if held.is_empty() { held } else { words![", with ", held] }
+}
+
+/// The changed types, without music. Addresses of both families read as one list, so A stands for AAAA as well.
+fn families(change: &EntryChange) -> BTreeSet<RecordType> {
+    let family = |rtype| if rtype == RecordType::AAAA { RecordType::A } else { rtype };
+    change.changed_types().into_iter().filter(|rtype| !rtype.is_music()).map(family).collect_tree()
 }
 
 type Record<'a> = (RecordType, &'a [u8]);
@@ -95,7 +106,13 @@ struct Entry<'a> {
     after: &'a RecordSets,
 }
 
-impl Entry<'_> {
+impl<'a> Entry<'a> {
+    fn new(page: &'a PageContext, effect: &'a EntryEffect) -> Entry<'a> {
+        let EntryChange { owner, after, .. } = &effect.entry;
+        let before = effect.entry.known_before();
+        Entry { page, effect, owner, name: name(&page.name, owner), before, after }
+    }
+
     fn describe(&self, rtype: RecordType, description: &mut Description) {
         let (before, after) = (records(self.before, rtype), records(self.after, rtype));
         let (removed, added) = (without(&before, &after), without(&after, &before));

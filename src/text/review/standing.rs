@@ -12,6 +12,7 @@ use crate::{
         sentence::{Text, Word},
         vote::Caution,
     },
+    id::Id,
     key::PublicKey,
     text::{
         advice::Advice,
@@ -21,7 +22,7 @@ use crate::{
         shell_word::typed_page,
     },
     time::{Timestamp, lasted, left},
-    util::plural::agree,
+    util::plural::{agree, counted},
 };
 
 /// The state of a proposal, as the words after its id.
@@ -30,7 +31,7 @@ pub fn state(state: ProposalState, expires_in: Option<Duration>) -> String {
     let words = match (state, expires_in) {
         (Open, Some(time)) => return format!("is open for {}", left(time.as_secs())),
         (Open, None) => "is open",
-        (Withdrawn, _) => "was withdrawn. It reopens as soon as a member approves it",
+        (Withdrawn, _) => "was withdrawn",
         (Ratified, _) => "has taken effect, but is not final yet",
         (Passed, _) => "has enough votes, and takes effect when it is final",
         (Outvoted, _) => "has lost against another proposal for the same name",
@@ -82,6 +83,36 @@ pub fn caution(caution: Caution, page: &str) -> String {
             rival.short()
         ),
     }
+}
+
+/// The warning about an approval that covers only the rest of a batch.
+pub fn partial_vote(batch: Id, changes: usize) -> String {
+    format!(
+        "your vote covers only {} of {}, because its other changes were withdrawn or have failed\n\
+         Its author can propose the missing changes again",
+        counted(changes, "change"),
+        batch.short()
+    )
+}
+
+/// The warning for an author who takes back a batch that she has corrected.
+pub fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
+    format!(
+        "nothing has changed, because your correction {0} has replaced {1}\n\
+         To take the correction back: `djdns vote {2} {0} --withdraw`",
+        later.short(),
+        batch.short(),
+        typed_page(page)
+    )
+}
+
+/// The warning about an approval of a proposal that its author has taken back.
+pub fn taken_back(id: Id, author: &str) -> String {
+    format!(
+        "{author} has taken the proposal {} back\n\
+         With your approval it can still take effect, and the members read that you want it",
+        id.short()
+    )
 }
 
 /// Whose machine the accepted changes of a page wait for. `None` before signing begins.

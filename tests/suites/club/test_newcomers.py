@@ -37,7 +37,7 @@ class Newcomers(lab.Test):
         self.ask("oscar", self.ann, self.ben)
         admission = self.ann.json("admit", "ourclub", "oscar")["admitted"][0]["operation"]
         self.vote(self.ben, admission, "--reject")
-        lab.wait_for(lambda: "ben voted no" in self.ann.run("inbox"), "the notice")
+        lab.wait_for(lambda: "ben voted against" in self.ann.run("inbox"), "the notice")
         # Another change of the roster ends the proposal.
         self.vote(self.ben, self.ann.run("propose", "ourclub", "params", "soft_ttl_max=30", "-q"))
         for home in (self.ann, self.ben):

@@ -93,7 +93,7 @@ class Words(lab.Test):
         self.assertTrue(voted.startswith("ben made nas.ourclub point to 192.168.1.20\n"), voted)
         self.assertIn("ann: “fine”", voted)
         self.says(self.ann, "status", "ourclub  3 members, 1 change not final yet")
-        self.says(self.ann, "page history ourclub", f"(proposal {proposal})", "ann approved ben's proposal to make nas.ourclub")
+        self.says(self.ann, "page history ourclub", f"ben made nas.ourclub point to 192.168.1.20 (proposal {proposal})", "ann: “fine”")
 
     def test_details_and_scripts_get_the_rest(self):
         proposal = self.ben.run("propose", "ourclub", "set", "box", "A", "192.168.1.21")

@@ -27,7 +27,7 @@ class Rename(lab.Test):
     def test_why_offers_no_vote_on_one_half(self):
         ann = self.ann
         ann.go("why?name=nas.ourclub")
-        ann.sees("and storage.ourclub to point to 192.0.2.20", "See the whole proposal")
+        ann.sees("to rename nas.ourclub to storage.ourclub", "See the whole proposal")
         self.assertEqual(ann.js("return document.querySelectorAll('.proposal form').length"), 0)
 
     def test_a_lost_rename_is_one_notice_and_one_retry(self):
@@ -48,7 +48,7 @@ class Rename(lab.Test):
 
         ben.run("vote", "ourclub", *lab.wait_for(offered, "the new batch at ben's"))
         self.assertIn("192.0.2.20", ben.run("resolve", "storage.ourclub"))
-        self.assertIn("192.0.2.77", ben.run("resolve", "storage.ourclub"))
+        self.assertNotIn("192.0.2.77", ben.run("resolve", "storage.ourclub"))
 
 
 lab.main()

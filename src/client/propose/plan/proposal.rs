@@ -213,8 +213,9 @@ impl Proposing<'_> {
         let has_moved = !moved.is_empty();
 
         // So does the rest of a batch that she corrects. On its own, the rest of a rename would only delete the name.
+        // The rest also moves if she only drops a change, so that the earlier id does not stand for a part of its batch.
         let mut carried = Carried::default();
-        if can_batch && !targets.is_empty() {
+        if can_batch {
             carried = self.carry(work, taken.len())?;
         }
         let kept = carried.moved.len() + carried.renewed.len();
@@ -224,7 +225,7 @@ impl Proposing<'_> {
         moved.extend(carried.moved);
         statements.extend(carried.operations);
 
-        if is_batched || can_batch && targets.len() > 1 {
+        if is_batched || kept > 0 || can_batch && targets.len() > 1 {
             let batches = signing::batches(&work.draft, self.key, targets.clone())?;
             batch.batches = batches.iter().map(Statement::id).collect();
             statements.extend(batches);

@@ -2,10 +2,12 @@
 
 use super::start::admit_applicant;
 use crate::{
-    api::item::Item,
     client::{
-        Choice, Client, FoundingState, Id, Result, Reverted, propose::revert::Revert,
-        signing::Acquaintances, timeline::seen,
+        Choice, Client, FoundingState, Id, Result, Reverted,
+        propose::revert::Revert,
+        signing::Acquaintances,
+        timeline::seen,
+        vote::{Voted, Voting},
     },
     console::server::{
         command_line::{CommandLine, abbreviated},
@@ -27,9 +29,14 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 _ => Choice::Withdraw,
             };
             action(move |client, form| {
-                let tally = client.vote(&page, &[id], choice, &form.sign_options())?;
-                let items = Item::all(&tally.batches, &tally.proposals, &[]);
-                if choice == Choice::Approve && items.iter().any(|item| item.is_stranded()) {
+                if choice == Choice::Approve && !form.is_checked("anyway") {
+                    refuse_taken_back(client, &page, &id)?;
+                }
+
+                let options = form.sign_options();
+                let Voted { tally, is_cast, .. } =
+                    client.vote_and_describe(&page, &[id], choice, &options, Voting::default())?;
+                if !is_cast {
                     return Ok("Your vote was not cast.".to_owned());
                 }
 
@@ -82,6 +89,17 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
         }
         _ => Ok(None),
     }
+}
+
+/// Refuses an approval from a card that did not show yet that the author has taken the proposal back.
+fn refuse_taken_back(client: &mut Client, page: &str, id: &str) -> Result<(), Refusal> {
+    let Some(id) = Id::from_hex(id) else { return Ok(()) };
+    if client.reviews(page, [id])?.get(id).is_some_and(|review| review.is_taken_back) {
+        return Err(Refusal::new(
+            "your vote was not cast, because the author has taken this proposal back",
+        ));
+    }
+    Ok(())
 }
 
 /// Proposes to undo a final change. The messages name people and names, because the console shows no ids.

@@ -2,6 +2,7 @@
 //!
 //! A page forgets ballots when their operation ends. Only the log still has them.
 
+pub(super) mod events;
 pub(super) mod last_change;
 mod replaced_keys;
 pub(super) mod unseen;
@@ -12,7 +13,10 @@ use std::{
     ops::Range,
 };
 
-use super::{Found, Reviewer, cited_operations, lent, pages_of, votes::own_reason};
+use super::{
+    Found, Reviewer, cited_operations, lent, pages_of,
+    votes::{own_reason, withdrawal},
+};
 use crate::{
     api::{
         change::{Change, Content, Tense},
@@ -48,6 +52,7 @@ use crate::{
 
 /// A seal that applied something.
 struct Sealed {
+    id: Id,
     /// Its batches, and its first ballots.
     support: Vec<Id>,
     height: u64,
@@ -117,6 +122,7 @@ impl Tail {
         support.extend(ballots.into_iter().take(REVIEW_ENDED_MAX));
         if !operations.is_empty() || !presences.is_empty() {
             self.seals.push(Sealed {
+                id: seal.id(),
                 support,
                 height: seal.height,
                 time: Timestamp(seal.time),
@@ -195,8 +201,9 @@ impl Tail {
         newest
     }
 
-    /// The votes on an ended operation or batch. Approvals that are older than the tail are only counted.
-    fn votes(&self, page: &Governance, id: &Id, viewers: &[PublicKey]) -> Votes {
+    /// Adds the votes to an ended operation or batch. Approvals that are older than the tail are only counted.
+    fn add_votes(&self, page: &Governance, change: &mut Change, viewers: &[PublicKey]) {
+        let id = &change.id;
         let all = self.cast_on(id);
         let cast = || all.iter().map(|(key, cast)| (*key, *cast));
         let group = |meant: Choice| {
@@ -223,7 +230,13 @@ impl Tail {
         };
         let last_ballot = all.values().map(|(sequence, ..)| *sequence).max().unwrap_or(0);
         let lent = lent::cast_for(page, viewers, &choice_of, Some(last_ballot));
-        Votes { agreed, against: group(Choice::Reject), own, lent, ..Votes::default() }
+        let against = group(Choice::Reject);
+        change.votes = Some(Votes { agreed, against, own, lent, ..Votes::default() });
+
+        let of_author = cast().find(|(key, _)| key.raw() == change.author);
+        if let Some((_, (_, Choice::Withdraw | Choice::Reject, ballot))) = of_author {
+            change.withdrawal = Some(withdrawal(ballot));
+        }
     }
 
     /// Whether these ended operations are few enough to describe them. A request has an operation for its owner too.
@@ -282,7 +295,7 @@ pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, F
         let (mut batches, mut reports) = (Vec::new(), Vec::new());
         for review in &mut reviews {
             if review.votes.is_none() {
-                review.votes = Some(tail.votes(&page, &review.id, &keys));
+                tail.add_votes(&page, review, &keys);
             }
             let Some(statement) = reviewer.statement(&review.id) else { continue };
             match statement.as_batch() {
@@ -458,7 +471,7 @@ fn final_change(
     } else {
         reviewer.change(id, author, Tense::Done, Content::Counted(operations.len()))
     };
-    review.votes = Some(tail.votes(reviewer.page, &id, &[]));
+    tail.add_votes(reviewer.page, &mut review, &[]);
     review.requests =
         reviewer.requests(operations, &tail.approvals(operations, &author), Tense::Done);
 

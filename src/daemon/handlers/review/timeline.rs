@@ -2,7 +2,7 @@
 
 use super::{
     Reviewer,
-    past::{last_change, unseen},
+    past::{events, last_change, unseen},
     undoing::{self, Proposed},
 };
 use crate::{
@@ -30,6 +30,9 @@ pub(in crate::daemon::handlers) fn handle(
         TimelineRequest::LastChange(page, owner) => {
             let page = api.node.select(&page.to_string())?;
             TimelineAnswer::LastChange(last_change::of(api, &page, &owner)?.map(Box::new))
+        }
+        TimelineRequest::Events(page, ids) => {
+            TimelineAnswer::Events(events::cards(api, &api.node.select(&page)?, &ids)?)
         }
         TimelineRequest::Unseen { keys, seen, count } => {
             TimelineAnswer::Unseen(unseen::of(api, &keys, &seen, count)?)

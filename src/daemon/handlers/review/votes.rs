@@ -4,9 +4,12 @@ use std::{cmp::Reverse, time::Duration};
 
 use super::{Reviewer, lent};
 use crate::{
-    api::review::{Group, Needed, Voter, Votes},
+    api::{
+        change::Withdrawal,
+        review::{Group, Needed, Voter, Votes},
+    },
     governance::{
-        Cast, Governance, Proposal, State, ballot::Choice, operation::Track,
+        Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED, operation::Track,
         petition::citation::Citation, statement::Statement, tally::Tally,
     },
     key::PublicKey,
@@ -88,9 +91,9 @@ pub(super) fn of(
 }
 
 /// Orders the voters of a [`group`].
-type Rank = (bool, bool, Reverse<Option<u32>>);
+type Rank = (bool, bool, bool, Reverse<Option<u32>>);
 
-/// The voters with one choice: the author, the viewers, and then the strongest.
+/// The voters with one choice: the author, the viewers, objectors who give a reason, and then the strongest.
 fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> Group {
     let (author, roster) = (proposal.statement().author(), page.page().roster());
     // Only the first few are kept in order, because a proposal can have many thousand voters.
@@ -98,7 +101,9 @@ fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[Publ
     let mut count = 0;
     for (key, cast) in proposal.cast().filter(|(_, cast)| cast.choice == choice) {
         count += 1;
-        let rank = (*key != author, !viewers.contains(key), Reverse(roster.power(key)));
+        let has_reason = choice == Choice::Reject && !own_reason(&cast.ballot).is_empty();
+        let rank =
+            (*key != author, !viewers.contains(key), !has_reason, Reverse(roster.power(key)));
         let at = first.partition_point(|(other, ..)| *other <= rank);
         first.insert(at, (rank, key, cast));
         first.truncate(REVIEW_PEOPLE_MAX);
@@ -115,6 +120,14 @@ fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[Publ
 /// The reason of a ballot, without the citation of a request.
 pub(super) fn own_reason(ballot: &Statement) -> String {
     ballot.as_ballot().map_or("", |ballot| Citation::own_reason(&ballot.reason)).to_owned()
+}
+
+/// What an author means by the ballot with which she withdraws or rejects her proposal.
+pub(super) fn withdrawal(ballot: &Statement) -> Withdrawal {
+    match ballot.as_ballot() {
+        Some(ballot) if ballot.reason == REPLACED => Withdrawal::Replaced,
+        _ => Withdrawal::TakenBack,
+    }
 }
 
 /// The participants without a vote, the strongest first. Empty on a large page.

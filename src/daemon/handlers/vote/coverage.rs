@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    api::vote::Caution,
+    api::{change::EntryChange, vote::Caution},
     governance::{
-        Governance,
+        Governance, Proposal,
         agenda::{self, AgendaItem},
+        operation::Change,
+        owners::recorded_name,
         statement::Statement,
     },
     id::Id,
-    key::RawKey,
-    node::{Node, petitions::inbox::objections::is_outdated_grant},
+    key::{PublicKey, RawKey},
+    node::{Node, log::versions::Versions, petitions::inbox::objections::is_outdated_grant},
 };
 
 /// Rivals of an operation that are examined (choice: a name rarely has more than a few).
@@ -22,6 +24,9 @@ const RIVALS_SOUGHT_MAX: usize = 100;
 pub(super) struct Coverage {
     pub remainders: Vec<(Id, Vec<Id>)>,
     pub cautions: Vec<Caution>,
+    pub partial: Vec<Id>,
+    pub taken_back: Vec<(Id, PublicKey)>,
+    pub own_corrections: Vec<(Id, Id)>,
 }
 
 impl Coverage {
@@ -31,17 +36,25 @@ impl Coverage {
 
         for target in targets {
             let Some(item) = AgendaItem::find(page, target) else { continue };
-            let caution = if is_outdated(node, page, target, voter) {
+            let correction = item.correction().map(Statement::id);
+            if item.statement.author().raw() == voter {
+                coverage.own_corrections.extend(correction.map(|later| (*target, later)));
+            }
+
+            let is_corrected_in_part = correction.is_some() && item.remainder().is_some();
+            let caution = if is_outdated(node, page, &item, voter)
+                || is_corrected_in_part && !stands_alone(node, page, &item)
+            {
                 None
-            } else if item.is_stranded() && item.is_batch() {
-                Some(Caution::Incomplete(*target))
-            } else if item.is_stranded() {
+            } else if item.is_stranded() && !item.is_batch() {
                 Some(Caution::WouldSplit(*target))
+            } else if item.is_stranded() && !stands_alone(node, page, &item) {
+                Some(Caution::Incomplete(*target))
             } else if let Some(rival) = approved.rival_of(page, &item) {
                 Some(Caution::Conflict { target: *target, rival })
             } else {
                 approved.add(&item);
-                coverage.add(node, page, &item);
+                coverage.add(node, page, &item, voter);
                 continue;
             };
 
@@ -51,14 +64,20 @@ impl Coverage {
         coverage
     }
 
-    fn add(&mut self, node: &Node, page: &Governance, item: &AgendaItem<'_>) {
-        self.remainders.extend(remainder(node, page, item).map(|remainder| (item.id(), remainder)));
+    fn add(&mut self, node: &Node, page: &Governance, item: &AgendaItem<'_>, voter: RawKey) {
+        let author = item.statement.author();
+        if author.raw() != voter && item.is_disowned() {
+            self.taken_back.push((item.id(), author));
+        }
 
-        let first = item
-            .offered()
-            .next()
-            .filter(|_| item.is_batch() && page.is_batch_replaced(item.statement));
-        if let Some(later) = first.and_then(|operation| agenda::batch_of(page, operation)) {
+        if item.is_stranded() {
+            self.remainders.push((item.id(), current_rest(node, item)));
+            self.partial.push(item.id());
+            return;
+        }
+
+        self.remainders.extend(remainder(node, page, item).map(|remainder| (item.id(), remainder)));
+        if let Some(later) = item.correction() {
             self.cautions.push(Caution::Corrected { target: item.id(), later: later.id() });
         }
     }
@@ -98,7 +117,9 @@ impl Approved {
 
     /// An earlier target that changes one of the same names. With a vote for both, each name would get its own winner.
     fn rival_of(&self, page: &Governance, item: &AgendaItem<'_>) -> Option<Id> {
-        for operation in item.offered().filter(|operation| operation.sets().is_some()) {
+        let is_stranded = item.is_stranded();
+        let rest = item.viable().filter(|_| is_stranded);
+        for operation in item.offered().chain(rest).filter(|operation| operation.sets().is_some()) {
             for rival in page.rivals(operation).take(RIVALS_SOUGHT_MAX) {
                 if let Some(&(target, is_batch)) = self.0.get(&rival.statement().id())
                     && target != item.id()
@@ -110,6 +131,53 @@ impl Approved {
         }
         None
     }
+}
+
+/// The operations of a batch that can still take effect, without the grants of replaced requests.
+fn current_rest(node: &Node, item: &AgendaItem<'_>) -> Vec<Id> {
+    let rest = item.viable().filter(|operation| !is_outdated_grant(node, operation));
+    rest.map(|operation| operation.statement().id()).collect()
+}
+
+/// Whether the rest of a batch may take effect without the changes that the batch has lost, as the other names of an import may.
+fn stands_alone(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> bool {
+    let rest = BTreeSet::from_iter(current_rest(node, item));
+    if rest.is_empty() {
+        return false;
+    }
+
+    // A removal may be half of a rename, and the record of an owner may belong to a lost name.
+    let is_bound = |operation: &Proposal| match &operation.operation().change {
+        Change::SetEntry(set) => set.sets.is_empty() || recorded_name(&set.owner).is_some(),
+        _ => true,
+    };
+    if rest.iter().filter_map(|id| page.proposal(id)).any(is_bound) {
+        return false;
+    }
+
+    let all = item.statement.as_batch().map_or(&[][..], |batch| &batch.operations);
+    let mut lost = all.to_vec();
+    lost.retain(|id| !rest.contains(id) && !agenda::is_in_effect(page, id));
+    !may_be_new_names(node, page, &rest, &lost)
+}
+
+/// Whether some of these open operations may be the new names of a rename, whose removals are among the `lost` operations.
+fn may_be_new_names(node: &Node, page: &Governance, open: &BTreeSet<Id>, lost: &[Id]) -> bool {
+    let Ok(versions) = Versions::of(node, page.page(), lost) else { return true };
+
+    let mut removed = Vec::new();
+    for id in lost {
+        match versions.changed(id) {
+            Some(change) if !change.after.is_empty() => {}
+            Some(EntryChange { before: Some(records), .. }) => removed.push(records),
+            // This machine lacks the operation, or the records that it removes.
+            _ => return true,
+        }
+    }
+
+    // A corrected rename has other records at the new name, but still a removal for each name.
+    let mut brought = open.iter().filter_map(|id| page.proposal(id)?.sets());
+    removed.len() >= open.len() || brought.any(|records| removed.contains(records))
 }
 
 /// [`AgendaItem::remainder`] without the grants of replaced requests. The other requests of their batch stay.
@@ -124,7 +192,13 @@ fn remainder(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> Option<Ve
 }
 
 /// Whether a later change has replaced an operation, or all open operations of a batch. Their author may return to them.
-fn is_outdated(node: &Node, page: &Governance, target: &Id, voter: RawKey) -> bool {
+fn is_outdated(node: &Node, page: &Governance, item: &AgendaItem<'_>, voter: RawKey) -> bool {
+    // She has also taken back the correction, with the operations that both batches share.
+    if item.is_batch() && page.is_batch_replaced(item.statement) && item.operations.is_empty() {
+        return item.statement.author().raw() != voter;
+    }
+
+    let target = &item.id();
     let batch = page.batch(target).and_then(|batch| batch.as_batch());
     let ids = batch.map_or(std::slice::from_ref(target), |batch| &batch.operations);
 

@@ -100,7 +100,7 @@ fn row(
     }
     let author = statement.author();
     let mut review = reviewer.of_operations(id, author, Tense::Done, &[operation]);
-    review.votes = Some(tail.votes(page, &id, &[]));
+    tail.add_votes(page, &mut review, &[]);
     review.requests =
         reviewer.requests(&[operation], &tail.approvals(&[operation], &author), Tense::Done);
     review.more_in_seal = ids.len() - 1;

@@ -31,13 +31,6 @@ pub(super) fn mentioned(replaced: &[ReplacedKey], change: &Change) -> Vec<Replac
     }
 
     let review = Review::of(change.clone());
-    let mut people = vec![review.author.as_str()];
-    people.extend(review.description.people());
-    if let Some(votes) = &review.votes {
-        for voter in votes.agreed.named.iter().chain(&votes.against.named) {
-            people.push(&voter.key);
-        }
-    }
-
+    let people = Vec::from_iter(review.people());
     replaced.iter().filter(|key| people.contains(&key.old.as_str())).cloned().collect()
 }

@@ -1,0 +1,53 @@
+//! Describes a removal and a new name with the same records as a rename.
+
+use super::{name, records};
+use crate::{
+    api::{
+        change::{Effect, EntryChange, PageContext},
+        sentence::{Clause, Description},
+    },
+    governance::owners::recorded_name,
+    page::entry::RecordSets,
+    text::sentence::words,
+};
+
+/// The description of the renames among these effects, and the other effects.
+pub(super) fn describe<'e>(
+    page: &PageContext,
+    effects: &'e [Effect],
+) -> (Description, Vec<&'e Effect>) {
+    let mut description = Description::default();
+    let mut others = Vec::from_iter(effects);
+
+    for effect in effects {
+        let Effect::Entry(old) = effect else { continue };
+        let new = others.iter().copied().find_map(|other| match other {
+            Effect::Entry(new) if is_rename(&old.entry, &new.entry) => Some((other, new)),
+            _ => None,
+        });
+        let Some((new_effect, new)) = new else { continue };
+        others.retain(|other| !std::ptr::eq(*other, effect) && !std::ptr::eq(*other, new_effect));
+
+        let from = name(&page.name, &old.entry.owner);
+        let to = name(&page.name, &new.entry.owner);
+        let clause =
+            Clause::act("rename", words![from, " to ", to, records::with_records(page, old)]);
+
+        // The warnings about a new name hold for a renamed name too.
+        let notes = records::describe(page, new).notes;
+        description.extend(Description { summary: None, clauses: vec![clause], notes });
+    }
+    (description, others)
+}
+
+fn is_rename(old: &EntryChange, new: &EntryChange) -> bool {
+    let is_plain = new.after.iter().all(|set| !set.rtype.is_private());
+    let is_owner_record = recorded_name(&old.owner).or(recorded_name(&new.owner)).is_some();
+
+    old.after.is_empty()
+        && !new.after.is_empty()
+        && new.before.as_ref().is_some_and(RecordSets::is_empty)
+        && old.before.as_ref() == Some(&new.after)
+        && is_plain
+        && !is_owner_record
+}
