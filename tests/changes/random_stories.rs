@@ -5,6 +5,7 @@ mod bundles;
 mod daemons;
 mod machines;
 mod model;
+mod old_commands;
 mod story;
 
 use std::{

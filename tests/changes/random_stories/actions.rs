@@ -61,6 +61,10 @@ impl Story {
                 self.come_back(member);
             }
             self.random.pick(&actions)(self, member);
+
+            if self.random.percent(40) {
+                self.run_old_command();
+            }
         }
     }
 
@@ -193,11 +197,27 @@ impl Story {
         self.note_proposal(member, &result);
         self.model.rename(member, old, &records_in(&result, "+"), &seen);
 
+        let batch = result["batches"][0].as_str().map(String::from);
+        self.renames.extend(batch.clone().map(|batch| (batch, (old, new))));
+
         // The next changes correct the rename, or compete with it.
         self.name = new;
         if self.random.percent(40) {
             self.pass_rival(member);
+        } else if let Some(batch) = batch.filter(|_| self.random.percent(50)) {
+            self.object(member, batch);
         }
+    }
+
+    /// Another member rejects a proposal, and its author corrects it.
+    fn object(&mut self, author: usize, id: String) {
+        if self.people[author].is_offline {
+            return;
+        }
+
+        let objector = self.other(author);
+        self.vote(objector, &[id], "--reject");
+        self.set_record(author, self.name, "A");
     }
 
     fn publish(&mut self, member: usize) {
@@ -226,12 +246,16 @@ impl Story {
 
     fn retry(&mut self, member: usize) {
         let Some(id) = self.read_inbox(member).failed.pop() else { return };
+        self.retry_proposal(member, &id);
+    }
+
+    pub fn retry_proposal(&mut self, member: usize, id: &str) {
         let seen = self.records(member);
         let Ok(result) = self.act(member, &format!("retry {id}")) else { return };
         self.note_proposal(member, &result);
 
         let mut names: Vec<String> = diff_lines(&result).map(|line| name_in(&line)).collect();
-        names.extend(self.parts_of(member, &id).into_iter().flat_map(|printed| printed.names));
+        names.extend(self.parts_of(member, id).into_iter().flat_map(|printed| printed.names));
         let differences = ["+", "-"].map(|sign| records_in(&result, sign));
         self.model.retry(member, &names, differences, &seen).unwrap();
     }

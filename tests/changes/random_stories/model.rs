@@ -46,6 +46,8 @@ pub struct Model {
     changes: Vec<Change>,
     /// The values that the author of a rename has deleted at the new name, before they were served there.
     given_up: BTreeSet<String>,
+    /// The names whose records the model does not judge.
+    unjudged: BTreeSet<String>,
     pub step: usize,
     /// Whether a member has decided anything on a machine that was offline.
     pub have_votes_crossed: bool,
@@ -98,6 +100,7 @@ impl Model {
             initial,
             changes: Vec::new(),
             given_up: BTreeSet::new(),
+            unjudged: BTreeSet::new(),
             step: 0,
             have_votes_crossed: false,
         }
@@ -235,7 +238,8 @@ impl Model {
         self.mark(Origin::Rename);
     }
 
-    /// A retry may add only records that its author has added, and remove only records that she has removed.
+    /// A retry may add only records that its author has added. It may remove only records that she has removed, unless she has
+    /// replaced all records of their type.
     pub fn retry(
         &mut self,
         author: usize,
@@ -245,6 +249,10 @@ impl Model {
     ) -> Result<(), String> {
         let mut earlier: Vec<Change> = self.changes_of(author).map(|it| it.clone()).collect();
         earlier.retain(|change| names.contains(&change.name));
+
+        let is_judged = |[name, ..]: &&Record| !self.unjudged.contains(name);
+        let added: Vec<Record> = added.iter().filter(is_judged).cloned().collect();
+        let removed: Vec<Record> = removed.iter().filter(is_judged).cloned().collect();
 
         // A site replaces its rival, and has no line of its own in the differences.
         for change in earlier.iter().filter(|change| change.rtype == "SITE") {
@@ -263,12 +271,23 @@ impl Model {
             let cause = earlier.iter().rfind(|it| {
                 it.is_at(name, rtype) && it.removes(value) && (is_own || it.seen.contains(value))
             });
-            let Some(cause) = cause else {
+
+            // An addition replaces too if it is the first record of its type, or follows her own deletion.
+            let own = || earlier.iter().filter(|it| it.is_at(name, rtype));
+            let has_set = own().any(|it| matches!(it.wish, Wish::Set(_)));
+            let replaces = own().any(|it| match &it.wish {
+                Wish::Set(values) => !values.is_empty(),
+                Wish::Add(_) => it.seen.is_empty() || has_set,
+                Wish::Remove(_) => false,
+            });
+            if cause.is_none() && !replaces {
                 return Err(format!(
                     "the retry removes {record:?}, which its author never removed"
                 ));
-            };
-            self.push(author, name, rtype, Wish::Remove(value.clone()), seen).origin = cause.origin;
+            }
+
+            let origin = cause.map_or(Origin::Command, |cause| cause.origin);
+            self.push(author, name, rtype, Wish::Remove(value.clone()), seen).origin = origin;
         }
         Ok(())
     }
@@ -277,6 +296,17 @@ impl Model {
         for change in self.changes_of(author) {
             change.is_dropped |= change.name == name;
         }
+    }
+
+    /// An old vote may pass the proposal of this step, which includes its author's earlier changes of the name.
+    pub fn reopen(&mut self, author: usize, step: usize, name: &str) {
+        for change in self.changes_of(author) {
+            change.is_exposed |= change.step <= step && change.name == name;
+        }
+    }
+
+    pub fn stop_judging(&mut self, name: &str) {
+        self.unjudged.insert(name.to_owned());
     }
 
     /// The present changes may get votes.
@@ -324,7 +354,7 @@ impl Model {
         }
 
         let mut faults = Vec::new();
-        for record in &records {
+        for record in records.iter().filter(|[name, ..]| !self.unjudged.contains(name)) {
             faults.extend(self.faults_of(record, served.contains(record)));
         }
         for record in self.initial.iter().filter(|it| self.is_lost_in_rename(it, served)) {
@@ -360,7 +390,11 @@ impl Model {
     /// Whether no name has a founding record any more, although only renames have knowingly removed it.
     fn is_lost_in_rename(&self, [_, rtype, value]: &Record, served: &BTreeSet<Record>) -> bool {
         let is_served = served.iter().any(|[_, t, v]| t == rtype && v == value);
-        if is_served || self.have_votes_crossed || self.given_up.contains(value) {
+        let is_unjudged = self.changes.iter().any(|change| {
+            self.unjudged.contains(&change.name)
+                && (change.brings(value) || change.seen.contains(value))
+        });
+        if is_served || is_unjudged || self.have_votes_crossed || self.given_up.contains(value) {
             return false;
         }
 

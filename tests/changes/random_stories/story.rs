@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::{
     machines::{JOB, Machines, ZOE, key_name},
     model::Model,
+    old_commands::{OldCommand, Rename},
 };
 use crate::{
     changes::club::{Record, items, parse_records, text, zone_text},
@@ -74,6 +75,10 @@ pub struct Story {
     pub sites: BTreeSet<&'static str>,
     pub printed: HashMap<String, Vec<Printed>>,
     pub taken_back: Vec<TakenBack>,
+    /// Every command that was printed, oldest first.
+    pub old_commands: Vec<OldCommand>,
+    /// The batches that are renames.
+    pub renames: HashMap<String, Rename>,
     /// Whether anything has happened by which a request for [`SHOP`] may fail.
     pub may_requests_fail: bool,
     /// The proposals that were printed with each batch. A later batch may have the same proposals.
@@ -107,6 +112,8 @@ impl Story {
             sites: BTreeSet::new(),
             printed: HashMap::new(),
             taken_back: Vec::new(),
+            old_commands: Vec::new(),
+            renames: HashMap::new(),
             may_requests_fail: false,
             batches: HashMap::new(),
             served: Some(initial),
@@ -209,6 +216,12 @@ impl Story {
         }
         ids.extend(operations.into_iter().zip(names).map(|(id, name)| (id, vec![name])));
 
+        if let Some((id, _)) = ids.first() {
+            self.remember(OldCommand::Undo { author: member });
+            self.remember(OldCommand::Revert(id.clone()));
+            self.remember(OldCommand::Vote(id.clone()));
+        }
+
         self.people[member].last = ids.iter().map(|(id, _)| id.clone()).collect();
         let last: Vec<&str> = self.people[member].last.iter().map(|id| &id[..8]).collect();
         self.machines.remark(&format!("step {}: {}", self.model.step, last.join(" ")));
@@ -270,11 +283,19 @@ impl Story {
         let page = &inbox["pages"][0];
         let mut failed = Vec::from_iter(failed);
         failed.sort_by_key(|(_, step)| *step);
-        Inbox {
+        let inbox = Inbox {
             offered: ids_in_order(&[&page["batches"], &page["operations"]]),
             requests: ids_in_order(&[&page["petitions"]]),
             failed: failed.into_iter().map(|(id, _)| id).collect(),
+        };
+
+        for id in &inbox.offered {
+            self.remember(OldCommand::Vote(id.clone()));
         }
+        for id in &inbox.failed {
+            self.remember(OldCommand::Retry { author: member, id: id.clone() });
+        }
+        inbox
     }
 
     /// The commands of a member that a proposal or batch stands for.
@@ -413,7 +434,8 @@ impl Story {
                 // The requester competes with no one, so she must not lose to herself.
                 _ if printed.person == ZOE && !self.may_requests_fail => {}
                 // Her later request has to include a request that it replaces.
-                ("withdrawn", _) | (_, Some("withdrawn")) if printed.person == ZOE => {}
+                _ if printed.person == ZOE && request["reason"] == "replaced by a later change" => {
+                }
                 ("taken up", Some(_)) | ("refused" | "expired" | "withdrawn", _) => {
                     for name in &printed.names {
                         model.tell(printed.person, printed.step, name);
