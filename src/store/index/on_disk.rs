@@ -237,7 +237,9 @@ impl OnDisk {
                     self.spots.remove(key)?;
                 }
             }
-            Ok(())
+
+            // If the process ends before the next flush, its next start would report the page's log as missing.
+            self.places.flush().map(drop)
         })
     }
 
