@@ -158,7 +158,7 @@ impl Draft<'_> {
         let named = config::data_dir_despite_errors(Some(self.path), &environment);
         let Some(old) = self.data_dir(named) else { return Ok(()) };
         let is_of_service = Some(old.as_path()) == service_dir();
-        let has_data = has_own_pages(&old) || is_of_service && !node::is_new(&old);
+        let has_data = old.join("pages").is_dir() || is_of_service && !node::is_new(&old);
         let is_same = old.canonicalize().is_ok_and(|old| new.canonicalize().ok() == Some(old));
         // A user's own file does not affect the service.
         if !has_data || is_same || is_of_service && !self.is_file_of_service() {
@@ -177,6 +177,10 @@ impl Draft<'_> {
             starts_at_boot: systemd::has_user_service(Path::new("/"), &old),
             starts_at_login: client.login_entries().is_ok_and(|entries| !entries.is_empty()),
         };
+        if !is_of_service && has_only_demonstration(&old) {
+            client.warn(text::demonstration_left(&left));
+            return Ok(());
+        }
         Err(ClientError::invalid(left))
     }
 
@@ -214,12 +218,9 @@ fn listeners(config: &Config) -> Vec<Listener> {
     listeners
 }
 
-/// Whether a data directory has more than the demonstration, which a new directory gets again.
-fn has_own_pages(dir: &Path) -> bool {
-    match Store::open_read_only(Arc::new(RealDisk), dir) {
-        Ok(store) => !is_untouched(&store),
-        Err(_) => dir.join("pages").is_dir(),
-    }
+/// A new directory gets the demonstration again, so nothing is lost with such a directory.
+fn has_only_demonstration(dir: &Path) -> bool {
+    Store::open_read_only(Arc::new(RealDisk), dir).is_ok_and(|store| is_untouched(&store))
 }
 
 fn state_of(dir: &Path) -> DirState {

@@ -3,6 +3,7 @@
 import concurrent.futures
 import os
 import pwd
+import re
 import struct
 import tomllib
 
@@ -133,6 +134,7 @@ class Settings(lab.Test):
 
     def test_the_advice_covers_the_start_at_login(self):
         self.ann.start()
+        self.ann.run("found", "mylab", "--alone", "--name", "ann")
         self.ann.run("autostart")
         said = self.refused("set", "data-dir", "~/disk")
         self.ann.execute("sh", "-ec", "\n".join(line for line in said.splitlines() if line.startswith("  ")))
@@ -161,7 +163,14 @@ class Settings(lab.Test):
 
     def test_the_demonstration_is_no_reason_to_stay(self):
         self.ann.start()
-        self.assertNotIn("without your pages", self.config("set", "data-dir", "~/disk"))
+        self.ann.run("autostart")
+        stop, start = re.findall(r"`djdns ([^`]*)`", self.config("set", "data-dir", "~/disk"))
+        self.assertEqual(start, "autostart")
+
+        self.ann.run(*stop.split())
+        entries = self.ann.json("autostart")["entries"]
+        self.addCleanup(self.ann.run, "serve", "--stop", check=False)
+        self.assertIn("disk", self.ann.path(entries[0]).read_text())
 
     def test_a_value_that_stops_the_start_is_refused(self):
         self.write("hosts = true\n")
