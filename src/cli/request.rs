@@ -194,7 +194,7 @@ enum Action {
     },
     /// Show the state of your requests.
     ///
-    /// A request is waiting, being voted on, granted, not accepted, refused (with a reason), withdrawn, replaced by
+    /// A request is waiting, proposed or being voted on, granted, not accepted, refused (with a reason), withdrawn, replaced by
     /// your later change, or expired. In JSON, a request that a participant has proposed is `taken up`.
     #[command(
         override_usage = "djdns request status [OPTIONS] [ID]",

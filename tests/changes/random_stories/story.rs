@@ -263,7 +263,14 @@ impl Story {
                 continue;
             }
 
-            for printed in self.parts_of(member, &id) {
+            // A batch also has the rest of an earlier batch that it has corrected.
+            let mut parts = self.parts_of(member, &id);
+            for operation in items(&setback["operations"]) {
+                let printed = self.printed.get(&text(operation)).into_iter().flatten();
+                parts.extend(printed.filter(|it| it.person == member).cloned());
+            }
+
+            for printed in parts {
                 for name in &printed.names {
                     self.model.tell(member, printed.step, name);
                 }

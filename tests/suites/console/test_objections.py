@@ -77,15 +77,15 @@ class Objections(lab.Test):
     def test_a_name_without_https_needs_consent(self):
         dan = Person(lab.Home("dan"))
         dan.go("found")
-        dan.type("Name of the club", "family")
+        dan.type("Name of the club", "home")
         dan.type("Your name", "dan")
         dan.click("Found the club")
-        dan.sees("can never give https to the sites of family")
-        self.assertNotIn("family", dan.home.run("page", "list"))
+        dan.sees("can never give https to the sites of home")
+        self.assertNotIn("home", dan.home.run("page", "list"))
 
         dan.click("Use this name, without https")
         dan.click("Found the club")
-        dan.sees("You founded family")
+        dan.sees("You founded home")
 
 
 lab.main()
