@@ -58,12 +58,12 @@ pub(crate) fn other_node(old: &Path, new: &Path) -> String {
 /// The old data directory has only the demonstration, but a daemon may still start with it.
 pub(crate) fn demonstration_left(left: &LeftData<'_>) -> String {
     let mut text = other_node(left.old, left.new);
-    if left.starts_at_boot {
-        text += "\nTo use the new directory at boot, run `djdns system enable` again";
-    }
     if left.starts_at_login {
         text += &format!(
-            "\nTo use the new directory at login, run `djdns serve --stop --data-dir {}` and `djdns autostart`",
+            "\nTo start with the new directory at login:\n  \
+             djdns autostart --off --data-dir {0}\n  \
+             djdns serve --stop --data-dir {0}\n  \
+             djdns autostart",
             typed(left.old.display())
         );
     }

@@ -177,7 +177,9 @@ impl Draft<'_> {
             starts_at_boot: systemd::has_user_service(Path::new("/"), &old),
             starts_at_login: client.login_entries().is_ok_and(|entries| !entries.is_empty()),
         };
-        if !is_of_service && has_only_demonstration(&old) {
+
+        // A service would keep the machine's DNS port, and its old directory.
+        if !is_of_service && !left.starts_at_boot && has_only_demonstration(&old) {
             client.warn(text::demonstration_left(&left));
             return Ok(());
         }

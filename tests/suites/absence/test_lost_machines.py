@@ -101,7 +101,7 @@ class LostMachines(lab.Test):
         self.club.pass_days(9)
 
         for lender in self.cleo, self.dan:
-            wait_until_says(lender, ["status"], "on a machine that was not seen for a week", "no final change can move the seat")
+            wait_until_says(lender, ["status"], "on a machine that is lost or was not seen for a week", "no final change can move the seat")
 
     def test_the_first_lender_declares_the_machine_lost(self):
         advice = printed(says(self.cleo, "status"), "If that machine is gone for good, run")
@@ -120,7 +120,7 @@ class LostMachines(lab.Test):
         self.assertNotIn("is still lent", says(self.cleo, "status"))
 
     def test_the_second_lender_needs_only_to_take_the_seat_back(self):
-        status = wait_until_says(self.dan, ["status"], "on a machine that was not seen for a week", "or take it back with")
+        status = wait_until_says(self.dan, ["status"], "on a machine that is lost or was not seen for a week", "or take it back with")
         self.assertNotIn("no final change can move the seat", status)
 
         self.dan.run(*printed(status, "or take it back with"))

@@ -3,7 +3,6 @@
 import concurrent.futures
 import os
 import pwd
-import re
 import struct
 import tomllib
 
@@ -164,10 +163,9 @@ class Settings(lab.Test):
     def test_the_demonstration_is_no_reason_to_stay(self):
         self.ann.start()
         self.ann.run("autostart")
-        stop, start = re.findall(r"`djdns ([^`]*)`", self.config("set", "data-dir", "~/disk"))
-        self.assertEqual(start, "autostart")
+        said = self.config("set", "data-dir", "~/disk")
 
-        self.ann.run(*stop.split())
+        self.ann.execute("sh", "-ec", "\n".join(line for line in said.splitlines() if line.startswith("  ")))
         entries = self.ann.json("autostart")["entries"]
         self.addCleanup(self.ann.run, "serve", "--stop", check=False)
         self.assertIn("disk", self.ann.path(entries[0]).read_text())
