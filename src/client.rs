@@ -61,7 +61,7 @@
 
 #![warn(missing_docs)]
 
-mod attendance;
+pub(crate) mod attendance;
 mod autostart;
 pub(crate) mod background;
 mod backup;

@@ -28,6 +28,7 @@ mod apply_seal;
 pub mod attest;
 pub mod attestations;
 pub mod ballot;
+pub(crate) mod certify;
 pub mod chain;
 pub(crate) mod checkpoint;
 mod contested_keys;
@@ -59,8 +60,10 @@ mod roster;
 pub mod rounds;
 pub(crate) mod route;
 pub mod seal;
+mod seal_budget;
 pub(crate) mod seal_date;
 pub mod sealing;
+pub(crate) mod seat_table;
 mod slots;
 pub mod snapshot;
 pub mod solo;
@@ -178,6 +181,7 @@ pub struct Governance {
     presences: OrdMap<PublicKey, Statement>,
     /// The power that each node may sign for, by sealed and newer presences.
     seating: Seating,
+    seat_table: seat_table::SeatTableCell,
     /// When absences end, in seal time, with their participants.
     ends: OrdSet<(u64, PublicKey)>,
     lending: Lending,

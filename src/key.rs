@@ -11,6 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::{
     id::{self, ByteArray, Id, Kind},
     limits::KNOWN_KEYS_MAX,
+    util::memo::Memo,
 };
 
 /// Why 32 bytes, or a text, are not a valid key.
@@ -95,7 +96,11 @@ impl PublicKey {
     /// # Errors
     /// [`KeyRefusal::NotAPoint`] or [`KeyRefusal::Weak`].
     pub fn admit(raw: RawKey) -> Result<PublicKey, KeyRefusal> {
-        strong_point(raw).map(|_| PublicKey(raw.0))
+        // A page's keys come again in each roster, certificate and proof, and each check takes microseconds.
+        static VALID_KEYS: Memo = Memo::new();
+
+        VALID_KEYS.check(raw.0, || strong_point(raw).map(drop))?;
+        Ok(PublicKey(raw.0))
     }
 
     /// [`PublicKey::admit`] and [`PublicKey::verify`] in one: the key is decompressed once, a tenth
@@ -158,9 +163,33 @@ impl PublicKey {
 
     /// The short form, `z6Mk…`.
     pub fn short_form(&self) -> String {
-        let mut bytes = DID_PREFIX.to_vec();
-        bytes.extend_from_slice(&self.0);
-        format!("z{}", bs58::encode(bytes).into_string())
+        // `bs58` takes ten times as long, and a report on a large page has several hundred thousand keys.
+        const ALPHABET: &[u8; 58] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
+        const FIVE_DIGITS: u64 = 58u64.pow(5);
+
+        let mut number = [u32::from(u16::from_be_bytes(DID_PREFIX)); 9];
+        for (limb, bytes) in number[1..].iter_mut().zip(self.0.as_chunks().0) {
+            *limb = u32::from_be_bytes(*bytes);
+        }
+
+        // Each division gives the next five digits, the lowest first.
+        let mut digits = [0; 50];
+        for five in digits.rchunks_mut(5) {
+            let mut rest = 0;
+            for limb in &mut number {
+                let part = rest << 32 | u64::from(*limb);
+                *limb = (part / FIVE_DIGITS) as u32;
+                rest = part % FIVE_DIGITS;
+            }
+            for digit in five.iter_mut().rev() {
+                *digit = ALPHABET[(rest % 58) as usize];
+                rest /= 58;
+            }
+        }
+
+        // The prefix gives every key 47 digits.
+        digits[2] = b'z';
+        String::from_utf8_lossy(&digits[2..]).into_owned()
     }
 
     /// The beginning of the short form, as in tables and messages; commands accept it as the key.
@@ -276,7 +305,8 @@ fn signed_bytes(kind: &str, page: &Id, body: &[u8]) -> Vec<u8> {
 
 impl fmt::Display for PublicKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "did:key:{}", self.short_form())
+        f.write_str("did:key:")?;
+        f.write_str(&self.short_form())
     }
 }
 
@@ -337,6 +367,16 @@ impl<'de> Deserialize<'de> for Signature {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn the_short_form_is_base58(bytes: [u8; 32]) {
+            for bytes in [bytes, [0; 32], [0xff; 32]] {
+                let expected = bs58::encode([&DID_PREFIX[..], &bytes].concat()).into_string();
+                proptest::prop_assert_eq!(PublicKey(bytes).short_form(), format!("z{expected}"));
+            }
+        }
+    }
 
     fn alice() -> SecretKey {
         SecretKey::from_seed(&[1; 32])

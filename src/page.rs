@@ -21,6 +21,7 @@ pub mod codec;
 pub(crate) mod credential;
 pub(crate) mod delta;
 pub mod entry;
+pub(crate) mod excerpt_parts;
 pub mod genesis;
 pub mod icann;
 pub mod name;
@@ -343,15 +344,15 @@ impl Page {
     }
 
     fn put_roster(&mut self, version: Id, roster: &Roster, parameters: &Parameters) {
-        let before = self.roster.clone();
-        for (gone, _) in before.iter().filter(|(key, _)| roster.power(key).is_none()) {
-            self.state.remove(&participant_key(gone));
+        for key in self.roster.differences(roster) {
+            let Some(power) = roster.power(&key) else {
+                self.state.remove(&participant_key(&key));
+                continue;
+            };
+            let new = Seat { power, joined_by: Some(version), presence: None };
+            self.put_seat(&key, &Seat { power, ..self.seat(&key).unwrap_or(new) });
         }
-        for (key, power) in roster.iter().filter(|(key, n)| before.power(key) != Some(*n)) {
-            let seat =
-                self.seat(key).unwrap_or(Seat { power, joined_by: Some(version), presence: None });
-            self.put_seat(key, &Seat { power, ..seat });
-        }
+
         self.state.insert(parameters_key(), parameters_leaf(parameters, roster.total(), version));
         self.roster = Arc::new(roster.clone());
         self.parameters = Arc::new(parameters.clone());
@@ -433,6 +434,19 @@ impl Page {
     /// An excerpt with the parameters and those of `keys` that take part, for [`Roll::read`].
     pub fn roll<'k>(&self, keys: impl IntoIterator<Item = &'k PublicKey>) -> Excerpt {
         self.state.excerpt(keys.into_iter().map(participant_key).chain([parameters_key()]))
+    }
+
+    /// [`Page::roll`] of all participants. It shares its memory with `like`, which is a roll under any seal of the page.
+    pub(crate) fn whole_roll(&self, like: &Excerpt) -> Excerpt {
+        let mut batch = Batch::default();
+        for (key, _) in self.roster.iter() {
+            batch.push(&[PARTICIPANT_KEY_PREFIX, key.as_bytes()]);
+        }
+
+        let mut keys = Vec::new();
+        batch.finish_into(&mut keys);
+        keys.push(parameters_key());
+        self.state.excerpt_sharing(keys, like)
     }
 
     /// The sealed entry at `owner`.
@@ -595,8 +609,10 @@ fn push_owner_key(batch: &mut Batch, wire: &[u8]) {
 
 /// The state's key for a participant (P9).
 pub fn participant_key(key: &PublicKey) -> Id {
-    Id::hash(&[b"djdns/1/state/participant/", key.as_bytes()])
+    Id::hash(&[PARTICIPANT_KEY_PREFIX, key.as_bytes()])
 }
+
+const PARTICIPANT_KEY_PREFIX: &[u8] = b"djdns/1/state/participant/";
 
 /// The state's key for the parameters (P9).
 pub fn parameters_key() -> Id {
@@ -718,7 +734,7 @@ impl Founding {
     }
 }
 
-fn participant_leaf(key: &PublicKey, seat: &Seat) -> Box<[u8]> {
+pub(crate) fn participant_leaf(key: &PublicKey, seat: &Seat) -> Box<[u8]> {
     let (key, power) = (key.raw(), seat.power);
     let presence: Vec<Rdata> = seat.presence.iter().map(|bytes| Rdata(bytes.clone())).collect();
     match seat.joined_by {
@@ -729,7 +745,7 @@ fn participant_leaf(key: &PublicKey, seat: &Seat) -> Box<[u8]> {
     }
 }
 
-fn read_seat(value: &[u8]) -> Result<(RawKey, Seat), RollRefusal> {
+pub(crate) fn read_seat(value: &[u8]) -> Result<(RawKey, Seat), RollRefusal> {
     let one = |presence: Vec<Rdata>| presence.into_iter().next().map(|presence| presence.0);
     if value.first() == Some(&(Leaf::Founder as u8)) {
         let RawFounder { key, power, presence } = read_leaf(Leaf::Founder, value)?;

@@ -51,6 +51,7 @@ mod future_seals;
 mod host_search;
 mod in_flight;
 pub(crate) mod introduction;
+pub(crate) mod ladder;
 pub(crate) mod last_heard;
 mod light;
 pub(crate) mod light_copy;
@@ -572,6 +573,10 @@ pub trait Replica {
     /// Notes that a peer has a missing page, and has not proved that seal.
     #[doc(hidden)]
     fn note_unproved(&self, _page: &Id, _name: &Name, _known: KnownSeal) {}
+
+    /// Notes that a peer has asked for a ladder through the seal at this height (T9).
+    #[doc(hidden)]
+    fn note_wanted_seal(&self, _page: &Id, _height: u64) {}
 
     /// Notes that no peer has anything more for a page.
     #[doc(hidden)]

@@ -1,12 +1,19 @@
 //! One row of an inbox or a list: something that participants decide on with one vote.
 
-use std::time::Duration;
+use std::{cmp::Reverse, time::Duration};
 
 use super::{
     petition::Petition,
     proposal::{Batch, Proposal, ProposalState, Rival},
+    report::Power,
 };
-use crate::{id::Id, page::name::Owner};
+use crate::{
+    id::Id,
+    key::PublicKey,
+    limits::SHORT_LIST_ROWS,
+    page::name::Owner,
+    util::{sort::Order as _, turns::in_turns},
+};
 
 #[derive(Clone, Copy)]
 pub enum Item<'r> {
@@ -27,6 +34,34 @@ impl<'r> Item<'r> {
         items.extend(operations.iter().map(Item::Operation));
         items.extend(petitions.iter().map(Item::Petition));
         items
+    }
+
+    /// All proposals if they are few. Otherwise one screen of them: those with the most approval first, and each author in turn.
+    pub(crate) fn short_list(batches: &'r [Batch], operations: &'r [Proposal]) -> Vec<Item<'r>> {
+        let mut items = Item::all(batches, operations, &[]);
+        if items.len() <= SHORT_LIST_ROWS {
+            return items;
+        }
+
+        items.order_by_key(|item| Reverse(item.approving()));
+        let chosen = in_turns(items.iter().map(|item| item.author()), SHORT_LIST_ROWS);
+        chosen.into_iter().map(|position| items[position]).collect()
+    }
+
+    fn author(self) -> PublicKey {
+        match self {
+            Item::Batch(batch) => batch.author,
+            Item::Operation(operation) => operation.author,
+            Item::Petition(petition) => petition.author,
+        }
+    }
+
+    fn approving(self) -> Power {
+        match self {
+            Item::Batch(batch) => batch.approving[0],
+            Item::Operation(operation) => operation.approving,
+            Item::Petition(_) => Power(0),
+        }
     }
 
     pub fn id(self) -> Id {

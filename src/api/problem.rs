@@ -381,7 +381,9 @@ impl Problem {
             }
             Other(OtherProblem(InternalProblem::Stop(ref stop))) => match **stop {
                 stop::PageStop::NotCatchingUp { .. } => ProblemArea::Freshness,
-                stop::PageStop::SealOverdue { .. } => ProblemArea::Sealing,
+                stop::PageStop::SealOverdue { .. } | stop::PageStop::TooManyBallots { .. } => {
+                    ProblemArea::Sealing
+                }
             },
             PageStale { .. } | LightCopyStale { .. } | LightCopyWithoutPeer { .. } => {
                 ProblemArea::Freshness

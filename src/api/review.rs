@@ -76,6 +76,9 @@ pub struct Votes {
     /// How the lent votes of the viewers count.
     #[serde(default)]
     pub(crate) lent: Vec<LentVote>,
+    /// On a large page, the share of all power that still has to agree, in basis points. Otherwise 0.
+    #[serde(default)]
+    pub(crate) lacking_bp: u16,
 }
 
 /// How a lent vote counts on a proposal, in basis points of that vote.

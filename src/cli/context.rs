@@ -1,6 +1,9 @@
 //! The context of a command: the client, and the options that shape the output.
 
-use std::ops::{Deref, DerefMut};
+use std::{
+    io::{self, IsTerminal},
+    ops::{Deref, DerefMut},
+};
 
 use super::{
     Global,
@@ -8,7 +11,7 @@ use super::{
     terminal::Terminal,
 };
 use crate::{
-    client::{Client, Options, Proposal, Result, signing::Acquaintances},
+    client::{Client, Options, Proposal, Result, attendance::Listing, signing::Acquaintances},
     daemon::log_buffer::LogBuffer,
 };
 
@@ -50,6 +53,12 @@ impl Context {
         } else {
             Acquaintances::for_operations(self, page, operations)
         }
+    }
+
+    /// Long lists are cut on a terminal. A script gets them whole, and so does `--details`.
+    pub fn listing(&self) -> Listing {
+        let is_whole = self.json || self.details || !io::stdout().is_terminal();
+        if is_whole { Listing::All } else { Listing::Short }
     }
 
     /// Shows text, through a pager if it is long. Reading takes time, so this first disconnects if the reader can hold it up.

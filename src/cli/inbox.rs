@@ -18,11 +18,13 @@ use super::{
 };
 use crate::{
     api::{
+        item::Item,
         proposal::ids,
         report::{InboxReport, Removed, peers::OfferedPage},
     },
     client::{
         self, Batch, ClientError, PageInbox, Petition, Proposal, Result,
+        attendance::Listing,
         inbox::unhosted,
         petition::equal_grants,
         review::Reviews,
@@ -58,6 +60,8 @@ mod unseen;
 /// absent members endanger a page.
 ///
 /// If members have renewed one of your pages, a card compares the new page with the old page. Approving it switches this machine.
+///
+/// Of more than 20 proposals on a page, a terminal shows 20: those with the most approval first, and each author in turn.
 ///
 /// On a terminal the command shows one item at a time, and asks you to approve, reject or skip it; `q` quits. Approving
 /// a request proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output
@@ -132,6 +136,9 @@ impl Inbox {
         for inbox in &mut inboxes {
             // The setbacks include the superseded proposals.
             inbox.pages.retain(|page| page.ids().next().is_some());
+            if context.listing() == Listing::Short {
+                inbox.pages.iter_mut().for_each(shorten);
+            }
             for page in &inbox.pages {
                 let ids = Vec::from_iter(page.ids());
                 reviews.extend(context.reviews_for(&page.page_id.to_string(), &ids, &viewers)?);
@@ -189,6 +196,23 @@ impl Inbox {
         }
         Ok(())
     }
+}
+
+/// Keeps a short list of the proposals that wait on a page.
+fn shorten(page: &mut PageInbox) {
+    let mut batches = Vec::new();
+    let mut proposals = Vec::new();
+    for item in Item::short_list(&page.batches, &page.proposals) {
+        match item {
+            Item::Batch(batch) => batches.push(batch.clone()),
+            Item::Operation(proposal) => proposals.push(proposal.clone()),
+            Item::Petition(_) => {}
+        }
+    }
+
+    page.more += page.batches.len() + page.proposals.len() - batches.len() - proposals.len();
+    page.batches = batches;
+    page.proposals = proposals;
 }
 
 /// Notices as items of a list.
@@ -303,7 +327,9 @@ impl View<'_> {
 fn unlisted(page: &PageInbox) -> String {
     match page.more {
         0 => String::new(),
-        more => format!("and {more} more proposals\n"),
+        more => {
+            format!("and {more} more proposals: see `djdns proposals {}`\n", typed_page(&page.page))
+        }
     }
 }
 

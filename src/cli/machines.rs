@@ -16,6 +16,7 @@ use crate::{
     client::{
         AddMachineOptions, ClientError, MemberMachine, MemberMachines, RemoveMachineOptions,
         Result,
+        attendance::Listing,
         keys::retired::review::TheftAnswers,
         machine_states::{MEMBERS_LISTED_MAX, MachineStatus},
         parse::as_typed,
@@ -206,8 +207,12 @@ fn club_machines(
     list: &MemberMachines,
 ) -> Result<(Vec<(String, MachineStatus)>, usize)> {
     let page = list.page_id.to_string();
-    let members: Vec<_> =
-        context.page_attendance(&page)?.participants.iter().map(|member| member.key).collect();
+    let members: Vec<_> = context
+        .page_attendance(&page, Listing::All)?
+        .participants
+        .iter()
+        .map(|member| member.key)
+        .collect();
     let known = context.people();
     let machines = context
         .machine_states(&page, &members)

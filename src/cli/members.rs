@@ -109,6 +109,16 @@ fn parse_newcomer(line: &str) -> Result<(String, u32, Signature), String> {
     Ok((key, power, accept::read(code)?))
 }
 
+/// The line below a list of members that is cut. Empty for a whole list.
+pub fn unlisted(listed: usize, members: usize) -> String {
+    if listed >= members {
+        return String::new();
+    }
+    format!(
+        "These {listed} of {members} members carry the most votes. --details lists all members\n"
+    )
+}
+
 /// Prints the ids to vote on to standard output, and the proposal to standard error.
 pub fn show(context: &mut Context, page: &str, proposed: &ProposedMembers) -> Result<()> {
     if context.json {

@@ -24,7 +24,7 @@ use crate::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
     },
-    client::{ProposalState, ProposeOptions, Result, signing::Acquaintances},
+    client::{ProposalState, ProposeOptions, Result, participant, signing::Acquaintances},
     clock,
     text::{bare, plain_text::list_item, shell_word::typed_page},
     util::plural::counted,
@@ -208,7 +208,8 @@ struct Person<'a> {
 }
 
 fn list(context: &mut Context, club: &str) -> Result<()> {
-    let page = context.page_attendance(club)?;
+    let listing = context.listing();
+    let page = context.page_attendance(club, listing)?;
     let list = context.proposals(club, false)?;
     let mut batches = list.batches;
     batches.retain(|batch| batch.first.iter().any(|one| matches!(one.subject, Subject::Roster(_))));
@@ -243,7 +244,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     let mut out = format!(
         "{}  {}\n",
         style.paint(Paint::Bold, &bare(&page.name)),
-        counted(page.participants.len(), "member")
+        counted(page.members, "member")
     );
     let mut table = Table::new(["", "", "", ""]);
     for one in &page.participants {
@@ -257,6 +258,8 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         ]);
     }
     out += &table.render(style);
+    out += &members::unlisted(page.participants.len(), page.members);
+
     let ids = batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|one| one.id));
     let ids: Vec<_> = ids.collect();
     let reviews = context.reviews(club, ids.iter().copied())?;
@@ -264,7 +267,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     for review in ids.iter().filter_map(|id| reviews.get(*id)) {
         out += &cards.waiting(review);
     }
-    let step = if page.participants.iter().any(|one| one.is_own) {
+    let step = if !participant::members(context, club)?.is_empty() {
         format!("To decide: `djdns admit {}`", typed_page(club))
     } else {
         "The members decide.".to_owned()

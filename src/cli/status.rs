@@ -22,8 +22,8 @@ use crate::{
     },
     client::{
         Attendance, Client, ClientError, ErrorKind, NodeContact, Options, Result, UserStatus,
-        location::service_dir, notices::Objected, participant, session::environment,
-        signing::Acquaintances, status::older,
+        attendance::Listing, location::service_dir, notices::Objected, participant,
+        session::environment, signing::Acquaintances, status::older,
     },
     clock,
     config::{self, paths},
@@ -75,7 +75,7 @@ impl Status {
             return check(context);
         }
 
-        let (mut status, _) = match context.user_status() {
+        let (mut status, known) = match context.user_status() {
             Err(ClientError::OlderDaemon) => return show_older_daemon(context),
             status => status?,
         };
@@ -90,10 +90,10 @@ impl Status {
             _ => Ok(Vec::new()),
         })?;
         losses.retain(Notice::is_loss);
-        let (known, mut attendance) = (context.people(), context.attendance()?);
-        for one in attendance.pages.iter_mut().flat_map(|page| &mut page.participants) {
-            one.name = known.short(&one.key.to_string());
-        }
+
+        let known = if context.details { known } else { known.shortened() };
+        let attendance = context.attendance_with(Some(&known), Listing::Short)?;
+
         // Keys that cannot be read are among the problems.
         let keys = context.reader_keys(None).unwrap_or_default();
         let claims =
@@ -262,7 +262,7 @@ fn pages(
 ) -> String {
     let mut out = String::new();
     for page in &attendance.pages {
-        let members = page.participants.len();
+        let members = page.members;
         let is_claimed = members == 1 && claimed.contains(&page.id);
 
         let kind = if is_claimed {
@@ -304,7 +304,7 @@ fn pages(
         if let Some(founding) = &page.founding {
             out += &format!("  {}\n", style.paint(Paint::Notice, &output::clean(founding)));
         }
-        if let more @ 1.. = page.participants.len().saturating_sub(PARTICIPANTS_SHOWN) {
+        if let more @ 1.. = page.members.saturating_sub(PARTICIPANTS_SHOWN) {
             out += &format!(
                 "  and {more} more: see `djdns page participants {}`\n",
                 typed_page(&page.name)
@@ -654,6 +654,7 @@ mod tests {
             not_final: 1,
             undecided: 1,
             open_proposals: 2,
+            members: contacts.len(),
             participants: contacts.iter().map(attendee).collect(),
         };
         Attendance { pages: vec![page], ..Attendance::default() }

@@ -5,10 +5,13 @@ use super::{
     signing::Acquaintances,
 };
 use crate::{
-    api::report::{self, Kept, PageSummary, connections::Connections},
-    control::calls,
+    api::{
+        excerpt::{ExcerptOf, Subject},
+        report::{self, Kept, PageReport, PageSummary, connections::Connections},
+    },
     id::Id,
     key::PublicKey,
+    limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
     page::name::Name,
     util::sort::Order as _,
 };
@@ -46,6 +49,8 @@ pub struct PageAttendance {
     pub(crate) undecided: usize,
     /// The number of open proposals.
     pub open_proposals: usize,
+    /// The number of participants.
+    pub(crate) members: usize,
     /// The participants: first the user, then by name.
     pub participants: Vec<Attendee>,
     /// While the page is being founded: who decides, and what has to happen next.
@@ -94,6 +99,15 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn attendance(&mut self) -> Result<Attendance> {
+        self.attendance_with(None, Listing::All)
+    }
+
+    /// [`Client::attendance`] with the names that the caller has loaded.
+    pub(crate) fn attendance_with(
+        &mut self,
+        known: Option<&Acquaintances>,
+        listing: Listing,
+    ) -> Result<Attendance> {
         let all = super::pages::lookup::current(self)?;
         let demonstration_pages = all.iter().filter(|page| page.demonstration).count();
         let mut chosen: Vec<PageSummary> = all.into_iter().filter(is_users_page).collect();
@@ -103,10 +117,12 @@ impl Client {
         chosen.truncate(PAGES_MAX);
         let mut pages = Vec::new();
         if !chosen.is_empty() {
-            let observer = Observer::new(self)?;
+            let mut loaded = None;
+            let known = known.unwrap_or_else(|| loaded.insert(Acquaintances::of(self)));
+            let observer = Observer::new(self, known)?;
             for page in chosen {
                 // The page may have been removed meanwhile.
-                if let Ok(report) = self.call(calls::page(&page.page_id)) {
+                if let Ok(report) = self.listed_members(&page.page_id, listing) {
                     pages.push(observer.page(self, &report)?);
                 }
             }
@@ -115,10 +131,40 @@ impl Client {
     }
 
     /// [`Client::attendance`] for one page.
-    pub(crate) fn page_attendance(&mut self, page: &str) -> Result<PageAttendance> {
-        let report = self.page_report(page)?;
-        Observer::new(self)?.page(self, &report)
+    pub(crate) fn page_attendance(
+        &mut self,
+        page: &str,
+        listing: Listing,
+    ) -> Result<PageAttendance> {
+        let report = self.listed_members(page, listing)?;
+        let known = Acquaintances::of(self);
+        Observer::new(self, &known)?.page(self, &report)
     }
+
+    /// The report on a page, with all its participants or with a short list.
+    pub(crate) fn listed_members(&mut self, page: &str, listing: Listing) -> Result<PageReport> {
+        if listing == Listing::Short {
+            let of = ExcerptOf {
+                participants: LARGE_PAGE_MEMBERS,
+                ..ExcerptOf::only(page, Subject::Overview)
+            };
+            if let Some(mut report) = self.excerpt(of)?.page {
+                if report.summary.participants > LARGE_PAGE_MEMBERS {
+                    report.roster.truncate(SHORT_LIST_ROWS);
+                }
+                return Ok(report);
+            }
+        }
+        self.page_report(page)
+    }
+}
+
+/// Which members of a large page are listed. Other pages list all their members.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Listing {
+    All,
+    /// The members who carry the most power, the strongest first.
+    Short,
 }
 
 /// Whether a page is stored for the user, and not only because of queries.
@@ -127,17 +173,16 @@ pub(super) fn is_users_page(page: &PageSummary) -> bool {
 }
 
 /// This machine's view of keys and nodes.
-struct Observer {
+struct Observer<'k> {
     node: Option<String>,
     own_keys: Vec<PublicKey>,
-    known: Acquaintances,
+    known: &'k Acquaintances,
     connections: Connections,
 }
 
-impl Observer {
-    fn new(client: &mut Client) -> Result<Observer> {
+impl<'k> Observer<'k> {
+    fn new(client: &mut Client, known: &'k Acquaintances) -> Result<Observer<'k>> {
         let (own, _) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
-        let known = Acquaintances::of(client);
 
         Ok(Observer {
             connections: client.connections(known.people())?.unwrap_or_default(),
@@ -147,7 +192,7 @@ impl Observer {
         })
     }
 
-    fn page(&self, client: &mut Client, report: &report::PageReport) -> Result<PageAttendance> {
+    fn page(&self, client: &mut Client, report: &PageReport) -> Result<PageAttendance> {
         let is_ending = client.is_founding_ending(report)?;
         let seats = client.seat_overview(&report.summary.page_id)?;
 
@@ -166,8 +211,11 @@ impl Observer {
         };
         let mut participants: Vec<Attendee> =
             report.roster.iter().map(attendee).collect::<Result<_>>()?;
-        participants.order_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
         let page = &report.summary;
+        if participants.len() == page.participants {
+            participants.order_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
+        }
+
         Ok(PageAttendance {
             founding: crate::text::founding::founding_notice(report, is_ending, |key| {
                 self.known.short(key)
@@ -177,6 +225,7 @@ impl Observer {
             id: field::id(&page.page_id)?,
             is_linked: page.linked,
             entries: page.entries,
+            members: page.participants,
             not_final: page.soft_entries,
             undecided: client.undecided_count(page),
             open_proposals: page.open_operations,
@@ -211,7 +260,7 @@ mod tests {
         let observer = Observer {
             node: Some("here".to_owned()),
             own_keys: Vec::new(),
-            known: Acquaintances::just(key, "ann"),
+            known: &Acquaintances::just(key, "ann"),
             connections: Connections { routes, ..Connections::default() },
         };
         let contact = |node: Option<&str>, there, last_met| {

@@ -79,10 +79,13 @@ fn not_an_id(text: &str) -> String {
 /// A message for the user.
 pub fn key_and_power(text: &str) -> Result<(String, u32), String> {
     let Some((key, power)) = text.rsplit_once('=') else { return Ok((text.to_owned(), 1)) };
+    Ok((key.to_owned(), self::power(power)?))
+}
+
+/// Reads the power of a participant.
+pub(crate) fn power(power: &str) -> Result<u32, String> {
     match power.parse::<u32>() {
-        Ok(power) if (1..=TOTAL_POWER_MAX).contains(&u64::from(power)) => {
-            Ok((key.to_owned(), power))
-        }
+        Ok(power) if (1..=TOTAL_POWER_MAX).contains(&u64::from(power)) => Ok(power),
         _ => Err(format!(
             "`{power}` is not a power: expected a whole number from 1 to {TOTAL_POWER_MAX}, the limit for \
              all participants of a page together"

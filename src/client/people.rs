@@ -1,5 +1,7 @@
 //! The user's club, and changes of its members by name.
 
+use std::collections::HashMap;
+
 use super::{
     Change, Client, ClientError, ErrorKind, KeyRef, Proposal, ProposeOptions, Result,
     attendance::is_users_page,
@@ -163,14 +165,17 @@ impl Client {
         let shown = People::open(self)?.shown(self, &chosen);
         let chosen =
             chosen.into_iter().filter_map(|(key, name)| Some((field::key(&key).ok()?, name)));
-        let known: Vec<(PublicKey, String)> =
-            own.into_iter().chain(shown).chain(chosen).chain(People::open(self)?.rows).collect();
+        let mut known: HashMap<PublicKey, Vec<String>> = HashMap::new();
+        for (key, name) in
+            own.into_iter().chain(shown).chain(chosen).chain(People::open(self)?.rows)
+        {
+            known.entry(key).or_default().push(name);
+        }
+
         let mut members = Vec::new();
         for seat in &report.roster {
             let key = field::key(&seat.key)?;
-            let names =
-                known.iter().filter(|(known, _)| *known == key).map(|(_, name)| name.clone());
-            members.push(Member { key, names: names.collect() });
+            members.push(Member { key, names: known.remove(&key).unwrap_or_default() });
         }
         Ok((members, typed_page(&report.summary.name)))
     }
@@ -183,9 +188,11 @@ fn is_below_any(name: &str, pages: &[Name]) -> bool {
 
 /// The one member with this name, or whose key begins with it.
 fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
-    let matches = |member: &&Member| match key_prefix::beginning(name) {
+    let prefix = key_prefix::beginning(name);
+    let lowercase = name.to_lowercase();
+    let matches = |member: &&Member| match prefix {
         Some(prefix) => member.key.short_form().starts_with(prefix),
-        None => member.names.iter().any(|known| known.to_lowercase() == name.to_lowercase()),
+        None => member.names.iter().any(|known| known.to_lowercase() == lowercase),
     };
     match members.iter().filter(matches).collect::<Vec<_>>()[..] {
         [member] => Ok(member.key),
@@ -205,7 +212,7 @@ fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
             Err(ClientError::refused(format!(
                 "several members of {club} are called {name}: {}\n\
                  Ask the person how their key begins, and give these letters in place of the name",
-                keys.join(", ")
+                first_names(keys.iter().map(String::as_str))
             )))
         }
     }

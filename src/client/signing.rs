@@ -38,7 +38,7 @@ use crate::{
         statement::{Body, Statement},
     },
     id::Id,
-    key::{KeyRefusal, PublicKey, SecretKey},
+    key::{KeyRefusal, PublicKey, STUB_CHARS, SecretKey},
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
     text::{self, sentence::Reader, shell_word::typed},
@@ -250,12 +250,15 @@ impl Acquaintances {
         let own = spelling::own_names(&own.0, &names).into_iter();
         let people =
             People::open(client).map(|people| people.shown(client, &names)).unwrap_or_default();
+        let known = own.chain(people).chain(demo).map(|(key, name)| (key.to_string(), name));
+
+        // The node has checked these keys, and parsing a hundred thousand would take a second.
         let chosen = names.into_iter().filter_map(|(key, name)| {
-            let key = PublicKey::parse(&key).ok()?;
-            Some((key, format!("{name} ({})", key.stub())))
+            let letters = key.strip_prefix("did:key:")?.get(..STUB_CHARS)?;
+            let name = [&name, " (", letters, "…)"].concat();
+            Some((key, name))
         });
-        let known = own.chain(people).chain(demo).chain(chosen);
-        Acquaintances(text::people::People::new(known.map(|(key, name)| (key.to_string(), name))))
+        Acquaintances(text::people::People::new(known.chain(chosen)))
     }
 
     /// See [`text::people::People::with_replaced`].

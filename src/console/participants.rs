@@ -18,13 +18,19 @@ use crate::{
     client::machine_states::MachineStatus,
     console::{form::Input, membership, ui::avatar},
     key::PublicKey,
-    util::plural::percent,
+    limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
+    util::{plural::percent, sort::Order as _},
 };
 
 pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
     let network = Network::ask(console, MachinesOf::Page(summary.page_id.clone()));
-    let members = machines::in_order(console, roster);
+    let mut members = machines::in_order(console, roster);
+    if summary.participants > LARGE_PAGE_MEMBERS {
+        // The node has ordered them by the power that they carry.
+        members = roster.iter().take(SHORT_LIST_ROWS).collect();
+        members.order_by_key(|member| seats.iter().all(|own| own.key != member.key));
+    }
     let keys: Vec<PublicKey> =
         members.iter().filter_map(|member| PublicKey::parse(&member.key).ok()).collect();
     let states = console.client.machine_states(&summary.page_id, &keys);
@@ -59,7 +65,7 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     let people = html! {
         ul .rows .members {
             // A large page may not list the user.
-            @if !seats.is_empty() && !roster.iter().any(is_own) {
+            @if !seats.is_empty() && !members.iter().copied().any(is_own) {
                 li .member {
                     div .member-head { (avatar(&seats[0].name)) div .row-title { "You" } }
                     (menu("you", is_own_open, &own_actions))
@@ -93,8 +99,8 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
         }
         (membership::remove_several(console, page, seats))
         @for machines in &network.machines.pages { (machines::seal(console, &machines.seal)) }
-        @if summary.participants > roster.len() {
-            p .dim .small { "The " (roster.len()) " with the most votes, of " (number(summary.participants)) "." }
+        @if summary.participants > members.len() {
+            p .dim .small { "The " (members.len()) " with the most votes, of " (number(summary.participants)) "." }
         }
         (command(&["people", bare(&summary.name)]))
     };

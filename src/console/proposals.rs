@@ -30,19 +30,18 @@ use crate::{
 };
 
 /// The most proposals, and the most requests, that are shown for one page (choice: each fills half a screen).
-pub const SHOWN: usize = 20;
+pub const SHOWN: usize = crate::limits::SHORT_LIST_ROWS;
 /// The changes of a batch in one view (choice: some screens).
 const MEMBERS_SHOWN: usize = 100;
 
 impl<'r> Item<'r> {
-    /// The first [`SHOWN`] proposals and batches, and the first [`SHOWN`] requests.
+    /// A short list of the proposals and batches, and the first [`SHOWN`] requests.
     pub fn first(
         batches: &'r [Batch],
         operations: &'r [Proposal],
         petitions: &'r [Petition],
     ) -> Vec<Item<'r>> {
-        let mut items = Item::all(batches, operations, &[]);
-        items.truncate(SHOWN);
+        let mut items = Item::short_list(batches, operations);
         items.extend(petitions.iter().take(SHOWN).map(Item::Petition));
         items
     }

@@ -7,23 +7,53 @@ use super::{
     presence::Presence,
     *,
 };
-use crate::key::RawKey;
+use crate::{key::RawKey, page::genesis::Roster};
 
 impl Governance {
     /// A page without open statements, with its presences as sealed.
     pub(super) fn with_past(page: Page, past: Past) -> Governance {
         let sealed_presences = sealed_presences(&page);
+
+        let mut seating = Seating::default();
+        for presence in sealed_presences.values().filter_map(Statement::as_presence) {
+            seating.set_further_machines(presence.participant, presence.further_machines());
+        }
+        Governance::counted(page, past, sealed_presences, seating)
+    }
+
+    /// [`Governance::with_past`] right after a seal has replaced the roster `before`. It reads only the presences that have changed.
+    pub(super) fn with_new_roster(&self, before: &Roster) -> Governance {
+        let mut sealed_presences = self.sealed_presences.clone();
+        let mut seating = self.seating.clone();
+
+        let changed = before.differences(self.page.roster());
+        for key in changed.iter().chain(self.presences.keys()) {
+            if self.page.roster().power(key).is_none() {
+                sealed_presences.remove(key);
+            }
+            let sealed = sealed_presences.get(key).and_then(Statement::as_presence);
+            let machines = sealed.map(Presence::further_machines).unwrap_or_default();
+            seating.set_further_machines(key.raw(), machines);
+        }
+
+        Governance::counted(self.page.clone(), self.past.clone(), sealed_presences, seating)
+    }
+
+    /// Counts the lent power and the power of each node. `seating` has the further machines already.
+    fn counted(
+        page: Page,
+        past: Past,
+        sealed_presences: OrdMap<PublicKey, Statement>,
+        seating: Seating,
+    ) -> Governance {
         let mut governance = Governance::silent(page, past, sealed_presences);
+
         let now = governance.page.head().time;
         let ends = governance.sealed_presences.values().filter_map(end);
         governance.ends = ends.filter(|(until, _)| *until > now).collect();
+
         governance.lending = governance.count_lending();
-        governance.seating = Seating::of(governance.seat_nodes());
-        for presence in governance.sealed_presences.values().filter_map(Statement::as_presence) {
-            governance
-                .seating
-                .set_further_machines(presence.participant, presence.further_machines());
-        }
+        governance.seating = seating.with_seats(governance.seat_nodes());
         governance
     }
 
@@ -50,6 +80,7 @@ impl Governance {
             sealed_presences,
             presences: OrdMap::new(),
             seating: Seating::default(),
+            seat_table: Arc::default(),
             ends: OrdSet::new(),
             lending: Lending::new(Arc::new([])),
             evidence: OrdMap::new(),
@@ -152,6 +183,8 @@ impl Governance {
 
     /// Moves a participant's power from the nodes named `before` to those named by its presences.
     pub(super) fn reseat(&mut self, author: &PublicKey, before: [Option<PublicKey>; 2]) {
+        self.seat_table = Arc::default();
+
         let Some(power) = self.page.roster().power(author).map(u64::from) else { return };
         self.seating.leave(before, power);
         self.seating.take(self.nodes_of(author), power);

@@ -110,7 +110,7 @@ impl Governance {
             // A change of another roster version is judged when that version is sealed (G4).
             Change::SetRoster(set) if set.parent != self.page.roster_version() => Ok(None),
             Change::SetRoster(set) => {
-                roster::apply(self.page.roster(), self.page.parameters(), &set.change)?;
+                roster::check(self.page.roster(), self.page.parameters(), &set.change)?;
                 Ok(None)
             }
         }

@@ -4,7 +4,7 @@
 //! those came before the seal or come after it.
 
 use super::*;
-use crate::page::Head;
+use crate::page::{Head, genesis::Roster};
 
 /// Side effects of operations that end.
 #[derive(Default)]
@@ -36,7 +36,7 @@ impl Governance {
         if is_new_order {
             // The tallies still use positions in the old roster: all of them are counted again.
             touched.extend(next.registers.keys().cloned());
-            next = next.under_new_order();
+            next = next.under_new_order(self.page.roster());
             touched.extend(next.registers.keys().cloned());
         } else {
             for other in &ending.freed {
@@ -231,9 +231,9 @@ impl Governance {
 
     /// The same statements under the roster and parameters that were just sealed. Those that cannot
     /// count under them have ended.
-    fn under_new_order(self) -> Governance {
+    fn under_new_order(self, before: &Roster) -> Governance {
         let height = self.page.height();
-        let mut next = Governance::with_past(self.page.clone(), self.past.clone());
+        let mut next = self.with_new_roster(before);
         self.readmit(&mut next, &|refusal, _| match refusal {
             Refusal::NotParticipant(_) => Outcome::AuthorGone(height),
             _ => Outcome::Impossible(height),

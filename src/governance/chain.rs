@@ -10,20 +10,20 @@
 //! participant signed itself: that this node seals for it, in a presence no older than the one
 //! sealed before.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    seal::{Certificate, CertificateRefusal, Seal, SealRecord, Seats, quorum},
+    seal::{Certificate, CertificateRefusal, NamedNode, Seal, SealRecord, Seats, quorum},
     statement::{Statement, StatementRefusal},
 };
 use crate::{
     id::Id,
     key::PublicKey,
-    limits::CHAIN_PROOF_BYTES_MAX,
+    limits::{CHAIN_PROOF_BYTES_MAX, LISTED_ID_BYTES},
     page::{
-        Head, Page, Roll, RollRefusal, Seat,
+        Head, Page, Roll, RollRefusal,
         codec::{self, CodecRefusal},
         genesis::{Genesis, ParameterRefusal},
         trie::Excerpt,
@@ -31,6 +31,7 @@ use crate::{
 };
 
 pub mod certificate_chain;
+pub(crate) mod compact;
 
 #[doc(hidden)]
 pub use certificate_chain as ladder;
@@ -137,6 +138,16 @@ impl ChainProof {
         codec::encode(self)
     }
 
+    /// About the length of [`ChainProof::encode`].
+    pub(crate) fn bytes(&self) -> usize {
+        let Certificate { commits, presences, .. } = &self.certificate;
+        let seats: usize = commits.iter().map(|commit| commit.seats.len()).sum();
+        let enclosed: usize = presences.iter().map(|presence| presence.0.len()).sum();
+        let below: usize = self.below.iter().map(|(_, excerpt)| excerpt.bytes()).sum();
+
+        seats * LISTED_ID_BYTES + enclosed + self.known.bytes() + below
+    }
+
     /// Reads a proof in its one encoding, of at most [`CHAIN_PROOF_BYTES_MAX`]. This proves nothing
     /// yet.
     ///
@@ -213,8 +224,8 @@ impl ChainProof {
 
     /// The participants whose seats signed. They must hold a quorum among the `deciding` ones.
     fn signers(&self, deciding: &Standing) -> Result<BTreeSet<PublicKey>, ChainRefusal> {
-        let sealed = |key: &PublicKey| deciding.presences.get(key).cloned();
-        let seats = Seats::new(|key| deciding.joined_by(key), &sealed);
+        let sealed = |key: &PublicKey| deciding.presences.get(key).copied();
+        let seats = Seats::with_nodes(|key| deciding.joined_by(key), sealed);
         let seats = seats.enclose(&self.seal.page, &self.certificate.presences)?;
         let signers = self.certificate.signers(&self.seal, &seats)?;
         let signed = deciding.roll.power(&signers);
@@ -265,11 +276,23 @@ pub fn verify_chain(known: Known, newest: u64, source: Source) -> Result<Chain, 
 
 /// The participants of one seal, as far as a proof shows them.
 struct Standing {
+    /// Its seats are without their presences.
     roll: Roll,
-    presences: std::collections::BTreeMap<PublicKey, Statement>,
+    presences: BTreeMap<PublicKey, NamedNode>,
 }
 
 impl Standing {
+    /// Checks the presences of a roll.
+    fn new(page: &Id, mut roll: Roll) -> Result<Standing, ChainRefusal> {
+        let mut presences = BTreeMap::new();
+        for (key, seat) in &mut roll.seats {
+            if let Some(bytes) = seat.presence.take() {
+                presences.insert(*key, check_presence(page, *key, &bytes)?);
+            }
+        }
+        Ok(Standing { roll, presences })
+    }
+
     /// Whether a participant took part here already, and its later presence is no older. With an
     /// old presence, a node that the participant replaced long ago could sign for it. A participant
     /// that left and joined again counts as new and does not count.
@@ -287,7 +310,7 @@ impl Standing {
     }
 
     fn sequence(&self, key: &PublicKey) -> Option<u64> {
-        Some(self.presences.get(key)?.as_presence()?.sequence)
+        Some(self.presences.get(key)?.sequence)
     }
 }
 
@@ -296,27 +319,16 @@ fn read(excerpt: &Excerpt, under: &Known) -> Result<Standing, ChainRefusal> {
     let roll = Roll::read(excerpt, &under.state_root);
     let roll = roll.map_err(|why| ChainRefusal::Roll { height, why })?;
     roll.parameters.check().map_err(|why| ChainRefusal::Parameters { height, why })?;
-    let presences = roll.seats.iter().filter_map(|(key, seat)| presence(&under.page, *key, seat));
-    let presences = presences.collect::<Result<_, ChainRefusal>>()?;
-    Ok(Standing { roll, presences })
+    Standing::new(&under.page, roll)
 }
 
-/// The presence of a seat, checked for its participant's signature.
-fn presence(
-    page: &Id,
-    key: PublicKey,
-    seat: &Seat,
-) -> Option<Result<(PublicKey, Statement), ChainRefusal>> {
-    let bytes = seat.presence.as_ref()?;
-    Some(match Statement::admit(bytes) {
-        Err(why) => Err(ChainRefusal::Presence { participant: key, why }),
-        Ok(statement) => {
-            let is_own = statement.as_presence().is_some()
-                && statement.author() == key
-                && statement.page() == *page;
-            if is_own { Ok((key, statement)) } else { Err(ChainRefusal::NoPresence(key)) }
-        }
-    })
+/// Checks that a participant has signed the presence of her seat, for this page.
+fn check_presence(page: &Id, key: PublicKey, bytes: &[u8]) -> Result<NamedNode, ChainRefusal> {
+    let statement = Statement::admit(bytes);
+    let statement = statement.map_err(|why| ChainRefusal::Presence { participant: key, why })?;
+
+    let is_own = statement.author() == key && statement.page() == *page;
+    NamedNode::of(&statement).filter(|_| is_own).ok_or(ChainRefusal::NoPresence(key))
 }
 
 /// Whether a seal can come after another: it must be higher, and later.
@@ -346,4 +358,4 @@ impl Roll {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

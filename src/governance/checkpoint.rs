@@ -72,6 +72,7 @@ impl Governance {
             newest_ballot: _,
             evidence: _,
             apart: _,
+            seat_table: _,
             // The node reads them from the log.
             arrivals: _,
             operations,

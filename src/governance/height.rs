@@ -24,7 +24,7 @@ use super::{
         progress::Progress,
         waiting::Online,
     },
-    seal::{Certificate, Commit, SealRecord, Step},
+    seal::{SealRecord, Step},
     seal_date::AgeBy,
     sealing::{Lookup, SealProposal, SealRefusal, Unready},
     *,
@@ -335,10 +335,10 @@ impl OpenHeight {
     /// Keeps a statement if a proposed seal lists it and has not been replayed yet. Returns whether it is kept.
     pub fn take_listed(&mut self, statement: &Statement) -> bool {
         let id = statement.id();
-        let is_listed = self.candidates.values().any(|candidate| {
-            candidate.proposal.is_none()
-                && candidate.value.contents.ids().any(|listed| *listed == id)
-        });
+        let is_listed = self
+            .candidates
+            .values()
+            .any(|candidate| candidate.proposal.is_none() && candidate.value.contents.lists(&id));
 
         if is_listed {
             self.listed.insert(id, statement.clone());
@@ -587,11 +587,7 @@ impl OpenHeight {
 
             let listed = &self.listed;
             let find = |id: &Id| listed.get(id).cloned().or_else(|| find(id));
-            let Some((mut judgement, proposal)) = judge_seal(page, &candidate.value, clock, &find)
-            else {
-                continue;
-            };
-            candidate.proposal = proposal;
+            let Some(mut judgement) = candidate.judge(page, clock, &find) else { continue };
 
             if self.is_syncing && judgement == Judgement::Fresh {
                 self.awaits_sync = true;
@@ -608,31 +604,13 @@ impl OpenHeight {
         seal: &Id,
     ) -> Option<(SealRecord, SealProposal)> {
         let proposal = self.candidates.get(seal)?.proposal.clone()?;
-        let record = proposal.certified(self.certificate(page, round, seal));
-        Some((record, proposal))
-    }
 
-    /// Builds the certificate from the precommits for a seal.
-    fn certificate(&self, page: &Governance, round: u32, seal: &Id) -> Certificate {
-        let mut commits: BTreeMap<RawKey, Commit> = BTreeMap::new();
-        let mut presences = Vec::new();
-        for speaker in page.speakers() {
-            let node = speaker.node.raw();
-            let slot = (round, Step::Precommit as u8, node, *seal);
-            let Some(vote) = self.votes.get(&slot) else { continue };
-
-            let commit = Commit { node, seats: Vec::new(), signature: vote.signature };
-            commits.entry(node).or_insert(commit).seats.push(speaker.participant.raw());
-            presences.extend(speaker.unsealed.map(|presence| Rdata(presence.bytes().into())));
-        }
-
-        presences.sort_unstable();
-        let mut commits: Vec<Commit> = commits.into_values().collect();
-        for commit in &mut commits {
-            commit.seats.sort_unstable();
-        }
-        let sealed = |key: &PublicKey| page.sealed_presence(key).cloned();
-        Certificate { round, commits, presences }.shortened(SEATS_LISTED_MAX, page.page(), &sealed)
+        let signers = page.speakers().filter_map(|speaker| {
+            let slot = (round, Step::Precommit as u8, speaker.node.raw(), *seal);
+            Some((speaker, self.votes.get(&slot)?.signature))
+        });
+        let certificate = page.certify(&proposal.contents, round, signers.collect());
+        Some((proposal.certified(certificate), proposal))
     }
 
     /// Drops the messages, candidates and statements that the rounds no longer need.
@@ -683,23 +661,24 @@ fn place_above(page: &Governance) -> PageHeight {
     PageHeight { page: page.page().id(), height: head.height + 1, previous: head.seal }
 }
 
-/// A node's judgement of a proposed seal, and the page under that seal. `None` if listed statements are missing.
-fn judge_seal(
-    page: &Governance,
-    value: &Value,
-    clock: u64,
-    find: Lookup,
-) -> Option<(Judgement, Option<SealProposal>)> {
-    let Value { seal, contents } = value;
-    match page.judge(seal, contents, find, None) {
-        Ok(proposal) => {
-            let is_fresh = page.check_due(seal, contents, clock).is_ok()
-                && page.judge(seal, contents, find, Some(clock)).is_ok();
-            let judgement = if is_fresh { Judgement::Fresh } else { Judgement::Replays };
-            Some((judgement, Some(proposal)))
-        }
-        Err(SealRefusal::Missing(_)) => None,
-        Err(_) => Some((Judgement::Invalid, None)),
+impl Candidate {
+    /// This node's judgement of the seal. `None` if listed statements are missing.
+    fn judge(&mut self, page: &Governance, clock: u64, find: Lookup) -> Option<Judgement> {
+        let Value { seal, contents } = &self.value;
+
+        // The replay depends only on the sealed page, so it runs once.
+        let proposal = match &mut self.proposal {
+            Some(proposal) => proposal,
+            unset => match page.judge(seal, contents, find, None) {
+                Ok(proposal) => unset.insert(proposal),
+                Err(SealRefusal::Missing(_)) => return None,
+                Err(_) => return Some(Judgement::Invalid),
+            },
+        };
+
+        let is_fresh = page.check_due(seal, contents, clock).is_ok()
+            && page.check_fresh(proposal, clock).is_ok();
+        Some(if is_fresh { Judgement::Fresh } else { Judgement::Replays })
     }
 }
 

@@ -97,11 +97,11 @@ impl Past {
     /// Remembers how a seal changed the participants and parameters.
     pub fn note_order(&mut self, before: &Page, after: &Page) {
         let time = after.head().time;
-        let is_new = |key: &PublicKey| before.roster().power(key).is_none();
-        let new = after.roster().iter().filter(|(key, _)| is_new(key));
+        let mut new = before.roster().differences(after.roster());
+        new.retain(|key| before.roster().power(key).is_none());
         let known = self.joined.iter().filter(|(_, joined)| !has_expired(**joined, time));
         self.joined = known.map(|(key, joined)| (*key, *joined)).collect();
-        self.joined.extend(new.map(|(key, _)| (*key, time)));
+        self.joined.extend(new.into_iter().map(|key| (key, time)));
         let [max, now] = [before, after].map(|page| page.parameters().open_operations_max);
         if max != now {
             let known = self.slots_until.iter().filter(|(until, _)| !has_expired(**until, time));

@@ -108,10 +108,16 @@ impl KnownSeal {
     }
 }
 
-/// Whether power that has been lost since an earlier seal is enough to sign a history from that seal. `roll` has its seats.
+/// Whether power that has been lost since an earlier seal is enough to sign a history from that seal. `roll` has its seats,
+/// at least the seats that have changed.
 pub(crate) fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
-    let mut lost = 0;
+    let needed = quorum(roll.parameters.track2_bp, roll.total);
+
+    let mut lost: u64 = roll.seats.values().map(|seat| u64::from(seat.power)).sum();
     for (key, then) in &roll.seats {
+        if lost < needed {
+            break;
+        }
         let now = page.page().seat(key).filter(|now| now.joined_by == then.joined_by);
 
         // A machine that has left the page may still have its node key.
@@ -120,9 +126,9 @@ pub(crate) fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
         let has_left = node.is_some_and(|node| !page.seating().includes(&node));
 
         let kept = now.filter(|_| !has_left).map_or(0, |now| now.power);
-        lost += u64::from(then.power.saturating_sub(kept));
+        lost -= u64::from(then.power.min(kept));
     }
-    lost >= quorum(roll.parameters.track2_bp, roll.total)
+    lost >= needed
 }
 
 impl fmt::Display for KnownSeal {

@@ -57,7 +57,7 @@ impl Rows {
     }
 
     /// The part of `balance` that each delegate gets. The rest of `balance` abstains.
-    fn shares(&self, balance: u64) -> impl Iterator<Item = (u32, u64)> {
+    pub(super) fn shares(&self, balance: u64) -> impl Iterator<Item = (u32, u64)> {
         let last = self.rows.len().wrapping_sub(1);
         let mut left = balance;
         let share = move |(n, row): (usize, &Row)| {
@@ -156,6 +156,11 @@ impl Lending {
     /// Number of participants.
     pub fn participants(&self) -> usize {
         self.powers.len()
+    }
+
+    /// The own power of a participant and the power that reaches her while no ballot is cast, in units.
+    pub(super) fn carried(&self, who: u32) -> u128 {
+        self.weight(who, &self.arrivals(who))
     }
 
     /// The own power of a participant, in units.

@@ -116,10 +116,7 @@ impl Governance {
 
     /// [`Governance::seats`] without the lent seats.
     pub(crate) fn own_seats(&self) -> impl Iterator<Item = (PublicKey, PublicKey)> {
-        let all = self.sealed_presences.iter().chain(self.presences.iter());
-        let own =
-            all.filter_map(|(key, presence)| Some((*key, presence.as_presence()?.own_node()?)));
-        own.filter(|(key, _)| self.page.roster().power(key).is_some())
+        self.seat_table().own_seats.iter().copied()
     }
 
     /// Whether a node is the sealing node or a further machine of a participant. A loan does not make it so.
@@ -136,33 +133,7 @@ impl Governance {
 
     /// The seats of each node. A seat that is moving counts for both nodes.
     pub(crate) fn seats_by_node(&self) -> BTreeMap<PublicKey, NodeSeats> {
-        let mut nodes: BTreeMap<PublicKey, NodeSeats> = BTreeMap::new();
-
-        for (key, power) in self.page.roster().iter() {
-            let newer = self.presences.get(key).and_then(Statement::as_presence);
-            let sealed = self.sealed_presences.get(key).and_then(Statement::as_presence);
-            let sealed =
-                sealed.filter(|sealed| newer.is_none_or(|newer| newer.node != sealed.node));
-
-            for presence in sealed.into_iter().chain(newer) {
-                let Some(node) = presence.node() else { continue };
-                let seats = nodes.entry(node).or_default();
-                seats.seats += 1;
-                seats.power += u64::from(power);
-
-                if presence.is_seat_lent() {
-                    seats.borrowed += 1;
-                    seats.borrowed_power += u64::from(power);
-                } else if seats.owner.is_none() || presence.lists_machine(&node) {
-                    seats.owner = Some(*key);
-                }
-            }
-        }
-
-        for (node, seats) in nodes.iter_mut().filter(|(_, seats)| seats.owner.is_none()) {
-            seats.owner = self.seating.listing(node).next();
-        }
-        nodes
+        self.seat_table().by_node.clone()
     }
 
     /// A copy of the loans, in which `members` lend by these rows.

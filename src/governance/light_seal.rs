@@ -216,6 +216,11 @@ impl LightSeal {
         [self.newest, self.foot].iter().any(|it| (it.height, it.id) == (known.height, known.id))
     }
 
+    /// The height from which the newest seal is proved.
+    pub(crate) fn foot_height(&self) -> u64 {
+        self.foot.height
+    }
+
     /// Whether the proof of the newest seal spans this height.
     pub(crate) fn skips(&self, height: u64) -> bool {
         (self.foot.height..self.newest.height).contains(&height)

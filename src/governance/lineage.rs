@@ -130,7 +130,7 @@ impl Governance {
                 None => self.roster_after(first).ok(),
             });
             reached = after.filter(|(people, rules)| {
-                people.power(author).is_some() && roster::apply(people, rules, change).is_ok()
+                people.power(author).is_some() && roster::check(people, rules, change).is_ok()
             });
             if reached.is_none() {
                 break;

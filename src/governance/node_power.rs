@@ -39,6 +39,14 @@ impl Seating {
         seating
     }
 
+    /// The same further machines, with these seats in place of all present seats.
+    pub(super) fn with_seats(
+        self,
+        seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>,
+    ) -> Seating {
+        Seating { further: self.further, by_machine: self.by_machine, ..Seating::of(seats) }
+    }
+
     /// The power of all seats that name a node.
     pub fn power(&self) -> u64 {
         self.power
@@ -65,6 +73,10 @@ impl Seating {
     /// The further machines of all participants, sorted. A machine comes once for each participant that lists it.
     pub(crate) fn further_machines(&self) -> impl Iterator<Item = RawKey> {
         self.by_machine.iter().map(|(machine, _)| *machine)
+    }
+
+    pub(super) fn further_machines_of(&self, participant: &RawKey) -> &[RawKey] {
+        self.further.get(participant).map_or(&[], Vec::as_slice)
     }
 
     /// Replaces the further machines of a participant.

@@ -126,7 +126,9 @@ impl Governance {
     /// The operations that a seal would apply to a register: the same walk over both tracks, in
     /// which a change of the roster is the last (G4, S4).
     pub(super) fn walk_to_seal(&self, register: &Register) -> Vec<Id> {
-        self.walk_both_tracks(register, |proposal| !self.awaits_nodes(proposal))
+        self.walk_both_tracks(register, |proposal| {
+            !self.awaits_nodes(proposal) && !self.exceeds_seal(proposal)
+        })
     }
 
     /// [`Governance::walk_to_seal`] of a proposer that holds back no addition, such as a node of version 0.4.
@@ -267,8 +269,9 @@ impl Governance {
                 None => Some(Fault::NoPage),
             },
             Change::SetRoster(set) => {
-                let after = roster::apply(self.page.roster(), self.page.parameters(), &set.change);
-                after.err().map(Fault::Roster)
+                let checked =
+                    roster::check(self.page.roster(), self.page.parameters(), &set.change);
+                checked.err().map(Fault::Roster)
             }
         }
     }

@@ -5,7 +5,7 @@
 use super::operation::RosterChange;
 use crate::{
     key::{KeyRefusal, PublicKey, RawKey},
-    page::genesis::{ParameterRefusal, Parameters, Roster, RosterRefusal},
+    page::genesis::{ParameterRefusal, Parameters, Roster, RosterEdit, RosterRefusal},
 };
 
 /// Why a change of the roster is refused.
@@ -33,40 +33,59 @@ pub fn apply(
     parameters: &Parameters,
     change: &RosterChange,
 ) -> Result<(Roster, Parameters), RosterChangeRefusal> {
-    let mut rows = roster.rows();
-    let mut parameters = parameters.clone();
-    match change {
-        RosterChange::Add(new) => {
-            must_be(roster, new.key, false)?;
-            rows.push((new.key, new.power));
-        }
-        RosterChange::Remove(key) => {
-            must_be(roster, *key, true)?;
-            rows.retain(|(other, _)| other != key);
-        }
-        RosterChange::SetPower(power) => {
-            must_be(roster, power.key, true)?;
-            rows.iter_mut().filter(|row| row.0 == power.key).for_each(|row| row.1 = power.power);
-        }
-        RosterChange::Replace(replacement) => {
-            must_be(roster, replacement.old, true)?;
-            must_be(roster, replacement.new, false)?;
-            rows.iter_mut()
-                .filter(|row| row.0 == replacement.old)
-                .for_each(|row| row.0 = replacement.new);
-        }
-        RosterChange::SetParameters(new) => parameters = new.clone(),
-    }
-    parameters.check()?;
-    rows.sort_unstable();
-    Ok((Roster::admit(&rows)?, parameters))
+    let (edit, parameters) = resolve(roster, parameters, change)?;
+    Ok((roster.edited(edit)?, parameters.clone()))
 }
 
-fn must_be(roster: &Roster, key: RawKey, part: bool) -> Result<(), RosterChangeRefusal> {
+/// Refuses what [`apply`] refuses. Its cost does not grow with the roster.
+pub(super) fn check(
+    roster: &Roster,
+    parameters: &Parameters,
+    change: &RosterChange,
+) -> Result<(), RosterChangeRefusal> {
+    let (edit, _) = resolve(roster, parameters, change)?;
+    roster.total_after(edit)?;
+    Ok(())
+}
+
+/// The rows that a change edits, and the parameters after it.
+fn resolve<'a>(
+    roster: &Roster,
+    mut parameters: &'a Parameters,
+    change: &'a RosterChange,
+) -> Result<(RosterEdit, &'a Parameters), RosterChangeRefusal> {
+    let mut edit = RosterEdit::default();
+    match change {
+        RosterChange::Add(new) => edit.added = Some((stranger(roster, new.key)?, new.power)),
+        RosterChange::Remove(key) => edit.removed = Some(participant(roster, *key)?.0),
+        RosterChange::SetPower(set) => {
+            let (key, _) = participant(roster, set.key)?;
+            edit = RosterEdit { removed: Some(key), added: Some((key, set.power)) };
+        }
+        RosterChange::Replace(keys) => {
+            let (old, power) = participant(roster, keys.old)?;
+            let new = stranger(roster, keys.new)?;
+            edit = RosterEdit { removed: Some(old), added: Some((new, power)) };
+        }
+        RosterChange::SetParameters(new) => parameters = new,
+    }
+
+    parameters.check()?;
+    Ok((edit, parameters))
+}
+
+/// A key of the roster, with its power.
+fn participant(roster: &Roster, key: RawKey) -> Result<(PublicKey, u32), RosterChangeRefusal> {
     let key = PublicKey::admit(key)?;
-    match roster.power(&key).is_some() {
-        takes_part if takes_part == part => Ok(()),
-        true => Err(RosterChangeRefusal::TakesPart(key)),
-        false => Err(RosterChangeRefusal::TakesNoPart(key)),
+    let power = roster.power(&key).ok_or(RosterChangeRefusal::TakesNoPart(key))?;
+    Ok((key, power))
+}
+
+/// A valid key that is not in the roster.
+fn stranger(roster: &Roster, key: RawKey) -> Result<PublicKey, RosterChangeRefusal> {
+    let key = PublicKey::admit(key)?;
+    match roster.power(&key) {
+        Some(_) => Err(RosterChangeRefusal::TakesPart(key)),
+        None => Ok(key),
     }
 }

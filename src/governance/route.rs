@@ -152,6 +152,7 @@ impl Visits {
         let offered: Vec<&Proposal> = items.iter().flat_map(agenda::AgendaItem::offered).collect();
         let lacks_vote =
             |member: &PublicKey| offered.iter().any(|it| !it.cast.contains_key(member));
+        let awaits_vote = |member: &PublicKey| lacks_vote(member) && page.asks_to_vote(member);
 
         // Each candidate has a rank, and the time of its last visit. The stick returns last to where it has just been.
         let mut candidates: Vec<(u8, Timestamp, Stop)> = Vec::new();
@@ -171,7 +172,7 @@ impl Visits {
                 }
                 Some(Awaited::Votes(nodes)) if nodes.contains(&node) => Errand::Sign,
                 Some(_) if electorate.power.contains_key(&node) => Errand::PassOn,
-                None if lacks_vote(member) && !is_own(member) => Errand::Vote,
+                None if awaits_vote(member) && !is_own(member) => Errand::Vote,
                 None if known_height < height => Errand::CatchUp,
                 _ => continue,
             };
@@ -199,7 +200,7 @@ impl Visits {
                 _ if with_machine.contains(member) => continue,
                 Some(_) if page.speaker(member).is_some() => continue,
                 Some(_) => (if needs_hosts { 0 } else { 3 }, Errand::Host),
-                None if lacks_vote(member) => (1, Errand::Vote),
+                None if awaits_vote(member) => (1, Errand::Vote),
                 // A newcomer has to name her machine if the next seal cannot do without her.
                 None if named_power < electorate.quorum && page.speaker(member).is_none() => {
                     (2, Errand::Host)
@@ -209,7 +210,11 @@ impl Visits {
             candidates.push((rank, Timestamp::EPOCH, Stop { member: *member, errand }));
         }
 
-        candidates.order_by_key(|(rank, time, stop)| (*rank, *time, stop.member));
+        candidates.sort_by_cached_key(|(rank, time, stop)| {
+            let power =
+                if stop.errand == Errand::Vote { page.carried_power(&stop.member) } else { 0 };
+            (*rank, *time, std::cmp::Reverse(power), stop.member)
+        });
         let mut seen = BTreeSet::new();
         let stops = candidates.into_iter().map(|(_, _, stop)| stop);
         let stops = stops.filter(|stop| seen.insert(stop.member)).take(ROUTE_STOPS_MAX).collect();

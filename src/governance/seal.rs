@@ -172,6 +172,12 @@ impl Contents {
         [&self.presences, &self.operations, &self.batches, &self.ballots].into_iter().flatten()
     }
 
+    /// Whether the seal lists a statement. In lists that are not sorted, which no valid seal has, it may be missed.
+    pub(crate) fn lists(&self, id: &Id) -> bool {
+        let sorted = [&self.presences, &self.batches, &self.ballots];
+        sorted.iter().any(|ids| ids.binary_search(id).is_ok()) || self.operations.contains(id)
+    }
+
     /// Whether the seal applies no statement: then it only advances the time.
     pub fn is_empty(&self) -> bool {
         self.presences.is_empty() && self.operations.is_empty()
@@ -205,11 +211,34 @@ pub(super) fn node_in(presence: &Statement) -> Option<RawKey> {
     presence.as_presence()?.node.first().copied()
 }
 
+/// What the check of a certificate needs of a presence. A whole statement takes thirty times the memory.
+#[derive(Clone, Copy)]
+pub(super) struct NamedNode {
+    pub sequence: u64,
+    pub node: Option<RawKey>,
+}
+
+impl NamedNode {
+    /// `None` if the statement is no presence.
+    pub(super) fn of(statement: &Statement) -> Option<NamedNode> {
+        Some(NamedNode { sequence: statement.as_presence()?.sequence, node: node_in(statement) })
+    }
+}
+
+/// Returns the node in a participant's sealed presence, in any order.
+type Sealed<'a> = dyn Fn(&PublicKey) -> Option<NamedNode> + 'a;
+
+/// The nodes that presences name, by participant. Checks nothing.
+pub(super) fn named_nodes(presences: &[Rdata]) -> BTreeMap<PublicKey, NamedNode> {
+    let statements = presences.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
+    statements.filter_map(|it| Some((it.author(), NamedNode::of(&it)?))).collect_tree()
+}
+
 /// The nodes that may sign for each participant at one height (S2).
 pub struct Seats<'a> {
     joined_by: Box<JoinedBy<'a>>,
-    sealed: &'a dyn Fn(&PublicKey) -> Option<Statement>,
-    enclosed: BTreeMap<PublicKey, Statement>,
+    sealed: Box<Sealed<'a>>,
+    enclosed: BTreeMap<PublicKey, NamedNode>,
 }
 
 impl<'a> Seats<'a> {
@@ -218,7 +247,18 @@ impl<'a> Seats<'a> {
         joined_by: impl Fn(&PublicKey) -> Option<Option<Id>> + 'a,
         sealed: &'a dyn Fn(&PublicKey) -> Option<Statement>,
     ) -> Seats<'a> {
-        Seats { joined_by: Box::new(joined_by), sealed, enclosed: BTreeMap::new() }
+        Seats::with_nodes(joined_by, move |key| NamedNode::of(&sealed(key)?))
+    }
+
+    pub(super) fn with_nodes(
+        joined_by: impl Fn(&PublicKey) -> Option<Option<Id>> + 'a,
+        sealed: impl Fn(&PublicKey) -> Option<NamedNode> + 'a,
+    ) -> Seats<'a> {
+        Seats {
+            joined_by: Box::new(joined_by),
+            sealed: Box::new(sealed),
+            enclosed: BTreeMap::new(),
+        }
     }
 
     /// Adds presences that are not sealed yet. Until a newer one is sealed, both are valid.
@@ -240,23 +280,19 @@ impl<'a> Seats<'a> {
             if (self.joined_by)(&author).is_some_and(|joined| joined != joined_by) {
                 return Err(CertificateRefusal::BeforeJoining(author));
             }
-            let sealed = (self.sealed)(&author);
-            let sequence = sealed.as_ref().and_then(Statement::as_presence).map(|p| p.sequence);
-            if sequence >= Some(presence.sequence) {
+            if (self.sealed)(&author).is_some_and(|sealed| sealed.sequence >= presence.sequence) {
                 return Err(CertificateRefusal::OldPresence(author));
             }
-            self.enclosed.insert(author, statement);
+            self.enclosed.extend(NamedNode::of(&statement).map(|named| (author, named)));
         }
         Ok(self)
     }
 
     /// Whether `node` may sign for the seat of `participant`.
     pub fn holds(&self, node: &PublicKey, participant: &PublicKey) -> bool {
-        let names = |statement: &Statement| {
-            statement.as_presence().is_some_and(|presence| presence.node == [node.raw()])
-        };
-        self.enclosed.get(participant).is_some_and(names)
-            || (self.sealed)(participant).is_some_and(|sealed| names(&sealed))
+        let names = |named: NamedNode| named.node == Some(node.raw());
+        self.enclosed.get(participant).copied().is_some_and(names)
+            || (self.sealed)(participant).is_some_and(names)
     }
 }
 
@@ -294,9 +330,7 @@ impl Certificate {
         if !self.is_short() {
             return Cow::Borrowed(self);
         }
-        let enclosed = self.presences.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
-        let enclosed: BTreeMap<PublicKey, Statement> =
-            enclosed.map(|presence| (presence.author(), presence)).collect_tree();
+        let enclosed = named_nodes(&self.presences);
         let mut whole = self.clone();
         self.visit_unlisted(
             page,
@@ -314,12 +348,13 @@ impl Certificate {
     fn visit_unlisted(
         &self,
         page: &Page,
-        enclosed: &BTreeMap<PublicKey, Statement>,
+        enclosed: &BTreeMap<PublicKey, NamedNode>,
         sealed_node: SealedNode,
         visit: &mut dyn FnMut(usize, usize, &PublicKey),
     ) {
         for (position, (participant, _)) in page.roster().iter().enumerate() {
-            let node = enclosed.get(participant).map_or_else(|| sealed_node(participant), node_in);
+            let enclosed = enclosed.get(participant);
+            let node = enclosed.map_or_else(|| sealed_node(participant), |named| named.node);
             let Some(node) = node else { continue };
             let order = |commit: &Commit| id::compare(&commit.node.0, &node.0);
             if let Ok(at) = self.commits.binary_search_by(order)

@@ -24,6 +24,8 @@ pub struct SealProposal {
     pub seal: Seal,
     pub contents: Contents,
     page: Page,
+    /// As in [`Replayed`].
+    needless: Option<Id>,
 }
 
 /// The result of replaying a seal's list of statements.
@@ -130,7 +132,7 @@ impl Governance {
             true => Err(why),
             false => self.choose(OrdSet::new()),
         });
-        let (contents, page) = chosen?;
+        let (contents, Replayed { page, needless }) = chosen?;
         let seal = Seal {
             page: self.page.id(),
             height: head.height + 1,
@@ -139,7 +141,7 @@ impl Governance {
             state_root: page.state_root(),
             contents: contents.root(),
         };
-        Ok(SealProposal { seal, contents, page })
+        Ok(SealProposal { seal, contents, page, needless })
     }
 
     /// Whether the next seal is due at `clock`.
@@ -189,13 +191,13 @@ impl Governance {
     /// The statements that the next seal applies, and the page after it. When an operation has more
     /// ballots than fit, the chosen ones may not be enough to replay it: its register is left for a
     /// later seal.
-    fn choose(&self, mut left: OrdSet<Register>) -> Result<(Contents, Page), Unready> {
+    fn choose(&self, mut left: OrdSet<Register>) -> Result<(Contents, Replayed), Unready> {
         let said = self.said();
         loop {
             let contents = self.sealable(&left);
             match self.replay(&contents, &|id| said.get(id).cloned()) {
                 Ok(_) if contents.is_empty() && !left.is_empty() => return Err(Unready::Nothing),
-                Ok(replayed) => return Ok((contents, replayed.page)),
+                Ok(replayed) => return Ok((contents, replayed)),
                 Err(SealRefusal::NotEligible(id) | SealRefusal::Statement(id, _)) => {
                     let register = self.operations.get(&id).map(Proposal::register);
                     if register.is_none_or(|register| left.insert(register).is_some()) {
@@ -242,83 +244,6 @@ impl Governance {
         sequences.into_iter().min().map(|sequence| self.page.head().time.max(sequence / 1000))
     }
 
-    /// The statements that the next seal applies: presences, then the operations of every
-    /// register's walk, with all ballots that count on them, as far as a seal has space.
-    fn sealable(&self, left: &OrdSet<Register>) -> Contents {
-        let mut budget = Budget { left: SEAL_STATEMENTS_BYTES_MAX, taken: BTreeSet::new() };
-        let mut contents = Contents::default();
-        for presence in self.presences.values() {
-            if budget.take([presence]) {
-                contents.presences.push(presence.id());
-            }
-        }
-        for register in self.registers.keys().filter(|register| !left.contains(*register)) {
-            for id in self.walk_to_seal(register) {
-                let Some(proposal) = self.operations.get(&id) else { break };
-                let support = self.support(proposal, SUPPORT_BYTES_MAX);
-                let statements = support.iter().chain([&proposal.statement]);
-                if !budget.take(statements) {
-                    break;
-                }
-                contents.operations.push(id);
-                for statement in &support {
-                    match statement.kind() {
-                        Kind::Batch => contents.batches.push(statement.id()),
-                        _ => contents.ballots.push(statement.id()),
-                    }
-                }
-            }
-        }
-        contents.tidy();
-        contents
-    }
-
-    /// The ballots that count on an operation, and the batches through which they do. When the
-    /// ballots take more than `bytes_max`, only the strongest approving ones that are enough.
-    pub(super) fn support(&self, proposal: &Proposal, bytes_max: usize) -> Vec<Statement> {
-        let mut support: Vec<Statement> =
-            proposal.cast.values().map(|cast| cast.ballot.clone()).collect();
-        let bytes: usize = support.iter().map(|ballot| ballot.bytes().len()).sum();
-        if bytes > bytes_max {
-            support = self.enough(proposal);
-        }
-        let id = proposal.statement.id();
-        let named = |batch: &&Statement| {
-            let mut ballots = support.iter().filter_map(Statement::as_ballot);
-            ballots.any(|ballot| ballot.choice(&batch.id()).is_some())
-        };
-        // A displaced operation would count again where its competitor is not listed.
-        let author = proposal.statement.author();
-        let batches: Vec<Statement> =
-            self.batches_for(&id, &author).filter(named).cloned().collect();
-        support.extend(batches);
-        support
-    }
-
-    fn enough(&self, proposal: &Proposal) -> Vec<Statement> {
-        let (tally, track) = (proposal.flow.tally(), proposal.operation().change.track());
-        let needed = tally.needed(track, self.page.parameters());
-        let voters = tally::voters_needed(self.page.parameters(), self.page.roster().len());
-        let approving = proposal.cast.iter().filter(|(_, cast)| cast.choice == Choice::Approve);
-        let mut ranked: Vec<(u64, &Cast)> = approving
-            .filter_map(|(voter, cast)| {
-                let absorbed = self.absorbed(proposal, voter)?;
-                Some((absorbed.own + absorbed.lent, cast))
-            })
-            .collect();
-        ranked.sort_unstable_by_key(|(power, cast)| (Reverse(*power), cast.ballot.id()));
-        let mut sum = 0;
-        let mut chosen = Vec::new();
-        for (power, cast) in ranked {
-            if sum >= needed && chosen.len() >= voters {
-                break;
-            }
-            sum += u128::from(power);
-            chosen.push(cast.ballot.clone());
-        }
-        chosen
-    }
-
     /// Checks another node's proposal. With a `clock` the proposal is new: its time, and the
     /// operations that it applies to each register, must be those that this node would choose.
     /// Without one it already had a quorum of prevotes, and only replay and eligibility count:
@@ -342,15 +267,13 @@ impl Governance {
         if named != found {
             return Err(SealRefusal::StateRoot { named, found });
         }
-        if let Some(clock) = clock {
-            self.check_fresh(seal, contents, clock)?;
 
-            // Nodes before 0.8 refuse the certified seal if they remember what such a statement is about.
-            if let Some(id) = needless {
-                return Err(SealRefusal::Statement(id, Refusal::Outranked));
-            }
+        let proposal =
+            SealProposal { seal: seal.clone(), contents: contents.clone(), page, needless };
+        if let Some(clock) = clock {
+            self.check_fresh(&proposal, clock)?;
         }
-        Ok(SealProposal { seal: seal.clone(), contents: contents.clone(), page })
+        Ok(proposal)
     }
 
     fn check_place(&self, seal: &Seal) -> Result<(), SealRefusal> {
@@ -376,7 +299,13 @@ impl Governance {
         seal.time > (previous + 1).max(clock.saturating_add(SEAL_AHEAD.as_secs()))
     }
 
-    fn check_fresh(&self, seal: &Seal, contents: &Contents, clock: u64) -> Result<(), SealRefusal> {
+    /// The checks of [`Governance::judge`] that need a clock, for a proposal that has been replayed.
+    pub(super) fn check_fresh(
+        &self,
+        proposal: &SealProposal,
+        clock: u64,
+    ) -> Result<(), SealRefusal> {
+        let SealProposal { seal, contents, needless, .. } = proposal;
         if self.is_dated_ahead(seal, clock) {
             return Err(SealRefusal::Ahead { time: seal.time, clock });
         }
@@ -386,7 +315,10 @@ impl Governance {
         match self.differing(contents, &|_| None).first() {
             Some(Register::Entry(owner)) => Err(SealRefusal::Register(format!("`{owner}`"))),
             Some(Register::Roster) => Err(SealRefusal::Register("the participants".to_owned())),
-            None => Ok(()),
+            // Nodes before 0.8 refuse the certified seal if they remember what such a statement is about.
+            None => {
+                needless.map_or(Ok(()), |id| Err(SealRefusal::Statement(id, Refusal::Outranked)))
+            }
         }
     }
 
@@ -463,7 +395,7 @@ impl Governance {
             return Err(SealRefusal::StateRoot { named, found });
         }
         let (seal, contents) = (record.seal.clone(), record.contents.clone());
-        Ok(self.sealed(&SealProposal { seal, contents, page }, find))
+        Ok(self.sealed(&SealProposal { seal, contents, page, needless: None }, find))
     }
 
     /// Replays a list of statements on the sealed page, without any other statement (S4). All nodes get the same result.
@@ -616,34 +548,9 @@ impl Governance {
     }
 }
 
-/// The size up to which a seal lists all ballots on one operation, even when fewer are enough
-/// (choice: half a seal).
-const SUPPORT_BYTES_MAX: usize = SEAL_STATEMENTS_BYTES_MAX / 2;
-
-/// The bytes left in a seal; each statement is counted once.
-struct Budget {
-    left: usize,
-    taken: BTreeSet<Id>,
-}
-
-impl Budget {
-    /// Takes all of these, or none.
-    fn take<'s>(&mut self, statements: impl IntoIterator<Item = &'s Statement>) -> bool {
-        let new = statements.into_iter().filter(|s| !self.taken.contains(&s.id()));
-        let new: Vec<&Statement> = new.collect();
-        let bytes: usize = new.iter().map(|statement| statement.bytes().len()).sum();
-        if bytes > self.left {
-            return false;
-        }
-        self.left -= bytes;
-        self.taken.extend(new.iter().map(|statement| statement.id()));
-        true
-    }
-}
-
 impl Contents {
     /// Sorts the lists whose order has no meaning, and removes duplicates.
-    fn tidy(&mut self) {
+    pub(super) fn tidy(&mut self) {
         for ids in [&mut self.presences, &mut self.batches, &mut self.ballots] {
             ids.sort_unstable();
             ids.dedup();

@@ -20,6 +20,7 @@ use super::{
     chain::{
         ChainProof, ChainRefusal, Known,
         certificate_chain::{Standpoint, climb, verify_from_genesis},
+        compact::{CompactProof, Excerpts, ProofHead, store_excerpts},
     },
     operation::{Change, RosterChange},
     seal::{Contents, Seal},
@@ -30,6 +31,7 @@ use crate::{
         Head, StateRefusal,
         codec::{self, CodecRefusal},
         entry::Rdata,
+        excerpt_parts,
         genesis::{Genesis, GenesisRefusal},
         trie::Trie,
     },
@@ -350,10 +352,22 @@ fn bytes_of(contents: &Contents) -> usize {
     SEAL + contents.ids().count() * 34
 }
 
+/// The bytes of proofs up to which a passage has the form that all versions read (choice: 10,000 participants).
+const PLAIN_PASSAGE_BYTES_MAX: usize = 64 * MIB;
+/// The first byte of a passage with compact proofs (N20): MessagePack's header of an array with three elements.
+const COMPACT_PASSAGE: u8 = 0x93;
+
 impl Snapshot {
     /// The proofs and the window, as stored beside the leaves.
     pub fn passage(&self) -> Vec<u8> {
-        codec::encode(&(&self.proofs, &self.window))
+        if self.proofs.iter().map(ChainProof::bytes).sum::<usize>() <= PLAIN_PASSAGE_BYTES_MAX {
+            return codec::encode(&(&self.proofs, &self.window));
+        }
+
+        let ladder = CompactProof::all(&self.proofs);
+        let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::head).collect();
+        let excerpts = store_excerpts(&mut ladder.iter().flat_map(CompactProof::excerpts));
+        codec::encode(&(heads, Rdata(excerpts.into()), &self.window))
     }
 
     /// Rebuilds a snapshot from its stored parts. Checks nothing.
@@ -365,7 +379,18 @@ impl Snapshot {
         passage: &[u8],
         state: Trie,
     ) -> Result<Snapshot, CodecRefusal> {
-        let (proofs, window) = codec::decode(passage, PASSAGE_BYTES_MAX)?;
+        if passage.first() != Some(&COMPACT_PASSAGE) {
+            let (proofs, window) = codec::decode(passage, PASSAGE_BYTES_MAX)?;
+            return Ok(Snapshot { genesis, proofs, state, window });
+        }
+
+        let (heads, Rdata(excerpts), window): (Vec<ProofHead>, Rdata, Window) =
+            codec::decode(passage, PASSAGE_BYTES_MAX)?;
+        let proofs = excerpt_parts::read_all(&excerpts)
+            .and_then(|excerpts| Excerpts::new(excerpts).expand(&heads))
+            .ok_or_else(|| {
+                CodecRefusal::Shape("the seats of the proofs are malformed".to_owned())
+            })?;
         Ok(Snapshot { genesis, proofs, state, window })
     }
 }

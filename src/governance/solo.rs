@@ -3,11 +3,12 @@
 //! Proposal, votes and certificate are the same as with many hosts.
 
 use super::{
-    seal::{Certificate, Commit, SealRecord, Step, quorum},
+    seal::{Certificate, SealRecord, Step, quorum},
     sealing::{SealProposal, Unready},
+    speakers::Speaker,
     *,
 };
-use crate::{key::SecretKey, page::entry::Rdata};
+use crate::key::SecretKey;
 
 /// Why this node does not seal a page alone (S8).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -89,15 +90,13 @@ impl Governance {
         seats: &[PublicKey],
         proposal: &SealProposal,
     ) -> Certificate {
-        let newer = seats.iter().filter_map(|seat| self.presences.get(seat));
-        let mut presences: Vec<Rdata> =
-            newer.map(|presence| Rdata(presence.bytes().into())).collect();
-        presences.sort_unstable();
         let round = 0;
         let signature = proposal.seal.sign(node, round, Step::Precommit);
-        let seats = seats.iter().map(PublicKey::raw).collect();
-        let commits = vec![Commit { node: node.public().raw(), seats, signature }];
-        let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
-        Certificate { round, commits, presences }.shortened(SEATS_LISTED_MAX, &self.page, &sealed)
+
+        let node = node.public();
+        let signer = |seat: &PublicKey| {
+            (Speaker { participant: *seat, node, unsealed: self.presences.get(seat) }, signature)
+        };
+        self.certify(&proposal.contents, round, seats.iter().map(signer).collect())
     }
 }

@@ -16,6 +16,7 @@ use crate::{
     key::{KeyRefusal, KnownKeys, PublicKey, RawKey, SecretKey, SignerRefusal, WrongSignature},
     limits::*,
     page::codec::{self, CodecRefusal},
+    util::memo::Memo,
 };
 
 /// Why bytes are not a statement.
@@ -154,24 +155,37 @@ impl Statement {
     /// # Errors
     /// The first [`StatementRefusal`] found.
     pub fn admit_by(known: &KnownKeys, bytes: &[u8]) -> Result<Statement, StatementRefusal> {
+        // A presence comes again in certificates, proofs and states. Its id covers its signature, but not its page.
+        static SIGNED_PRESENCES: Memo = Memo::new();
+
         let (body, envelope) = Statement::read(bytes)?;
-        let Envelope { page, signature, .. } = &envelope;
-        let signer = PublicKey::admit_signer(
-            known,
-            body.author(),
-            body.kind(),
-            page,
-            &envelope.body.0,
-            signature,
-        );
-        let author = signer.map_err(|refusal| match refusal {
+        let author = PublicKey::admitted_before(body.author());
+        let statement = Statement::new(author, body, &envelope, bytes);
+
+        let verify = || statement.verify(known, &envelope);
+        if statement.kind() == Kind::Presence {
+            let signed = Id::hash(&[envelope.page.as_bytes(), statement.id().as_bytes()]);
+            SIGNED_PRESENCES.check(*signed.as_bytes(), verify)?;
+        } else {
+            verify()?;
+        }
+        Ok(statement)
+    }
+
+    /// Checks the author's key, and all signatures.
+    fn verify(&self, known: &KnownKeys, envelope: &Envelope) -> Result<(), StatementRefusal> {
+        let Envelope { page, body, signature, .. } = envelope;
+        let author = self.author().raw();
+        let signer = PublicKey::admit_signer(known, author, self.kind(), page, &body.0, signature);
+        signer.map_err(|refusal| match refusal {
             SignerRefusal::Key(refusal) => StatementRefusal::Key(refusal),
             SignerRefusal::Signature(refusal) => StatementRefusal::Signature(refusal),
         })?;
-        if let Body::Operation(Operation { change: Change::SetRoster(set), .. }) = &body {
+
+        if let Some(Operation { change: Change::SetRoster(set), .. }) = self.as_operation() {
             set.change.check_acceptance(page).map_err(|_| StatementRefusal::Acceptance)?;
         }
-        Ok(Statement::new(author, body, &envelope, bytes))
+        Ok(())
     }
 
     /// [`Statement::admit_by`] for statements that come with a seal. Operations may be covered, which the seal's

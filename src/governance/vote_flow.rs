@@ -44,13 +44,21 @@ impl Governance {
         self.lending.lenders().map(|(position, _)| self.key_at(position))
     }
 
-    /// When a participant last signed a presence or a ballot, by her own clock.
-    pub(crate) fn last_signed(&self, key: &PublicKey) -> Timestamp {
-        let presence = self.presence(key).and_then(Statement::as_presence);
+    /// When a participant last signed a ballot, by her own clock.
+    pub(crate) fn last_voted(&self, key: &PublicKey) -> Timestamp {
         let ballot = self.newest_ballot.get(key).and_then(Statement::as_ballot);
+        Timestamp(ballot.map_or(0, |ballot| ballot.sequence / 1000))
+    }
 
-        let sequence = presence.map(|it| it.sequence).max(ballot.map(|it| it.sequence));
-        Timestamp(sequence.unwrap_or(0) / 1000)
+    /// The share of a lender's vote that she lends directly to participants who pass a test, in basis points.
+    pub(crate) fn lent_directly(
+        &self,
+        lender: &PublicKey,
+        counts: &dyn Fn(&PublicKey) -> bool,
+    ) -> u16 {
+        let rows = self.position(lender).and_then(|position| self.lending.rows(position));
+        let rows = rows.into_iter().flat_map(|rows| rows.shares(BASIS_POINTS.into()));
+        rows.filter(|(to, _)| counts(&self.key_at(*to))).map(|(_, share)| share as u16).sum()
     }
 
     /// Follows a lender's vote to the participants who have cast a ballot or do not lend. Empty if the vote is not lent.
@@ -106,6 +114,32 @@ impl Governance {
 
         flow.cast(&self.lending, position, Some(Choice::Approve));
         flow.absorbed(&self.lending, position)
+    }
+
+    /// A participant's own power and the power that is lent to her, in units, while no ballot is cast.
+    pub(crate) fn carried_power(&self, key: &PublicKey) -> u128 {
+        self.position(key).map_or(0, |position| self.lending.carried(position))
+    }
+
+    /// At most `most` of these participants, those who carry the most power first. Of equals, a lender comes last.
+    pub(crate) fn strongest(
+        &self,
+        keys: impl Iterator<Item = PublicKey>,
+        most: usize,
+    ) -> Vec<PublicKey> {
+        let rank = |key: PublicKey| {
+            let position = self.position(&key)?;
+            let is_lender = self.lending.rows(position).is_some();
+            Some((Reverse(self.lending.carried(position)), is_lender, key))
+        };
+
+        let mut ranked: Vec<_> = keys.filter_map(rank).collect();
+        if ranked.len() > most {
+            ranked.select_nth_unstable(most);
+            ranked.truncate(most);
+        }
+        ranked.order();
+        ranked.into_iter().map(|(.., key)| key).collect()
     }
 
     /// The participants without a ballot on a proposal whom lent power reaches, the strongest first.

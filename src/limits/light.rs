@@ -52,3 +52,5 @@ pub(crate) const LIGHT_SEATS_AFTER: Duration = Duration::from_secs(120);
 pub(crate) const LIGHT_OWN_KEYS_MAX: usize = 16;
 /// The pause before a participant's page is fetched whole again after a failure (choice: it is usually too large).
 pub(crate) const LIGHT_WHOLE_RETRY: Duration = Duration::from_secs(24 * 3600);
+/// The memory for the seats of all light copies (choice: three pages with 100,000 participants).
+pub(crate) const LIGHT_SEATS_MEMORY_MAX: usize = 256 * MIB;

@@ -90,3 +90,16 @@ pub(crate) const ROUNDS_ENDED_BY_FILE_MAX: u32 = 48;
 pub(crate) const SEAL_OVERDUE_TIME: Duration = Duration::from_secs(300);
 /// How long fetching what a node with a seat has shown may make no progress before that is a problem (choice: several timeouts).
 pub(crate) const SYNC_STALL_TIME: Duration = Duration::from_secs(120);
+
+/// The statements that a proposer lists in one seal (S4): their ids have to fit into one response, beside the votes.
+pub(crate) const SEAL_IDS_MAX: usize = 120_000;
+/// The bytes of an id or a key in a list.
+pub(crate) const LISTED_ID_BYTES: usize = 34;
+const _: () = assert!(SEAL_IDS_MAX * LISTED_ID_BYTES + 100_000 <= super::ANSWER_BYTES_MAX);
+
+/// The bytes of a ladder up to which it is sent whole in the encoding of T1 (N20, choice: the proofs of a club).
+pub(crate) const PLAIN_LADDER_BYTES_MAX: usize = 32 * 1024;
+/// The memory for the seats of a ladder that is being fetched (N20, choice: about 300,000 different seats).
+pub(crate) const LADDER_MEMORY_MAX: usize = 256 * MIB;
+/// The seats that all proofs of a ladder may show together (N20, choice: forty proofs with 100,000 participants).
+pub(crate) const LADDER_SEATS_MAX: usize = 8_000_000;

@@ -18,6 +18,7 @@ use crate::{
         statement::Statement,
     },
     id::Id,
+    limits::{LOG_FOUNDING_FRAME_BYTES, SEAL_BYTES_MAX},
     node::Node,
     store::Record,
 };
@@ -41,6 +42,10 @@ pub(super) enum AppendError {
     DecidedAgainst(u64),
     #[error(transparent)]
     Refused(#[from] SealRefusal),
+    #[error(
+        "its record has {0} bytes, and the limit is {SEAL_BYTES_MAX}: too many of its signers have no final node settings"
+    )]
+    TooLarge(usize),
     /// The disk fails, or the page would need too much memory.
     #[error("{0}")]
     Disk(String),
@@ -74,6 +79,9 @@ impl Node {
         let logged = self.logged_statements(&page);
         let mut pending = PendingAppend::new(page.clone(), state.certificates(&page));
         let mut listed: HashMap<Id, Statement> = HashMap::new();
+        // The records before the first statement that does not count. They are valid in a log without the seal.
+        let mut independent = 0;
+        let mut has_refusal = false;
         for wanted in record.contents.ids() {
             if listed.contains_key(wanted) {
                 continue;
@@ -84,7 +92,10 @@ impl Node {
                 received.remove(wanted).or_else(|| state.unlogged(id, wanted))
             {
                 // It is written even if it does not count here, since the seal lists it.
-                let _ = pending.statement(&statement, true);
+                has_refusal |= pending.statement(&statement, true).is_err();
+                if !has_refusal {
+                    independent = pending.records.len();
+                }
                 listed.insert(*wanted, statement);
             } else if decided.is_some() {
                 // The check of a received seal reports this after the faults of its certificate.
@@ -98,11 +109,19 @@ impl Node {
             None => pending.seal(record, &find)?,
         }
 
-        let records: Vec<Record> = [note.record()].into_iter().chain(pending.records).collect();
-        let fits = self.check_memory_for_change(state, pending.page.page(), &records);
+        // No node could read a larger record again.
+        let record_bytes = pending.records.last().map_or(0, |record| record.bytes.len());
+        if record_bytes > SEAL_BYTES_MAX {
+            return Err(AppendError::TooLarge(record_bytes));
+        }
+
+        let fits = self.check_memory_for_change(state, pending.page.page(), &pending.records);
         fits.map_err(|refusal| AppendError::Disk(refusal.to_string()))?;
-        let appended = self.store.append(id, &records);
-        appended.map_err(|error| AppendError::Disk(sentence(error).message))?;
+        for frame in frames(pending.records, independent) {
+            let records: Vec<Record> = [note.record()].into_iter().chain(frame).collect();
+            let appended = self.store.append(id, &records);
+            appended.map_err(|error| AppendError::Disk(sentence(error).message))?;
+        }
         flow::seal_stored(record, decided.is_some());
 
         state.of(id).certificates = Some(pending.certificates);
@@ -126,6 +145,30 @@ impl Node {
             open.get_or_init(|| page.said()).get(wanted).cloned().or_else(stored)
         }
     }
+}
+
+/// Splits the records of a seal into frames. Only a very large seal has several frames, which end within the first
+/// `independent` records.
+fn frames(records: Vec<Record>, independent: usize) -> Vec<Vec<Record>> {
+    let total: usize = records.iter().map(|record| record.bytes.len()).sum();
+    if total <= SEAL_BYTES_MAX / 2 {
+        return vec![records];
+    }
+
+    let mut frames = Vec::new();
+    let mut frame = Vec::new();
+    let mut bytes = 0;
+    for (position, record) in records.into_iter().enumerate() {
+        if position <= independent && bytes >= LOG_FOUNDING_FRAME_BYTES {
+            frames.push(std::mem::take(&mut frame));
+            bytes = 0;
+        }
+        bytes += record.bytes.len();
+        frame.push(record);
+    }
+
+    frames.push(frame);
+    frames
 }
 
 impl State {

@@ -320,7 +320,7 @@ impl Node {
         let Some(height) = state.of(id).height.as_mut().filter(|_| !is_answer) else {
             return Ok(None);
         };
-        let answer = height.messages_for(peer, &messages.wanted, ANSWER_BYTES_MAX / 2);
+        let answer = height.messages_for(peer, &messages.wanted, ANSWER_BYTES_MAX - 64);
         height.told(peer);
         Ok(Some(answer))
     }

@@ -9,7 +9,7 @@ use crate::{
     governance::{Governance, statement::Statement},
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{NODES_SOUGHT_FOR, PEOPLE_TOLD_MAX},
+    limits::NODES_SOUGHT_FOR,
     page::name::Name,
     time::Tick,
 };
@@ -111,15 +111,14 @@ impl Node {
         }
         let named = |key: &PublicKey| Some((*key, state.directory.name_of(key.raw())?.to_owned()));
         let roster = page.page().roster().iter();
-        roster.filter_map(|(key, _)| named(key)).take(PEOPLE_TOLD_MAX).collect()
+        roster.filter_map(|(key, _)| named(key)).collect()
     }
 }
 
-/// The names that the participants of a page give themselves there, at most [`PEOPLE_TOLD_MAX`].
+/// The names that the participants of a page give themselves there.
 pub(crate) fn chosen_names(page: &Governance) -> Vec<(RawKey, String)> {
     let presences = page.presences().filter_map(Statement::as_presence);
-    let named = presences.filter_map(|it| Some((it.participant, it.name()?.to_owned())));
-    named.take(PEOPLE_TOLD_MAX).collect()
+    presences.filter_map(|it| Some((it.participant, it.name()?.to_owned()))).collect()
 }
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ use crate::{
         statement::Statement,
     },
     id::{Id, Kind},
-    limits::SEAL_AHEAD,
+    limits::{PASSAGE_BYTES_MAX, SEAL_AHEAD},
     page::{
         Page, RawPage,
         bundle::Landing,
@@ -178,7 +178,13 @@ impl Node {
         let kept = self.written_parts(id).leaves;
         let (leaves, gone) = state_difference(before, &kept, &snapshot.state);
         self.stash(id, Some(&genesis.encode()), &leaves).map_err(AdoptRefusal::Here)?;
+        drop(leaves);
+
         let passage = snapshot.passage();
+        if passage.len() > PASSAGE_BYTES_MAX {
+            let too_long = snapshot::LandingRefusal::TooLong(passage.len());
+            return Err(AdoptRefusal::Here(Failure::refused(too_long)));
+        }
         self.append_parts(id, snapshot::passage_records(&passage)).map_err(AdoptRefusal::Here)?;
         Ok(snapshot::landing(snapshot, &passage, gone))
     }

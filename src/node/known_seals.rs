@@ -25,6 +25,7 @@ use crate::{
     store::files,
 };
 
+pub(crate) mod recall;
 pub(super) mod table;
 
 use table::Row;
@@ -181,7 +182,7 @@ pub(crate) fn raise_floor(node: &Node, id: &Id) -> Result<(), Failure> {
 
     let floor = node.state().known_seals.row(id).for_repair().map_or(0, |known| known.height);
     let founders = (floor == 0).then(|| Roll::of_genesis(page.page().genesis()));
-    let mut rolls = founders.into_iter().chain(ladder.earlier_rolls(floor));
+    let mut rolls = founders.into_iter().chain(ladder.outdated_rolls(floor, page.page()));
     let is_too_low = rolls.any(|roll| has_former_quorum(&roll, &page));
 
     // The history may have been replaced meanwhile.

@@ -1,6 +1,6 @@
 //! Stores and serves the light copies of a node (N12).
 //!
-//! A copy has one file for its seal and one file for each bucket. Peers can supply all of them again. So a change is
+//! A copy has one file for its seal, one for its seats, and one for each bucket. Peers can supply all of them again. So a change is
 //! served before it is written, and is still served if the disk is full.
 
 use std::{
@@ -25,10 +25,16 @@ use crate::{
     },
     beacon::{Beacon, beacons_of, beacons_of_link},
     dns::{PageMeta, PageView, Trouble, View},
-    governance::{Governance, known_seal::Agreement},
+    governance::{
+        Governance,
+        chain::{ChainProof, compact::CompactProof},
+        known_seal::Agreement,
+    },
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, WISHES_MAX},
+    limits::{
+        LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, LIGHT_SEATS_MEMORY_MAX, WISHES_MAX,
+    },
     page::{
         entry::RecordSets,
         entry_key,
@@ -37,7 +43,7 @@ use crate::{
         trie::{Trie, partial::Prefix},
     },
     store::{StoreError, files},
-    sync::light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
+    sync::light_copy::{CopyPolicy, LightCopy, LightSeats, LightStore, WILDCARD},
     time::Timestamp,
     util::{collect::CollectTree as _, mutex::lock},
 };
@@ -63,6 +69,7 @@ struct Saved {
     seal: Option<Id>,
     /// The digest of each bucket that has a file.
     buckets: BTreeMap<Prefix, Id>,
+    seats: LightSeats,
     /// Whether the last write failed.
     has_failed: bool,
 }
@@ -83,11 +90,20 @@ impl Node {
             let read = |prefix| store.light_file(&bucket_file(&id, prefix));
             let copy = store.light_file(&id.to_string());
             let copy = copy.and_then(|bytes| LightCopy::decode(&bytes, &read));
-            let Some(copy) = copy.filter(|copy| copy.id() == id) else { continue };
+            let Some(mut copy) = copy.filter(|copy| copy.id() == id) else { continue };
+            if strays.contains(&seats_file(&id))
+                && let Some(seats) = store.light_file(&seats_file(&id))
+                && let Some(seats) = LightSeats::decode(&seats)
+            {
+                strays.remove(&seats_file(&id));
+                copy.seats = seats;
+            }
+
             let buckets = digests(&copy);
             strays.remove(&id.to_string());
             buckets.keys().for_each(|prefix| _ = strays.remove(&bucket_file(&id, *prefix)));
-            saved.insert(id, Saved { seal: Some(copy.seal.newest.id), buckets, has_failed: false });
+            let seal = Some(copy.seal.newest.id);
+            saved.insert(id, Saved { seal, buckets, seats: copy.seats.clone(), has_failed: false });
             copies.insert(id, copy);
         }
         strays.remove(OWN_KEYS);
@@ -199,7 +215,11 @@ impl Node {
     /// [`Failure`]. The page then stays whole.
     pub(crate) fn shrink_to_light_copy(&self, whole: &Governance) -> Result<(), Failure> {
         let (page, now) = (whole.page(), self.timestamp());
-        let proofs = self.state().certificates(whole).above(0);
+
+        // These proofs show all seats, so that the next seal does not bring the seats that have not signed.
+        let ladder = self.state().certificates(whole).compact_above(0);
+        let proofs: Vec<ChainProof> = ladder.iter().map(CompactProof::expanded).collect();
+
         let salt = u64::from_be_bytes(self.nonce());
         let copy = LightCopy::new(page.genesis(), &proofs, salt, now).ok();
         let Some(mut copy) = copy.filter(|copy| copy.seal.newest.id == page.seal()) else {
@@ -305,6 +325,14 @@ impl Node {
             changed.insert(copy.id());
             self.show_light_copy(&mut state, copy, now);
         }
+        while let Some(copy) = with_surplus_seats(&mut state.light.copies) {
+            tracing::warn!(
+                page = %copy.name,
+                "light copies have too many seats: this copy now fetches its seats again with each seal"
+            );
+            copy.seats = LightSeats::default();
+            changed.insert(copy.id());
+        }
         if is_new {
             self.notify_change(&id);
         }
@@ -354,6 +382,17 @@ impl Node {
             copy.is_none().then(|| id.to_string()).into_iter().chain(gone).collect();
         store.remove_light_files(&gone)?;
         saved.buckets.retain(|prefix, _| buckets.contains_key(prefix));
+
+        let seats = copy.map(|copy| copy.seats.clone()).unwrap_or_default();
+        if seats.outdates(&saved.seats) {
+            if seats.excerpts().is_empty() {
+                store.remove_light_files(&[seats_file(id)])?;
+            } else {
+                store.set_light_file(&seats_file(id), &seats.encode())?;
+            }
+            saved.seats = seats;
+        }
+
         let Some(copy) = copy else { return Ok(()) };
         for (prefix, digest) in buckets {
             if saved.buckets.get(&prefix) != Some(&digest) {
@@ -485,6 +524,20 @@ fn surplus(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
     let (copy, (prefix, _)) =
         all.min_by_key(|(copy, (prefix, bucket))| (copy.buckets.is_queried(prefix), bucket.used))?;
     Some((copy.clone(), *prefix))
+}
+
+/// The least recently used copy with seats, if the seats of all copies are over their limit.
+fn with_surplus_seats(copies: &mut BTreeMap<Id, LightCopy>) -> Option<&mut LightCopy> {
+    if copies.values().map(|copy| copy.seats.memory()).sum::<usize>() <= LIGHT_SEATS_MEMORY_MAX {
+        return None;
+    }
+
+    let with_seats = copies.values_mut().filter(|copy| copy.seats.memory() > 0);
+    with_seats.min_by_key(|copy| copy.buckets.iter().map(|(_, bucket)| bucket.used).max())
+}
+
+fn seats_file(page: &Id) -> String {
+    format!("{page}.seats")
 }
 
 fn digests(copy: &LightCopy) -> BTreeMap<Prefix, Id> {

@@ -269,6 +269,10 @@ impl Replica for Node {
         }
     }
 
+    fn note_wanted_seal(&self, page: &Id, height: u64) {
+        known_seals::recall::want(self, page, height);
+    }
+
     fn note_in_step(&self, page: &Id) {
         self.note_compared(page);
     }

@@ -134,6 +134,8 @@ pub(crate) struct PageState {
     pub unproved: Option<(Name, KnownSeal)>,
     /// Its own known seal when the floor for repairs was last checked (T9).
     pub floor_checked: Option<KnownSeal>,
+    /// The dropped milestone that a peer has asked for (T9).
+    pub recall: super::known_seals::recall::Recall,
     /// Whether it came from peers, and no bundle brought it by hand.
     pub is_fetched: bool,
     /// Whether a participant or petitioner of this machine uses it.

@@ -222,7 +222,60 @@ pub struct Roster {
     total: u64,
 }
 
+/// One change of a roster. A new power, or a new key, removes a row and adds a row.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RosterEdit {
+    /// Has to be a participant.
+    pub removed: Option<PublicKey>,
+    /// Must not be a participant, unless it is removed.
+    pub added: Option<(PublicKey, u32)>,
+}
+
 impl Roster {
+    /// The total power after an edit. Refuses what [`Roster::admit`] would refuse, without visiting the other rows.
+    pub(crate) fn total_after(&self, edit: RosterEdit) -> Result<u64, RosterRefusal> {
+        let removed = edit.removed.and_then(|key| self.power(&key));
+        let added = edit.added.map(|(_, power)| power);
+
+        let count = self.len() - usize::from(removed.is_some()) + usize::from(added.is_some());
+        if count > PARTICIPANTS_MAX {
+            return Err(RosterRefusal::TooMany(count));
+        }
+        if added == Some(0) {
+            return Err(RosterRefusal::NoPower);
+        }
+        check_total(self.total - removed.map_or(0, u64::from) + added.map_or(0, u64::from))
+    }
+
+    pub(crate) fn edited(&self, edit: RosterEdit) -> Result<Roster, RosterRefusal> {
+        let total = self.total_after(edit)?;
+
+        let mut rows = Vec::with_capacity(self.len() + 1);
+        rows.extend(self.rows.iter().filter(|(key, _)| Some(*key) != edit.removed));
+        if let Some(added) = edit.added {
+            let position = rows.partition_point(|row| *row < added);
+            rows.insert(position, added);
+        }
+        Ok(Roster { rows, total })
+    }
+
+    /// The keys whose power differs in another roster, or that only one of the two rosters has. Sorted.
+    pub(crate) fn differences(&self, other: &Roster) -> Vec<PublicKey> {
+        let mut keys = Vec::new();
+        let mut others = other.rows.iter().peekable();
+        for (key, power) in &self.rows {
+            while let Some((added, _)) = others.next_if(|(other, _)| other < key) {
+                keys.push(*added);
+            }
+            if others.next_if(|(other, _)| other == key) != Some(&(*key, *power)) {
+                keys.push(*key);
+            }
+        }
+
+        keys.extend(others.map(|(added, _)| *added));
+        keys
+    }
+
     /// Checks participants that are sorted by key.
     ///
     /// # Errors
@@ -239,12 +292,8 @@ impl Roster {
         }
         let admit = |(key, power): &(RawKey, u32)| Ok((PublicKey::admit(*key)?, *power));
         let rows = rows.iter().map(admit).collect::<Result<Vec<_>, KeyRefusal>>()?;
-        let total = rows.iter().map(|(_, power)| u64::from(*power)).sum();
-        match total {
-            0 => Err(RosterRefusal::Empty),
-            total if total > TOTAL_POWER_MAX => Err(RosterRefusal::TooMuchPower(total)),
-            total => Ok(Roster { rows, total }),
-        }
+        let total = check_total(rows.iter().map(|(_, power)| u64::from(*power)).sum())?;
+        Ok(Roster { rows, total })
     }
 
     /// The power of `key`; `None` when it does not take part.
@@ -285,6 +334,14 @@ impl Roster {
     /// The rows as they are encoded.
     pub fn rows(&self) -> Vec<(RawKey, u32)> {
         self.iter().map(|(key, power)| (key.raw(), power)).collect()
+    }
+}
+
+fn check_total(total: u64) -> Result<u64, RosterRefusal> {
+    match total {
+        0 => Err(RosterRefusal::Empty),
+        total if total > TOTAL_POWER_MAX => Err(RosterRefusal::TooMuchPower(total)),
+        total => Ok(total),
     }
 }
 

@@ -14,7 +14,7 @@ use crate::id::Id;
 
 mod builder;
 mod edit;
-mod excerpt;
+pub(super) mod excerpt;
 mod fetch;
 mod hash;
 mod levels;
@@ -40,7 +40,7 @@ use shape::build;
 use subtree::{Rows, Subtree};
 
 /// Nibbles of a key, and so the greatest depth of a leaf.
-const DEPTH_MAX: usize = 64;
+pub(super) const DEPTH_MAX: usize = 64;
 
 /// A map from 32 byte keys to bytes with a Merkle root.
 #[derive(Clone, Default)]

@@ -348,7 +348,7 @@ pub(crate) fn read_length(rest: &mut &[u8]) -> Result<usize, PartsRefusal> {
     Err(PartsRefusal::Length)
 }
 
-fn read_id(rest: &mut &[u8]) -> Result<Id, PartsRefusal> {
+pub(super) fn read_id(rest: &mut &[u8]) -> Result<Id, PartsRefusal> {
     let octets = take(rest, 32)?;
     octets.try_into().map(Id::from_bytes).map_err(|_| PartsRefusal::Truncated)
 }

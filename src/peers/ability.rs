@@ -41,6 +41,8 @@ pub enum Family {
     WebAddresses,
     /// Requests for the proof of a known seal, and for skipped history (T9, N18).
     Proofs,
+    /// Requests for a ladder in parts (N20).
+    Ladders,
     /// Reports on what a node is worth as a source (N19).
     Reports,
 }

@@ -27,6 +27,7 @@ impl Shared {
         let [seed, ..] = random::words();
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
         engine.enable_light_copies();
+        engine.enable_ladder_parts();
         engine.enable_calls();
         engine.set_places(self.settings.places());
 

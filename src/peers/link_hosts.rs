@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use tokio::time::sleep;
 
-use super::Shared;
+use super::{Shared, ability::Family};
 use crate::{
     clock,
+    governance::chain::ChainProof,
     id::Id,
     key::PublicKey,
     limits::{ASK_PATIENCE, CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE},
@@ -17,6 +18,11 @@ use crate::{
     store::files,
     sync::{
         LostPage, SealSigners,
+        ladder::{
+            fetch::{Begun, LadderFetch},
+            message::{HeadsRequest, LadderRequest, decode_proofs},
+            serve::PARTS_BYTES,
+        },
         message::{CertificatesRequest, Request},
     },
 };
@@ -69,8 +75,7 @@ impl Shared {
     }
 
     async fn check_claim(&self, peer: PublicKey, page: Id) -> Option<SealSigners> {
-        let chain = Request::Chain(CertificatesRequest { page, height: 0 });
-        let proofs = self.request_items(&peer, chain).await?;
+        let proofs = self.request_ladder(&peer, page).await?;
 
         // A request for the genesis tells the peer that this node lacks the page (S5).
         let node = self.node.clone();
@@ -81,6 +86,37 @@ impl Shared {
         };
 
         spawn_blocking(move || SealSigners::verify(&page, &genesis, &proofs, &peer)).await.ok()?
+    }
+
+    /// The ladder of a page. It is empty if it is too large for a check, and the peer then counts as a host without a seat.
+    async fn request_ladder(&self, peer: &PublicKey, page: Id) -> Option<Vec<ChainProof>> {
+        let ask = |request| {
+            self.ask_newer(peer, Family::Ladders, request, CLAIM_CHECK_BYTES_MAX, ASK_PATIENCE)
+        };
+
+        let heads = HeadsRequest { page, above: 0, through: Vec::new(), has_seats: false };
+        let Some(response) = ask(LadderRequest::Heads(heads).encode()).await else {
+            let chain = Request::Chain(CertificatesRequest { page, height: 0 });
+            let items = self.request_items(peer, chain).await?;
+            return spawn_blocking(move || decode_proofs(&items).ok()).await.ok()?;
+        };
+
+        let begun = spawn_blocking(move || LadderFetch::begin(page, &response, Vec::new()));
+        let mut fetch = match begun.await.ok()?.ok()? {
+            Begun::Whole(proofs) => return Some(proofs),
+            Begun::Parts(fetch) => fetch,
+        };
+
+        for _ in 0..CLAIM_CHECK_BYTES_MAX / PARTS_BYTES {
+            let Some(request) = fetch.request() else { break };
+            let response = ask(request).await?;
+            fetch =
+                spawn_blocking(move || fetch.take(&response).map(|()| fetch)).await.ok()?.ok()?;
+        }
+        if !fetch.is_complete() {
+            return Some(Vec::new());
+        }
+        spawn_blocking(move || fetch.proofs().ok()).await.ok()?
     }
 
     async fn request_items(&self, peer: &PublicKey, request: Request) -> Option<Vec<Rdata>> {

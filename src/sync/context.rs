@@ -3,15 +3,16 @@
 //! Requests pass through here, so that the page's limits on bytes and rate hold for each of them, and so that
 //! a peer that was of no use is left alone for a while.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use super::{
     Event, Moment, Pace, Postponed, Refused, Replica, Wish,
     error::SyncError,
-    message::{Request, Standing},
+    ladder::message::{HeadsRequest, LadderRequest},
+    message::{CertificatesRequest, Request, Standing},
     page_lookup::PageLookup,
     page_rate::PageRate,
-    peer_manager::{Asked, PeerManager},
+    peer_manager::{Asked, Form, PeerManager},
     peer_state::{FutureSeal, LocalState, PeerState, is_due},
 };
 use crate::{
@@ -31,6 +32,7 @@ pub struct PageContext {
     pub lookup: Option<PageLookup>,
     /// The seal from which the page has to be proved, while it is not held whole (T9).
     pub known_seal: Option<KnownSeal>,
+    pub ladder: LadderTerms,
     /// Connected peers that hold the page.
     pub peers: BTreeMap<PublicKey, PeerState>,
     /// When the page is looked at again without any event.
@@ -43,6 +45,17 @@ pub struct PageContext {
     is_paused_here: bool,
 }
 
+/// What a request for the page's ladder depends on (N20).
+#[derive(Default)]
+pub struct LadderTerms {
+    /// Whether this node has seats that the ladder may repeat.
+    pub has_seats: bool,
+    /// The height from which the seal of the light copy is proved.
+    pub foot: Option<u64>,
+    /// Whether a transfer is running. No other peer is asked until it ends.
+    pub is_busy: bool,
+}
+
 impl PageContext {
     pub fn new(id: Id) -> PageContext {
         PageContext {
@@ -52,6 +65,7 @@ impl PageContext {
             local: None,
             lookup: None,
             known_seal: None,
+            ladder: LadderTerms::default(),
             peers: BTreeMap::new(),
             look_at: Tick::START,
             rounds_opened: None,
@@ -98,14 +112,63 @@ impl PageContext {
 
     /// Sends a request, if the peer and the page's rate have capacity for it. Returns whether it was sent.
     pub fn ask(&mut self, peer: &PublicKey, request: Request, manager: &mut PeerManager) -> bool {
+        let Request::Chain(above) = request else { return self.send(peer, request, None, manager) };
+
+        if self.ladder.is_busy {
+            return false;
+        }
+        if !manager.serves_ladder_parts(peer) {
+            return self.send(peer, request, None, manager);
+        }
+
+        let through = match above.height {
+            0 => self.known_seal.filter(|_| self.local.is_none()).map(|known| known.height),
+            _ => self.ladder.foot,
+        };
+        let heads = LadderRequest::Heads(HeadsRequest {
+            page: self.id,
+            above: above.height,
+            through: through.into_iter().collect(),
+            has_seats: self.ladder.has_seats,
+        });
+        self.send(peer, request, Some((Form::Heads, heads.encode())), manager)
+    }
+
+    /// [`PageContext::ask`] for the next parts of a ladder.
+    pub fn ask_parts(
+        &mut self,
+        peer: &PublicKey,
+        above: CertificatesRequest,
+        form: Form,
+        bytes: Vec<u8>,
+        manager: &mut PeerManager,
+    ) -> bool {
+        self.send(peer, Request::Chain(above), Some((form, bytes)), manager)
+    }
+
+    /// `instead` is sent in place of the request's own encoding.
+    fn send(
+        &mut self,
+        peer: &PublicKey,
+        request: Request,
+        instead: Option<(Form, Vec<u8>)>,
+        manager: &mut PeerManager,
+    ) -> bool {
+        let (form, bytes) = instead.unwrap_or_else(|| (Form::Plain, request.encode()));
         let limit = self.bytes_max().map_or(usize::MAX, |max| max.try_into().unwrap_or(usize::MAX));
-        let bytes_max = request.answer_bytes_max().min(limit.max(ANSWER_BYTES_MAX));
+        let bytes_max = match form {
+            Form::Parts(_) => ANSWER_BYTES_MAX,
+            _ => request.answer_bytes_max().min(limit.max(ANSWER_BYTES_MAX)),
+        };
         if let Some(at) = self.blocked_until(manager.now.tick()) {
             self.wake(at);
             return false;
         }
+
         let likely = self.rate_limiter.map_or(0, |limiter| limiter.likely(&request));
-        let Some(ask) = manager.ask(peer, request, bytes_max) else { return false };
+        let Some(ask) = manager.ask_in_form(peer, request, form, bytes, bytes_max) else {
+            return false;
+        };
         manager.count(ask, likely);
         self.rate_limiter.iter_mut().for_each(|limiter| limiter.take(likely));
         true
@@ -152,6 +215,13 @@ impl PageContext {
     pub fn back_off(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
         let until = self.peers.get_mut(peer).map(|state| state.back_off(manager));
         until.into_iter().for_each(|at| self.wake(at));
+    }
+
+    /// Leaves a peer alone for this long.
+    pub fn pause_peer(&mut self, peer: &PublicKey, pause: Duration, manager: &mut PeerManager) {
+        let until = manager.after(pause);
+        self.peers.get_mut(peer).into_iter().for_each(|state| state.not_before = until);
+        self.wake(until);
     }
 
     /// Leaves a peer alone after a timeout, for longer each time.

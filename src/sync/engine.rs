@@ -398,6 +398,11 @@ impl SyncEngine {
         self.manager.has_light_copies = true;
     }
 
+    /// Requests large ladders in parts (N20). Drivers that were written for earlier releases expect only a [`Request`].
+    pub(crate) fn enable_ladder_parts(&mut self) {
+        self.manager.has_ladder_parts = true;
+    }
+
     /// Begins the lookup of a page, or replaces its terms. The next input sends the requests.
     pub(crate) fn want(
         &mut self,

@@ -63,7 +63,7 @@ pub struct Offer<'s> {
     /// From the genesis. Empty for a page that was never sealed.
     pub proofs: &'s [ChainProof],
     pub giver: PublicKey,
-    /// Bytes of the state that the snapshot has fetched.
+    /// Bytes of the state that the snapshot has fetched, or has from its proofs.
     pub fetched_bytes: u64,
 }
 
@@ -126,6 +126,11 @@ impl LightSync {
     /// Whether the page has a light copy.
     pub fn is_held(&self) -> bool {
         self.is_held
+    }
+
+    /// Whether the page has a light copy that still lacks something.
+    pub fn is_behind(&self) -> bool {
+        self.is_held && !self.is_in_step
     }
 
     /// Requests the bucket of a key.
@@ -596,7 +601,6 @@ impl LightSync {
         };
         match request {
             Request::Subtrees(parts) => self.on_parts(peer, parts, &items, page, manager),
-            Request::Chain(above) => self.on_chain(peer, *above, &items, page, manager, store),
             _ => {
                 let Some(mut copy) = store.light_copy(&page.id) else { return };
                 let attestations: Vec<Attestation> =
@@ -644,22 +648,22 @@ impl LightSync {
         }
     }
 
-    fn on_chain(
+    /// Takes the proofs of a ladder. `None` after a failure.
+    pub fn on_chain(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,
-        items: &[Rdata],
+        proofs: Option<Vec<ChainProof>>,
         page: &mut PageContext,
         manager: &mut PeerManager,
         store: &dyn LightStore,
     ) {
-        let Some(mut copy) = store.light_copy(&page.id) else { return };
-        let proofs: Result<Vec<ChainProof>, _> =
-            items.iter().map(|item| ChainProof::decode(&item.0)).collect();
-        let proofs = match proofs {
-            Ok(proofs) => proofs,
-            Err(why) => return manager.lied(peer, format!("invalid certificate proof: {why}")),
+        let Some(proofs) = proofs else {
+            self.missed.remove(peer);
+            return page.timed_out(peer, manager);
         };
+        let Some(mut copy) = store.light_copy(&page.id) else { return };
+
         let now = manager.now;
         self.from_genesis.remove(peer);
         let followed = if copy.forked.is_some() {

@@ -25,6 +25,9 @@ use crate::{
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
+mod seats;
+
+pub use seats::LightSeats;
 
 /// The wildcard right below a page's apex, in wire form. Every absent name needs its bucket.
 pub const WILDCARD: &[u8] = b"\x01*";
@@ -35,6 +38,7 @@ pub struct LightCopy {
     pub name: Name,
     pub seal: Arc<LightSeal>,
     pub buckets: Arc<Buckets>,
+    pub seats: LightSeats,
     /// The number of the page's leaves by a sample. None until a page that was never sealed has been sampled.
     pub sampled: Option<u64>,
     /// Decides which peer is asked for which buckets.
@@ -120,6 +124,7 @@ impl LightCopy {
             name: genesis.raw().name.clone(),
             seal: Arc::new(LightSeal::genesis(genesis)),
             buckets: Arc::default(),
+            seats: LightSeats::default(),
             sampled: None,
             salt,
             attested_until: Timestamp::NEVER,
@@ -153,6 +158,7 @@ impl LightCopy {
             buckets.remove(prefix);
         }
         self.sampled = proofs.last().map(|proof| deciding_excerpt(proof).sample().leaves());
+        self.seats = proofs.last().map(LightSeats::of).unwrap_or_default();
         self.attested_until = seal.attested_until(&[], now);
         self.seal = Arc::new(seal);
     }
@@ -193,7 +199,7 @@ impl LightCopy {
         (entry_key(&entry.owner) == *key).then_some(entry)
     }
 
-    /// Everything but the leaves, for the disk.
+    /// Everything but the leaves and the seats, for the disk.
     pub fn encode(&self) -> Vec<u8> {
         let buckets = self.buckets.iter();
         codec::encode(&StoredCopy {
@@ -231,6 +237,7 @@ impl LightCopy {
             name: stored.name,
             seal: Arc::new(stored.seal),
             buckets: Arc::new(buckets),
+            seats: LightSeats::default(),
             sampled: stored.sampled.first().copied(),
             salt: stored.salt,
             attested_until: stored.attested_until,

@@ -109,15 +109,13 @@ impl SealSigners {
     pub fn verify(
         page: &Id,
         genesis: &[u8],
-        proofs: &[Rdata],
+        proofs: &[ChainProof],
         peer: &PublicKey,
     ) -> Option<SealSigners> {
         let genesis = read_genesis(page, genesis).ok()?;
-        let proofs = proofs.iter().map(|proof| ChainProof::decode(&proof.0).ok());
-        let proofs: Vec<ChainProof> = proofs.collect::<Option<_>>()?;
 
         let founded = LightSeal::genesis(&genesis);
-        let seal = founded.follow(&proofs).ok()?.unwrap_or(founded);
+        let seal = founded.follow(proofs).ok()?.unwrap_or(founded);
         let nodes = seal.signing_nodes().map(|node| node.raw()).collect();
         Some(SealSigners::new(seal.newest.height, nodes, peer))
     }

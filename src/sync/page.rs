@@ -5,6 +5,7 @@
 //! [`CatchUp`], [`SnapshotSync`], [`Reconciliation`] and [`WantList`].
 
 mod arriving;
+mod ladders;
 mod watching;
 
 use super::{
@@ -16,6 +17,7 @@ use super::{
     dialling::{SeatCalls, Supply},
     error::SyncError,
     fork_search, future_seals,
+    ladder::LadderSync,
     light::{LightSync, NextStep, light_store},
     message::{
         CertificatesRequest, News, Notice, OpenAnswer, Parts, Request, Standing, StatementsRequest,
@@ -44,6 +46,7 @@ pub struct Page {
     pub light: LightSync,
     catch_up: CatchUp,
     snapshot: SnapshotSync,
+    ladder: LadderSync,
     reconciliation: Reconciliation,
     want_list: WantList,
     is_in_step: bool,
@@ -79,6 +82,7 @@ impl Page {
             light: LightSync::default(),
             catch_up: CatchUp::default(),
             snapshot: SnapshotSync::default(),
+            ladder: LadderSync::default(),
             reconciliation: Reconciliation::default(),
             want_list: WantList::default(),
             is_in_step: false,
@@ -127,6 +131,7 @@ impl Page {
 
         rounds::run(&mut self.context, &mut self.want_list, manager, replica);
         let held = replica.held(&self.context.id);
+        self.run_ladder(held.as_ref(), manager, replica);
         self.refresh(held.as_ref(), manager, None);
         if let Some(held) = &held {
             announce::run(held, &mut self.context, manager);
@@ -591,7 +596,7 @@ impl Page {
             peers: self.besides(manager),
             is_in_step: self.is_in_step || self.light.is_in_step,
             is_snapshot: self.snapshot.is_active(),
-            fetched_bytes,
+            fetched_bytes: fetched_bytes + self.ladder.received_bytes(),
             fetched_thousandths,
             lacking: self.want_list.len(),
             postponed: self.context.postponed(manager.now.unix),
@@ -677,9 +682,6 @@ impl Page {
         let snapshot = &mut self.snapshot;
         match request {
             Request::Genesis(_) => snapshot.on_genesis(peer, items, page, manager, replica),
-            Request::Chain(above) => {
-                snapshot.on_chain(peer, *above, items, page, manager, replica);
-            }
             Request::Subtrees(parts) => {
                 snapshot.on_parts(peer, parts, items, page, manager, replica);
             }

@@ -58,6 +58,8 @@ pub struct Peer {
     pub gave_news_at: Option<Tick>,
     /// Whether it does not know the votes on seals: its version predates them. It is not asked again.
     is_without_rounds: bool,
+    /// The same for ladders in parts (N20).
+    pub is_without_ladder_parts: bool,
     /// The maximum of concurrent requests: halved after each timeout, one more after each answer.
     share: usize,
     /// Consecutive timeouts.
@@ -76,10 +78,21 @@ pub struct Peer {
     pub ties: PeerTies,
 }
 
+/// The message by which a request is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Form {
+    /// The request itself.
+    Plain,
+    /// In place of a request for a ladder: a request for its heads, or for the parts of the transfer with this number (N20).
+    Heads,
+    Parts(u64),
+}
+
 /// A request under way.
 pub struct Asked {
     pub peer: PublicKey,
     pub request: Request,
+    pub form: Form,
     pub bytes_max: usize,
     /// Expected bytes of the answer, which the rate limit has counted (N8).
     pub counted: u64,
@@ -137,6 +150,10 @@ pub struct PeerManager {
     pub too_large: Option<(Id, u64)>,
     /// Whether pages may be light copies (N12).
     pub has_light_copies: bool,
+    /// Whether the driver sends requests for ladders in parts (N20).
+    pub has_ladder_parts: bool,
+    /// The transfers of ladders so far, of all pages.
+    pub ladder_transfers: u64,
 }
 
 impl Charge {
@@ -225,6 +242,8 @@ impl PeerManager {
             gone: Vec::new(),
             too_large: None,
             has_light_copies: false,
+            has_ladder_parts: false,
+            ladder_transfers: 0,
         }
     }
 
@@ -304,6 +323,19 @@ impl PeerManager {
         request: Request,
         answer_bytes_max: usize,
     ) -> Option<AskId> {
+        let bytes = request.encode();
+        self.ask_in_form(peer, request, Form::Plain, bytes, answer_bytes_max)
+    }
+
+    /// [`PeerManager::ask`] that sends these bytes.
+    pub fn ask_in_form(
+        &mut self,
+        peer: &PublicKey,
+        request: Request,
+        form: Form,
+        bytes: Vec<u8>,
+        answer_bytes_max: usize,
+    ) -> Option<AskId> {
         let found = self.peers.get_mut(peer).filter(|peer| peer.has_capacity())?;
         found.in_flight += 1;
         let at = self.now.tick();
@@ -314,9 +346,8 @@ impl PeerManager {
         // The driver enforces the timeout. This is a second line of defence.
         let deadline = self.now.tick() + (patience + ASK_GRACE);
         self.deadlines.insert((deadline, ask));
-        let bytes = request.encode();
         let (peer, bytes_max) = (*peer, answer_bytes_max);
-        let asked = Asked { peer, request, bytes_max, counted: 0, at, late_at, deadline };
+        let asked = Asked { peer, request, form, bytes_max, counted: 0, at, late_at, deadline };
         self.asks.insert(ask, asked);
         self.push(Output::Ask { ask, peer, request: bytes, answer_bytes_max, patience });
         Some(ask)
@@ -349,9 +380,9 @@ impl PeerManager {
         self.peers.get(peer).and_then(|peer| peer.round_trip).unwrap_or_default()
     }
 
-    /// A request that is under way.
+    /// A request that is under way in its own encoding.
     pub fn request(&self, ask: AskId) -> Option<&Request> {
-        Some(&self.asks.get(&ask)?.request)
+        Some(&self.asks.get(&ask).filter(|asked| asked.form == Form::Plain)?.request)
     }
 
     /// Peers with late answers, and when the oldest of these requests was sent.
@@ -407,6 +438,7 @@ impl PeerManager {
             in_flight: 0,
             gave_news_at: None,
             is_without_rounds: false,
+            is_without_ladder_parts: false,
             share: ASKS_PER_PEER_MAX,
             silences: 0,
             round_trip: None,
@@ -518,6 +550,11 @@ impl PeerManager {
         self.peers.get(key).is_some_and(|peer| !peer.is_without_rounds)
     }
 
+    /// Whether a peer is asked for ladders in parts (N20).
+    pub fn serves_ladder_parts(&self, key: &PublicKey) -> bool {
+        self.has_ladder_parts && self.peers.get(key).is_some_and(|it| !it.is_without_ladder_parts)
+    }
+
     /// Records a failed request. Requests that were under way together and timed out count once, because a short outage
     /// affects all of them.
     pub fn failed(&mut self, asked: &Asked, failed: AskFailed) {
@@ -533,8 +570,11 @@ impl PeerManager {
             AskFailed::Unreachable => self.charge(&asked.peer, Charge::Unreachable),
             AskFailed::Oversize => {}
             AskFailed::NotUnderstood => {
-                let peer = self.peers.get_mut(&asked.peer);
-                peer.into_iter().for_each(|peer| peer.is_without_rounds = true);
+                let Some(peer) = self.peers.get_mut(&asked.peer) else { return };
+                match asked.form {
+                    Form::Plain => peer.is_without_rounds = true,
+                    Form::Heads | Form::Parts(_) => peer.is_without_ladder_parts = true,
+                }
             }
         }
     }

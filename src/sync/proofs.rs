@@ -8,20 +8,19 @@ pub(crate) mod known_seal;
 use super::{
     Replica,
     delta_codec::{self, Common},
-    message::{Request, write_items},
+    ladder::{message::HEIGHTS_MAX, serve::whole_ladder},
+    message::Request,
     proof_request::ProofRequest,
     small_page,
 };
 use crate::{
-    governance::{chain::ChainProof, seal::SealRecord},
+    governance::seal::SealRecord,
     id::Id,
     key::PublicKey,
-    limits::{CHAIN_PROOF_BYTES_MAX, REQUEST_BYTES_MAX},
+    limits::REQUEST_BYTES_MAX,
     page::{codec, entry::Rdata},
 };
 
-/// The seals through which one ladder is requested: the old and the new known seal of a link.
-const HEIGHTS_MAX: usize = 2;
 /// The seals in one response (choice).
 const SEALS_MAX: usize = 1024;
 /// The bytes after which a response gets no further seal (choice: some seconds on a slow line).
@@ -42,10 +41,7 @@ pub(crate) fn respond(
 ) -> Option<Vec<u8>> {
     Some(match codec::decode(request, REQUEST_BYTES_MAX).ok()? {
         ProofRequest::Ladder((_, heights)) if heights.len() > HEIGHTS_MAX => return None,
-        ProofRequest::Ladder((page, heights)) => {
-            let ladder = replica.held(&page).map(|held| held.ladder.for_peer(0, &heights));
-            write_items(ladder.iter().flatten().map(ChainProof::encode), CHAIN_PROOF_BYTES_MAX)
-        }
+        ProofRequest::Ladder((page, heights)) => whole_ladder(&page, 0, &heights, replica),
         ProofRequest::SmallPage((page, height)) => {
             small_page::write(peer, page, &[height], replica)
         }

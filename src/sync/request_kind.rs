@@ -37,6 +37,8 @@ pub(crate) enum RequestKind {
     Proofs,
     /// `sync::dialling` (N19).
     Report,
+    /// `sync::ladder` (N20).
+    Ladder,
 }
 
 /// MessagePack's header of an array with two elements.
@@ -64,6 +66,7 @@ impl RequestKind {
             36 => RequestKind::WebAddresses,
             37..=41 => RequestKind::Proofs,
             42 => RequestKind::Report,
+            44 | 45 => RequestKind::Ladder,
             _ => return None,
         })
     }

@@ -79,9 +79,10 @@ pub fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Op
     let sender = Sender { held, next, replica, has_base: base != 0 };
     let (mut items, mut sent, mut free_bytes) = (Vec::new(), Vec::new(), ANSWER_BYTES_MAX - 64);
     let mut applied = BTreeSet::new();
+    let newest = || held.ladder.newest().map(|proof| (&proof.seal, &proof.certificate));
     for record in &records {
         // A peer that gets no seals fetches the state.
-        let Some(bytes) = encoded(record, held.ladder.top(), next) else { break };
+        let Some(bytes) = encoded(record, &newest, next) else { break };
         let left = free_bytes.checked_sub(bytes.len() + 64);
         if left.is_none() && !items.is_empty() {
             break;
@@ -122,16 +123,16 @@ fn records(
     Some(records)
 }
 
-/// A seal's record as the requester can read it. `newest` is the newest seal and its certificate with all seats.
-fn encoded(
+/// A seal's record as the requester can read it. `newest` returns the newest seal and its certificate with all seats.
+fn encoded<'a>(
     record: &SealRecord,
-    newest: Option<(&Seal, &Certificate)>,
+    newest: &dyn Fn() -> Option<(&'a Seal, &'a Certificate)>,
     next: &SealsRequest,
 ) -> Option<Vec<u8>> {
     if !record.certificate.is_short() || next.batches.first() == Some(&Id::ZERO) {
         return Some(record.encode());
     }
-    let (_, certificate) = newest.filter(|(seal, _)| **seal == record.seal)?;
+    let (_, certificate) = newest().filter(|(seal, _)| **seal == record.seal)?;
     Some(SealRecord { certificate: certificate.clone(), ..record.clone() }.encode())
 }
 
@@ -260,7 +261,7 @@ mod tests {
         let next = |batches| SealsRequest { page: id, height: 2, whole: false, batches };
         let check =
             |newest: Option<(&Seal, &Certificate)>, batches, expect: Option<&SealRecord>| {
-                let found = encoded(&short, newest, &next(batches));
+                let found = encoded(&short, &|| newest, &next(batches));
                 assert_eq!(found, expect.map(SealRecord::encode));
             };
         check(Some((&seal, &whole)), vec![id], Some(&record(&whole)));

@@ -12,10 +12,10 @@ use std::{
 use super::{
     LocalPage, Replica,
     delta_codec::{self, Common},
+    ladder::serve::whole_ladder,
     link_hosts::LinkHosts,
     message::{
-        CertificatesRequest, OpenAnswer, Parts, Request, Standing, StatementsRequest,
-        WindowRequest, write_items,
+        OpenAnswer, Parts, Request, Standing, StatementsRequest, WindowRequest, write_items,
     },
     named_nodes::NamedNodes,
     seal_delta,
@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     beacon::Beacon,
-    governance::{chain::ChainProof, covered::is_covered, seal::SealRecord, snapshot::Window},
+    governance::{covered::is_covered, seal::SealRecord, snapshot::Window},
     id::{Id, Kind},
     key::PublicKey,
     limits::*,
@@ -95,7 +95,7 @@ pub fn answer(
             replica.note_fetched_by(page, peer);
             items(held.map(|held| held.governance.page().genesis().encode()), GENESIS_BYTES_MAX)
         }
-        Request::Chain(above) => chain(held, above),
+        Request::Chain(above) => whole_ladder(&above.page, above.height, &[], replica),
         Request::Subtrees(parts) => subtrees(held, parts),
         Request::Window(at) => items(held.and_then(|_| window(at, replica)), 0),
         Request::Seals(next) => {
@@ -142,11 +142,6 @@ fn standings(pages: &[Id], replica: &dyn Replica, handed: &Handed) -> Vec<u8> {
     let offered = pages.iter().filter(|page| !handed.withheld().contains(page));
     let held = offered.filter_map(|page| replica.held(page));
     codec::encode(&held.map(|held| Standing::of(&held)).collect::<Vec<_>>())
-}
-
-fn chain(held: Option<LocalPage>, above: &CertificatesRequest) -> Vec<u8> {
-    let proofs = held.map(|held| held.ladder.for_peer(above.height, &[])).unwrap_or_default();
-    write_items(proofs.iter().map(ChainProof::encode), CHAIN_PROOF_BYTES_MAX)
 }
 
 fn subtrees(held: Option<LocalPage>, parts: &Parts) -> Vec<u8> {

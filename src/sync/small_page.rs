@@ -4,7 +4,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{LocalPage, Replica, message::Standing, trie_codec};
+use super::{
+    LocalPage, Replica,
+    ladder::serve::{expanded_bytes, ladder_through},
+    message::Standing,
+    trie_codec,
+};
 use crate::{
     governance::covered::is_covered,
     id::Id,
@@ -76,7 +81,7 @@ pub(super) fn write(peer: &PublicKey, id: Id, heights: &[u64], replica: &dyn Rep
 }
 
 impl SmallPage {
-    /// `None` if the page has been sealed again meanwhile.
+    /// `None` if the page has been sealed again meanwhile, or if its proofs are far too large.
     fn fill(&mut self, held: &LocalPage, heights: &[u64], replica: &dyn Replica) -> Option<()> {
         let page = held.governance.page();
         let state =
@@ -87,8 +92,13 @@ impl SmallPage {
             let window = replica.window(&page.id())?;
             window.seals.first().filter(|(seal, _)| seal.id() == page.seal())?;
             self.window.push(Rdata(window.encode().into()));
-            for proof in held.ladder.for_peer(0, heights) {
-                self.chain.push(Rdata(proof.encode().into()));
+
+            let ladder = ladder_through(held, 0, heights, replica);
+            if expanded_bytes(&ladder) > 2 * RESPONSE_BYTES_MAX {
+                return None;
+            }
+            for proof in ladder {
+                self.chain.push(Rdata(proof.plain().encode().into()));
             }
         }
 

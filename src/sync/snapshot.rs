@@ -26,6 +26,7 @@ use crate::{
         chain::{
             ChainProof, ChainRefusal, Known,
             certificate_chain::{Standpoint, climb, verify_from_genesis},
+            compact::reusable_seats,
         },
         forks::Decision,
         seal::Seal,
@@ -36,7 +37,7 @@ use crate::{
     page::{
         entry::Rdata,
         genesis::Genesis,
-        trie::{Fetch, Trie, WHOLE},
+        trie::{Builder, Excerpt, Fetch, Trie, WHOLE},
         trie_codec::PartReader,
     },
     time::Tick,
@@ -74,6 +75,8 @@ struct Download {
 struct Target {
     known: Known,
     proofs: Vec<ChainProof>,
+    /// The seats in the proofs, if they are many. The state has most of them too.
+    seats: Option<Excerpt>,
     /// The peer that sent the proofs.
     source: PublicKey,
 }
@@ -149,7 +152,9 @@ impl SnapshotSync {
         let download = self.download.as_ref()?;
         let genesis = download.genesis.as_ref()?;
         let target = download.target.as_ref()?;
-        let fetched_bytes = download.fetch.as_ref().map_or(0, Fetch::done_bytes);
+
+        let in_proofs = target.seats.as_ref().map_or(0, Excerpt::value_bytes) as u64;
+        let fetched_bytes = in_proofs + download.fetch.as_ref().map_or(0, Fetch::done_bytes);
         Some(Offer { genesis, proofs: &target.proofs, giver: target.source, fetched_bytes })
     }
 
@@ -291,12 +296,12 @@ impl SnapshotSync {
         }
     }
 
-    /// Handles a response with certificates. `items` is `None` if the request failed.
+    /// Handles the proofs of a ladder. `None` if the request failed.
     pub fn on_chain(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,
-        items: Option<Vec<Rdata>>,
+        proofs: Option<Vec<ChainProof>>,
         page: &mut PageContext,
         manager: &mut PeerManager,
         replica: &dyn Replica,
@@ -308,7 +313,7 @@ impl SnapshotSync {
             // The other peer of this hedged request was faster.
             return;
         }
-        let Some(items) = items else { return page.timed_out(peer, manager) };
+        let Some(proofs) = proofs else { return page.timed_out(peer, manager) };
 
         let height = held.as_ref().map_or(0, |held| held.governance.page().height());
         let is_current = download.from == height && above.height == height;
@@ -317,16 +322,10 @@ impl SnapshotSync {
             return;
         };
 
-        if items.is_empty() {
+        if proofs.is_empty() {
             manager.charge(peer, Charge::Withheld);
             return page.back_off(peer, manager);
         }
-        let proofs: Result<Vec<ChainProof>, _> =
-            items.iter().map(|item| ChainProof::decode(&item.0)).collect();
-        let proofs = match proofs {
-            Ok(proofs) => proofs,
-            Err(why) => return manager.lied(peer, format!("invalid certificate proof: {why}")),
-        };
 
         // The installation repeats this check. A fault that it found first would be blamed on the window's source.
         let verified = match &held {
@@ -350,7 +349,10 @@ impl SnapshotSync {
                 postpone(peer, known.head.height, known.head.time, page, manager);
             }
             Ok(known) if known.head.height > height => {
-                download.set_target(Target { known, proofs, source: *peer });
+                // A copy that is held has most of the seats already.
+                let newest = proofs.last().filter(|_| held.is_none());
+                let seats = newest.and_then(|proof| reusable_seats(proof).pop());
+                download.set_target(Target { known, proofs, seats, source: *peer });
                 page.reward(peer, manager);
             }
             Ok(_) => {
@@ -620,7 +622,7 @@ impl Download {
 
         let Some(genesis) = &self.genesis else { return };
         let known = Known::genesis(genesis);
-        self.set_target(Target { known, proofs: Vec::new(), source: *source });
+        self.set_target(Target { known, proofs: Vec::new(), seats: None, source: *source });
         page.wake(manager.now.tick());
     }
 
@@ -638,7 +640,10 @@ impl Download {
     fn begin_fetch(&mut self, held: Option<&LocalPage>) {
         let Some(target) = &self.target else { return };
         if self.fetch.is_none() && self.state.is_none() {
-            let local = held.map(|held| held.governance.page().state().clone()).unwrap_or_default();
+            let local = match held {
+                Some(held) => held.governance.page().state().clone(),
+                None => target.seats.as_ref().map(trie_of).unwrap_or_default(),
+            };
             let stashed = std::mem::take(&mut self.stashed);
             self.fetch = Some(Fetch::resumed(target.known.state_root, local, stashed));
         }
@@ -783,4 +788,13 @@ impl Download {
             self.window_asked.on_sent(late_at, page);
         }
     }
+}
+
+/// The trie of the leaves that an excerpt shows.
+fn trie_of(excerpt: &Excerpt) -> Trie {
+    let mut leaves = Builder::default();
+    for (key, value) in excerpt.leaves() {
+        leaves.push(*key, &[value]);
+    }
+    leaves.finish()
 }

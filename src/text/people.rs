@@ -46,7 +46,10 @@ pub struct People {
 impl People {
     /// The names of keys, each `did:key:…`. Of several names of a key the first counts.
     pub fn new(names: impl IntoIterator<Item = (String, String)>) -> People {
+        let names = names.into_iter();
         let mut people = People::default();
+        people.names.reserve(names.size_hint().1.unwrap_or(0));
+
         for (key, name) in names {
             people.names.entry(key).or_insert(name);
         }
@@ -77,7 +80,7 @@ impl People {
     /// A name that a person has chosen comes as `ben (z6MkAbcd…)`, because several people can choose the same name.
     #[must_use]
     pub fn shortened(mut self) -> People {
-        // The daemon's list of names may be cut.
+        // Among thousands, a reader cannot know every namesake. A daemon before 0.8 also cuts its list here.
         if self.names.len() >= PEOPLE_TOLD_MAX {
             return self;
         }

@@ -167,6 +167,13 @@ impl Votes {
             Some(Needed::Blocked) => {
                 vec!["Too few votes remain. A member who voted against must agree instead.".into()]
             }
+            // A range such as "4 to 606 more votes" would say nothing.
+            Some(Needed::About { least, most } | Needed::Between { least, most, .. })
+                if least != most && self.lacking_bp > 0 =>
+            {
+                let lacking = crate::util::plural::percent(self.lacking_bp);
+                vec![words!["Another ", lacking, " of all votes must agree."]]
+            }
             Some(Needed::About { least, most }) => {
                 vec![words!["About ", votes(*least, *most), ". Lent votes can change that number."]]
             }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{api::quorum::SealProgress, key::PublicKey, page::name::Name};
+use crate::{api::quorum::SealProgress, id::Id, key::PublicKey, page::name::Name};
 
 /// How a page has stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,4 +19,6 @@ pub(crate) enum PageStop {
         duration: Duration,
         progress: Option<SealProgress>,
     },
+    /// A change has passed, and the ballots that it needs do not fit into one seal (S4). Other changes go on.
+    TooManyBallots { page: Name, operation: Id },
 }

@@ -23,8 +23,8 @@ use crate::{
         table::{Table, text},
     },
     client::{
-        HistoryOptions, Result, pages::history::Parts, review::Reviews, signing::Acquaintances,
-        timeline,
+        HistoryOptions, Result, attendance, pages::history::Parts, review::Reviews,
+        signing::Acquaintances, timeline,
     },
     id::Id,
     key::PublicKey,
@@ -66,11 +66,24 @@ impl History {
         }
 
         let mut listing = Listing::new(&self.page, context.style);
-        let mut render = |context: &mut Context, events: &[Row]| match context.details {
-            true => listing.table(context, events),
-            false => Ok(listing.cards(context, events)),
+        let is_short = context.listing() == attendance::Listing::Short;
+        let mut render = |context: &mut Context, mut events: Vec<Row>, is_last: bool| {
+            if context.details {
+                return listing.table(context, &events);
+            }
+            let mut unlisted = HashMap::new();
+            if is_short {
+                unlisted = listing.drop_settings(&mut events);
+            }
+
+            let mut out = listing.cards(context, &events, &unlisted);
+            if is_last {
+                out += &more_settings(listing.settings_in_a_row.saturating_sub(SETTINGS_SHOWN));
+            }
+            Ok(out)
         };
-        let first = render(context, &events)?;
+
+        let first = render(context, events, !parts.has_more())?;
         if !parts.has_more() {
             return context.print_paged(&first);
         }
@@ -78,7 +91,7 @@ impl History {
         context.disconnect();
         let rest = std::iter::from_fn(|| {
             let events = parts.has_more().then(|| parts.next(context))?;
-            let part = events.and_then(|events| render(context, &events));
+            let part = events.and_then(|events| render(context, events, !parts.has_more()));
             context.disconnect();
             Some(part)
         });
@@ -107,6 +120,8 @@ struct Listing<'a> {
     style: Style,
     /// The proposals and settings that have had their card.
     shown: HashSet<Id>,
+    /// The settings of members since the last other event.
+    settings_in_a_row: usize,
     /// Whether the user knows that an older daemon sends no cards.
     has_hinted: bool,
     /// The widest cells of earlier parts, so that no column gets narrower. `None` before the first part.
@@ -115,11 +130,43 @@ struct Listing<'a> {
 
 impl<'a> Listing<'a> {
     fn new(page: &'a str, style: Style) -> Listing<'a> {
-        Listing { page, style, shown: HashSet::new(), has_hinted: false, widest: None }
+        Listing {
+            page,
+            style,
+            shown: HashSet::new(),
+            settings_in_a_row: 0,
+            has_hinted: false,
+            widest: None,
+        }
+    }
+
+    /// Removes all but the first settings of members in a row. Returns how many were removed before each remaining event.
+    fn drop_settings(&mut self, events: &mut Vec<Row>) -> HashMap<Id, usize> {
+        let mut unlisted = HashMap::new();
+        events.retain(|event| {
+            if event.kind == RowKind::Presence {
+                self.settings_in_a_row += 1;
+                return self.settings_in_a_row <= SETTINGS_SHOWN;
+            }
+
+            let count = std::mem::take(&mut self.settings_in_a_row);
+            unlisted.insert(event.id, count.saturating_sub(SETTINGS_SHOWN));
+            true
+        });
+        unlisted
     }
 
     /// A card for each proposal, and a line for each other event.
-    fn cards(&mut self, context: &mut Context, events: &[Row]) -> String {
+    fn cards(
+        &mut self,
+        context: &mut Context,
+        events: &[Row],
+        unlisted: &HashMap<Id, usize>,
+    ) -> String {
+        if events.is_empty() {
+            return String::new();
+        }
+
         let found = timeline::event_cards(context, self.page, events);
         let has_cards = found.is_some();
         if !has_cards && !std::mem::replace(&mut self.has_hinted, true) {
@@ -139,6 +186,8 @@ impl<'a> Listing<'a> {
 
         let mut out = String::new();
         for event in events {
+            out += &more_settings(unlisted.get(&event.id).copied().unwrap_or(0));
+
             let when =
                 event.time.map(|time| self.style.paint(Paint::Dim, &time.to_string()) + "  ");
             let when = when.unwrap_or_default();
@@ -225,6 +274,17 @@ impl<'a> Listing<'a> {
         }
         Ok(out)
     }
+}
+
+/// The settings of members in a row that a terminal lists (choice: a club's founding).
+const SETTINGS_SHOWN: usize = 10;
+
+/// The line for settings that are not listed. Empty if there are none.
+fn more_settings(count: usize) -> String {
+    if count == 0 {
+        return String::new();
+    }
+    format!("and {} by members. --details lists them\n", counted(count, "more update"))
 }
 
 /// The card of a proposal, with its id, or of a member's settings, which have no votes.

@@ -16,11 +16,13 @@ use crate::{
     cli::{
         anchor, args,
         context::Context,
+        members,
         output::{self, Paint, clean},
         table::{Table, key, label, number, text},
     },
     client::{
         ClientError, Result,
+        attendance::Listing,
         pages::{anchor::check_name, known_seal, lookup},
         signing::Acquaintances,
         text::short,
@@ -86,6 +88,8 @@ pub struct Show {
 /// participant, as chosen with `djdns host`; "not seen" means that there was no contact with that node in the last
 /// hour. Before a new node signs, the previous node has to hand over. LENDS TO shows who votes for a participant who is
 /// away. Participants who signed contradictory statements are listed below.
+///
+/// Of more than 200 participants, a terminal shows the 20 who carry the most votes. --details and --json list all.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page participants ff.ct")]
 pub struct Participants {
@@ -228,7 +232,9 @@ impl List {
 
 impl Show {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let report = match context.page_report(&self.page) {
+        // Only JSON has the participants.
+        let listing = if context.json { Listing::All } else { Listing::Short };
+        let report = match context.listed_members(&self.page, listing) {
             Ok(report) => report,
             Err(error @ ClientError::Failed(_)) => {
                 let copy = context.light_reports(Some(&self.page))?.pop().ok_or(error)?;
@@ -307,7 +313,8 @@ fn with_unit(name: &str, value: u32) -> String {
 
 impl Participants {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let report = context.page_report(&self.page)?;
+        let listing = context.listing();
+        let report = context.listed_members(&self.page, listing)?;
         if context.json {
             return output::print_json(&report.roster);
         }
@@ -326,6 +333,7 @@ impl Participants {
             ]);
         }
         let mut text = table.render(context.style);
+        text += &members::unlisted(report.roster.len(), report.summary.participants);
         for participant in &report.roster {
             text += &context.style.paint(Paint::Notice, &contradiction(participant, &known));
         }

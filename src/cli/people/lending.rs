@@ -13,7 +13,7 @@ use crate::{
         output::{self, Paint, Style},
         table::{Table, number, text},
     },
-    client::{Result, signing::Acquaintances, vote_flow::only_key},
+    client::{Result, attendance::Listing, signing::Acquaintances, vote_flow::only_key},
     key::PublicKey,
     text::{plain_text::list_item, sentence::Reader, shell_word::typed_page},
     util::plural::{counted, padded_percent},
@@ -90,7 +90,7 @@ impl LoanRow {
 }
 
 pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Result<()> {
-    let page = context.page_attendance(club)?;
+    let page = context.page_attendance(club, Listing::Short)?;
     let carriers = context.carriers(club)?;
     let keys = context.reader_keys(key)?;
     let standing = context.standings(&keys)?.into_iter().find(|one| one.page_id == page.id);

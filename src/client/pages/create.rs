@@ -100,6 +100,9 @@ impl Client {
         // A founder is alone only until the friends are admitted.
         let is_founding = founding::founder(participants.iter().copied()).is_some();
         let warning = survival::warning(&powers, parameters).filter(|_| !is_founding);
+        if let Some(too_large) = survival::too_large(&powers, parameters) {
+            self.advise(too_large);
+        }
         warn_of_others(self, name)?;
         // Trusting the page gives its own warning.
         let is_due =

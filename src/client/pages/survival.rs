@@ -3,7 +3,8 @@
 //! Computed from the participants' powers and the thresholds, before a page is founded.
 
 use crate::{
-    governance::{seal::quorum, tally::voters_needed},
+    governance::{certify::fits_record, seal::quorum, tally::voters_needed},
+    limits::SEAL_IDS_MAX,
     page::genesis::{Parameters, reaches},
     text::advice::{Advice, advice},
     util::{
@@ -113,6 +114,31 @@ pub fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
         "Such a change needs {} of the power.\n{remedies}",
         percent(parameters.track2_bp)
     ))
+}
+
+/// The bytes of a presence with a name, a machine, and a lent vote and seat.
+const PRESENCE_BYTES: usize = 581;
+
+/// A warning for a page whose first seal could not hold the presences of a quorum (P5). `None` for other pages.
+pub(crate) fn too_large(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
+    let mut powers = powers.to_vec();
+    powers.order_by(|a, b| b.cmp(a));
+
+    let mut lacking = quorum(parameters.track2_bp, total(&powers));
+    let mut signers = 0;
+    for power in &powers {
+        signers += usize::from(lacking > 0);
+        lacking = lacking.saturating_sub(u64::from(*power));
+    }
+
+    let listed = powers.len().min(SEAL_IDS_MAX);
+    (!fits_record(listed, signers, signers * PRESENCE_BYTES)).then(|| {
+        advice!(
+            "this page has too many founders, and will probably never make a change final";
+            "Its first seal has to hold the settings of {signers} members, and about 90,000 fit\n\
+             Found the page with fewer members, and admit the other members later"
+        )
+    })
 }
 
 fn total(powers: &[u32]) -> u64 {

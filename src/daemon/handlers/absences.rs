@@ -22,9 +22,8 @@ use crate::{
         Governance, Proposal, State,
         ballot::Choice,
         operation::{Change, RosterChange, Track},
-        presence::Presence,
         seal::quorum,
-        statement::Statement,
+        seat_table::SeatRow,
         tally::voters_needed,
     },
     key::{PublicKey, RawKey},
@@ -83,8 +82,9 @@ impl Absences {
         listened: Timestamp,
         now: Timestamp,
     ) -> Absences {
-        let absence = |key: &PublicKey| {
-            let Some(speaker) = page.speaker(key) else {
+        let absence = |row: &SeatRow| {
+            let key = &row.member;
+            let Some((node, is_seat_lent)) = row.speaker else {
                 // Without a node, only her votes show that a member is there.
                 let time = now.since(last_seen(key).max(listened));
                 let is_new = page.has_joined_since(key, (now - ABSENCE_LONG_AFTER).0);
@@ -98,8 +98,8 @@ impl Absences {
                 });
             };
 
-            let silence = lost_nodes.get(&speaker.node).copied();
-            if has_lent_seat(page, key) {
+            let silence = lost_nodes.get(&node).copied();
+            if is_seat_lent {
                 let quiet = now.since(last_seen(key));
                 let is_away = quiet >= NODE_LOST_AFTER;
                 let is_seat_out = silence.is_some();
@@ -118,8 +118,8 @@ impl Absences {
             Some(Absence { time, is_away, is_seat_out: true, is_seat_lent: false, is_gone: false })
         };
 
-        let members = page.page().roster().iter();
-        Absences(members.filter_map(|(key, _)| Some((*key, absence(key)?))).collect_tree())
+        let rows = page.seat_table().rows().iter();
+        Absences(rows.filter_map(|row| Some((row.member, absence(row)?))).collect_tree())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -250,6 +250,11 @@ impl Absences {
         share: u16,
     ) -> Vec<PublicKey> {
         let is_uncast = |key: &PublicKey| {
+            // Most lenders need no search along the loans.
+            if page.lent_directly(key, is_voter) >= share {
+                return false;
+            }
+
             let ends = page.vote_path(key, is_voter).ends;
             let cast =
                 ends.iter().filter(|(end, _)| is_voter(end)).map(|(_, part)| usize::from(*part));
@@ -339,16 +344,16 @@ impl Absences {
         // For each node the seats that are lent to it, and the strongest other seat.
         let mut nodes: BTreeMap<Option<PublicKey>, (u64, u64)> = BTreeMap::new();
 
-        for (key, power) in page.page().roster().iter() {
-            let power = u64::from(power);
-            if let Some(absence) = self.0.get(key).filter(|absence| absence.is_seat_out) {
+        for row in page.seat_table().rows() {
+            let power = u64::from(row.power);
+            if let Some(absence) = self.0.get(&row.member).filter(|absence| absence.is_seat_out) {
                 count.movable += if absence.is_away { 0 } else { power };
                 continue;
             }
 
             count.signing += power;
-            let (lent, own) = nodes.entry(page.speaker(key).map(|it| it.node)).or_default();
-            if has_lent_seat(page, key) {
+            let (lent, own) = nodes.entry(row.speaker.map(|(node, _)| node)).or_default();
+            if row.speaker.is_some_and(|(_, is_lent)| is_lent) {
                 *lent += power;
             } else {
                 *own = power.max(*own);
@@ -378,8 +383,7 @@ struct SeatCount {
 
 /// Whether the node that signs for a member is her delegate's node.
 fn has_lent_seat(page: &Governance, key: &PublicKey) -> bool {
-    let naming = page.speaker(key).and_then(|it| it.unsealed.or_else(|| page.sealed_presence(key)));
-    naming.and_then(Statement::as_presence).is_some_and(Presence::is_seat_lent)
+    page.seat_table().row(key).and_then(|row| row.speaker).is_some_and(|(_, is_lent)| is_lent)
 }
 
 /// The step that removes these members, without the removals that are proposed.
@@ -452,7 +456,10 @@ mod tests {
     use super::*;
     use crate::{
         daemon::handlers::quorum::tests::{NOW, key, page},
-        governance::statement::Body,
+        governance::{
+            presence::Presence,
+            statement::{Body, Statement},
+        },
     };
 
     const DAY: u64 = 86_400;

@@ -8,7 +8,6 @@ use crate::{
         request::{Answer, Failure},
     },
     governance::{Governance, Ratified},
-    key::PublicKey,
     node::Node,
     page::{
         entry::RecordSet,
@@ -143,10 +142,9 @@ fn row(owner: Owner, entry: &Ratified) -> NameRow {
 /// Some of the participants whose seats signed the newest seal, and their number.
 fn signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
     let certificates = node.state().certificates(page);
-    let newest = certificates.top().filter(|(seal, _)| seal.id() == page.page().seal());
-    let commits = newest.map_or(&[][..], |(_, certificate)| &certificate.commits);
-    // Checking a key costs more than all else, and there may be a million.
-    let seats = commits.iter().flat_map(|commit| &commit.seats).take(SIGNERS_SHOWN);
-    let keys = seats.filter_map(|seat| PublicKey::admit(*seat).ok()).map(|key| key.to_string());
-    (keys.collect(), commits.iter().map(|commit| commit.seats.len()).sum())
+    let newest = certificates.signers().filter(|(seal, _)| seal.id() == page.page().seal());
+    let signers = newest.map_or(&[][..], |(_, signers)| signers);
+
+    let strongest = page.strongest(signers.iter().copied(), SIGNERS_SHOWN);
+    (strongest.iter().map(ToString::to_string).collect(), signers.len())
 }

@@ -69,8 +69,8 @@ pub(crate) struct GrantSearch<'a> {
     of: &'a GrantsOf,
     /// Without demonstrations, whose keys are public, replaced pages and unchosen successors.
     pages: Vec<Governance>,
-    /// The members and removed members who list each machine. Filled on first use.
-    listing: Option<BTreeMap<PublicKey, BTreeSet<PublicKey>>>,
+    /// The removed members who listed each machine. Filled on first use.
+    former_listing: Option<BTreeMap<PublicKey, BTreeSet<PublicKey>>>,
     /// For each page, the replaced keys with their successors, oldest first.
     replaced: BTreeMap<Id, Vec<(PublicKey, PublicKey)>>,
     /// The subpages whose links were found.
@@ -99,7 +99,7 @@ impl<'a> GrantSearch<'a> {
             node,
             of,
             pages,
-            listing: None,
+            former_listing: None,
             replaced: BTreeMap::new(),
             linked: BTreeSet::new(),
             found,
@@ -179,7 +179,9 @@ impl<'a> GrantSearch<'a> {
             return;
         }
 
-        for (key, power) in page.page().roster().iter() {
+        let roster = page.page().roster();
+        for key in &self.selected_members(page) {
+            let Some(power) = roster.power(key) else { continue };
             self.add_certain(page, Right::Vote { power }, Holder::Key(*key), *key);
 
             let Some(presence) = presence_of(page, key) else { continue };
@@ -191,6 +193,18 @@ impl<'a> GrantSearch<'a> {
                 self.add_certain(page, right, Holder::Node(node), *key);
             }
         }
+    }
+
+    /// The keys whose seats and machines the search may select.
+    fn selected_members(&self, page: &Governance) -> BTreeSet<PublicKey> {
+        let GrantsOf { keys, nodes, .. } = self.of;
+        if keys.is_empty() && nodes.is_empty() {
+            return page.page().roster().iter().map(|(key, _)| *key).collect_tree();
+        }
+
+        let named = || keys.iter().chain(nodes);
+        let listing = named().flat_map(|node| page.members_with_machine(node));
+        named().copied().chain(listing).collect_tree()
     }
 
     fn add_borrowed_seats(&mut self, page: &Governance) {
@@ -265,8 +279,14 @@ impl<'a> GrantSearch<'a> {
 
     /// The members and removed members who list a machine.
     fn people_of(&mut self, node: &PublicKey) -> Vec<PublicKey> {
-        let listing = self.listing.get_or_insert_with(|| listing(self.node, &self.pages));
-        listing.get(node).into_iter().flatten().copied().collect()
+        let former =
+            self.former_listing.get_or_insert_with(|| former_listing(self.node, &self.pages));
+        let mut people = former.get(node).cloned().unwrap_or_default();
+
+        for page in self.pages.iter().filter(|page| !is_claimed(page)) {
+            people.extend(page.members_with_machine(node));
+        }
+        people.into_iter().collect()
     }
 
     /// The present key of the member who proposed an entry's records.
@@ -351,15 +371,10 @@ fn is_claimed(page: &Governance) -> bool {
         && parameters.soft_ttl_max == FOLLOW_TTL_SECONDS
 }
 
-fn listing(node: &Node, pages: &[Governance]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
+fn former_listing(node: &Node, pages: &[Governance]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
     let mut listing: BTreeMap<PublicKey, BTreeSet<PublicKey>> = BTreeMap::new();
 
     for page in pages.iter().filter(|page| !is_claimed(page)) {
-        for (key, _) in page.page().roster().iter() {
-            for machine in presence_of(page, key).into_iter().flat_map(Presence::machines) {
-                listing.entry(machine).or_default().insert(*key);
-            }
-        }
         for former in node.former_members(page) {
             for machine in former.machines {
                 listing.entry(machine).or_default().insert(former.key);

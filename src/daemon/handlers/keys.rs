@@ -2,15 +2,15 @@
 //!
 //! It searches participants, the nodes that they named, people who sent petitions, and known peers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use super::{Api, newcomers};
 use crate::{
-    governance::{Governance, petition::is_namesake},
+    governance::Governance,
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     node::{Node, directory::chosen_names, petitions::inbox},
-    util::collect::CollectTree as _,
+    util::folding::lookalike,
 };
 
 /// The largest number of matches (choice: two already show that the prefix is too short).
@@ -39,13 +39,14 @@ pub fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
 
 /// The names that participants, former participants, and people who request to join, give themselves, with their keys.
 pub fn names(node: &Node) -> Vec<(String, String)> {
-    let (mut names, mut former) = (BTreeSet::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut former = Vec::new();
     for page in node.pages_without_unchosen_successors() {
         former.extend(former_names(node, &page));
+
+        // The key of a presence was checked with its signature.
         let named = chosen_names(&page).into_iter();
-        names.extend(
-            named.filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?.to_string(), name))),
-        );
+        names.extend(named.map(|(key, name)| (PublicKey::admitted_before(key).to_string(), name)));
         names.extend(newcomers::names(node, &page));
     }
     with_former(names, former)
@@ -55,9 +56,7 @@ pub fn names(node: &Node) -> Vec<(String, String)> {
 pub fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
     let named = node.named_participants(page).into_iter();
     let named = named.map(|(key, name)| (key.to_string(), name));
-    let names: BTreeSet<(String, String)> =
-        named.chain(newcomers::names(node, page)).collect_tree();
-    with_former(names, former_names(node, page))
+    with_former(named.chain(newcomers::names(node, page)).collect(), former_names(node, page))
 }
 
 fn former_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
@@ -65,20 +64,29 @@ fn former_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
     former.filter_map(|member| Some((member.key.raw(), member.name?))).collect()
 }
 
-/// Adds the former members whose keys and names are not in use. A namesake would make the name of a present member ambiguous.
+/// Adds the former members whose keys and names are not in use, and sorts the list. A namesake would make the name of a present
+/// member ambiguous.
 fn with_former(
-    mut names: BTreeSet<(String, String)>,
+    mut names: Vec<(String, String)>,
     former: Vec<(RawKey, String)>,
 ) -> Vec<(String, String)> {
-    for (key, name) in former.into_iter().take(PEOPLE_TOLD_MAX) {
-        let Ok(key) = PublicKey::admit(key).map(|key| key.to_string()) else { continue };
-        if names.len() + 1 < PEOPLE_TOLD_MAX
-            && names.iter().all(|(used, own)| *used != key && !is_namesake(own, &name))
-        {
-            names.insert((key, name));
+    if !former.is_empty() {
+        let mut keys: HashSet<String> = names.iter().map(|(key, _)| key.clone()).collect();
+        let mut in_use: HashSet<String> = names.iter().map(|(_, name)| lookalike(name)).collect();
+
+        for (key, name) in former.into_iter().take(PEOPLE_TOLD_MAX) {
+            let Ok(key) = PublicKey::admit(key).map(|key| key.to_string()) else { continue };
+            if !keys.contains(&key) && in_use.insert(lookalike(&name)) {
+                keys.insert(key.clone());
+                names.push((key, name));
+            }
         }
     }
-    names.into_iter().take(PEOPLE_TOLD_MAX).collect()
+
+    // The keys of one page come sorted, which this sort makes use of.
+    names.sort();
+    names.dedup();
+    names
 }
 
 fn has_prefix(key: &PublicKey, prefix: &str) -> bool {

@@ -66,8 +66,12 @@ pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
     if let Some((seal, excerpt)) = ladder.milestone(linked.height)
         && seal.id() == linked.id
     {
-        let roll = Roll::read(excerpt, &seal.state_root).ok()?;
+        let roll = ladder.changed_since(excerpt, page.page())?;
         return has_former_quorum(&roll, page).then_some(LinkWeakness::FormerQuorum);
+    }
+    if ladder.has_dropped(linked.height) && known_seals::is_proved_here(node, &id, linked) {
+        known_seals::recall::want(node, &id, linked.height);
+        return None;
     }
 
     // This machine may only be behind, or lack the history.

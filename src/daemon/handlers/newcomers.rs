@@ -12,7 +12,6 @@ use crate::{
     },
     id::{Id, Kind},
     key::{PublicKey, RawKey},
-    limits::PEOPLE_TOLD_MAX,
     node::{Node, log::rewrite::seal_of, petitions::inbox},
     store::Cursor,
     util::collect::CollectTree as _,
@@ -63,7 +62,7 @@ fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
     let (id, roster) = (page.page().id(), page.page().roster());
     let is_nameless = |key: &PublicKey| roster.power(key).is_some() && page.presence(key).is_none();
     let has_changed = page.outcome(&page.page().roster_version()).is_some();
-    if !has_changed || !roster.iter().take(PEOPLE_TOLD_MAX).any(|(key, _)| is_nameless(key)) {
+    if !has_changed || page.presences().count() >= roster.len() {
         return Vec::new();
     }
     let named = node.roster_changes(page).take(CHANGES_READ_MAX).filter_map(|sealed| {

@@ -305,7 +305,10 @@ impl Api<'_> {
             let is_asked = absences::asks_to_vote(self, &page, &key);
             let mut waiting = if is_asked { agenda::of(&page) } else { Vec::new() };
             waiting.retain(|item| awaits(node, item, &key));
-            let listed = waiting.iter().take(INBOX_OPERATIONS_MAX);
+            let authors =
+                waiting.iter().map(|item| item.offered().next().map(|it| it.statement().author()));
+            let listed = crate::util::turns::in_turns(authors, INBOX_OPERATIONS_MAX);
+            let listed = listed.into_iter().map(|position| &waiting[position]);
             let (batches, proposals) = batch::of_items(node, &page, &seats, listed);
             let missing = survey::obstacle(&page, &attendance);
             let is_sealed = missing.is_none() && page.seating().power() > 0;

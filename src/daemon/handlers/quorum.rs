@@ -1,10 +1,6 @@
 //! Finds out whether enough nodes can sign to make changes of a page final, and what helps if not (S2, S8).
 
-use std::{
-    cell::RefCell,
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
 use imbl::OrdSet;
 
@@ -19,7 +15,7 @@ use crate::{
         seal::quorum, statement::Statement,
     },
     id::{Id, Kind},
-    key::{PublicKey, RawKey},
+    key::PublicKey,
     limits::{ABSENCE_LONG_AFTER, NODE_LOST_AFTER},
     node::{Node, liveness::Liveness},
     page::genesis::Roster,
@@ -131,15 +127,15 @@ impl Attendance<'_> {
 
     /// When a person was last heard, over all her machines and statements. A machine that has borrowed her seat is not hers.
     pub(super) fn last_heard(&self, page: &Governance, person: &PublicKey) -> Option<Timestamp> {
-        let presence = page.presence(person).and_then(Statement::as_presence);
+        let row = page.seat_table().row(person)?;
 
-        let mut heard = page.last_signed(person);
-        for machine in presence.map(Presence::machines).unwrap_or_default() {
-            if self.is_own(&machine) {
+        let mut heard = row.signed_at.max(page.last_voted(person));
+        for machine in &row.machines {
+            if self.is_own(machine) {
                 return Some(self.now);
             }
-            let attested = self.with_stored(page, |stored| stored.time(&machine));
-            heard = heard.max(attested.max(self.last_met(page, &machine)).unwrap_or_default());
+            let attested = self.with_stored(page, |stored| stored.time(machine));
+            heard = heard.max(attested.max(self.last_met(page, machine)).unwrap_or_default());
         }
         Some(heard.min(self.now)).filter(|time| *time != Timestamp::EPOCH)
     }
@@ -183,29 +179,19 @@ impl Attendance<'_> {
 
     /// For how long another node has not been seen, not even through peers, if that is a week or more.
     pub fn lost_for(&self, page: &Governance, node: &PublicKey) -> Option<Duration> {
-        self.silence(page, node, &|| named_at(page, node))
+        let named_at = || page.seat_table().named_at.get(node).copied().unwrap_or_default();
+        let since = |heard: &LastHeard| heard.since().max(named_at());
+        let heard =
+            self.with_heard(page, |heard| Some(heard.time(node).unwrap_or_else(|| since(heard))))?;
+
+        let silence = self.now.since(heard.max(self.last_met(page, node).unwrap_or_default()));
+        (*node != self.own && silence >= NODE_LOST_AFTER).then_some(silence)
     }
 
-    /// The nodes of a page's seats that are [lost](Attendance::lost_for). Reads the presences once for all nodes.
+    /// The nodes of a page's seats that are [lost](Attendance::lost_for).
     pub(super) fn lost_nodes(&self, page: &Governance) -> BTreeMap<PublicKey, Duration> {
-        if self.listening_since(page).is_none() {
-            return BTreeMap::new();
-        }
-
-        let mut named: BTreeMap<RawKey, Timestamp> = BTreeMap::new();
-        for presence in page.presences().filter_map(Statement::as_presence) {
-            for node in &presence.node {
-                let time = named.entry(*node).or_default();
-                *time = Timestamp(presence.sequence / 1000).max(*time);
-            }
-        }
-
-        let nodes: BTreeSet<PublicKey> = page.speakers().map(|speaker| speaker.node).collect_tree();
-        let lost = nodes.into_iter().filter_map(|node| {
-            let named_at = || named.get(&node.raw()).copied().unwrap_or_default();
-            Some((node, self.silence(page, &node, &named_at)?))
-        });
-        lost.collect_tree()
+        let nodes = page.seat_table().speaking.keys();
+        nodes.filter_map(|node| Some((*node, self.lost_for(page, node)?))).collect_tree()
     }
 
     /// Since when this node has kept track of the nodes of a page. `None` until it has listened for them.
@@ -223,19 +209,6 @@ impl Attendance<'_> {
         Some(presumed)
     }
 
-    fn silence(
-        &self,
-        page: &Governance,
-        node: &PublicKey,
-        named_at: &dyn Fn() -> Timestamp,
-    ) -> Option<Duration> {
-        let since = |heard: &LastHeard| heard.since().max(named_at());
-        let heard =
-            self.with_heard(page, |heard| Some(heard.time(node).unwrap_or_else(|| since(heard))))?;
-        let silence = self.now.since(heard.max(self.last_met(page, node).unwrap_or_default()));
-        (*node != self.own && silence >= NODE_LOST_AFTER).then_some(silence)
-    }
-
     fn voter(&self, page: &Governance, participant: &PublicKey) -> Voter {
         match signer(page, participant, &self.own) {
             None => Voter::Unnamed,
@@ -250,14 +223,9 @@ impl Attendance<'_> {
         roster: &Roster,
         counts: impl Fn(&PublicKey) -> bool,
     ) -> u64 {
-        // Thousands of seats may share a few nodes.
-        let mut nodes: BTreeMap<PublicKey, u64> = BTreeMap::new();
-        for (key, power) in roster.iter() {
-            if let Some(node) = signer(page, key, &self.own) {
-                *nodes.entry(node).or_default() += u64::from(power);
-            }
-        }
-        nodes.into_iter().filter(|(node, _)| counts(node)).map(|(_, power)| power).sum()
+        let nodes = page.speaking_power(roster).into_iter();
+        let signing = nodes.filter(|(node, _)| may_sign(page, node, &self.own) && counts(node));
+        signing.map(|(_, power)| power).sum()
     }
 
     /// The power of the participants whose nodes can sign, now or when they are next online.
@@ -319,18 +287,14 @@ impl Attendance<'_> {
     }
 }
 
-/// When a participant last named a node (G6).
-fn named_at(page: &Governance, node: &PublicKey) -> Timestamp {
-    let presences =
-        page.page().roster().iter().filter_map(|(key, _)| page.presence(key)?.as_presence());
-    let naming = presences.filter(|presence| presence.node.contains(&node.raw()));
-    naming.map(|presence| Timestamp(presence.sequence / 1000)).max().unwrap_or_default()
+/// The node that votes for a seat.
+fn signer(page: &Governance, participant: &PublicKey, own: &PublicKey) -> Option<PublicKey> {
+    Some(page.speaker(participant)?.node).filter(|node| may_sign(page, node, own))
 }
 
-/// The node that votes for a seat. A demonstration is never synced, so no other node votes on it (P6).
-fn signer(page: &Governance, participant: &PublicKey, own: &PublicKey) -> Option<PublicKey> {
-    let node = page.speaker(participant)?.node;
-    (!page.page().is_demonstration() || node == *own).then_some(node)
+/// A demonstration is never synced, so no other node votes on it (P6).
+fn may_sign(page: &Governance, node: &PublicKey, own: &PublicKey) -> bool {
+    !page.page().is_demonstration() || node == own
 }
 
 /// The nodes that vote on the next seal of a page.
@@ -445,14 +409,9 @@ impl Seats<'_> {
 /// Whether a seal needs every participant's signature, with no single node holding a quorum.
 fn takes_all(page: &Governance, roster: &Roster, quorum: u64) -> bool {
     let Some(least) = roster.iter().map(|(_, power)| power).min() else { return false };
-    let mut power: BTreeMap<PublicKey, u64> = BTreeMap::new();
-    for (key, seat) in roster.iter() {
-        if let Some(speaker) = page.speaker(key) {
-            *power.entry(speaker.node).or_default() += u64::from(seat);
-        }
-    }
-    let has_one_node = power.values().any(|power| *power >= quorum);
-    roster.len() > 1 && !has_one_node && roster.total() - u64::from(least) < quorum
+    roster.len() > 1
+        && roster.total() - u64::from(least) < quorum
+        && page.speaking_power(roster).values().all(|power| *power < quorum)
 }
 
 /// A node that may have voted for a participant on the next seal, although the newest seal does not name it (S2).

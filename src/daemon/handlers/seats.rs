@@ -23,6 +23,7 @@ use crate::{
         Governance,
         lent_seats::{NodeSeats, Risk},
         presence::Presence,
+        seat_table::SeatRow,
         statement::Statement,
     },
     key::{PublicKey, RawKey},
@@ -108,10 +109,14 @@ fn is_concentrated(page: &Governance, seats: &NodeSeats) -> bool {
 
 fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview {
     let roster = page.page().roster();
-    let lenders = page.hosted().filter(|(key, _)| page.is_seat_lent(key));
+    let rows = page.seat_table().rows().iter();
+    let lenders = rows.filter_map(|row| match row.chosen {
+        Some((node, true)) => Some((row.member.raw(), node.raw())),
+        _ => None,
+    });
     let mut overview = SeatOverview {
         page: page.page().name().clone(),
-        lenders: lenders.map(|(key, node)| (key.raw(), node.raw())).collect(),
+        lenders: lenders.collect(),
         powerful: Vec::new(),
         concentrated: Vec::new(),
         here: None,
@@ -119,7 +124,6 @@ fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview 
         stuck: own.iter().copied().filter(|member| is_stuck(api, page, member)).collect(),
         heard: heard(api, page),
     };
-    overview.lenders.order();
 
     // A founder's power has a notice of its own.
     let is_ordinary = roster.len() <= SMALL_CLUB_MAX || page.founder().is_some();
@@ -163,16 +167,12 @@ fn heard(api: Api<'_>, page: &Governance) -> Vec<(RawKey, Timestamp)> {
     let attendance = Attendance::of(api);
 
     let mut heard = Vec::new();
-    for speaker in page.speakers() {
-        let member = speaker.participant;
-        let Some(chosen) = presence_of(page, &member).and_then(Presence::own_node) else {
-            continue;
-        };
-        if chosen != speaker.node || attendance.last_met(page, &chosen).is_none() {
+    for &SeatRow { member, speaker, chosen, .. } in page.seat_table().rows() {
+        let (Some((speaker, _)), Some((chosen, false))) = (speaker, chosen) else { continue };
+        if chosen != speaker || attendance.last_met(page, &chosen).is_none() {
             heard.extend(attendance.last_heard(page, &member).map(|time| (member.raw(), time)));
         }
     }
-    heard.order_by_key(|(member, _)| *member);
     heard
 }
 

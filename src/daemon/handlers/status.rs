@@ -21,8 +21,9 @@ use crate::{
     daemon::handle::DaemonHandle,
     governance::{Governance, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
+    limits::LARGE_PAGE_MEMBERS,
     node::{damage::Damage, follow_policy},
-    page::{genesis::Roster, name::Name},
+    page::name::Name,
     peers::Peers,
     util::sort::Order as _,
 };
@@ -161,9 +162,9 @@ impl Api<'_> {
             total_power: total,
             parameters: page.parameters().rows().map(|(name, n)| (name.to_owned(), n)).to_vec(),
             decided: node.decisions(&page.id()).iter().map(history::decided).collect(),
-            roster: most_powerful(page.roster(), participants)
+            roster: most_powerful(governance, participants)
                 .into_iter()
-                .map(participant)
+                .map(|(key, power)| participant((&key, power)))
                 .collect(),
         };
         PageDetails { report, condition, freshness }
@@ -212,9 +213,18 @@ fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow
     }
 }
 
-/// Participants in the order of their keys. If there are more, the most powerful first.
-fn most_powerful(roster: &Roster, most: usize) -> Vec<(&PublicKey, u32)> {
-    let mut all: Vec<(&PublicKey, u32)> = roster.iter().collect();
+/// Participants in the order of their keys. If there are more, the most powerful first. On a large page, lent power counts too.
+fn most_powerful(page: &Governance, most: usize) -> Vec<(PublicKey, u32)> {
+    let roster = page.page().roster();
+    if most == 0 {
+        return Vec::new();
+    }
+    if roster.len() > most.max(LARGE_PAGE_MEMBERS) {
+        let strongest = page.strongest(roster.iter().map(|(key, _)| *key), most).into_iter();
+        return strongest.filter_map(|key| Some((key, roster.power(&key)?))).collect();
+    }
+
+    let mut all: Vec<(PublicKey, u32)> = roster.iter().map(|(key, power)| (*key, power)).collect();
     if all.len() > most {
         all.sort_by_key(|(_, power)| Reverse(*power));
         all.truncate(most);

@@ -23,6 +23,12 @@ pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
     for page in survey.voting() {
         let id = page.page().id();
         let name = page.page().name();
+
+        for proposal in page.oversized_operations() {
+            let operation = proposal.statement().id();
+            problems.push(problem(PageStop::TooManyBallots { page: name.clone(), operation }));
+        }
+
         let has_cause = |is_cause: fn(&ProblemKind, &Name) -> bool| {
             problems.iter().any(|problem| is_cause(&problem.kind, name))
         };

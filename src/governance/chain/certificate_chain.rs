@@ -6,30 +6,31 @@
 //! The participants at every height in between decide that, not those of the two ends: otherwise a
 //! peer that stopped in the middle of a change of participants could not go on.
 
+mod checkpoint;
 mod milestones;
+mod steady;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, OnceLock},
 };
 
-use imbl::{OrdMap, Vector};
+use imbl::Vector;
 
-use self::milestones::{Milestones, have_seats_changed};
-use super::{ChainProof, ChainRefusal, Genesis, Known, Standing, presence, quorum};
+use self::{
+    milestones::{Milestones, have_seats_changed},
+    steady::{Steady, joined},
+};
+use super::{ChainProof, ChainRefusal, Genesis, Known, Standing, compact::CompactProof, quorum};
 use crate::{
     governance::seal::{Certificate, Seal, SealRecord},
     id::Id,
     key::PublicKey,
-    limits::{LADDER_OPEN_RUNGS, LADDER_ORDERS_MAX, LADDER_RUNGS_MAX},
+    limits::{LADDER_OPEN_RUNGS, LADDER_RUNGS_MAX},
     page::{
         Page, Roll, Seat,
-        codec::{
-            self,
-            fields::{Reader, Writer},
-        },
         genesis::{Parameters, Roster},
-        parameters_key, participant_key,
+        participant_key,
         trie::Excerpt,
     },
     util::collect::CollectTree as _,
@@ -43,6 +44,8 @@ pub struct CertificateChain {
     here: Steady,
     /// The newest seal; none at the genesis.
     newest: Option<Seal>,
+    /// The participants whose seats signed it, sorted. They are found on demand if the top rung was not made here.
+    signers: Arc<OnceLock<Vec<PublicKey>>>,
     milestones: Milestones,
 }
 
@@ -53,34 +56,36 @@ pub type Ladder = CertificateChain;
 /// A seal, and the data that proves it from the rung below.
 struct Rung {
     seal: Seal,
-    certificate: Certificate,
     /// The rung below, with as many of its participants as are known here.
     foot: Foot,
-    /// The seal right below with the page under it, unless that is the rung below.
-    below: Option<(Seal, Page)>,
     /// The participants at the heights from the rung below on, one entry per roster, if known.
     between: Option<Vec<Steady>>,
-    proof: OnceLock<ChainProof>,
+    proof: RungProof,
+    plain: OnceLock<ChainProof>,
 }
 
-/// The state of a rung, of which a proof shows only the deciding participants.
+enum RungProof {
+    /// The next seal usually replaces the top rung, so its proof is made only on demand.
+    Draft(Box<Draft>),
+    Ready(Arc<CompactProof>),
+}
+
+struct Draft {
+    certificate: Certificate,
+    /// The seal right below with the page under it, unless that is the rung below.
+    below: Option<(Seal, Page)>,
+    /// A recent roll of the page.
+    like: Excerpt,
+    proof: OnceLock<Arc<CompactProof>>,
+}
+
+/// The seats under a rung.
 #[derive(Clone)]
 struct Foot {
     height: u64,
-    excerpt: Arc<Excerpt>,
-    /// The participants to show; `None` for all.
-    shown: Option<Arc<BTreeSet<PublicKey>>>,
-}
-
-/// The participants that took part under each of several seals without a break, with their least
-/// power.
-#[derive(Clone)]
-struct Steady {
-    power: OrdMap<PublicKey, (u32, Option<Id>)>,
-    /// The greatest quorum.
-    quorum: u64,
-    /// The version of roster and parameters, if it is the same under all of these seals.
-    version: Option<Id>,
+    excerpt: Excerpt,
+    /// Whether the excerpt is known to show all participants.
+    is_whole: bool,
 }
 
 /// The state that a peer knows before it checks the chain: a proof need not show it.
@@ -97,6 +102,7 @@ impl CertificateChain {
             rungs: Vector::new(),
             here: Steady::of(page),
             newest: None,
+            signers: Arc::default(),
             milestones: Milestones::default(),
         }
     }
@@ -105,39 +111,58 @@ impl CertificateChain {
     /// under the seal of `record`. Checks nothing.
     #[must_use]
     pub fn climbed(&self, record: &SealRecord, below: &Page, page: &Page) -> CertificateChain {
-        let signers = record.certificate.checked_seats();
+        self.climbed_with(record, &record.certificate, below, page)
+    }
+
+    /// [`CertificateChain::climbed`] for a record that may leave out seats (S1). `whole` is its certificate with all seats.
+    #[must_use]
+    pub(crate) fn climbed_with(
+        &self,
+        record: &SealRecord,
+        whole: &Certificate,
+        below: &Page,
+        page: &Page,
+    ) -> CertificateChain {
+        // The new rung replaces each top rung whose peers it convinces too.
+        let signers = whole.checked_seats();
         let mut rungs = self.rungs.clone();
         let mut between = vec![self.here.clone()];
         let mut foot = None;
         while let Some(top) = rungs.last() {
             let Some(lower) = &top.between else { break };
             let wider = joined(lower, &between);
-            let shown: Vec<&PublicKey> = signers.iter().filter(|key| top.foot.shows(key)).collect();
-            if !wider.iter().all(|steady| steady.reaches(&shown, &self.here)) {
+            let shown: Vec<PublicKey> =
+                signers.iter().copied().filter(|key| top.foot.shows(key)).collect();
+            if !self.here.convinces(&shown, &wider) {
                 break;
             }
             between = wider;
             foot = Some(top.foot.clone());
             rungs.pop_back();
         }
-        let foot = foot.unwrap_or_else(|| Foot::of(below));
-        let is_next = foot.height == below.height();
-        let under = self.newest.clone().filter(|_| !is_next);
-        let (seal, certificate) = (record.seal.clone(), record.certificate.clone());
-        let before = below;
-        let below = under.map(|seal| (seal, before.clone()));
-        let between = Some(between);
-        push(&mut rungs, Rung { seal, certificate, foot, below, between, proof: OnceLock::new() });
+
+        let like = self.recent_roll();
+        let foot = foot.unwrap_or_else(|| Foot::of(below, &like));
+        let under = self.newest.clone().filter(|_| foot.height != below.height());
+        let draft = Draft {
+            certificate: record.certificate.clone(),
+            below: under.map(|seal| (seal, below.clone())),
+            like,
+            proof: OnceLock::new(),
+        };
+        let proof = RungProof::Draft(Box::new(draft));
+        push(&mut rungs, Rung::new(record.seal.clone(), foot, Some(between), proof));
 
         let mut chain = CertificateChain {
             rungs,
-            here: self.here.at(page),
+            here: self.here.after(below, page),
             newest: Some(record.seal.clone()),
+            signers: Arc::new(signers.into()),
             milestones: self.milestones.clone(),
         };
         let may_differ =
             !record.contents.presences.is_empty() || self.here.version != chain.here.version;
-        if may_differ && have_seats_changed(before, page) {
+        if may_differ && have_seats_changed(below, page) {
             chain.add_milestone(page);
         }
         chain
@@ -155,32 +180,30 @@ impl CertificateChain {
         page: &Page,
     ) -> Result<CertificateChain, ChainRefusal> {
         let first = first_kept(own, proofs)?;
-        let mut rungs = self.rungs.clone();
-        for (n, proof) in proofs.iter().enumerate().skip(first) {
-            let mut proof = proof.clone();
-            let below = match n.checked_sub(1).filter(|_| n > first) {
-                Some(below) => proofs[below].seal.height,
-                None => {
-                    let rung = n.checked_sub(1).map(|n| (proofs[n].seal.clone(), proof.known));
-                    let rung = rung.filter(|(seal, _)| seal.height > own.height());
-                    if proof.below.is_empty() {
-                        proof.below.extend(rung);
-                    }
-                    proof.below.retain(|(seal, _)| seal.height > own.height());
-                    proof.known = own.roll(&proof.certificate.seats());
-                    own.height()
-                }
-            };
-            // The participants in between are unknown, unless nothing changed.
-            let is_same = own.stored_roster_version() == page.stored_roster_version();
-            let between = (first + 1 == proofs.len() && is_same).then(|| vec![Steady::of(own)]);
-            push(&mut rungs, Rung::shown(proof, below, between));
+
+        // The first proof is kept as a proof from this node's own seal.
+        let mut kept = proofs[first..].to_vec();
+        if let Some(proof) = kept.first_mut() {
+            let rung = first.checked_sub(1).map(|n| (proofs[n].seal.clone(), proof.known.clone()));
+            if proof.below.is_empty() {
+                proof.below.extend(rung);
+            }
+            proof.below.retain(|(seal, _)| seal.height > own.height());
+            proof.known = own.whole_roll(&self.recent_roll());
         }
+
+        // The participants in between are unknown, unless nothing changed.
+        let is_same = own.stored_roster_version() == page.stored_roster_version();
+        let between = (kept.len() == 1 && is_same).then(|| Steady::of(own));
+        let mut rungs = self.rungs.clone();
+        push_shown(&mut rungs, &kept, own.height(), between);
+
         let newest = proofs.last().map(|proof| proof.seal.clone());
         let mut chain = CertificateChain {
             rungs,
             here: Steady::of(page),
             newest: newest.or_else(|| self.newest.clone()),
+            signers: Arc::default(),
             milestones: self.milestones.clone(),
         };
 
@@ -195,33 +218,49 @@ impl CertificateChain {
     pub fn of_snapshot(genesis: &Genesis, proofs: &[ChainProof], page: &Page) -> CertificateChain {
         let mut rungs = Vector::new();
         let here = Steady::of(page);
-        for (n, proof) in proofs.iter().enumerate() {
-            let is_whole = proofs.len() == 1 && here.version == Some(Id::ZERO);
-            let steady = is_whole.then(|| vec![Steady::of_genesis(genesis)]);
-            let below = if n == 0 { 0 } else { proofs[n - 1].seal.height };
-            push(&mut rungs, Rung::shown(proof.clone(), below, steady));
-        }
+        let is_same = proofs.len() == 1 && here.version == Some(Id::ZERO);
+        push_shown(&mut rungs, proofs, 0, is_same.then(|| Steady::of_genesis(genesis)));
 
         let newest = proofs.last().map(|proof| proof.seal.clone());
-        let mut chain = CertificateChain { rungs, here, newest, milestones: Milestones::default() };
+        let mut chain = CertificateChain {
+            rungs,
+            here,
+            newest,
+            signers: Arc::default(),
+            milestones: Milestones::default(),
+        };
         chain.note_snapshot(proofs, page);
         chain
     }
 
     /// The proofs of the newest seal for a peer at this height: the rungs above it.
     pub fn above(&self, height: u64) -> Vec<ChainProof> {
+        self.compact_above(height).iter().map(CompactProof::plain).collect()
+    }
+
+    pub(crate) fn compact_above(&self, height: u64) -> Vec<CompactProof> {
         let above = self.rungs.iter().filter(|rung| rung.seal.height > height);
-        above.map(|rung| rung.proof().clone()).collect()
+        above.map(|rung| CompactProof::clone(rung.proof())).collect()
     }
 
     /// The proof of the newest seal, if the top rung is that seal.
     pub fn newest(&self) -> Option<&ChainProof> {
-        self.rungs.last().map(|rung| rung.proof())
+        self.rungs.last().map(|rung| rung.plain.get_or_init(|| rung.proof().plain()))
     }
 
-    /// The newest seal that is proved here, with its certificate.
-    pub(crate) fn top(&self) -> Option<(&Seal, &Certificate)> {
-        self.rungs.last().map(|rung| (&rung.seal, &rung.certificate))
+    /// The newest seal that is proved here, and the participants whose seats signed it.
+    pub(crate) fn signers(&self) -> Option<(&Seal, &[PublicKey])> {
+        let top = self.rungs.last()?;
+        let signers =
+            self.signers.get_or_init(|| top.proof().expanded().certificate.checked_seats());
+        Some((&top.seal, signers))
+    }
+
+    /// The seats under a recent seal, as far as they are known. Newer rolls share most of their memory with it.
+    pub(crate) fn recent_roll(&self) -> Excerpt {
+        let foot = self.rungs.last().map(|rung| (rung.foot.height, &rung.foot.excerpt));
+        let newest = self.milestones.newest_roll().into_iter().chain(foot).max_by_key(|it| it.0);
+        newest.map(|(_, roll)| roll.clone()).unwrap_or_default()
     }
 
     /// How many rungs there are.
@@ -239,59 +278,6 @@ impl CertificateChain {
     /// The newest seal; none at the genesis.
     pub(crate) fn newest_seal(&self) -> Option<&Seal> {
         self.newest.as_ref()
-    }
-
-    /// Writes the rungs into a checkpoint.
-    pub(crate) fn write(&self, to: &mut Writer) {
-        to.count(self.rungs.len());
-        for rung in &self.rungs {
-            let Foot { height, excerpt, shown } = &rung.foot;
-            to.bytes(&codec::encode(rung.proof()));
-            to.number(*height);
-            to.bytes(&codec::encode(&**excerpt));
-            to.flag(shown.is_some());
-            if let Some(shown) = shown {
-                to.count(shown.len());
-                shown.iter().for_each(|key| to.key(key));
-            }
-            to.flag(rung.between.is_some());
-            if let Some(between) = &rung.between {
-                to.count(between.len());
-                between.iter().for_each(|steady| steady.write(to));
-            }
-        }
-        self.milestones.write(to);
-    }
-
-    /// Reads the rungs that [`CertificateChain::write`] wrote for this page and its newest seal.
-    pub(crate) fn read(page: &Page, newest: Seal, from: &mut Reader) -> Option<CertificateChain> {
-        let mut rungs = Vector::new();
-        for _ in 0..from.number()? {
-            let proof: ChainProof = codec::decode(from.bytes()?, usize::MAX).ok()?;
-            let height = from.number()?;
-            let excerpt = Arc::new(codec::decode(from.bytes()?, usize::MAX).ok()?);
-            let (mut shown, mut between) = (None, None);
-            if from.flag()? {
-                let keys: Option<BTreeSet<_>> = (0..from.number()?).map(|_| from.key()).collect();
-                shown = Some(Arc::new(keys?));
-            }
-            if from.flag()? {
-                let all: Option<Vec<_>> = (0..from.number()?).map(|_| Steady::read(from)).collect();
-                between = Some(all?);
-            }
-            let (seal, certificate) = (proof.seal.clone(), proof.certificate.clone());
-            let (foot, proof) = (Foot { height, excerpt, shown }, OnceLock::from(proof));
-            rungs.push_back(Arc::new(Rung {
-                seal,
-                certificate,
-                foot,
-                below: None,
-                between,
-                proof,
-            }));
-        }
-        let milestones = Milestones::read(from)?;
-        Some(CertificateChain { rungs, here: Steady::of(page), newest: Some(newest), milestones })
     }
 }
 
@@ -312,135 +298,60 @@ fn push(rungs: &mut Vector<Arc<Rung>>, rung: Rung) {
     }
 }
 
+/// Adds rungs of which only the proofs are known, above a rung at `height`. `between` is for a single proof.
+fn push_shown(
+    rungs: &mut Vector<Arc<Rung>>,
+    proofs: &[ChainProof],
+    mut height: u64,
+    between: Option<Steady>,
+) {
+    for proof in CompactProof::all(proofs) {
+        let excerpt = proof.known().clone();
+        // The excerpt also has the leaf of the parameters.
+        let is_whole = between.as_ref().is_some_and(|it| excerpt.leaf_count() > it.len());
+        let foot = Foot { height, excerpt, is_whole };
+
+        height = proof.seal.height;
+        let between = between.clone().map(|steady| vec![steady]);
+        push(
+            rungs,
+            Rung::new(proof.seal.clone(), foot, between, RungProof::Ready(Arc::new(proof))),
+        );
+    }
+}
+
 impl Rung {
-    /// A rung of which only the proof is known, above one at the height `below`.
-    fn shown(proof: ChainProof, below: u64, between: Option<Vec<Steady>>) -> Rung {
-        let shown = proof.certificate.seats().into_iter().collect_tree();
-        let excerpt = Arc::new(proof.known.clone());
-        let foot = Foot { height: below, excerpt, shown: Some(Arc::new(shown)) };
-        let (seal, certificate) = (proof.seal.clone(), proof.certificate.clone());
-        Rung { seal, certificate, foot, below: None, between, proof: OnceLock::from(proof) }
+    fn new(seal: Seal, foot: Foot, between: Option<Vec<Steady>>, proof: RungProof) -> Rung {
+        Rung { seal, foot, between, proof, plain: OnceLock::new() }
     }
 
-    fn proof(&self) -> &ChainProof {
-        self.proof.get_or_init(|| {
-            let signers = self.certificate.checked_seats();
-            let keys = signers.iter().map(participant_key).chain([parameters_key()]);
-            let below = self.below.iter().map(|(seal, page)| (seal.clone(), page.roll(&signers)));
-            ChainProof {
-                seal: self.seal.clone(),
-                certificate: self.certificate.clone(),
-                known: self.foot.excerpt.narrowed(keys),
-                below: below.collect(),
-            }
-        })
+    fn proof(&self) -> &Arc<CompactProof> {
+        match &self.proof {
+            RungProof::Ready(proof) => proof,
+            RungProof::Draft(draft) => draft.proof.get_or_init(|| {
+                let below = draft.below.as_ref();
+                let below = below.map(|(seal, page)| (seal.clone(), page.whole_roll(&draft.like)));
+                let known = self.foot.excerpt.clone();
+                Arc::new(CompactProof::new(self.seal.clone(), &draft.certificate, known, below))
+            }),
+        }
     }
 
     /// The rung without the page below it. With `is_open` it can still be left out later.
     fn settled(&self, is_open: bool) -> Rung {
-        let proof = self.proof().clone();
-        let empty = || Foot { excerpt: Arc::default(), ..self.foot.clone() };
-        Rung {
-            seal: proof.seal.clone(),
-            certificate: proof.certificate.clone(),
-            foot: if is_open { self.foot.clone() } else { empty() },
-            below: None,
-            between: self.between.clone().filter(|_| is_open),
-            proof: OnceLock::from(proof),
-        }
+        let between = self.between.clone().filter(|_| is_open);
+        let proof = RungProof::Ready(self.proof().clone());
+        Rung::new(self.seal.clone(), self.foot.clone(), between, proof)
     }
-}
-
-/// The participants at the heights of both, lower heights first. When there are many rosters, the
-/// lowest are merged into one, in which each participant has its least power.
-fn joined(lower: &[Steady], upper: &[Steady]) -> Vec<Steady> {
-    let mut all = lower.to_vec();
-    for steady in upper {
-        if all.last().is_none_or(|last| last.version.is_none() || last.version != steady.version) {
-            all.push(steady.clone());
-        }
-    }
-    while all.len() > LADDER_ORDERS_MAX {
-        let lowest = all[0].and(&all[1]);
-        all.splice(..2, [lowest]);
-    }
-    all
 }
 
 impl Foot {
-    fn of(page: &Page) -> Foot {
-        let all = page.roster().iter().map(|(key, _)| key);
-        Foot { height: page.height(), excerpt: Arc::new(page.roll(all)), shown: None }
+    fn of(page: &Page, like: &Excerpt) -> Foot {
+        Foot { height: page.height(), excerpt: page.whole_roll(like), is_whole: true }
     }
 
     fn shows(&self, key: &PublicKey) -> bool {
-        self.shown.as_ref().is_none_or(|shown| shown.contains(key))
-    }
-}
-
-impl Steady {
-    fn of(page: &Page) -> Steady {
-        let row = |(key, power): (&PublicKey, u32)| {
-            (*key, (power, page.seat(key).and_then(|seat| seat.joined_by)))
-        };
-        let quorum = quorum(page.parameters().track2_bp, page.roster().total());
-        let version = Some(page.stored_roster_version());
-        Steady { power: page.roster().iter().map(row).collect(), quorum, version }
-    }
-
-    fn of_genesis(genesis: &Genesis) -> Steady {
-        let roster = genesis.roster();
-        let power = roster.iter().map(|(key, power)| (*key, (power, None))).collect();
-        let quorum = quorum(genesis.raw().parameters.track2_bp, roster.total());
-        Steady { power, quorum, version: Some(Id::ZERO) }
-    }
-
-    fn write(&self, to: &mut Writer) {
-        to.number(self.quorum);
-        to.optional_id(self.version.as_ref());
-        to.count(self.power.len());
-        for (key, (power, joined_by)) in &self.power {
-            to.key(key);
-            to.number((*power).into());
-            to.optional_id(joined_by.as_ref());
-        }
-    }
-
-    fn read(from: &mut Reader) -> Option<Steady> {
-        let (quorum, version, mut power) = (from.number()?, from.optional_id()?, OrdMap::new());
-        for _ in 0..from.number()? {
-            power.insert(from.key()?, (from.small_number()?, from.optional_id()?));
-        }
-        Some(Steady { power, quorum, version })
-    }
-
-    /// The participants of this page, one seal after those of `self`.
-    fn at(&self, page: &Page) -> Steady {
-        let is_same = self.version == Some(page.stored_roster_version());
-        if is_same { self.clone() } else { Steady::of(page) }
-    }
-
-    /// The participants under all seals of both.
-    fn and(&self, other: &Steady) -> Steady {
-        if self.version.is_some() && self.version == other.version {
-            return self.clone();
-        }
-        let both = self.power.iter().filter_map(|(key, (power, joined))| {
-            let (others, since) = other.power.get(key)?;
-            (since == joined).then(|| (*key, (*power.min(others), *joined)))
-        });
-        let quorum = self.quorum.max(other.quorum);
-        Steady { power: both.collect(), quorum, version: None }
-    }
-
-    /// Whether the signers, with their power at the seal right below, are enough here.
-    fn reaches(&self, signers: &[&PublicKey], below: &Steady) -> bool {
-        let power = signers.iter().filter_map(|key| {
-            let (power, joined) = self.power.get(*key)?;
-            let (_, joined_below) = below.power.get(*key)?;
-            (joined == joined_below).then_some(u64::from(*power))
-        });
-        power.sum::<u64>() >= self.quorum
+        self.is_whole || self.excerpt.get(&participant_key(key)).is_some()
     }
 }
 
@@ -551,10 +462,8 @@ impl Standpoint<'_> {
         let seats = certificate.seats().into_iter();
         let seats: BTreeMap<PublicKey, Seat> =
             seats.filter_map(|key| Some((key, self.seat(&key)?))).collect_tree();
-        let page = self.known().page;
-        let presences = seats.iter().filter_map(|(key, seat)| presence(&page, *key, seat));
-        let presences = presences.collect::<Result<_, ChainRefusal>>()?;
+
         let (parameters, total) = (parameters.clone(), roster.total());
-        Ok(Standing { roll: Roll { seats, parameters, total, version: Id::ZERO }, presences })
+        Standing::new(&self.known().page, Roll { seats, parameters, total, version: Id::ZERO })
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
+use self::compact::transferred;
 use super::*;
 use crate::{
     governance::{
@@ -22,6 +23,7 @@ use crate::{
     },
 };
 
+pub(crate) mod compact;
 mod ladder;
 
 /// A person's key; the node that seals for its seat has a key of its own.
@@ -216,6 +218,7 @@ fn every_forgery_is_refused_by_its_name() {
             assert_eq!(proof.check(&known), Ok(story.known(8)));
             change(&mut proof);
             let refusal = proof.check(&known).expect_err(what);
+            assert_eq!(transferred(&proof).check(&known), Err(refusal.clone()), "{what}");
             assert!(expect(&refusal), "{what}: {refusal:?}");
         };
     let is_signature =
@@ -293,7 +296,8 @@ fn old_nodes_cannot_sign_for_their_participants() {
         Some((&forged.record(5).seal, &forged.pages[5])),
     );
     let too_few = ChainRefusal::TooFewKnown { height: 3, signed: 0, quorum: 4, total: 5 };
-    assert_eq!(proof.check(&known), Err(too_few));
+    assert_eq!(proof.check(&known), Err(too_few.clone()));
+    assert_eq!(transferred(&proof).check(&known), Err(too_few));
     // A copy that still has the older state cannot detect it.
     assert_eq!(forged.proof(2, 6).check(&story.known(2)), Ok(forged.known(6)));
 }
@@ -314,6 +318,7 @@ fn a_presence_signed_by_another_key_is_refused() {
         forged.seal(&changes, &story.people);
         forged.seal_time();
         let refusal = forged.proof(0, 5).check(&known).unwrap_err();
+        assert_eq!(transferred(&forged.proof(0, 5)).check(&known), Err(refusal.clone()));
         assert!(expect(&refusal), "{refusal:?}");
     };
     let own = presence(&story.pages[0], 0, 1, &node(0));

@@ -32,7 +32,7 @@ use crate::{
 
 /// Another version may count differently, so it replays the log once. Raise the number when the format or a rule changes
 /// between releases.
-const FORMAT: &str = concat!(env!("CARGO_PKG_VERSION"), " 2");
+const FORMAT: &str = concat!(env!("CARGO_PKG_VERSION"), " 3");
 
 /// The state that the records of a log lead to.
 pub(crate) struct Checkpoint {

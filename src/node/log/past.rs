@@ -53,7 +53,7 @@ impl PageLog {
     ///
     /// # Errors
     /// The next height of which the log has the state, if it lacks this one.
-    fn cut_after(&mut self, height: u64) -> Result<(), u64> {
+    pub(in crate::node) fn cut_after(&mut self, height: u64) -> Result<(), u64> {
         let is_meant = |(kind, bytes): &(Kind, Vec<u8>)| {
             *kind == Kind::Seal
                 && SealRecord::decode(bytes).is_ok_and(|record| record.seal.height == height)

@@ -571,8 +571,9 @@ impl Replayed {
         let mut climb = |step: Step| {
             match &step {
                 Step::Sealed(below, record, page) => {
-                    let record = below.with_seats(record);
-                    certificates = certificates.climbed(&record, below.page(), page.page());
+                    let whole = &below.with_seats(record).certificate;
+                    certificates =
+                        certificates.climbed_with(record, whole, below.page(), page.page());
                 }
                 Step::Jumped(own, snapshot, page) => {
                     let jumped = certificates.jumped(own.page(), &snapshot.proofs, page.page());
@@ -600,12 +601,11 @@ impl Reopened {
         let mut attestations = Attestations::default();
         let newest = last_seal.and_then(|bytes| SealRecord::decode(bytes).ok());
         let height = self.page.page().height();
-        let shown = self.ladder.newest().filter(|proof| proof.seal.height == height);
-        match (newest.filter(|record| record.seal.height == height), shown) {
-            (Some(record), _) => attestations.sealed(&self.page, &record.seal, &record.certificate),
+        if let Some(record) = newest.filter(|record| record.seal.height == height) {
+            attestations.sealed(&self.page, &record.seal, &record.certificate);
+        } else if let Some(proof) = self.ladder.newest().filter(|it| it.seal.height == height) {
             // The page has that seal from a snapshot.
-            (None, Some(proof)) => attestations.sealed(&self.page, &proof.seal, &proof.certificate),
-            (None, None) => {}
+            attestations.sealed(&self.page, &proof.seal, &proof.certificate);
         }
         attestations
     }

@@ -4,50 +4,76 @@
 //! excerpt has every node once. It proves that leaves exist; only a [`super::Proof`] can show that
 //! a key is absent.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod node;
 
-use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-use super::{DEPTH_MAX, Part, ProofRefusal, Subtree, Trie, leaf_hash, nibble, node_hash};
-use crate::{id::Id, page::entry::Rdata};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::SerializeSeq};
 
-/// Some leaves of a trie, checked by [`Excerpt::read`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) use self::node::{ExcerptNode, branch_digest, nibbles};
+use super::{DEPTH_MAX, Part, Path, ProofRefusal, Subtree, Trie, nibble};
+use crate::{id::Id, util::collect::CollectTree as _};
+
+/// Some leaves of a trie, checked by [`Excerpt::read`]. Cheap to clone.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Excerpt {
-    /// In preorder: each node before its children.
-    parts: Vec<Part>,
+    /// Each leaf is at a place that its key leads to. Shows nothing if the excerpt is malformed.
+    root: ExcerptNode,
+    /// Decoded parts that are no tree. They are refused only when they are read.
+    malformed: Option<Arc<(Vec<Part>, ProofRefusal)>>,
 }
 
 impl Trie {
     /// An excerpt with the existing leaves among `keys`.
     pub fn excerpt(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
+        self.excerpt_sharing(keys, &Excerpt::default())
+    }
+
+    /// [`Trie::excerpt`] that shares its memory with `like`. Where the two tries agree, `like` may show only leaves among `keys`.
+    pub(crate) fn excerpt_sharing(
+        &self,
+        keys: impl IntoIterator<Item = Id>,
+        like: &Excerpt,
+    ) -> Excerpt {
+        let Some(root) = &self.root else { return Excerpt::default() };
+
         let mut keys: Vec<Id> = keys.into_iter().collect();
         keys.sort_unstable();
-        let mut parts = Vec::new();
-        if let Some(root) = &self.root {
-            show(Subtree::Node(root), &keys, 0, &mut parts);
-        }
-        Excerpt { parts }
+        Excerpt::with_root(show(Subtree::Node(root), &keys, 0, Some(&like.root)))
     }
 }
 
-/// Appends a subtree at `depth`: the nodes on the way to the sorted `keys`, and hashes of all others.
-fn show(tree: Subtree, keys: &[Id], depth: usize, parts: &mut Vec<Part>) {
-    match tree.leaf() {
-        Some((key, value)) if keys.binary_search(key).is_ok() => {
-            parts.push(Part::Leaf((*key, Rdata(value.into()))));
-        }
-        None if !keys.is_empty() => {
-            parts.push(Part::Branch(tree.mask(depth)));
-            for (n, child) in tree.children(depth) {
-                // The keys agree up to here, so those with the same nibble are adjacent.
-                let from = keys.partition_point(|key| nibble(key, depth) < n);
-                let to = keys.partition_point(|key| nibble(key, depth) <= n);
-                show(child, &keys[from..to], depth + 1, parts);
+/// A subtree at `depth`: the nodes on the way to the sorted `keys`, and the hashes of all other nodes.
+fn show(tree: Subtree, keys: &[Id], depth: usize, like: Option<&ExcerptNode>) -> ExcerptNode {
+    if let Some((key, value)) = tree.leaf().filter(|(key, _)| keys.binary_search(key).is_ok()) {
+        return match like {
+            Some(same @ ExcerptNode::Leaf(leaf)) if (&leaf.key, &*leaf.value) == (key, value) => {
+                same.clone()
             }
-        }
-        _ => parts.push(Part::Hidden(tree.hash(depth))),
+            _ => ExcerptNode::leaf(*key, value.into()),
+        };
     }
+    if keys.is_empty() || tree.leaf().is_some() {
+        return ExcerptNode::Hidden(tree.hash(depth));
+    }
+    if let Some(same) = like.filter(|it| it.leaves() == keys.len() && it.hash() == tree.hash(depth))
+    {
+        return same.clone();
+    }
+
+    let mut children = Vec::new();
+    for (n, child) in tree.children(depth) {
+        // The keys agree up to here, so the keys with the same nibble are adjacent.
+        let from = keys.partition_point(|key| nibble(key, depth) < n);
+        let to = keys.partition_point(|key| nibble(key, depth) <= n);
+
+        let like = like.and_then(|like| like.below(n, depth));
+        children.push(show(child, &keys[from..to], depth + 1, like));
+    }
+    ExcerptNode::branch(tree.mask(depth), children)
 }
 
 impl Excerpt {
@@ -56,55 +82,127 @@ impl Excerpt {
     /// # Errors
     /// Any [`ProofRefusal`].
     pub fn read(&self, root: &Id) -> Result<BTreeMap<Id, &[u8]>, ProofRefusal> {
-        let mut reader =
-            Reader { rest: self.parts.iter(), path: Vec::new(), leaves: BTreeMap::new() };
-        let found = reader.node()?;
-        if reader.rest.next().is_some() {
-            return Err(ProofRefusal::Siblings);
+        if let Some((_, refusal)) = self.malformed.as_deref() {
+            return Err(*refusal);
         }
-        if found != *root {
+        if self.root.hash() != *root {
             return Err(ProofRefusal::OtherRoot);
         }
-        Ok(reader.leaves)
+        Ok(self.leaves().into_iter().map(|(key, value)| (*key, value)).collect_tree())
     }
-}
 
-impl Excerpt {
     /// The same excerpt reduced to these `keys`. Checks nothing.
     #[must_use]
     pub fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
-        let keys = keys.into_iter().collect();
-        let mut narrower = Narrower { rest: self.parts.iter(), keys, parts: Vec::new() };
-        narrower.node();
-        Excerpt { parts: narrower.parts }
+        let keys: BTreeSet<Id> = keys.into_iter().collect_tree();
+        let root = self.root.map_leaves(&|leaf| (!keys.contains(&leaf.key)).then(|| leaf.hidden()));
+        Excerpt { root, malformed: self.malformed.clone() }
+    }
+
+    /// The excerpt of the trie in which these shown leaves have other values.
+    pub(crate) fn with_values(&self, value: impl Fn(&Id, &[u8]) -> Option<Box<[u8]>>) -> Excerpt {
+        Excerpt::with_root(
+            self.root.map_leaves(&|leaf| {
+                Some(ExcerptNode::leaf(leaf.key, value(&leaf.key, &leaf.value)?))
+            }),
+        )
+    }
+
+    /// The same excerpt, which shares its memory with `like` wherever they are equal.
+    pub(crate) fn sharing(&self, like: &Excerpt) -> Excerpt {
+        Excerpt { root: self.root.sharing(Some(&like.root), 0), malformed: self.malformed.clone() }
+    }
+
+    /// The caller has checked the places of the leaves.
+    pub(in crate::page) fn with_root(root: ExcerptNode) -> Excerpt {
+        Excerpt { root, malformed: None }
+    }
+
+    pub(in crate::page) fn root(&self) -> &ExcerptNode {
+        &self.root
+    }
+
+    /// Equal for two excerpts only if they show the same leaves of the same trie (N20).
+    pub(crate) fn digest(&self) -> Id {
+        self.root.digest()
+    }
+
+    /// About the bytes of its encoding.
+    pub(crate) fn bytes(&self) -> usize {
+        self.root.bytes()
+    }
+
+    /// The bytes of the shown values.
+    pub(crate) fn value_bytes(&self) -> usize {
+        self.root.value_bytes()
+    }
+
+    pub(crate) fn leaf_count(&self) -> usize {
+        self.root.leaves()
+    }
+
+    /// The value of a shown leaf. Checks nothing.
+    pub(crate) fn get(&self, key: &Id) -> Option<&[u8]> {
+        let mut node = &self.root;
+        for depth in 0..=DEPTH_MAX {
+            match node {
+                ExcerptNode::Leaf(leaf) => return (leaf.key == *key).then_some(&*leaf.value),
+                ExcerptNode::Hidden(_) => return None,
+                ExcerptNode::Branch(_) => node = node.below(nibble(key, depth), depth)?,
+            }
+        }
+        None
+    }
+
+    /// The shown leaves, in the order of their keys. Checks nothing.
+    pub(crate) fn leaves(&self) -> Vec<(&Id, &[u8])> {
+        self.leaves_not_in(&Excerpt::default())
+    }
+
+    /// The shown leaves that another excerpt lacks, and a few leaves that it has in a deeper place.
+    pub(crate) fn leaves_not_in(&self, other: &Excerpt) -> Vec<(&Id, &[u8])> {
+        let mut leaves = Vec::new();
+        self.root.visit_new(Some(&other.root), 0, &mut |node| {
+            if let ExcerptNode::Leaf(leaf) = node {
+                leaves.push((&leaf.key, &*leaf.value));
+            }
+        });
+        leaves
+    }
+
+    /// The memory that it needs in addition to another excerpt, if they share all equal nodes.
+    pub(crate) fn memory_beside(&self, other: &Excerpt) -> usize {
+        let mut memory = 0;
+        self.root.visit_new(Some(&other.root), 0, &mut |node| memory += node.own_memory());
+        memory
     }
 
     /// The paths to its leaves, as a sample of the trie. Checks nothing.
     pub(crate) fn sample(&self) -> Sample {
-        let mut sample = Sample::default();
-        // For each branch above the next part: its children that are still to come, and the siblings down to them.
-        let mut open: Vec<(u32, u64)> = Vec::new();
-        for part in &self.parts {
-            while open.pop_if(|(left, _)| *left == 0).is_some() {}
-            let siblings = open.last_mut().map_or(0, |(left, siblings)| {
-                *left -= 1;
-                *siblings
-            });
-            match part {
-                Part::Hidden(_) => {}
-                Part::Branch(_) if open.len() == DEPTH_MAX => break,
-                Part::Branch(mask) => {
-                    let children = mask.count_ones();
-                    open.push((children, siblings + u64::from(children.saturating_sub(1))));
-                }
-                Part::Leaf(_) => {
-                    sample.siblings += siblings;
-                    sample.paths += 1;
-                }
-            }
-        }
-        sample
+        Sample { siblings: siblings(&self.root), paths: self.leaf_count() as u64 }
     }
+
+    fn from_parts(parts: Vec<Part>) -> Excerpt {
+        let mut rest = parts.iter();
+        let refusal = match read_node(&mut rest, &Path::ROOT) {
+            Ok(root) if rest.next().is_none() => return Excerpt::with_root(root),
+            Ok(_) => ProofRefusal::Siblings,
+            Err(refusal) => refusal,
+        };
+        Excerpt { root: ExcerptNode::Hidden(Id::ZERO), malformed: Some(Arc::new((parts, refusal))) }
+    }
+}
+
+impl Default for Excerpt {
+    fn default() -> Excerpt {
+        Excerpt::from_parts(Vec::new())
+    }
+}
+
+/// The subtrees that branch off the paths from a node to its shown leaves.
+fn siblings(node: &ExcerptNode) -> u64 {
+    let here = node.children().count().saturating_sub(1) * node.leaves();
+    here as u64 + node.children().map(|(_, child)| siblings(child)).sum::<u64>()
 }
 
 /// The subtrees that branch off some paths from the root to a leaf. Their number shows the size of the trie.
@@ -125,71 +223,60 @@ impl Sample {
     }
 }
 
-struct Narrower<'e> {
-    rest: std::slice::Iter<'e, Part>,
-    keys: BTreeSet<Id>,
-    parts: Vec<Part>,
-}
-
-impl Narrower<'_> {
-    /// The hash of the next node, and whether a leaf below it is kept; `None` when parts are
-    /// missing.
-    fn node(&mut self) -> Option<(Id, bool)> {
-        let start = self.parts.len();
-        let part = self.rest.next()?;
-        self.parts.push(part.clone());
-        let (hash, stays) = match part {
-            Part::Hidden(hash) => (*hash, false),
-            Part::Leaf((key, value)) => {
-                (leaf_hash(key, &Id::hash(&[&value.0])), self.keys.contains(key))
-            }
-            Part::Branch(mask) => {
-                let children = (0..mask.count_ones()).map(|_| self.node());
-                let children: Vec<(Id, bool)> = children.collect::<Option<_>>()?;
-                let stays = children.iter().any(|(_, stays)| *stays);
-                (node_hash(*mask, children.into_iter().map(|(hash, _)| hash)), stays)
-            }
-        };
-        if !stays {
-            self.parts.truncate(start);
-            self.parts.push(Part::Hidden(hash));
+/// Reads the subtree at `path` from parts in preorder.
+fn read_node(
+    rest: &mut std::slice::Iter<'_, Part>,
+    path: &Path,
+) -> Result<ExcerptNode, ProofRefusal> {
+    match rest.next().ok_or(ProofRefusal::Siblings)? {
+        Part::Hidden(hash) => Ok(ExcerptNode::Hidden(*hash)),
+        Part::Leaf((key, _)) if !path.leads_to(key) => Err(ProofRefusal::ForeignLeaf),
+        Part::Leaf((key, value)) => Ok(ExcerptNode::leaf(*key, value.0.clone())),
+        Part::Branch(0) => Err(ProofRefusal::NotCompact),
+        Part::Branch(_) if path.len() == DEPTH_MAX => Err(ProofRefusal::TooLong),
+        Part::Branch(mask) => {
+            let children = nibbles(*mask).map(|n| read_node(rest, &path.child(n)));
+            Ok(ExcerptNode::branch(*mask, children.collect::<Result<_, _>>()?))
         }
-        Some((hash, stays))
     }
 }
 
-struct Reader<'e> {
-    rest: std::slice::Iter<'e, Part>,
-    /// The nibbles that lead to the node being read.
-    path: Vec<usize>,
-    leaves: BTreeMap<Id, &'e [u8]>,
+/// An excerpt in the encoding of P1.
+#[derive(Serialize, Deserialize)]
+struct Encoded<P> {
+    /// In preorder: each node before its children.
+    parts: P,
 }
 
-impl Reader<'_> {
-    /// The hash of the next node.
-    fn node(&mut self) -> Result<Id, ProofRefusal> {
-        match self.rest.next().ok_or(ProofRefusal::Siblings)? {
-            Part::Hidden(hash) => Ok(*hash),
-            Part::Leaf((key, value)) => {
-                let mut path = self.path.iter().enumerate();
-                if !path.all(|(depth, n)| nibble(key, depth) == *n) {
-                    return Err(ProofRefusal::ForeignLeaf);
-                }
-                self.leaves.insert(*key, &value.0);
-                Ok(leaf_hash(key, &Id::hash(&[&value.0])))
-            }
-            Part::Branch(0) => Err(ProofRefusal::NotCompact),
-            Part::Branch(_) if self.path.len() == DEPTH_MAX => Err(ProofRefusal::TooLong),
-            Part::Branch(mask) => {
-                let mut children = Vec::with_capacity(mask.count_ones() as usize);
-                for n in (0..16).filter(|n| mask & 1 << n != 0) {
-                    self.path.push(n);
-                    children.push(self.node()?);
-                    self.path.pop();
-                }
-                Ok(node_hash(*mask, children))
-            }
+/// Encodes the nodes one at a time, without a copy of the whole excerpt.
+struct Preorder<'e>(&'e Excerpt);
+
+impl Serialize for Preorder<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if let Some((parts, _)) = self.0.malformed.as_deref() {
+            return parts.serialize(serializer);
         }
+
+        let mut nodes = Vec::new();
+        self.0.root.visit(&mut |node| nodes.push(node));
+
+        let mut list = serializer.serialize_seq(Some(nodes.len()))?;
+        for node in nodes {
+            list.serialize_element(&Part::of(node))?;
+        }
+        list.end()
+    }
+}
+
+impl Serialize for Excerpt {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Encoded { parts: Preorder(self) }.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Excerpt {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Excerpt, D::Error> {
+        Ok(Excerpt::from_parts(Encoded::deserialize(deserializer)?.parts))
     }
 }
 
@@ -198,7 +285,11 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::page::codec;
+    use crate::page::{codec, entry::Rdata};
+
+    fn parts(excerpt: &Excerpt) -> Vec<Part> {
+        codec::decode::<Encoded<Vec<Part>>>(&codec::encode(excerpt), usize::MAX).unwrap().parts
+    }
 
     fn key(n: u16) -> Id {
         Id::hash(&[&n.to_be_bytes()])
@@ -234,11 +325,11 @@ mod tests {
             let trie = trie(len);
             let excerpt = trie.excerpt([key(0), key(1)]);
             prop_assert_eq!(excerpt.read(&key(0)), Err(ProofRefusal::OtherRoot));
-            let at = at.index(excerpt.parts.len());
+            let at = at.index(parts(&excerpt).len());
             let refused = |change: &dyn Fn(&mut Vec<Part>)| {
-                let mut changed = excerpt.clone();
-                change(&mut changed.parts);
-                changed.read(&trie.root()).is_err()
+                let mut changed = parts(&excerpt);
+                change(&mut changed);
+                Excerpt::from_parts(changed).read(&trie.root()).is_err()
             };
             prop_assert!(refused(&|parts| drop(parts.remove(at))));
             let hidden = || Part::Hidden(key(len));
@@ -251,22 +342,20 @@ mod tests {
     #[test]
     fn changed_values_fail_and_depth_is_bounded() {
         let trie = trie(9);
-        let mut excerpt = trie.excerpt([key(3)]);
-        for part in &mut excerpt.parts {
+        let mut changed = parts(&trie.excerpt([key(3)]));
+        for part in &mut changed {
             if let Part::Leaf((_, value)) = part {
                 value.0[0] ^= 1;
             }
         }
-        assert_eq!(excerpt.read(&trie.root()), Err(ProofRefusal::OtherRoot));
-        let deep = Excerpt { parts: vec![Part::Branch(1); 100_000] };
+        assert_eq!(Excerpt::from_parts(changed).read(&trie.root()), Err(ProofRefusal::OtherRoot));
+        let deep = Excerpt::from_parts(vec![Part::Branch(1); 100_000]);
         assert_eq!(deep.read(&trie.root()), Err(ProofRefusal::TooLong));
-        let misplaced = Excerpt {
-            parts: vec![
-                Part::Branch(1),
-                Part::Branch(2),
-                Part::Leaf((key(0), Rdata(Box::new([])))),
-            ],
-        };
+        let misplaced = Excerpt::from_parts(vec![
+            Part::Branch(1),
+            Part::Branch(2),
+            Part::Leaf((key(0), Rdata(Box::new([])))),
+        ]);
         assert_eq!(misplaced.read(&trie.root()), Err(ProofRefusal::ForeignLeaf));
         assert_eq!(Excerpt::default().read(&trie.root()), Err(ProofRefusal::Siblings));
     }
@@ -274,10 +363,26 @@ mod tests {
     #[test]
     fn an_excerpt_goes_no_deeper_than_to_its_keys() {
         let trie = trie(300);
-        assert_eq!(trie.excerpt([]).parts, [Part::Hidden(trie.root())]);
+        assert_eq!(parts(&trie.excerpt([])), [Part::Hidden(trie.root())]);
         let branches = |part: &&Part| matches!(part, Part::Branch(_));
-        let one = trie.excerpt([key(3)]);
+        let one = parts(&trie.excerpt([key(3)]));
         // 300 leaves are two or three branches deep; the excerpt has only the branches on the way.
-        assert!(one.parts.iter().filter(branches).count() <= 4, "{:?}", one.parts);
+        assert!(one.iter().filter(branches).count() <= 4, "{one:?}");
+    }
+
+    #[test]
+    fn an_excerpt_shares_what_has_not_changed() {
+        let keys = || (0..2000).step_by(2).map(key);
+        let mut trie = trie(2000);
+        let before = trie.excerpt(keys());
+
+        trie.insert(key(4), [1]);
+        trie.insert(key(5), [1]);
+        let after = trie.excerpt_sharing(keys(), &before);
+
+        assert_eq!(after, trie.excerpt(keys()));
+        assert_eq!(after.leaves_not_in(&before), [(&key(4), &[1][..])]);
+        assert!(after.memory_beside(&before) * 20 < after.memory_beside(&Excerpt::default()));
+        assert_eq!(after.narrowed([key(4), key(5)]), trie.excerpt([key(4)]));
     }
 }

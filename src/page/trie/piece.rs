@@ -102,7 +102,7 @@ impl Path {
         self.0.first().copied()
     }
 
-    pub(super) fn nibbles(&self) -> impl Iterator<Item = usize> {
+    pub(in crate::page) fn nibbles(&self) -> impl Iterator<Item = usize> {
         self.0.iter().map(|n| usize::from(*n))
     }
 }

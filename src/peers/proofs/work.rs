@@ -24,13 +24,14 @@ use crate::{
             backfill::{self, Backfill},
             holes,
         },
-        known_seals,
+        known_seals::{self, recall},
         log::replay::Cause,
         retention::choice::Choice,
     },
     peers::{Peers, Shared, ability::Family, wanted::Reason},
     sync::{
         Pace, Replica,
+        ladder::fetch::seats_of,
         proofs::{Source, known_seal},
         request_kind::RequestKind,
     },
@@ -57,6 +58,8 @@ pub(super) struct Work {
     to_compare: Vec<KnownSeal>,
     /// The seal of the last snapshot, if the page is to have its whole history.
     hole: Option<Id>,
+    /// The height of a dropped milestone that a peer has asked for.
+    to_recall: Option<u64>,
 }
 
 impl Work {
@@ -70,16 +73,21 @@ impl Work {
         let hole = holes::last_snapshot(node, page)
             .filter(|_| node.counts_all_votes(page) && backfill::false_seal(node, page).is_none());
 
-        if unproved.is_none() && to_compare.is_empty() && hole.is_none() {
+        let to_recall = recall::wanted(node, page);
+        if unproved.is_none() && to_compare.is_empty() && hole.is_none() && to_recall.is_none() {
             return None;
         }
-        Some(Work { is_chosen: node.page_choice(page) == Choice::User, unproved, to_compare, hole })
+
+        let is_chosen = node.page_choice(page) == Choice::User;
+        Some(Work { is_chosen, unproved, to_compare, hole, to_recall })
     }
 }
 
 /// Returns whether the page needs nothing more.
 pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
     let node = &shared.node;
+    recall::run(node, page);
+
     let Some(work) = Work::of(node, page) else { return true };
     if node.wishes.of(page).pace == Pace::Paused {
         return false;
@@ -156,7 +164,7 @@ impl PagePeers<'_> {
         self.ask_in_turn(&mut |source| {
             let found = match (Replica::held(node, &self.page), node.light_copy(&self.page)) {
                 (Some(held), _) => known_seal::compare(&held, known, source),
-                (_, Some(copy)) => known_seal::compare_light(&copy.seal, known, source),
+                (_, Some(copy)) => known_seal::compare_light(&copy, known, source),
                 _ => None,
             };
             // A contradiction stays proved when its source has gone.
@@ -174,11 +182,18 @@ impl PagePeers<'_> {
     /// Whether a peer proves these seals of a stored page in one ladder.
     pub fn prove(&self, seals: &[KnownSeal]) -> bool {
         let node = &self.shared.node;
-        let whole = node.page(&self.page).map(|page| Known::genesis(page.page().genesis()));
-        let light = || Some(node.light_copy(&self.page)?.seal.known_genesis());
-        let Some(genesis) = whole.or_else(light) else { return false };
+        let (genesis, seats) =
+            match (Replica::held(&**node, &self.page), node.light_copy(&self.page)) {
+                (Some(held), _) => {
+                    (Known::genesis(held.governance.page().genesis()), seats_of(&held))
+                }
+                (_, Some(copy)) => (copy.seal.known_genesis(), copy.seats.excerpts().to_vec()),
+                _ => return false,
+            };
 
-        self.ask_in_turn(&mut |source| known_seal::fetch_ladder(genesis, seals, source).is_some())
+        self.ask_in_turn(&mut |source| {
+            known_seal::fetch_ladder(genesis, seals, &seats, source).is_some()
+        })
     }
 
     pub fn fill_holes(&self) {
@@ -296,6 +311,7 @@ impl PagePeers<'_> {
         let asking = async move {
             let family = match RequestKind::from_request(&request)? {
                 RequestKind::Proofs => Family::Proofs,
+                RequestKind::Ladder => Family::Ladders,
                 RequestKind::SmallPage => Family::SmallPages,
                 _ => return shared.network()?.ask(&peer, request, bytes_max, timeout).await.ok(),
             };

@@ -6,7 +6,10 @@ use crate::{
     key::PublicKey,
     page::entry::Rdata,
     sync::{
-        AskFailed, AskId, Replica, delta_codec::Common, message::Request, peer_manager::Asked,
+        AskFailed, AskId, Replica,
+        delta_codec::Common,
+        message::Request,
+        peer_manager::{Asked, Form},
         rounds, seal_delta,
     },
 };
@@ -37,6 +40,14 @@ impl SyncEngine {
                     }
                     failed => self.manager.failed(&asked, failed),
                 }
+
+                // The request was sent before the greeting of an older peer had arrived.
+                if (failed, asked.form) == (AskFailed::NotUnderstood, Form::Heads)
+                    && let Some(page) = asked.request.page().and_then(|id| self.pages.get_mut(&id))
+                    && page.context.ask(&asked.peer, asked.request.clone(), &mut self.manager)
+                {
+                    return;
+                }
                 self.dispatch(&asked, None, replica);
             }
         }
@@ -63,6 +74,10 @@ impl SyncEngine {
         self.dirty.insert(id);
         if let Some(answer) = answer {
             page.context.on_answer(asked, answer.len());
+        }
+
+        if let Request::Chain(above) = request {
+            return page.on_ladder(peer, *above, asked.form, answer, manager, replica);
         }
 
         if let Request::Open(parts) = request {

@@ -48,7 +48,8 @@ impl Page {
         let height = ours.height;
         let announcers = self.want_list.announcers();
 
-        let parts = self.snapshot.progress().0 + self.catch_up.received_statements() as u64;
+        let bytes = self.snapshot.progress().0 + self.ladder.received_bytes();
+        let parts = bytes + self.catch_up.received_statements() as u64;
         let lack = Lack { height, is_seal: false, parts, admitted: self.admitted };
 
         let mut statements = None;

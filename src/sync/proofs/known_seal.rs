@@ -8,35 +8,49 @@ use crate::{
             certificate_chain::{Standpoint, climb},
         },
         known_seal::{Agreement, KnownSeal},
-        light_seal::LightSeal,
         seal::Seal,
     },
-    limits::CHAIN_PROOF_BYTES_MAX,
+    limits::{ANSWER_BYTES_MAX, CHAIN_PROOF_BYTES_MAX},
     page::{Roll, codec, trie::Excerpt},
     sync::{
         LocalPage,
+        ladder::{
+            fetch::{Begun, LadderFetch, seats_of},
+            message::{HeadsRequest, LadderRequest},
+        },
+        light_copy::LightCopy,
         message::{CertificatesRequest, Request},
     },
 };
 
-/// A verified ladder from the genesis that has all of these seals as rungs.
+/// A verified ladder from the genesis that has all of these seals as rungs. `seats` are the seats of the stored copy.
 pub(crate) fn fetch_ladder(
     genesis: Known,
     seals: &[KnownSeal],
+    seats: &[Excerpt],
     source: Source,
 ) -> Option<Vec<ChainProof>> {
-    let heights = seals.iter().map(|seal| seal.height).collect();
-    let request = ProofRequest::Ladder((genesis.page, heights));
-    let format = Request::Chain(CertificatesRequest { page: genesis.page, height: 0 });
-    let response = source(request.encode(), format.answer_bytes_max())?;
+    let page = genesis.page;
+    let through: Vec<u64> = seals.iter().map(|seal| seal.height).collect();
+    let bytes_max = Request::Chain(CertificatesRequest { page, height: 0 }).answer_bytes_max();
 
-    let mut ladder = Vec::new();
-    let mut known = genesis;
-    for item in format.read_items(&response).ok()? {
-        let proof = ChainProof::decode(&item.0).ok()?;
-        known = proof.check(&known).ok()?;
-        ladder.push(proof);
-    }
+    // A peer before 0.8 knows only the second request. Its response has the form of a small ladder.
+    let heads =
+        HeadsRequest { page, above: 0, through: through.clone(), has_seats: !seats.is_empty() };
+    let response = source(LadderRequest::Heads(heads).encode(), bytes_max)
+        .or_else(|| source(ProofRequest::Ladder((page, through)).encode(), bytes_max))?;
+
+    let ladder = match LadderFetch::begin(page, &response, seats.to_vec()).ok()? {
+        Begun::Whole(ladder) => ladder,
+        Begun::Parts(mut fetch) => {
+            while let Some(request) = fetch.request() {
+                fetch.take(&source(request, ANSWER_BYTES_MAX)?).ok()?;
+            }
+            fetch.proofs().ok()?
+        }
+    };
+
+    ladder.iter().try_fold(genesis, |known, proof| proof.check(&known)).ok()?;
     seals.iter().all(|seal| seal.position_in(&ladder).is_some()).then_some(ladder)
 }
 
@@ -54,7 +68,7 @@ fn fetch_roll(seal: &Seal, source: Source) -> Option<(Excerpt, Roll)> {
 /// Compares a whole copy with a known seal. `None` if this peer's proofs do not decide it.
 pub(crate) fn compare(held: &LocalPage, known: KnownSeal, source: Source) -> Option<Agreement> {
     let page = held.governance.page();
-    let ladder = fetch_ladder(Known::genesis(page.genesis()), &[known], source)?;
+    let ladder = fetch_ladder(Known::genesis(page.genesis()), &[known], &seats_of(held), source)?;
     let position = known.position_in(&ladder)?;
 
     if ladder[position..].iter().any(|proof| proof.seal.id() == page.seal()) {
@@ -76,11 +90,12 @@ pub(crate) fn compare(held: &LocalPage, known: KnownSeal, source: Source) -> Opt
 
 /// [`compare`] for a light copy, which knows only the signers of its newest seal.
 pub(crate) fn compare_light(
-    held: &LightSeal,
+    copy: &LightCopy,
     known: KnownSeal,
     source: Source,
 ) -> Option<Agreement> {
-    let ladder = fetch_ladder(held.known_genesis(), &[known], source)?;
+    let held = &copy.seal;
+    let ladder = fetch_ladder(held.known_genesis(), &[known], copy.seats.excerpts(), source)?;
     let later = &ladder[known.position_in(&ladder)?..];
 
     if later.iter().any(|proof| held.is_proved_from(KnownSeal::of(&proof.seal))) {

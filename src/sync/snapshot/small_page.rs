@@ -6,6 +6,7 @@ use crate::{
     sync::{
         Replica,
         context::PageContext,
+        ladder::message::decode_proofs,
         message::{CertificatesRequest, Part, Parts, WindowRequest},
         peer_manager::PeerManager,
         small_page::{STATE_BYTES_MAX, SmallPage},
@@ -37,12 +38,17 @@ impl SnapshotSync {
             download.target_genesis(peer, page, manager, replica);
         } else {
             let above = CertificatesRequest { page: page.id, height: 0 };
-            self.on_chain(peer, above, Some(small.chain), page, manager, replica);
+            let lied = |why| manager.lied(peer, format!("invalid certificate proof: {why}"));
+            let proofs = decode_proofs(&small.chain).map_err(lied).ok();
+            self.on_chain(peer, above, proofs, page, manager, replica);
+
             let at = WindowRequest { page: page.id, seal: small.standing.seal };
             self.on_window(peer, at, Some(small.window), page, manager);
         }
 
         let download = self.download.as_mut()?;
+        // The response has the whole state, so the seats of the proofs would save nothing.
+        download.target.as_mut()?.seats = None;
         download.begin_fetch(None);
         let root = download.fetch.as_mut()?.next(1).pop()?;
         let part = Part { path: root.path, hash: root.hash, bytes_max: STATE_BYTES_MAX };

@@ -31,6 +31,11 @@ impl PageStop {
                     None => "`djdns inbox` shows the successor that members have proposed".to_owned(),
                 }
             ),
+            PageStop::TooManyBallots { page, operation } => advice!(
+                "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), bare(page);
+                "One seal cannot hold all the votes that it needs. Other changes still become final\n\
+                 Have members lend their votes to delegates who have agreed, or vote again without long reasons"
+            ),
         }
     }
 
@@ -38,6 +43,7 @@ impl PageStop {
         match self {
             PageStop::NotCatchingUp { .. } => "a page does not catch up with its other machines",
             PageStop::SealOverdue { .. } => "changes to a page do not become final",
+            PageStop::TooManyBallots { .. } => "a change has too many votes to become final",
         }
     }
 }

@@ -13,12 +13,9 @@ use crate::{
         petition::citation::Citation, statement::Statement, tally::Tally,
     },
     key::PublicKey,
-    limits::{REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
+    limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS, REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
     util::sort::Order as _,
 };
-
-/// The largest page whose missing voters are named (choice: on a larger page, eight names are a random sample).
-const NAMED_ROSTER_MAX: usize = 200;
 
 /// All that the missing votes of a proposal depend on.
 pub(super) type Ballots = (Track, Vec<(PublicKey, Choice)>);
@@ -75,6 +72,10 @@ pub(super) fn of(
         votes.missing = Group { more: count.saturating_sub(named.len()), named };
         let Outlook { needed, deciders, absent: away } = outlook(reviewer, weakest, &missing);
         votes.deciders = deciders;
+        if page.page().roster().len() > LARGE_PAGE_MEMBERS {
+            let lacking = required(weakest).saturating_sub(tally.approve);
+            votes.lacking_bp = (lacking * u128::from(BASIS_POINTS)).div_ceil(tally.total) as u16;
+        }
         votes.viewer_decides = lent::viewer_decides(page, open, viewers);
         votes.more_absent = away.len().saturating_sub(REVIEW_PEOPLE_MAX);
         let away = away.iter().take(REVIEW_PEOPLE_MAX);
@@ -91,19 +92,19 @@ pub(super) fn of(
 }
 
 /// Orders the voters of a [`group`].
-type Rank = (bool, bool, bool, Reverse<Option<u32>>);
+type Rank = (bool, bool, bool, Reverse<u64>);
 
-/// The voters with one choice: the author, the viewers, objectors who give a reason, and then the strongest.
+/// The voters with one choice: the author, the viewers, objectors who give a reason, and then the voters who carry the most power.
 fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> Group {
-    let (author, roster) = (proposal.statement().author(), page.page().roster());
+    let author = proposal.statement().author();
     // Only the first few are kept in order, because a proposal can have many thousand voters.
     let mut first: Vec<(Rank, &PublicKey, &Cast)> = Vec::new();
     let mut count = 0;
     for (key, cast) in proposal.cast().filter(|(_, cast)| cast.choice == choice) {
         count += 1;
         let has_reason = choice == Choice::Reject && !own_reason(&cast.ballot).is_empty();
-        let rank =
-            (*key != author, !viewers.contains(key), !has_reason, Reverse(roster.power(key)));
+        let power = page.absorbed(proposal, key).map_or(0, |power| power.own + power.lent);
+        let rank = (*key != author, !viewers.contains(key), !has_reason, Reverse(power));
         let at = first.partition_point(|(other, ..)| *other <= rank);
         first.insert(at, (rank, key, cast));
         first.truncate(REVIEW_PEOPLE_MAX);
@@ -133,7 +134,7 @@ pub(super) fn withdrawal(ballot: &Statement) -> Withdrawal {
 /// The participants without a vote, the strongest first. Empty on a large page.
 fn missing(page: &Governance, proposal: &Proposal) -> Vec<PublicKey> {
     let roster = page.page().roster();
-    if roster.len() > NAMED_ROSTER_MAX {
+    if roster.len() > LARGE_PAGE_MEMBERS {
         return Vec::new();
     }
     let mut missing: Vec<(&PublicKey, u32)> =

@@ -61,8 +61,11 @@ pub(super) fn remaining(
     let raw_leavers: BTreeSet<RawKey> = leavers.iter().map(PublicKey::raw).collect_tree();
     let lends_to_leaver =
         |loan: &Presence| loan.away.iter().any(|(delegate, _)| raw_leavers.contains(delegate));
-    let lenders = staying().filter(|(key, _)| page.loan_of(key).is_some_and(lends_to_leaver));
-    let lenders = lenders.count();
+    let mut lenders = 0;
+    if !page.seat_table().delegates.is_disjoint(&raw_leavers) {
+        lenders =
+            staying().filter(|(key, _)| page.loan_of(key).is_some_and(lends_to_leaver)).count();
+    }
 
     let mut machines = page.seats_by_node();
     machines.retain(|node, seats| match loss {
@@ -74,7 +77,10 @@ pub(super) fn remaining(
     let is_borrowed = |key: &PublicKey| {
         page.is_seat_lent(key) && node_of(key).is_some_and(|node| machines.contains_key(&node))
     };
-    let borrowed = staying().filter(|(key, _)| is_borrowed(key)).count();
+    let mut borrowed = 0;
+    if machines.values().any(|seats| seats.borrowed > 0) {
+        borrowed = staying().filter(|(key, _)| is_borrowed(key)).count();
+    }
 
     let mut passing = Vec::new();
     if let Some(rows) = lends_to {

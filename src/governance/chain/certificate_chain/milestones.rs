@@ -2,40 +2,56 @@
 //!
 //! The ladder drops most of these seals. A milestone has the ladder as it was at its seal, and all seats under that seal. Each
 //! later rung convinces a peer at any height below it, so these seats are enough to prove that rung from the milestone.
+//!
+//! Milestones share their unchanged seats. A milestone that was dropped is made again from the log when a peer asks for it.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
 use imbl::Vector;
 
-use super::{CertificateChain, Foot};
+use super::{
+    CertificateChain,
+    checkpoint::{read_proof, write_proof},
+};
 use crate::{
     governance::{
-        chain::{ChainProof, Known},
+        chain::{
+            ChainProof, Known,
+            compact::{CompactProof, Excerpts},
+        },
         known_seal::KnownSeal,
-        seal::{Seal, node_in},
+        seal::{Seal, node_in, quorum},
         statement::Statement,
     },
     key::RawKey,
+    limits::MIB,
     page::{
-        Page, Roll,
-        codec::{
-            self,
-            fields::{Reader, Writer},
-        },
-        parameters_key, participant_key,
+        Page, Roll, Seat,
+        codec::fields::{Reader, Writer},
+        parameters_key,
         trie::Excerpt,
     },
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The milestones of a page (choice: a change of people or machines every week for twenty years).
 const MILESTONES_MAX: usize = 1024;
-/// The seats of all its milestones (choice: some 50 MB with their proofs). The newest milestone is always kept.
-const SEATS_MAX: u64 = 32_768;
+/// The memory that they need besides the seats of the oldest milestone (choice). The newest milestone is always kept.
+const MEMORY_MAX: usize = 48 * MIB;
+/// The dropped milestones that are kept after peers have asked for them (choice: a link, and a few invitations).
+const RECALLED_MAX: usize = 4;
+/// The seats of the milestones in a snapshot (choice: some 50 MB of proofs, which its reader has to verify).
+const EXPORTED_SEATS_MAX: usize = 32_768;
 
-/// The milestones of one page, oldest first.
+/// The milestones of one page.
 #[derive(Clone, Default)]
 pub(super) struct Milestones {
+    /// Oldest first.
     kept: Vector<Arc<Milestone>>,
+    /// The heights from the first dropped milestone to the last.
+    dropped: Range<u64>,
+    /// Milestones among these heights that were made again, in the order of the requests.
+    recalled: Vector<Arc<Milestone>>,
     /// The seal since which the seats are unchanged. After a snapshot it can be a rung that is no milestone.
     newest: Option<KnownSeal>,
 }
@@ -43,10 +59,13 @@ pub(super) struct Milestones {
 struct Milestone {
     seal: KnownSeal,
     /// From the genesis to the seal. The lower rungs are shared with the previous milestone.
-    ladder: Vec<Arc<ChainProof>>,
+    ladder: Vec<Arc<CompactProof>>,
     /// The parameters and all seats under the seal.
-    roll: Arc<Excerpt>,
-    seats: u64,
+    roll: Excerpt,
+    /// The memory that it needs besides the previous milestone.
+    memory: usize,
+    /// The power under the previous milestone of the seats that have changed since.
+    moved_power: u64,
 }
 
 /// Whether the roster, or the node of a seat, differs between two states of a page.
@@ -67,38 +86,50 @@ fn named_node(presence: Option<&[u8]>) -> Option<RawKey> {
     node_in(&Statement::reopen(presence?).ok()?)
 }
 
+/// Whether a seat of an earlier seal has the same power and the same node on this page.
+fn is_unchanged(then: &Seat, now: Option<Seat>) -> bool {
+    now.is_some_and(|now| {
+        (then.power, then.joined_by) == (now.power, now.joined_by)
+            && (then.presence == now.presence
+                || named_node(then.presence.as_deref()) == named_node(now.presence.as_deref()))
+    })
+}
+
 /// Whether the seats that an excerpt shows under a seal are the seats of this page.
 fn shows_present_seats(excerpt: &Excerpt, under: &Seal, page: &Page) -> bool {
     let Ok(roll) = Roll::read(excerpt, &under.state_root) else { return false };
 
     roll.version == page.stored_roster_version()
-        && roll.seats.iter().all(|(key, seat)| {
-            named_node(seat.presence.as_deref()) == named_node(page.presence(key).as_deref())
-        })
+        && roll.seats.iter().all(|(key, seat)| is_unchanged(seat, page.seat(key)))
 }
 
-/// The same rung, proved from the seal at `height`, whose seats `roll` shows.
-fn rebased(proof: &ChainProof, height: u64, roll: &Excerpt) -> ChainProof {
-    let signers = proof.certificate.checked_seats();
-    let mut proof = proof.clone();
-    proof.known = roll.narrowed(signers.iter().map(participant_key).chain([parameters_key()]));
-    proof.below.retain(|(seal, _)| seal.height > height);
-    proof
+/// The parameters of the roll `then`, and its seats that the roll `now` lacks or has otherwise.
+fn changed_seats(then: &Excerpt, now: &Excerpt) -> Option<Roll> {
+    let key = parameters_key();
+    let leaves = then.leaves_not_in(now).into_iter().chain([(&key, then.get(&key)?)]);
+    Roll::of_leaves(leaves.map(|(key, value)| (*key, value)).collect_tree()).ok()
+}
+
+/// The power in the roll `then` of the seats that have changed since. `now` is the roll of `page`.
+fn moved_power(then: &Excerpt, now: &Excerpt, page: &Page) -> u64 {
+    let seats = changed_seats(then, now).map(|roll| roll.seats).unwrap_or_default();
+    let moved = seats.iter().filter(|(key, seat)| !is_unchanged(seat, page.seat(key)));
+    moved.map(|(_, seat)| u64::from(seat.power)).sum()
 }
 
 /// Appends the rungs that are above both the milestone and the height `above`. They are proved from the milestone.
 fn append_rungs(
-    ladder: &mut Vec<ChainProof>,
+    ladder: &mut Vec<CompactProof>,
     mut from: Option<&Milestone>,
-    rungs: &mut dyn Iterator<Item = &ChainProof>,
+    rungs: &mut dyn Iterator<Item = &Arc<CompactProof>>,
     above: u64,
 ) {
     let start = from.map_or(0, |milestone| milestone.seal.height);
     for proof in rungs.filter(|proof| proof.seal.height > start) {
         match from.take() {
             _ if proof.seal.height <= above => {}
-            Some(milestone) => ladder.push(rebased(proof, start, &milestone.roll)),
-            None => ladder.push(proof.clone()),
+            Some(milestone) => ladder.push(proof.rebased(start, &milestone.roll)),
+            None => ladder.push(CompactProof::clone(proof)),
         }
     }
 }
@@ -111,28 +142,80 @@ impl CertificateChain {
 
     /// Whether this chain can prove the seal, and the newest seal from it.
     pub(crate) fn has_seal(&self, known: KnownSeal) -> bool {
-        self.milestones.kept.iter().any(|milestone| milestone.seal == known)
+        self.milestones.all().iter().any(|milestone| milestone.seal == known)
             || self.rungs.iter().any(|rung| KnownSeal::of(&rung.seal) == known)
     }
 
     /// The seal of the milestone at a height, and all seats under it.
     pub(crate) fn milestone(&self, height: u64) -> Option<(&Seal, &Excerpt)> {
-        let mut kept = self.milestones.kept.iter();
-        let milestone = kept.find(|milestone| milestone.seal.height == height)?;
+        let milestone = self.milestones.all().into_iter().find(|it| it.seal.height == height)?;
         Some((&milestone.ladder.last()?.seal, &milestone.roll))
     }
 
-    /// The seats under the milestones from a height on, except under the known seal.
-    pub(crate) fn earlier_rolls(&self, from: u64) -> impl Iterator<Item = Roll> {
-        let heights = from..self.known_seal().map_or(0, |known| known.height);
-        let earlier =
-            self.milestones.kept.iter().filter(move |it| heights.contains(&it.seal.height));
-        earlier.filter_map(|it| Roll::read(&it.roll, &it.ladder.last()?.seal.state_root).ok())
+    /// Whether the seal at this height may have been a milestone, and has to be made again before it can be proved.
+    pub(crate) fn has_dropped(&self, height: u64) -> bool {
+        self.milestones.dropped.contains(&height) && self.milestone(height).is_none()
+    }
+
+    /// The chain with a further milestone. `earlier` is the same chain as it was at an earlier seal, and `page` is the page there.
+    #[must_use]
+    pub(crate) fn with_recalled(
+        &self,
+        earlier: &CertificateChain,
+        page: &Page,
+    ) -> CertificateChain {
+        let like = self.milestones.kept.front().map(|it| it.roll.clone()).unwrap_or_default();
+        let ladder = earlier.rungs.iter().map(|rung| Arc::new(rung.proof().sharing(&like)));
+        let milestone = Milestone {
+            seal: KnownSeal { height: page.height(), id: page.seal() },
+            ladder: ladder.collect(),
+            roll: page.whole_roll(&like),
+            memory: 0,
+            moved_power: 0,
+        };
+
+        let mut chain = self.clone();
+        let recalled = &mut chain.milestones.recalled;
+        recalled.push_back(Arc::new(milestone));
+        if recalled.len() > RECALLED_MAX {
+            recalled.pop_front();
+        }
+        chain
+    }
+
+    /// The seats of `page`, which is the page under the newest seal. Their presences may be older, with the same nodes.
+    fn present_roll(&self, page: &Page) -> Excerpt {
+        match self.milestones.kept.last().filter(|last| Some(last.seal) == self.known_seal()) {
+            Some(milestone) => milestone.roll.clone(),
+            None => page.whole_roll(&self.recent_roll()),
+        }
+    }
+
+    /// The seats of an earlier roll that may have changed on `page`, which is the page under the newest seal.
+    pub(crate) fn changed_since(&self, roll: &Excerpt, page: &Page) -> Option<Roll> {
+        changed_seats(roll, &self.present_roll(page))
+    }
+
+    /// [`CertificateChain::changed_since`] for each milestone from a height on, if a quorum of its seats may have changed.
+    pub(crate) fn outdated_rolls(&self, from: u64, page: &Page) -> impl Iterator<Item = Roll> {
+        let present = self.present_roll(page);
+        let kept = &self.milestones.kept;
+        let mut moved = kept.last().map_or(0, |last| moved_power(&last.roll, &present, page));
+
+        let mut outdated = Vec::new();
+        for milestone in kept.iter().rev().take_while(|it| it.seal.height >= from) {
+            let then = changed_seats(&milestone.roll, &milestone.roll);
+            if then.is_some_and(|then| moved >= quorum(then.parameters.track2_bp, then.total)) {
+                outdated.push(&milestone.roll);
+            }
+            moved += milestone.moved_power;
+        }
+        outdated.into_iter().rev().filter_map(move |roll| changed_seats(roll, &present))
     }
 
     /// The ladder for a peer at the height `above`. It passes through the milestones at `heights`, and through the newest
     /// milestone, so that the peer can name that seal too.
-    pub(crate) fn for_peer(&self, above: u64, heights: &[u64]) -> Vec<ChainProof> {
+    pub(crate) fn for_peer(&self, above: u64, heights: &[u64]) -> Vec<CompactProof> {
         self.through(above, &|seal| {
             seal.height == above
                 || heights.contains(&seal.height)
@@ -140,21 +223,49 @@ impl CertificateChain {
         })
     }
 
-    /// The ladder through all milestones, for a snapshot that replaces the history.
+    /// The ladder through the newest milestones, for a snapshot that replaces the history.
     pub(crate) fn with_all_milestones(&self) -> Vec<ChainProof> {
-        self.through(0, &|_| true)
+        let mut from = u64::MAX;
+        let mut seats = 0;
+        for milestone in self.milestones.kept.iter().rev() {
+            seats += milestone.roll.leaf_count().saturating_sub(1);
+            if seats > EXPORTED_SEATS_MAX && from != u64::MAX {
+                break;
+            }
+            from = milestone.seal.height;
+        }
+
+        self.through(0, &|seal| seal.height >= from).iter().map(CompactProof::plain).collect()
     }
 
-    fn through(&self, above: u64, is_wanted: &dyn Fn(KnownSeal) -> bool) -> Vec<ChainProof> {
+    fn through(&self, above: u64, is_wanted: &dyn Fn(KnownSeal) -> bool) -> Vec<CompactProof> {
         let mut ladder = Vec::new();
         let mut from = None;
-        for milestone in self.milestones.kept.iter().filter(|milestone| is_wanted(milestone.seal)) {
-            append_rungs(&mut ladder, from, &mut milestone.ladder.iter().map(Arc::as_ref), above);
-            from = Some(milestone.as_ref());
+        for milestone in self.milestones.all().into_iter().filter(|it| is_wanted(it.seal)) {
+            append_rungs(&mut ladder, from, &mut milestone.ladder.iter(), above);
+            from = Some(milestone);
         }
 
         append_rungs(&mut ladder, from, &mut self.rungs.iter().map(|rung| rung.proof()), above);
         ladder
+    }
+
+    /// The excerpts of all milestones and rungs, the oldest first. Some come several times.
+    pub(crate) fn excerpts(&self) -> Vec<Excerpt> {
+        let mut seen = BTreeSet::new();
+        let mut excerpts = Vec::new();
+        let mut add = |proof: &Arc<CompactProof>, excerpts: &mut Vec<Excerpt>| {
+            if seen.insert(Arc::as_ptr(proof)) {
+                excerpts.extend(proof.excerpts().cloned());
+            }
+        };
+
+        for milestone in self.milestones.all() {
+            milestone.ladder.iter().for_each(|proof| add(proof, &mut excerpts));
+            excerpts.push(milestone.roll.clone());
+        }
+        self.rungs.iter().for_each(|rung| add(rung.proof(), &mut excerpts));
+        excerpts
     }
 
     /// Whether the newest seal is proved from a lower seal. `roll` has to be verified, and to show all seats under that seal.
@@ -162,28 +273,33 @@ impl CertificateChain {
         let Some(rung) = self.rungs.iter().find(|rung| rung.seal.height > seal.height) else {
             return false;
         };
-        rebased(rung.proof(), seal.height, roll).check(&Known::seal(seal)).is_ok()
+        rung.proof().rebased(seal.height, roll).expanded().check(&Known::seal(seal)).is_ok()
     }
 
     /// Makes the newest seal a milestone. `page` is the page under that seal.
     pub(super) fn add_milestone(&mut self, page: &Page) {
-        let Milestones { kept, newest } = &mut self.milestones;
-        let earlier = kept.last().map_or(&[][..], |milestone| &milestone.ladder);
+        let ladder: Vec<Arc<CompactProof>> =
+            self.rungs.iter().map(|rung| rung.proof().clone()).collect();
+        let Some(top) = ladder.last() else { return };
+        let roll = page.whole_roll(top.newest_seats());
 
-        let mut ladder = Vec::new();
-        for (position, rung) in self.rungs.iter().enumerate() {
-            let shared = earlier.get(position).filter(|proof| proof.seal == rung.seal);
-            ladder.push(shared.cloned().unwrap_or_else(|| Arc::new(rung.proof().clone())));
-        }
+        let Milestones { kept, dropped, newest, .. } = &mut self.milestones;
+        let (memory, moved_power) = kept.last().map_or((0, 0), |previous| {
+            let below = top.newest_seats();
+            let seats = below.memory_beside(&previous.roll) + roll.memory_beside(below);
+            (seats + top.head_bytes(), moved_power(&previous.roll, &roll, page))
+        });
 
         let seal = KnownSeal { height: page.height(), id: page.seal() };
-        let seats = page.roster().len() as u64;
-        kept.push_back(Arc::new(Milestone { seal, ladder, roll: Foot::of(page).excerpt, seats }));
+        kept.push_back(Arc::new(Milestone { seal, ladder, roll, memory, moved_power }));
         *newest = Some(seal);
 
-        let mut all_seats: u64 = kept.iter().map(|milestone| milestone.seats).sum();
-        while kept.len() > MILESTONES_MAX || (kept.len() > 1 && all_seats > SEATS_MAX) {
-            all_seats -= kept.pop_front().map_or(0, |oldest| oldest.seats);
+        while kept.len() > MILESTONES_MAX
+            || kept.iter().skip(1).map(|milestone| milestone.memory).sum::<usize>() > MEMORY_MAX
+        {
+            let Some(oldest) = kept.pop_front() else { break };
+            let first = if dropped.is_empty() { oldest.seal.height } else { dropped.start };
+            *dropped = first..oldest.seal.height + 1;
         }
     }
 
@@ -203,50 +319,68 @@ impl CertificateChain {
 }
 
 impl Milestones {
-    /// Writes the milestones into a checkpoint, with each shared rung once.
+    /// The recalled and the kept milestones, oldest first.
+    fn all(&self) -> Vec<&Milestone> {
+        let mut all: Vec<&Milestone> = self.recalled.iter().map(Arc::as_ref).collect();
+        all.order_by_key(|milestone| milestone.seal.height);
+        all.extend(self.kept.iter().map(Arc::as_ref));
+        all
+    }
+
+    /// The height and the seats of the newest milestone.
+    pub(super) fn newest_roll(&self) -> Option<(u64, &Excerpt)> {
+        self.kept.last().map(|milestone| (milestone.seal.height, &milestone.roll))
+    }
+
+    /// Writes the kept milestones into a checkpoint, with each shared rung once.
     pub(super) fn write(&self, to: &mut Writer) {
         to.number(self.newest.map_or(0, |known| known.height));
         to.optional_id(self.newest.as_ref().map(|known| &known.id));
+        to.number(self.dropped.start);
+        to.number(self.dropped.end);
 
         to.count(self.kept.len());
-        let mut earlier: &[Arc<ChainProof>] = &[];
+        let mut earlier: &[Arc<CompactProof>] = &[];
         for milestone in &self.kept {
-            to.number(milestone.seats);
-            to.bytes(&codec::encode(&*milestone.roll));
+            to.count(milestone.memory);
+            to.number(milestone.moved_power);
+            to.id(&milestone.roll.digest());
             to.count(milestone.ladder.len());
             for (position, proof) in milestone.ladder.iter().enumerate() {
-                let is_shared =
-                    earlier.get(position).is_some_and(|other| Arc::ptr_eq(other, proof));
+                let is_shared = earlier.get(position).is_some_and(|other| other.seal == proof.seal);
                 to.flag(is_shared);
                 if !is_shared {
-                    to.bytes(&proof.encode());
+                    write_proof(proof, to);
                 }
             }
             earlier = &milestone.ladder;
         }
     }
 
-    pub(super) fn read(from: &mut Reader) -> Option<Milestones> {
+    pub(super) fn read(excerpts: &Excerpts, from: &mut Reader) -> Option<Milestones> {
         let height = from.number()?;
         let newest = from.optional_id()?.map(|id| KnownSeal { height, id });
+        let dropped = from.number()?..from.number()?;
 
         let mut kept: Vector<Arc<Milestone>> = Vector::new();
         for _ in 0..from.number()? {
-            let seats = from.number()?;
-            let roll = Arc::new(codec::decode(from.bytes()?, usize::MAX).ok()?);
-            let mut ladder: Vec<Arc<ChainProof>> = Vec::new();
+            let memory = usize::try_from(from.number()?).ok()?;
+            let moved_power = from.number()?;
+            let roll = excerpts.get(&from.id()?)?.clone();
+
+            let mut ladder: Vec<Arc<CompactProof>> = Vec::new();
             for _ in 0..from.number()? {
                 let proof = if from.flag()? {
                     kept.last()?.ladder.get(ladder.len())?.clone()
                 } else {
-                    Arc::new(codec::decode(from.bytes()?, usize::MAX).ok()?)
+                    read_proof(excerpts, from)?
                 };
                 ladder.push(proof);
             }
 
             let seal = KnownSeal::of(&ladder.last()?.seal);
-            kept.push_back(Arc::new(Milestone { seal, ladder, roll, seats }));
+            kept.push_back(Arc::new(Milestone { seal, ladder, roll, memory, moved_power }));
         }
-        Some(Milestones { kept, newest })
+        Some(Milestones { kept, dropped, recalled: Vector::new(), newest })
     }
 }

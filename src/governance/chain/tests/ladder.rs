@@ -5,7 +5,7 @@ use crate::governance::chain::certificate_chain::{CertificateChain, Standpoint, 
 
 impl Story {
     /// The certificate chain at each height.
-    fn ladders(&self) -> Vec<CertificateChain> {
+    pub(super) fn ladders(&self) -> Vec<CertificateChain> {
         let mut ladders = vec![CertificateChain::new(&self.pages[0])];
         for (n, record) in self.records.iter().enumerate() {
             ladders.push(ladders[n].climbed(record, &self.pages[n], &self.pages[n + 1]));

@@ -7,17 +7,21 @@ use super::{
 };
 use crate::{
     governance::{
-        chain::Known,
+        chain::{Known, compact::CompactProof},
         known_seal::{Agreement, has_former_quorum},
         light_seal::LightSeal,
         operation::{RosterChange, SetRoster},
     },
     node::{
         forks::other_history,
-        known_seals::{raise_floor, set_required},
+        known_seals::{raise_floor, recall, set_required},
     },
     page::Roll,
-    sync::proofs::known_seal::{compare, compare_light, fetch_ladder},
+    sync::{
+        light_copy::LightCopy,
+        proofs::known_seal::{compare, compare_light, fetch_ladder},
+    },
+    time::Timestamp,
 };
 
 const FOUNDER: u8 = 5;
@@ -88,16 +92,17 @@ impl Club {
     }
 
     fn is_proved_by(&self, home: &Home, known: KnownSeal) -> bool {
-        let ladder = fetch_ladder(self.genesis(), &[known], &mut source_of(home));
+        let ladder = fetch_ladder(self.genesis(), &[known], &[], &mut source_of(home));
         ladder.is_some_and(|ladder| {
             known.proves(&ladder)
                 && ladder.last().unwrap().seal.id() == home.page(&self.id).page().seal()
         })
     }
 
-    fn light_copy_of(&self, home: &Home) -> LightSeal {
-        let start = LightSeal::genesis(home.page(&self.id).page().genesis());
-        start.follow(&snapshot(home, &self.id).proofs).unwrap().unwrap()
+    fn light_copy_of(&self, home: &Home) -> LightCopy {
+        let proofs = snapshot(home, &self.id).proofs;
+        let page = home.page(&self.id);
+        LightCopy::new(page.page().genesis(), &proofs, 0, Timestamp(BEGIN)).unwrap()
     }
 }
 
@@ -155,7 +160,10 @@ fn a_false_known_seal_serves_nothing() {
 #[test]
 fn later_seals_are_proved_from_the_known_seal() {
     let club = Club::new();
-    let mut ladder = club.members.node.ladder(&club.id).unwrap().for_peer(0, &[]);
+    let chain = club.members.node.ladder(&club.id).unwrap();
+    let above =
+        |height| Vec::from_iter(chain.for_peer(height, &[]).iter().map(CompactProof::plain));
+    let mut ladder = above(0);
     assert!(club.known.proves(&ladder));
 
     ladder.truncate(club.known.position_in(&ladder).unwrap() + 1);
@@ -168,7 +176,7 @@ fn later_seals_are_proved_from_the_known_seal() {
     ladder.extend(false_rungs);
     assert!(!club.known.proves(&ladder));
 
-    let true_rungs = club.members.node.ladder(&club.id).unwrap().for_peer(club.known.height, &[]);
+    let true_rungs = above(club.known.height);
     let followed = light.follow_from(Some(club.known), &true_rungs, now).unwrap().unwrap();
     assert_eq!(followed.newest.id, club.members.page(&club.id).page().seal());
 }
@@ -290,4 +298,24 @@ fn a_repair_does_not_return_to_former_keys() {
     assert!(import(&damaged, &founder, &id, true).is_err());
     import(&damaged, &intact, &id, true).unwrap();
     assert_eq!(damaged.page(&id).page().head(), intact.page(&id).page().head());
+}
+
+#[test]
+fn a_dropped_known_seal_is_proved_from_the_log() {
+    let club = Club::new();
+    let node = &club.members.node;
+
+    // Each move of a seat makes a milestone.
+    for number in 0..1025u16 {
+        club.members.clock.fetch_add(61, Ordering::Relaxed);
+        let mut presence = Presence::new(key(4).public().raw(), node.milliseconds());
+        presence.node = vec![key(20 + (number % 2) as u8).public().raw()];
+        let presence = Statement::sign(&club.id, Body::Presence(presence), &key(4)).unwrap();
+        node.submit(&[presence]).unwrap();
+    }
+    assert!(!club.is_proved_by(&club.members, club.known));
+    assert_eq!(recall::wanted(node, &club.id), Some(club.known.height));
+
+    recall::run(node, &club.id);
+    assert!(club.is_proved_by(&club.members, club.known));
 }

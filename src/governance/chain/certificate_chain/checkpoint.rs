@@ -1,0 +1,81 @@
+//! Writes a chain of certificates into a checkpoint, and reads it back.
+//!
+//! All excerpts come first, each as its differences from the previous excerpt. So they share their memory again when they are read.
+
+use std::sync::Arc;
+
+use imbl::Vector;
+
+use super::{CertificateChain, Foot, Milestones, Rung, RungProof, Steady};
+use crate::{
+    governance::{
+        chain::compact::{CompactProof, Excerpts, ProofHead, store_excerpts},
+        seal::Seal,
+    },
+    page::{
+        Page,
+        codec::{
+            self,
+            fields::{Reader, Writer},
+        },
+        excerpt_parts,
+    },
+};
+
+pub(super) fn write_proof(proof: &CompactProof, to: &mut Writer) {
+    to.bytes(&codec::encode(&proof.head()));
+}
+
+pub(super) fn read_proof(excerpts: &Excerpts, from: &mut Reader) -> Option<Arc<CompactProof>> {
+    let head: ProofHead = codec::decode(from.bytes()?, usize::MAX).ok()?;
+    Some(Arc::new(excerpts.resolve(&head)?))
+}
+
+impl CertificateChain {
+    /// Writes the rungs and the milestones.
+    pub(crate) fn write(&self, to: &mut Writer) {
+        to.bytes(&store_excerpts(&mut self.excerpts().iter()));
+
+        to.count(self.rungs.len());
+        for rung in &self.rungs {
+            write_proof(rung.proof(), to);
+            to.number(rung.foot.height);
+            to.flag(rung.foot.is_whole);
+
+            let between = rung.between.as_deref().unwrap_or_default();
+            to.count(between.len());
+            between.iter().for_each(|steady| steady.write(&self.here, to));
+        }
+
+        self.milestones.write(to);
+    }
+
+    /// Reads what [`CertificateChain::write`] wrote for this page and its newest seal.
+    pub(crate) fn read(page: &Page, newest: Seal, from: &mut Reader) -> Option<CertificateChain> {
+        let excerpts = Excerpts::new(excerpt_parts::read_all(from.bytes()?)?);
+        let here = Steady::of(page);
+
+        let mut rungs = Vector::new();
+        for _ in 0..from.number()? {
+            let proof = read_proof(&excerpts, from)?;
+            let excerpt = proof.known().clone();
+            let foot = Foot { height: from.number()?, excerpt, is_whole: from.flag()? };
+
+            let between: Vec<Steady> =
+                (0..from.number()?).map(|_| Steady::read(&here, from)).collect::<Option<_>>()?;
+            let between = Some(between).filter(|between| !between.is_empty());
+
+            let seal = proof.seal.clone();
+            rungs.push_back(Arc::new(Rung::new(seal, foot, between, RungProof::Ready(proof))));
+        }
+
+        let milestones = Milestones::read(&excerpts, from)?;
+        Some(CertificateChain {
+            rungs,
+            here,
+            newest: Some(newest),
+            signers: Arc::default(),
+            milestones,
+        })
+    }
+}

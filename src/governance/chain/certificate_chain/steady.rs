@@ -1,0 +1,170 @@
+//! The participants that a rung has to convince: those under each seal that it skips (T1).
+//!
+//! The sets of neighbouring seals share their memory, and are compared by their differences.
+
+use imbl::{OrdMap, ordmap::DiffItem};
+
+use crate::{
+    governance::seal::quorum,
+    id::Id,
+    key::PublicKey,
+    limits::LADDER_ORDERS_MAX,
+    page::{
+        Page,
+        codec::fields::{Reader, Writer},
+        genesis::Genesis,
+    },
+};
+
+/// The power of a participant, and the operation that added her.
+type Row = (u32, Option<Id>);
+
+/// The participants that took part under each of several seals without a break, with their least
+/// power.
+#[derive(Clone)]
+pub(super) struct Steady {
+    power: OrdMap<PublicKey, Row>,
+    /// The greatest quorum.
+    quorum: u64,
+    /// The version of roster and parameters, if it is the same under all of these seals.
+    pub version: Option<Id>,
+}
+
+/// The participants at the heights of both, lower heights first. When there are many rosters, the
+/// lowest are merged into one, in which each participant has its least power.
+pub(super) fn joined(lower: &[Steady], upper: &[Steady]) -> Vec<Steady> {
+    let mut all = lower.to_vec();
+    for steady in upper {
+        if all.last().is_none_or(|last| last.version.is_none() || last.version != steady.version) {
+            all.push(steady.clone());
+        }
+    }
+    while all.len() > LADDER_ORDERS_MAX {
+        let lowest = all[0].and(&all[1]);
+        all.splice(..2, [lowest]);
+    }
+    all
+}
+
+fn row_of(page: &Page, key: &PublicKey) -> Option<Row> {
+    page.seat(key).map(|seat| (seat.power, seat.joined_by))
+}
+
+impl Steady {
+    pub fn of(page: &Page) -> Steady {
+        let rows = page.roster().iter().filter_map(|(key, _)| Some((*key, row_of(page, key)?)));
+        Steady::with_rows(page, rows.collect())
+    }
+
+    fn with_rows(page: &Page, power: OrdMap<PublicKey, Row>) -> Steady {
+        let quorum = quorum(page.parameters().track2_bp, page.roster().total());
+        Steady { power, quorum, version: Some(page.stored_roster_version()) }
+    }
+
+    pub fn of_genesis(genesis: &Genesis) -> Steady {
+        let roster = genesis.roster();
+        let power = roster.iter().map(|(key, power)| (*key, (power, None))).collect();
+        let quorum = quorum(genesis.raw().parameters.track2_bp, roster.total());
+        Steady { power, quorum, version: Some(Id::ZERO) }
+    }
+
+    pub fn len(&self) -> usize {
+        self.power.len()
+    }
+
+    /// The participants of `page`. `self` has the participants of `below`, which is one seal lower.
+    pub fn after(&self, below: &Page, page: &Page) -> Steady {
+        if self.version == Some(page.stored_roster_version()) {
+            return self.clone();
+        }
+
+        let mut power = self.power.clone();
+        for key in below.roster().differences(page.roster()) {
+            match row_of(page, &key) {
+                Some(row) => power.insert(key, row),
+                None => power.remove(&key),
+            };
+        }
+        Steady::with_rows(page, power)
+    }
+
+    /// The rows of `self` that `other` lacks or has otherwise, each with the row of `other` if that is the same seat.
+    fn changed_in(&self, other: &Steady) -> Vec<(PublicKey, Row, Option<u32>)> {
+        let changed = self.power.diff(&other.power).filter_map(|item| match item {
+            DiffItem::Add(..) => None,
+            DiffItem::Remove(key, row) => Some((*key, *row, None)),
+            DiffItem::Update { old: (key, row), new: (_, (power, joined_by)) } => {
+                Some((*key, *row, (*joined_by == row.1).then_some(*power)))
+            }
+        });
+        changed.collect()
+    }
+
+    /// The participants under all seals of both.
+    fn and(&self, other: &Steady) -> Steady {
+        if self.version.is_some() && self.version == other.version {
+            return self.clone();
+        }
+
+        // The result shares its memory with the later set.
+        let mut power = other.power.clone();
+        for (key, (own, joined_by), earlier) in other.changed_in(self) {
+            match earlier {
+                Some(earlier) => power.insert(key, (own.min(earlier), joined_by)),
+                None => power.remove(&key),
+            };
+        }
+        Steady { power, quorum: self.quorum.max(other.quorum), version: None }
+    }
+
+    /// Whether these sorted signers, who decide under `self`, have a quorum in each of the `earlier` sets.
+    pub fn convinces(&self, signers: &[PublicKey], earlier: &[Steady]) -> bool {
+        let rows = signers.iter().filter_map(|key| self.power.get(key));
+        let signed_here: u64 = rows.map(|(power, _)| u64::from(*power)).sum();
+
+        earlier.iter().all(|steady| {
+            let mut signed = signed_here;
+            for (key, (power, _), then) in self.changed_in(steady) {
+                if signers.binary_search(&key).is_ok() {
+                    signed = signed - u64::from(power) + then.map_or(0, u64::from);
+                }
+            }
+            signed >= steady.quorum
+        })
+    }
+
+    /// Writes the set as its differences from `base`.
+    pub fn write(&self, base: &Steady, to: &mut Writer) {
+        to.number(self.quorum);
+        to.optional_id(self.version.as_ref());
+
+        for item in base.power.diff(&self.power) {
+            let (key, row) = match item {
+                DiffItem::Add(key, row) | DiffItem::Update { new: (key, row), .. } => {
+                    (key, Some(row))
+                }
+                DiffItem::Remove(key, _) => (key, None),
+            };
+            to.flag(true);
+            to.key(key);
+            // No participant has the power 0.
+            to.number(row.map_or(0, |(power, _)| (*power).into()));
+            to.optional_id(row.and_then(|(_, joined_by)| joined_by.as_ref()));
+        }
+        to.flag(false);
+    }
+
+    pub fn read(base: &Steady, from: &mut Reader) -> Option<Steady> {
+        let quorum = from.number()?;
+        let version = from.optional_id()?;
+
+        let mut power = base.power.clone();
+        while from.flag()? {
+            match (from.key()?, from.small_number()?, from.optional_id()?) {
+                (key, 0, _) => power.remove(&key),
+                (key, own, joined_by) => power.insert(key, (own, joined_by)),
+            };
+        }
+        Some(Steady { power, quorum, version })
+    }
+}

@@ -1,0 +1,321 @@
+//! A proof as nodes keep and exchange it: each presence once (T1, N20).
+//!
+//! Its excerpts may show all seats, so that the excerpts of all proofs share their nodes. Its certificate leaves out the seats
+//! and the presences that follow from the excerpts. A compact proof is expanded to a [`ChainProof`] before it is checked.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::ChainProof;
+use crate::{
+    governance::{
+        seal::{Certificate, Seal, named_nodes, node_in},
+        statement::Statement,
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::{LADDER_SEATS_MAX, LISTED_ID_BYTES, PLAIN_LADDER_BYTES_MAX, SEAL_BYTES_MAX},
+    page::{
+        Page, Seat, codec, entry::Rdata, excerpt_parts, parameters_key, participant_key,
+        participant_leaf, read_seat, trie::Excerpt,
+    },
+    util::collect::CollectTree as _,
+};
+
+/// The seats, and the presences, that a certificate keeps as they are (choice: leaving them out would save little).
+const LISTED_MAX: usize = 16;
+/// The bytes of an excerpt for each usual seat: its share of the nodes, and its value.
+const SEAT_NODE_BYTES: usize = 48;
+const SEAT_VALUE_BYTES: usize = 1024;
+
+/// A proof whose excerpts are `E`: the excerpts themselves, or their digests.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Compact<E> {
+    pub seal: Seal,
+    /// A commit without seats is for each shown seat whose presence names its node.
+    certificate: Certificate,
+    known: E,
+    /// None or one.
+    below: Vec<(Seal, E)>,
+    /// None or one: the deciding excerpt, with the enclosed presences in their seats.
+    enclosed: Vec<E>,
+}
+
+pub(crate) type CompactProof = Compact<Excerpt>;
+pub(crate) type ProofHead = Compact<Id>;
+
+impl<E> Compact<E> {
+    /// Its excerpts, each similar to the previous excerpt.
+    pub fn excerpts(&self) -> impl Iterator<Item = &E> {
+        let below = self.below.iter().map(|(_, excerpt)| excerpt);
+        [&self.known].into_iter().chain(below).chain(&self.enclosed)
+    }
+
+    /// The seats under the seal that it is proved from.
+    pub fn known(&self) -> &E {
+        &self.known
+    }
+
+    /// The seats under the seal right below.
+    fn deciding(&self) -> &E {
+        self.below.first().map_or(&self.known, |(_, excerpt)| excerpt)
+    }
+
+    /// The seats with the newest presences that the proof has.
+    pub fn newest_seats(&self) -> &E {
+        self.enclosed.first().unwrap_or(self.deciding())
+    }
+
+    fn map<T>(&self, convert: &dyn Fn(&E) -> Option<T>) -> Option<Compact<T>> {
+        let mut below = Vec::new();
+        if let Some((seal, excerpt)) = self.below.first() {
+            below.push((seal.clone(), convert(excerpt)?));
+        }
+
+        Some(Compact {
+            seal: self.seal.clone(),
+            certificate: self.certificate.clone(),
+            known: convert(&self.known)?,
+            below,
+            enclosed: self.enclosed.first().map(convert).into_iter().collect::<Option<_>>()?,
+        })
+    }
+}
+
+impl CompactProof {
+    /// If `certificate` leaves out seats (S1), the deciding excerpt has to show all seats.
+    pub fn new(
+        seal: Seal,
+        certificate: &Certificate,
+        known: Excerpt,
+        below: Option<(Seal, Excerpt)>,
+    ) -> CompactProof {
+        let deciding = below.as_ref().map_or(&known, |(_, excerpt)| excerpt);
+        let enclosed = with_presences(deciding, &certificate.presences);
+        let presences = if enclosed.is_some() { Vec::new() } else { certificate.presences.clone() };
+
+        let Certificate { round, commits, .. } = certificate;
+        let mut proof = Compact {
+            seal,
+            certificate: Certificate { round: *round, commits: commits.clone(), presences },
+            known,
+            below: below.into_iter().collect(),
+            enclosed: enclosed.into_iter().collect(),
+        };
+
+        if commits.iter().map(|commit| commit.seats.len()).sum::<usize>() > LISTED_MAX {
+            let found = proof.seats_by_node();
+            for commit in &mut proof.certificate.commits {
+                if found.get(&commit.node) == Some(&commit.seats) {
+                    commit.seats = Vec::new();
+                }
+            }
+        }
+        proof
+    }
+
+    /// The proofs of a ladder.
+    pub fn all(proofs: &[ChainProof]) -> Vec<CompactProof> {
+        let mut ladder = Vec::new();
+        for (position, proof) in proofs.iter().enumerate() {
+            let ChainProof { seal, certificate, known, below } = proof;
+            let mut compact =
+                CompactProof::new(seal.clone(), certificate, known.clone(), below.first().cloned());
+
+            // The seal has usually made the enclosed presences final.
+            if let Some((enclosed, next)) =
+                compact.enclosed.first_mut().zip(proofs.get(position + 1))
+            {
+                *enclosed = enclosed.sharing(&next.known);
+            }
+            ladder.push(compact);
+        }
+        ladder
+    }
+
+    /// The shown seats by the node that may sign for them, each list sorted.
+    fn seats_by_node(&self) -> BTreeMap<RawKey, Vec<RawKey>> {
+        let enclosed = named_nodes(&self.certificate.presences);
+
+        let mut seats: BTreeMap<RawKey, Vec<RawKey>> = BTreeMap::new();
+        for (_, value) in self.newest_seats().leaves() {
+            let Ok((key, seat)) = read_seat(value) else { continue };
+            let node = match enclosed.get(&PublicKey::admitted_before(key)) {
+                Some(named) => named.node,
+                None => seat.presence.and_then(|bytes| node_in(&Statement::reopen(&bytes).ok()?)),
+            };
+            if let Some(node) = node {
+                seats.entry(node).or_default().push(key);
+            }
+        }
+
+        seats.values_mut().for_each(|seats| seats.sort_unstable());
+        seats
+    }
+
+    /// The proof with all seats and presences in its certificate.
+    pub fn expanded(&self) -> ChainProof {
+        let mut certificate = self.certificate.clone();
+        if certificate.is_short() {
+            let mut found = self.seats_by_node();
+            for commit in certificate.commits.iter_mut().filter(|it| it.seats.is_empty()) {
+                commit.seats = found.remove(&commit.node).unwrap_or_default();
+            }
+        }
+        if let Some(enclosed) = self.enclosed.first() {
+            certificate.presences = presences_beyond(self.deciding(), enclosed);
+        }
+
+        let (known, below) = (self.known.clone(), self.below.clone());
+        ChainProof { seal: self.seal.clone(), certificate, known, below }
+    }
+
+    /// [`CompactProof::expanded`] whose excerpts show only the signers. All versions exchange this form.
+    pub fn plain(&self) -> ChainProof {
+        let mut proof = self.expanded();
+        let signers = proof.certificate.checked_seats();
+        let keys: Vec<Id> = signers.iter().map(participant_key).chain([parameters_key()]).collect();
+
+        let below = proof.below.iter_mut().map(|(_, excerpt)| excerpt);
+        for excerpt in below.chain([&mut proof.known]) {
+            *excerpt = excerpt.narrowed(keys.iter().copied());
+        }
+        proof
+    }
+
+    /// About the bytes of [`CompactProof::expanded`].
+    pub fn expanded_bytes(&self) -> usize {
+        let excerpts: usize = self.excerpts().map(Excerpt::bytes).sum();
+        excerpts + self.head_bytes() + self.deciding().leaf_count() * LISTED_ID_BYTES
+    }
+
+    /// The bytes of the proof without its excerpts.
+    pub fn head_bytes(&self) -> usize {
+        codec::encode(&self.map(&|_| Some(Id::ZERO)).into_iter().collect::<Vec<_>>()).len()
+    }
+
+    /// The same proof from the seal at `height`, whose seats `roll` shows. That seal is below the proved seal.
+    pub fn rebased(&self, height: u64, roll: &Excerpt) -> CompactProof {
+        // The deciding excerpt stays, because the seats of the certificate follow from it.
+        let mut proof = self.clone();
+        match self.below.first() {
+            Some((seal, _)) if seal.height > height => proof.known = roll.clone(),
+            Some((_, deciding)) => (proof.known, proof.below) = (deciding.clone(), Vec::new()),
+            None => {}
+        }
+        proof
+    }
+
+    /// The same proof, which shares its memory with `like`.
+    pub fn sharing(&self, like: &Excerpt) -> CompactProof {
+        self.map(&|excerpt| Some(excerpt.sharing(like))).unwrap_or_else(|| self.clone())
+    }
+
+    pub fn head(&self) -> ProofHead {
+        let below = self.below.iter().map(|(seal, excerpt)| (seal.clone(), excerpt.digest()));
+        Compact {
+            seal: self.seal.clone(),
+            certificate: self.certificate.clone(),
+            known: self.known.digest(),
+            below: below.collect(),
+            enclosed: self.enclosed.iter().map(Excerpt::digest).collect(),
+        }
+    }
+}
+
+/// Excerpts by their digests.
+pub(crate) struct Excerpts(BTreeMap<Id, Excerpt>);
+
+impl Excerpts {
+    pub fn new(excerpts: Vec<Excerpt>) -> Excerpts {
+        Excerpts(excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree())
+    }
+
+    pub fn get(&self, digest: &Id) -> Option<&Excerpt> {
+        self.0.get(digest)
+    }
+
+    /// The proof that a head describes. `None` if one of its excerpts is missing.
+    pub fn resolve(&self, head: &ProofHead) -> Option<CompactProof> {
+        head.map(&|digest| self.get(digest).cloned())
+    }
+
+    /// The expanded proofs of a ladder. `None` if an excerpt is missing, or if the proofs would be too large.
+    pub fn expand(&self, heads: &[ProofHead]) -> Option<Vec<ChainProof>> {
+        let ladder: Vec<CompactProof> =
+            heads.iter().map(|head| self.resolve(head)).collect::<Option<_>>()?;
+
+        // Many small heads can name the same large excerpts.
+        let excerpts = ladder.iter().flat_map(Compact::excerpts);
+        if excerpts.map(size_in_seats).sum::<u64>() > LADDER_SEATS_MAX as u64 {
+            return None;
+        }
+
+        let mut proofs = Vec::new();
+        let mut free_bytes = 2 * SEAL_BYTES_MAX;
+        for compact in ladder {
+            let proof = compact.expanded();
+            let enclosed = proof.certificate.presences.iter().map(|bytes| bytes.0.len());
+            free_bytes = free_bytes.checked_sub(enclosed.sum())?;
+            proofs.push(proof);
+        }
+        Some(proofs)
+    }
+}
+
+/// The seats of an excerpt, or more if its other nodes or its values take as long to read as more seats.
+fn size_in_seats(excerpt: &Excerpt) -> u64 {
+    let by_nodes = (excerpt.bytes() - excerpt.value_bytes()) / SEAT_NODE_BYTES;
+    let by_values = excerpt.value_bytes() / SEAT_VALUE_BYTES;
+    excerpt.leaf_count().max(by_nodes).max(by_values) as u64
+}
+
+/// Encodes excerpts for the disk, each different excerpt once. Similar excerpts should be adjacent.
+pub(crate) fn store_excerpts(excerpts: &mut dyn Iterator<Item = &Excerpt>) -> Vec<u8> {
+    let mut seen = BTreeSet::new();
+    let different: Vec<Excerpt> = excerpts.filter(|it| seen.insert(it.digest())).cloned().collect();
+    excerpt_parts::write_all(&different)
+}
+
+/// The excerpts of a verified proof that later proofs and states share much with, the newest last. Empty on a small page.
+pub(crate) fn reusable_seats(proof: &ChainProof) -> Vec<Excerpt> {
+    let mut seats = vec![proof.known.clone()];
+    seats.extend(proof.below.first().map(|(_, excerpt)| excerpt.clone()));
+
+    let enclosed = seats.last().and_then(|it| with_presences(it, &proof.certificate.presences));
+    seats.extend(enclosed);
+
+    if seats.iter().map(Excerpt::bytes).sum::<usize>() <= PLAIN_LADDER_BYTES_MAX {
+        seats.clear();
+    }
+    seats
+}
+
+/// The excerpt with these presences in their seats. `None` for few presences, or if they could not be read back exactly.
+fn with_presences(deciding: &Excerpt, presences: &[Rdata]) -> Option<Excerpt> {
+    if presences.len() <= LISTED_MAX {
+        return None;
+    }
+
+    let mut by_leaf: BTreeMap<Id, &[u8]> = BTreeMap::new();
+    for Rdata(bytes) in presences {
+        by_leaf.insert(participant_key(&Statement::reopen(bytes).ok()?.author()), bytes);
+    }
+
+    let enclosed = deciding.with_values(|leaf, value| {
+        let presence = Some(Box::from(*by_leaf.get(leaf)?));
+        let (key, seat) = read_seat(value).ok()?;
+        Some(participant_leaf(&PublicKey::admitted_before(key), &Seat { presence, ..seat }))
+    });
+    (presences_beyond(deciding, &enclosed) == presences).then_some(enclosed)
+}
+
+/// The presences in the seats of `enclosed` that `deciding` lacks, sorted.
+fn presences_beyond(deciding: &Excerpt, enclosed: &Excerpt) -> Vec<Rdata> {
+    let leaves = enclosed.leaves_not_in(deciding).into_iter();
+    let mut presences: Vec<Rdata> =
+        leaves.filter_map(|(_, value)| Page::presence_in(value).map(Rdata)).collect();
+    presences.sort_unstable();
+    presences
+}

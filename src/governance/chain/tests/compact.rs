@@ -1,0 +1,63 @@
+//! Tests of proofs that have each presence once.
+
+use super::*;
+use crate::{
+    governance::chain::compact::{CompactProof, Excerpts, store_excerpts},
+    page::excerpt_parts,
+};
+
+/// The proof as a peer reads it from its head and its excerpts.
+pub(super) fn transferred(proof: &ChainProof) -> ChainProof {
+    let compact = CompactProof::all(std::slice::from_ref(proof)).remove(0);
+    let excerpts = excerpt_parts::read_all(&store_excerpts(&mut compact.excerpts())).unwrap();
+    Excerpts::new(excerpts).expand(&[compact.head()]).unwrap().remove(0)
+}
+
+/// The genesis of a page in which a fifth of the participants is replaced at each seal, and its ladder at each height.
+pub(crate) fn ladders_with_churn(people: u16, seals: usize) -> (Known, Vec<Vec<CompactProof>>) {
+    let mut story = Story::of(people);
+    for _ in 0..seals {
+        story.turn_over(usize::from(people) / 5);
+    }
+
+    let ladders = story.ladders().iter().map(|ladder| ladder.compact_above(0)).collect();
+    (story.known(0), ladders)
+}
+
+#[test]
+fn a_head_has_neither_presences_nor_seats() {
+    let mut story = Story::of(40);
+    story.turn_over(1);
+    let proof = story.proof(0, 1);
+    assert_eq!(proof.certificate.presences.len(), 40);
+
+    // A commit has a key and a signature.
+    let compact = CompactProof::all(std::slice::from_ref(&proof)).remove(0);
+    assert!(compact.head_bytes() < 40 * 105 + 400, "{}", compact.head_bytes());
+    assert_eq!(transferred(&proof), proof);
+}
+
+/// N20 refuses: a false certificate whose seats and presences are left out, for the same reason as the whole certificate.
+#[test]
+fn a_large_false_certificate_stays_false() {
+    let mut story = Story::of(40);
+    story.turn_over(1);
+    let known = story.known(0);
+    let stranger = presence(&story.pages[0], 77, 1, &node(0));
+
+    let forgeries: [&dyn Fn(&mut Certificate); 6] = [
+        &|it| it.commits.truncate(27),
+        &|it| it.presences.truncate(39),
+        &|it| it.presences[3] = Rdata(stranger.bytes().into()),
+        &|it| *it.presences[3].0.last_mut().unwrap() ^= 1,
+        &|it| it.commits[0].seats = it.commits[1].seats.clone(),
+        &|it| it.commits[0].signature = it.commits[1].signature,
+    ];
+    for (number, forge) in forgeries.iter().enumerate() {
+        let mut proof = story.proof(0, 1);
+        forge(&mut proof.certificate);
+
+        let refusal = proof.check(&known).unwrap_err();
+        assert_eq!(transferred(&proof).check(&known), Err(refusal), "forgery {number}");
+    }
+}

@@ -1,0 +1,136 @@
+//! Chooses the statements that fit into the next seal (S4).
+//!
+//! A seal has a limit on the bytes of its statements, and its proposal has a limit on their ids.
+
+use std::collections::BTreeSet;
+
+use super::{seal::Contents, *};
+
+/// The size up to which a seal lists all ballots on one operation, even when fewer are enough (choice: half a seal).
+const SUPPORT_BYTES_MAX: usize = SEAL_STATEMENTS_BYTES_MAX / 2;
+const SUPPORT_IDS_MAX: usize = SEAL_IDS_MAX / 2;
+
+impl Governance {
+    /// The statements that the next seal applies: presences, then the operations of every
+    /// register's walk, with all ballots that count on them, as far as a seal has space.
+    pub(super) fn sealable(&self, left: &OrdSet<Register>) -> Contents {
+        let mut budget = Budget::default();
+        let mut contents = Contents::default();
+        for presence in self.presences.values() {
+            if budget.take([presence]) {
+                contents.presences.push(presence.id());
+            }
+        }
+        for register in self.registers.keys().filter(|register| !left.contains(*register)) {
+            for id in self.walk_to_seal(register) {
+                let Some(proposal) = self.operations.get(&id) else { break };
+                let support = self.support(proposal, SUPPORT_BYTES_MAX);
+                let statements = support.iter().chain([&proposal.statement]);
+                if !budget.take(statements) {
+                    break;
+                }
+                contents.operations.push(id);
+                for statement in &support {
+                    match statement.kind() {
+                        Kind::Batch => contents.batches.push(statement.id()),
+                        _ => contents.ballots.push(statement.id()),
+                    }
+                }
+            }
+        }
+        contents.tidy();
+        contents
+    }
+
+    /// The ballots that count on an operation, and the batches through which they do. When the
+    /// ballots take more than `bytes_max`, or half of a seal's ids, only the strongest approving ones that are enough.
+    pub(super) fn support(&self, proposal: &Proposal, bytes_max: usize) -> Vec<Statement> {
+        let mut support: Vec<Statement> =
+            proposal.cast.values().map(|cast| cast.ballot.clone()).collect();
+        let bytes: usize = support.iter().map(|ballot| ballot.bytes().len()).sum();
+        if bytes > bytes_max || support.len() > SUPPORT_IDS_MAX {
+            support = self.enough(proposal);
+        }
+        let id = proposal.statement.id();
+        let named = |batch: &&Statement| {
+            let mut ballots = support.iter().filter_map(Statement::as_ballot);
+            ballots.any(|ballot| ballot.choice(&batch.id()).is_some())
+        };
+        // A displaced operation would count again where its competitor is not listed.
+        let author = proposal.statement.author();
+        let batches: Vec<Statement> =
+            self.batches_for(&id, &author).filter(named).cloned().collect();
+        support.extend(batches);
+        support
+    }
+
+    fn enough(&self, proposal: &Proposal) -> Vec<Statement> {
+        let (tally, track) = (proposal.flow.tally(), proposal.operation().change.track());
+        let needed = tally.needed(track, self.page.parameters());
+        let voters = tally::voters_needed(self.page.parameters(), self.page.roster().len());
+        let approving = proposal.cast.iter().filter(|(_, cast)| cast.choice == Choice::Approve);
+        let mut ranked: Vec<(u64, &Cast)> = approving
+            .filter_map(|(voter, cast)| {
+                let absorbed = self.absorbed(proposal, voter)?;
+                Some((absorbed.own + absorbed.lent, cast))
+            })
+            .collect();
+        ranked.sort_unstable_by_key(|(power, cast)| (Reverse(*power), cast.ballot.id()));
+        let mut sum = 0;
+        let mut chosen = Vec::new();
+        for (power, cast) in ranked {
+            if sum >= needed && chosen.len() >= voters {
+                break;
+            }
+            sum += u128::from(power);
+            chosen.push(cast.ballot.clone());
+        }
+        chosen
+    }
+
+    /// Whether even the fewest ballots that make an operation eligible do not fit into one seal.
+    pub(crate) fn exceeds_seal(&self, proposal: &Proposal) -> bool {
+        // This is asked often, and nearly always has an easy answer.
+        let ballots = proposal.cast.len();
+        if ballots <= SUPPORT_BYTES_MAX / (BALLOT_BYTES_MAX + ENVELOPE_BYTES) {
+            return false;
+        }
+        let bytes: usize = proposal.cast.values().map(|cast| cast.ballot.bytes().len()).sum();
+        if ballots + (BATCH_SLOTS as usize) < SEAL_IDS_MAX && bytes <= SUPPORT_BYTES_MAX {
+            return false;
+        }
+
+        let support = self.support(proposal, SUPPORT_BYTES_MAX);
+        !Budget::default().take(support.iter().chain([&proposal.statement]))
+    }
+
+    /// The operations that have passed, and that no seal has space for.
+    pub(crate) fn oversized_operations(&self) -> impl Iterator<Item = &Proposal> {
+        let passed = self.operations.values().filter(|proposal| self.has_enough_votes(proposal));
+        passed.filter(|proposal| self.exceeds_seal(proposal))
+    }
+}
+
+/// The statements that a seal has so far, each counted once.
+#[derive(Default)]
+struct Budget {
+    bytes: usize,
+    taken: BTreeSet<Id>,
+}
+
+impl Budget {
+    /// Takes all of these statements, or none.
+    fn take<'s>(&mut self, statements: impl IntoIterator<Item = &'s Statement>) -> bool {
+        let new = statements.into_iter().filter(|it| !self.taken.contains(&it.id()));
+        let new: Vec<&Statement> = new.collect();
+
+        let bytes = self.bytes + new.iter().map(|it| it.bytes().len()).sum::<usize>();
+        if bytes > SEAL_STATEMENTS_BYTES_MAX || self.taken.len() + new.len() > SEAL_IDS_MAX {
+            return false;
+        }
+
+        self.bytes = bytes;
+        self.taken.extend(new.iter().map(|statement| statement.id()));
+        true
+    }
+}

@@ -1,0 +1,74 @@
+//! Makes a dropped milestone again from the log, so that this node can prove any seal that it has named (T9).
+//!
+//! That takes a replay of the log, which any peer can ask for. So a page replays for at most a tenth of the time.
+
+use crate::{
+    api::request::Failure,
+    id::Id,
+    node::{Node, log::replay, sentence},
+    time::Tick,
+};
+
+/// The pause after a replay, as a multiple of its duration (choice).
+const REST_FACTOR: u32 = 10;
+
+/// The state of the replays of one page.
+#[derive(Default)]
+pub(crate) struct Recall {
+    /// The height of the seal that is wanted.
+    wanted: Option<u64>,
+    /// Requests before this time are ignored. Their senders ask again.
+    rests_until: Tick,
+}
+
+/// Notes that the proof of the seal at this height is wanted, if its milestone was dropped.
+pub(crate) fn want(node: &Node, page: &Id, height: u64) {
+    let mut state = node.state();
+    let Some(held) = state.pages.get_mut(page) else { return };
+
+    let is_dropped = held.certificates.as_ref().is_some_and(|ladder| ladder.has_dropped(height));
+    if is_dropped && held.recall.wanted.is_none() && held.recall.rests_until <= node.tick() {
+        held.recall.wanted = Some(height);
+        node.notify_change(page);
+    }
+}
+
+pub(crate) fn wanted(node: &Node, page: &Id) -> Option<u64> {
+    node.state().pages.get(page)?.recall.wanted
+}
+
+/// Makes the wanted milestone. Blocks for as long as the replay takes.
+pub(crate) fn run(node: &Node, page: &Id) {
+    let Some(height) = wanted(node, page) else { return };
+
+    let started = node.tick();
+    if let Err(failure) = add_milestone(node, page, height) {
+        tracing::warn!(%page, height, %failure, "an earlier known seal cannot be proved");
+    }
+
+    let now = node.tick();
+    let rests_until = now + now.since(started) * REST_FACTOR;
+    node.state().update(page, |held| held.recall = Recall { wanted: None, rests_until });
+}
+
+fn add_milestone(node: &Node, page: &Id, height: u64) -> Result<(), Failure> {
+    let mut log = node.read_whole(page).map_err(Failure::refused)?;
+    if log.cut_after(height).is_err() {
+        return Err(Failure::not_found("the log has no state at that height"));
+    }
+    let earlier = replay::reopen_taking(&mut log, &mut |_, _, _| {}).map_err(Failure::refused)?;
+    let then = earlier.page.page();
+
+    // The user may have chosen another history meanwhile.
+    let mut state = node.state();
+    let is_logged = node.store.find_in(page, &then.seal()).map_err(sentence)?.is_some();
+    state.update(page, |held| {
+        if let Some(ladder) = &mut held.certificates
+            && ladder.has_dropped(then.height())
+            && is_logged
+        {
+            *ladder = ladder.with_recalled(&earlier.ladder, then);
+        }
+    });
+    Ok(())
+}

@@ -1,0 +1,181 @@
+//! Fetches the excerpts that the heads of a ladder name, from one peer (N20).
+//!
+//! This only assembles the proofs. Their checks (T1, T9) follow, as for a ladder that came whole.
+
+use super::message::{
+    HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest, WantedExcerpt, digests, whole_excerpts,
+};
+use crate::{
+    governance::chain::{
+        ChainProof,
+        compact::{Excerpts, ProofHead},
+    },
+    id::Id,
+    limits::{ANSWER_BYTES_MAX, LADDER_MEMORY_MAX, PLAIN_LADDER_BYTES_MAX},
+    page::{
+        codec::{self, CodecRefusal},
+        entry::Rdata,
+        excerpt_parts::ExcerptFetch,
+        trie::Excerpt,
+        trie_codec::{PartsRefusal, PieceRefusal},
+    },
+    sync::LocalPage,
+};
+
+/// Why a ladder was not fetched.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum LadderFailure {
+    #[error("invalid certificate proof: {0}")]
+    Encoding(#[from] CodecRefusal),
+    #[error("a part of a certificate proof is invalid: {0}")]
+    Part(#[from] PieceRefusal),
+    /// No lie: the peer may be slow, or have a newer seal by now.
+    #[error("the peer has not sent the parts of its proof")]
+    Gone,
+    #[error("a peer's proof of the newest seal has more seats than a node fetches")]
+    TooLarge,
+}
+
+/// What the response to a request for heads leads to.
+pub(crate) enum Begun {
+    Whole(Vec<ChainProof>),
+    Parts(Box<LadderFetch>),
+}
+
+pub(crate) struct LadderFetch {
+    page: Id,
+    heads: Vec<ProofHead>,
+    /// The excerpts that the heads name.
+    digests: Vec<Id>,
+    /// The excerpts that this node had before, followed by the complete excerpts of `digests`.
+    sources: Vec<Excerpt>,
+    /// The number of sources that this node had before.
+    earlier: usize,
+    /// The next excerpt of `digests`. `None` at the end.
+    current: Option<ExcerptFetch>,
+    /// The memory of the nodes that have arrived.
+    memory: usize,
+}
+
+/// The seats of a whole copy with which a fetch begins. Empty on a small page.
+pub(crate) fn seats_of(held: &LocalPage) -> Vec<Excerpt> {
+    let roll = held.ladder.recent_roll();
+    if roll.bytes() > PLAIN_LADDER_BYTES_MAX { vec![roll] } else { Vec::new() }
+}
+
+impl LadderFetch {
+    /// Reads the response to a request for heads. `sources` are the seats that this node has.
+    pub fn begin(page: Id, response: &[u8], sources: Vec<Excerpt>) -> Result<Begun, LadderFailure> {
+        let (heads, parts) = match HeadsResponse::decode(response)? {
+            HeadsResponse::Whole(proofs) => return Ok(Begun::Whole(proofs)),
+            HeadsResponse::Heads(heads, parts) => (heads, parts),
+        };
+
+        let digests = digests(&heads);
+        let earlier = sources.len();
+        let mut fetch =
+            LadderFetch { page, heads, digests, sources, earlier, current: None, memory: 0 };
+        fetch.advance();
+
+        // The first parts were written for a node without seats.
+        if earlier == 0 {
+            fetch.take_parts(&parts)?;
+        }
+        Ok(Begun::Parts(Box::new(fetch)))
+    }
+
+    /// The number of complete excerpts.
+    fn position(&self) -> usize {
+        self.sources.len() - self.earlier
+    }
+
+    /// Goes on to the first excerpt that is not complete.
+    fn advance(&mut self) {
+        while self.current.as_ref().is_none_or(ExcerptFetch::is_complete) {
+            self.sources.extend(self.current.take().map(|complete| complete.to_excerpt()));
+
+            let Some(digest) = self.digests.get(self.position()) else { return };
+            self.current = Some(ExcerptFetch::new(*digest, &self.sources));
+        }
+    }
+
+    /// The parts to request next.
+    ///
+    /// A node without seats names the previous excerpt as the base, and the peer leaves out what is equal. The peer may lack a
+    /// node's older seats, so such a node asks for outlines, and finds the differences itself.
+    fn wanted(&self) -> Vec<WantedExcerpt> {
+        let Some(current) = &self.current else { return Vec::new() };
+        let mut whole = whole_excerpts(&self.digests, self.position());
+        let Some(first) = whole.next() else { return Vec::new() };
+
+        if self.earlier > 0 {
+            let parts = current.wanted(PARTS_MAX, &self.sources);
+            return vec![WantedExcerpt { base: Vec::new(), parts, ..first }];
+        }
+
+        let parts = current.wanted(PARTS_MAX, &[]);
+        let free = PARTS_MAX - parts.len();
+        [WantedExcerpt { parts, ..first }].into_iter().chain(whole.take(free)).collect()
+    }
+
+    /// The next request. `None` if nothing is missing.
+    pub fn request(&self) -> Option<Vec<u8>> {
+        self.current.as_ref()?;
+        Some(
+            LadderRequest::Parts(PartsRequest { page: self.page, excerpts: self.wanted() })
+                .encode(),
+        )
+    }
+
+    /// Takes the response to [`LadderFetch::request`].
+    pub fn take(&mut self, response: &[u8]) -> Result<(), LadderFailure> {
+        let parts: Vec<Rdata> = codec::decode(response, ANSWER_BYTES_MAX)?;
+        if parts.is_empty() {
+            return Err(LadderFailure::Gone);
+        }
+        self.take_parts(&parts)
+    }
+
+    fn take_parts(&mut self, parts: &[Rdata]) -> Result<(), LadderFailure> {
+        let mut parts = parts.iter();
+        for wanted in self.wanted() {
+            // An excerpt that is still incomplete cannot be the base of the next excerpt.
+            let is_next = self.digests.get(self.position()) == Some(&wanted.digest);
+            let Some(current) = self.current.as_mut().filter(|_| is_next) else { break };
+            let base = self.sources.last().filter(|_| !wanted.base.is_empty());
+
+            for (part, Rdata(bytes)) in wanted.parts.iter().zip(parts.by_ref()) {
+                let free_memory = LADDER_MEMORY_MAX - self.memory;
+                self.memory += match current.take(part, bytes, base, &self.sources, free_memory) {
+                    Err(PieceRefusal::Encoding(PartsRefusal::TooLarge(_))) => {
+                        return Err(LadderFailure::TooLarge);
+                    }
+                    taken => taken?,
+                };
+            }
+            self.advance();
+        }
+        Ok(())
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.current.is_none()
+    }
+
+    pub fn memory(&self) -> usize {
+        self.memory
+    }
+
+    /// The proofs of a complete fetch.
+    pub fn proofs(&self) -> Result<Vec<ChainProof>, LadderFailure> {
+        let excerpts = Excerpts::new(self.sources[self.earlier..].to_vec());
+        excerpts.expand(&self.heads).ok_or(LadderFailure::TooLarge)
+    }
+
+    /// What has arrived, as sources for a later fetch.
+    pub fn arrived(&self) -> Vec<Excerpt> {
+        let partial = self.current.iter().map(ExcerptFetch::to_excerpt);
+        let complete = self.sources[self.earlier..].iter().cloned();
+        complete.chain(partial).filter(|excerpt| excerpt.leaf_count() > 0).collect()
+    }
+}

@@ -1,0 +1,119 @@
+//! The two requests for a ladder in parts, and their responses (N20).
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    governance::chain::{
+        ChainProof,
+        compact::{Compact, ProofHead},
+    },
+    id::Id,
+    limits::{CHAIN_PROOF_BYTES_MAX, LADDER_RUNGS_MAX},
+    page::{
+        codec::{self, CodecRefusal, tagged},
+        entry::Rdata,
+        excerpt_parts::WantedPart,
+        trie::Path,
+    },
+};
+
+/// The parts in one request (choice: with the longest paths, it still fits the limit of a request).
+pub(super) const PARTS_MAX: usize = 400;
+/// The seals through which one ladder is requested: the old and the new known seal of a link.
+pub(in crate::sync) const HEIGHTS_MAX: usize = 2;
+
+/// The first byte of a response with heads: MessagePack's integer 1. A response with whole proofs is an array.
+const HEADS: u8 = 1;
+
+tagged! {
+    pub enum LadderRequest {
+        44 => Heads(HeadsRequest),
+        45 => Parts(PartsRequest),
+    }
+}
+
+/// A request for the ladder above a height.
+#[derive(Serialize, Deserialize)]
+pub struct HeadsRequest {
+    pub page: Id,
+    pub above: u64,
+    /// The heights of seals that the ladder has to pass through.
+    pub through: Vec<u64>,
+    /// Whether the requester has seats of the page, and so wants no parts with the heads.
+    pub has_seats: bool,
+}
+
+/// A request for parts. The response has the first parts in order, as many as fit and are there.
+#[derive(Serialize, Deserialize)]
+pub struct PartsRequest {
+    pub page: Id,
+    pub excerpts: Vec<WantedExcerpt>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct WantedExcerpt {
+    pub digest: Id,
+    /// None or one: an excerpt that the requester has when it reads these parts.
+    pub base: Vec<Id>,
+    pub parts: Vec<WantedPart>,
+}
+
+/// The response to a [`HeadsRequest`].
+pub(super) enum HeadsResponse {
+    /// A small ladder.
+    Whole(Vec<ChainProof>),
+    /// The heads, and the first parts of their excerpts.
+    Heads(Vec<ProofHead>, Vec<Rdata>),
+}
+
+impl LadderRequest {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        codec::encode(self)
+    }
+}
+
+impl HeadsResponse {
+    pub(super) fn encode_heads(heads: &[ProofHead], parts: &[Rdata]) -> Vec<u8> {
+        [&[HEADS], &codec::encode(&(heads, parts))[..]].concat()
+    }
+
+    pub(super) fn decode(response: &[u8]) -> Result<HeadsResponse, CodecRefusal> {
+        let too_long = || CodecRefusal::Shape("the ladder has too many proofs".to_owned());
+
+        if let [HEADS, rest @ ..] = response {
+            let (heads, parts): (Vec<ProofHead>, _) = codec::decode(rest, CHAIN_PROOF_BYTES_MAX)?;
+            let is_bounded = heads.len() <= LADDER_RUNGS_MAX;
+            return is_bounded.then_some(HeadsResponse::Heads(heads, parts)).ok_or_else(too_long);
+        }
+
+        let items: Vec<Rdata> = codec::decode(response, response.len())?;
+        if items.len() > LADDER_RUNGS_MAX {
+            return Err(too_long());
+        }
+        decode_proofs(&items).map(HeadsResponse::Whole)
+    }
+}
+
+pub(crate) fn decode_proofs(items: &[Rdata]) -> Result<Vec<ChainProof>, CodecRefusal> {
+    items.iter().map(|item| ChainProof::decode(&item.0)).collect()
+}
+
+/// The digests of the excerpts that heads name, each once, in the order in which they are fetched.
+pub(super) fn digests(heads: &[ProofHead]) -> Vec<Id> {
+    let mut seen = BTreeSet::new();
+    heads.iter().flat_map(Compact::excerpts).copied().filter(|it| seen.insert(*it)).collect()
+}
+
+/// Wants the whole excerpts from a position on, each with the previous excerpt as its base.
+pub(super) fn whole_excerpts(digests: &[Id], from: usize) -> impl Iterator<Item = WantedExcerpt> {
+    (from..digests.len()).map(|position| {
+        let digest = digests[position];
+        WantedExcerpt {
+            digest,
+            base: digests[..position].last().copied().into_iter().collect(),
+            parts: vec![WantedPart { path: Path::ROOT, digest, is_outline: false }],
+        }
+    })
+}

@@ -1,0 +1,128 @@
+//! Answers the requests for a ladder, in parts or whole (N20, T1, T9).
+
+use super::message::{
+    HEIGHTS_MAX, HeadsRequest, HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest,
+    WantedExcerpt, digests, whole_excerpts,
+};
+use crate::{
+    governance::chain::compact::{Compact, CompactProof, Excerpts, ProofHead},
+    id::Id,
+    limits::{CHAIN_PROOF_BYTES_MAX, KIB, MIB, PLAIN_LADDER_BYTES_MAX, REQUEST_BYTES_MAX},
+    page::{codec, entry::Rdata, excerpt_parts::write_part, trie::Excerpt},
+    sync::{LocalPage, Replica},
+};
+
+/// The bytes of the parts that come with the heads (choice: a second peer may be asked for the heads too).
+const FIRST_PARTS_BYTES: usize = 256 * KIB;
+/// The bytes of the parts in a later response (choice: some seconds on a slow line).
+pub(crate) const PARTS_BYTES: usize = MIB;
+
+/// `None` if the request is malformed.
+pub(crate) fn respond(request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
+    match codec::decode(request, REQUEST_BYTES_MAX).ok()? {
+        LadderRequest::Heads(request) if request.through.len() > HEIGHTS_MAX => None,
+        LadderRequest::Heads(request) => Some(heads(&request, replica)),
+        LadderRequest::Parts(request) => Some(codec::encode(&parts(&request, replica))),
+    }
+}
+
+/// The ladder above a height, through the seals at these heights as far as their milestones are at hand.
+pub(in crate::sync) fn ladder_through(
+    held: &LocalPage,
+    above: u64,
+    through: &[u64],
+    replica: &dyn Replica,
+) -> Vec<CompactProof> {
+    // A light copy names the seal that it is proved from only to save bytes, which is not worth a replay.
+    for height in through.iter().filter(|height| **height > above) {
+        replica.note_wanted_seal(&held.governance.page().id(), *height);
+    }
+    held.ladder.for_peer(above, through)
+}
+
+/// The response to a request that all versions send. Half of a ladder would prove no state that this node has, so it is empty
+/// if the ladder does not fit.
+pub(in crate::sync) fn whole_ladder(
+    page: &Id,
+    above: u64,
+    through: &[u64],
+    replica: &dyn Replica,
+) -> Vec<u8> {
+    let Some(held) = replica.held(page) else { return encode_whole(&[]) };
+
+    let mut ladder = ladder_through(&held, above, through, replica);
+    // The detour through the newest milestone is only a help for the peer.
+    if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX && through.is_empty() {
+        ladder = held.ladder.compact_above(above);
+    }
+    if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX {
+        tracing::debug!(page = %page.short(), "the proofs are too large for a peer before version 0.8");
+        ladder.clear();
+    }
+    encode_whole(&ladder)
+}
+
+pub(in crate::sync) fn expanded_bytes(ladder: &[CompactProof]) -> usize {
+    ladder.iter().map(CompactProof::expanded_bytes).fold(0, usize::saturating_add)
+}
+
+fn encode_whole(ladder: &[CompactProof]) -> Vec<u8> {
+    let items: Vec<Rdata> = ladder.iter().map(|it| Rdata(it.plain().encode().into())).collect();
+    codec::encode(&items)
+}
+
+fn heads(request: &HeadsRequest, replica: &dyn Replica) -> Vec<u8> {
+    let held = replica.held(&request.page);
+    let ladder = held.map(|held| ladder_through(&held, request.above, &request.through, replica));
+    let ladder = ladder.unwrap_or_default();
+
+    if expanded_bytes(&ladder) <= PLAIN_LADDER_BYTES_MAX {
+        return encode_whole(&ladder);
+    }
+    encode_heads(&ladder, request.has_seats)
+}
+
+pub(in crate::sync) fn encode_heads(ladder: &[CompactProof], has_seats: bool) -> Vec<u8> {
+    let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::head).collect();
+
+    let mut parts = Vec::new();
+    if !has_seats {
+        let wanted: Vec<WantedExcerpt> =
+            whole_excerpts(&digests(&heads), 0).take(PARTS_MAX).collect();
+        let excerpts: Vec<Excerpt> = ladder.iter().flat_map(Compact::excerpts).cloned().collect();
+        parts = write_parts(&wanted, excerpts, FIRST_PARTS_BYTES);
+    }
+    HeadsResponse::encode_heads(&heads, &parts)
+}
+
+fn parts(request: &PartsRequest, replica: &dyn Replica) -> Vec<Rdata> {
+    let excerpts = replica.held(&request.page).map(|held| held.ladder.excerpts());
+    write_parts(&request.excerpts, excerpts.unwrap_or_default(), PARTS_BYTES)
+}
+
+/// The wanted parts in order, up to the first part that is missing or fills the response. The newest excerpt is the last.
+pub(in crate::sync) fn write_parts(
+    wanted: &[WantedExcerpt],
+    excerpts: Vec<Excerpt>,
+    mut free_bytes: usize,
+) -> Vec<Rdata> {
+    let Some(newest) = excerpts.last().cloned() else { return Vec::new() };
+    let excerpts = Excerpts::new(excerpts);
+
+    let mut written = Vec::new();
+    for WantedExcerpt { digest, base, parts } in wanted {
+        // A seal may have replaced the excerpt. The newest excerpt then still has most of its parts.
+        let excerpt = excerpts.get(digest).unwrap_or(&newest);
+        let base = base.first().and_then(|digest| excerpts.get(digest));
+
+        for part in parts {
+            let has_space = free_bytes > 0 && written.len() < PARTS_MAX;
+            let bytes = has_space.then(|| write_part(excerpt, part, base, free_bytes)).flatten();
+            let Some(bytes) = bytes else { return written };
+
+            free_bytes = free_bytes.saturating_sub(bytes.len());
+            written.push(Rdata(bytes.into()));
+        }
+    }
+    written
+}
