@@ -9,6 +9,7 @@ pub mod export;
 pub(crate) mod file_format;
 pub mod follow;
 pub mod forget;
+pub(crate) mod founders;
 pub mod history;
 pub mod integrity;
 pub mod invite;

@@ -1,6 +1,9 @@
 //! `djdns page create`: founds a page.
 
-use std::path::PathBuf;
+use std::{
+    collections::HashSet,
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
 use serde::Serialize;
@@ -10,13 +13,17 @@ use crate::{
     cli::{
         args::{self, Author},
         context::Context,
-        output, zone,
+        input,
+        output::{self, clean},
+        zone,
     },
     client::{
         ClientError, CreatedPage, NewPage, Result, ZoneFile,
-        pages::{lookup, survival::Survival},
+        input::Limit,
+        pages::{founders, lookup, survival::Survival},
         participant, signing,
     },
+    demo,
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
@@ -39,15 +46,18 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns page create friends.ct --participant alice --participant \
                   bob=2\n  djdns page create friends.ct --participant alice --zone friends.zone \
-                  --parent ct --as alice"
+                  --parent ct --as alice\n  djdns page create ourtown --participants members.csv"
 )]
 pub struct Create {
     /// The page's name
     #[arg(value_parser = args::name)]
     name: Name,
     /// A participant's key, and its power, the weight of its vote [default: 1]; may be repeated
-    #[arg(long, value_name = "KEY[=POWER]", required = true, value_parser = args::key_and_power)]
+    #[arg(long, value_name = "KEY[=POWER]", required_unless_present = "participants", value_parser = args::key_and_power)]
     participant: Vec<(String, u32)>,
+    /// A file with a KEY[=POWER] on each line, or a CSV file with keys and a column `power`; `-` is standard input
+    #[arg(long, value_name = "FILE")]
+    participants: Option<PathBuf>,
     /// The first contents: a zone file (RFC 1035); `-` is standard input
     #[arg(long, value_name = "FILE")]
     zone: Option<PathBuf>,
@@ -85,6 +95,9 @@ impl Create {
         let mut new = NewPage::new(self.name.clone());
         new.parameters = parameters(&self.param)?;
         new.participants = participants(context, &self.participant)?;
+        if let Some(file) = &self.participants {
+            new.participants.extend(read_founders(context, file)?);
+        }
         if let Some(file) = &self.zone {
             new.zone = Some(ZoneFile::new(file, zone::read(file)?));
         }
@@ -134,9 +147,10 @@ fn parameters(given: &[(String, String)]) -> Result<Parameters> {
 
 fn participants(context: &mut Context, given: &[(String, u32)]) -> Result<Vec<(PublicKey, u32)>> {
     let mut participants: Vec<(PublicKey, u32)> = Vec::new();
+    let mut seen = HashSet::new();
     for (key, power) in given {
         let public = signing::key_named(context, key)?;
-        if participants.iter().any(|(other, _)| *other == public) {
+        if !seen.insert(public) {
             return Err(ClientError::invalid(format!(
                 "`{key}` is named twice. Name it once, as KEY=POWER"
             )));
@@ -148,6 +162,29 @@ fn participants(context: &mut Context, given: &[(String, u32)]) -> Result<Vec<(P
         participants.push((public, *power));
     }
     Ok(participants)
+}
+
+/// The bytes of a file of founders (choice: a million rows with a key, a power and some other columns).
+const FOUNDERS_BYTES_MAX: u64 = 256 << 20;
+
+fn read_founders(context: &Context, file: &Path) -> Result<Vec<(PublicKey, u32)>> {
+    let limit = Limit {
+        bytes: FOUNDERS_BYTES_MAX,
+        of: "a list of participants",
+        remedy: "Keep only the columns of keys and powers",
+    };
+    let founders = founders::read(&input::read(file, limit)?).map_err(|refusal| {
+        ClientError::invalid(format!("nothing was founded: {}", clean(&refusal.to_string())))
+    })?;
+
+    for (name, key) in demo::people() {
+        if founders.iter().any(|(founder, _)| *founder == key) {
+            context.note(format!(
+                "warning: the key of `{name}` is public, so anyone can vote with it"
+            ));
+        }
+    }
+    Ok(founders)
 }
 
 /// Proposes the link in the parent page, or prints the command for it.
