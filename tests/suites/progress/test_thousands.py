@@ -1,0 +1,50 @@
+"""A page of 3,000 members has hosts, a whole reader and a light reader of this version and of version 0.7.
+
+Without DJDNS_RELEASED=PROGRAM, all machines have this version.
+"""
+
+import lab
+from members import RELEASED
+from moderated import PAGE, PATIENCE, Node, Town, settle
+
+MEMBERS = 3000
+
+
+class Thousands(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        # Each version has too few seats for a quorum of its own.
+        cls.town = Town(MEMBERS, [None, RELEASED, RELEASED])
+        cls.readers = []
+
+    def add_reader(self, name, host, *flags, program=None):
+        reader = Node(name, program=program)
+        reader.meet(host)
+        reader.run("page", "join", PAGE, self.town.id, *flags, timeout=PATIENCE)
+        reader.wait_for_final("www", "192.0.2.2")
+        self.readers.append(reader)
+
+    def test_both_versions_seal_together(self):
+        self.town.make_first_seal()
+        self.town.set_name("www", "192.0.2.2", self.town.voters())
+        self.town.admit(self.town.voters())
+
+    def test_readers_fetch_from_either_version(self):
+        new, old = self.town.hosts[:2]
+        self.add_reader("light", new, "--light")
+        self.add_reader("whole", old)
+        self.add_reader("old-light", new, "--light", program=RELEASED)
+        self.add_reader("old-whole", new, program=RELEASED)
+
+    def test_all_readers_follow_a_seal(self):
+        self.town.set_name("www", "192.0.2.3", self.town.voters())
+        for reader in self.readers:
+            reader.wait_for_final("www", "192.0.2.3")
+
+    def test_every_member_has_a_name(self):
+        settle(self.town.hosts)
+        listed = self.town.hosts[0].run("people", self.town.id, timeout=PATIENCE)
+        self.assertEqual([n for n in range(MEMBERS) if f"member{n} " not in listed], [0])
+
+
+lab.main()
