@@ -266,6 +266,14 @@ impl CatchUp {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) -> Option<Vec<Rdata>> {
+        // The first response counts. Every response with a very large seal is late, so waiting for the newest request never ends.
+        if items.as_ref().is_some_and(|items| !items.is_empty())
+            && let Some(batch) = self.batch.as_mut().filter(|it| it.awaits(&it.peer, above))
+            && self.overtaken.remove(peer)
+        {
+            self.overtaken.insert(std::mem::replace(&mut batch.peer, *peer));
+        }
+
         let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits(peer, above)) else {
             let is_overtaken = self.overtaken.remove(peer);
             let is_evidence = page.standing().is_some_and(|ours| above.height < ours.height);

@@ -474,6 +474,25 @@ fn seals_and_statements_arrive_despite_a_silent_peer() {
     no_lies(&town);
 }
 
+#[test]
+fn seals_arrive_although_every_response_is_late() {
+    let page = page(3);
+    let id = page.page().id();
+    let mut ahead = town(1, 15, &page);
+    seal_often(&mut ahead, &page, 3);
+
+    let mut town = one_is_silent(16, &page);
+    town.houses[1].lie = None;
+    for from in [1, 2] {
+        town.houses[from].lag = 5000;
+        town.houses[from].shelf.copy(&ahead.houses[0].shelf, &id);
+        town.input(from, Input::Changed { page: id });
+    }
+
+    town.until(30_000, |town| is_equal(town, &page));
+    no_lies(&town);
+}
+
 /// N4 accepts: a notice that was dropped by either side. Its content arrives within seconds.
 #[test]
 fn dropped_notices_are_repaired_soon() {
