@@ -60,7 +60,7 @@ fn want_listed(
         return;
     }
     for record in records {
-        if !want_list.on_sealed(peer, listed(&record.contents), page, replica) {
+        if !want_list.on_named(peer, listed(&record.contents), page, replica) {
             break;
         }
         if let Some(future_seal) = future_seal(peer, page) {

@@ -29,7 +29,7 @@ use super::{
     small_page::SmallPage,
     snapshot::SnapshotSync,
     stall::StallWatch,
-    want_list::WantList,
+    want_list::{WantList, ballot_targets},
 };
 use crate::{
     governance::{covered::is_covered, seal::SealRecord},
@@ -487,7 +487,7 @@ impl Page {
         let Some((peer, state)) = unasked else { return };
         state.asked_for_missing = Some(hash);
         let peer = *peer;
-        self.want_list.on_sealed(&peer, missing.iter(), &self.context, replica);
+        self.want_list.on_named(&peer, missing.iter(), &self.context, replica);
     }
 
     /// Requests deferred statements again, when their time has come: they may have waited for another statement.
@@ -738,7 +738,9 @@ impl Page {
         // Covered operations count only with their seal, which may have been applied meanwhile.
         rest.retain(|(_, bytes)| !(asked.is_for_seal() && is_covered(bytes)));
         if !rest.is_empty() {
+            let targets = ballot_targets(&rest);
             self.admit(peer, rest, manager, replica);
+            self.want_list.on_named(peer, targets.iter(), &self.context, replica);
         }
         if !is_answer {
             self.context.timed_out(peer, manager);

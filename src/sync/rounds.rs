@@ -51,7 +51,7 @@ pub fn run(
     let lacking = replica.round_lacking(&page.id);
     if !lacking.is_empty() {
         for peer in &at_same_seal {
-            want_list.on_sealed(peer, lacking.iter(), page, replica);
+            want_list.on_named(peer, lacking.iter(), page, replica);
         }
     }
 

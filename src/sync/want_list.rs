@@ -14,9 +14,12 @@ use super::{
     seals::operations_of,
 };
 use crate::{
-    id::Id, key::PublicKey, limits::*, page::entry::Rdata, time::Tick,
-    util::collect::CollectTree as _,
+    governance::statement::Statement, id::Id, key::PublicKey, limits::*, page::entry::Rdata,
+    time::Tick, util::collect::CollectTree as _,
 };
+
+/// The statements in a response from which the list may have been too short (choice: more than a club's votes).
+const LARGE_RESPONSE_STATEMENTS: usize = 32;
 
 /// The statements that one page lacks, and the peers that have them.
 #[derive(Default)]
@@ -152,9 +155,9 @@ impl WantList {
         }
     }
 
-    /// Adds what a seal of a peer lists, which the peer may have dropped since. Returns whether there was space
+    /// Adds what a seal or a ballot of a peer names, which the peer may have dropped since. Returns whether there was space
     /// for all of it.
-    pub fn on_sealed<'a>(
+    pub fn on_named<'a>(
         &mut self,
         peer: &PublicKey,
         ids: impl Iterator<Item = &'a Id>,
@@ -358,6 +361,23 @@ impl WantList {
             self.move_share(before, after);
         }
     }
+}
+
+/// The operations and batches that the ballots in a large response name.
+///
+/// Ballots count only once their operation is here. Thousands of ballots fill the list in every comparison, so that the
+/// operation itself may never get a row.
+pub fn ballot_targets(statements: &[(Id, Vec<u8>)]) -> BTreeSet<Id> {
+    let mut targets = BTreeSet::new();
+    if statements.len() < LARGE_RESPONSE_STATEMENTS {
+        return targets;
+    }
+
+    for statement in statements.iter().filter_map(|(_, bytes)| Statement::reopen(bytes).ok()) {
+        let rows = statement.as_ballot().into_iter().flat_map(|ballot| &ballot.rows);
+        targets.extend(rows.map(|(target, _)| *target));
+    }
+    targets
 }
 
 /// The requested statements in a response, with their ids. Any other item counts as a lie of the peer.

@@ -41,6 +41,9 @@ class Thousands(lab.Test):
         for reader in self.readers:
             reader.wait_for_final("www", "192.0.2.3")
 
+    def test_a_proposal_arrives_among_thousands_of_ballots(self):
+        self.town.set_name("www", "192.0.2.4", self.town.members[:MEMBERS])
+
     def test_every_member_has_a_name(self):
         settle(self.town.hosts)
         listed = self.town.hosts[0].run("people", self.town.id, timeout=PATIENCE)
