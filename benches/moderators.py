@@ -141,7 +141,7 @@ def measure_founded(members: int) -> None:
     town = Town(members)
     voters = town.voters()
 
-    with host_cost("the file of founders and presences, and the first seal", town):
+    with host_cost("all presences, and the first seal", town):
         town.make_first_seal()
     with host_cost(f"a name, with {len(voters):,} ballots", town):
         town.set_name("www", "192.0.2.2", voters)

@@ -181,7 +181,7 @@ pub struct Governance {
     presences: OrdMap<PublicKey, Statement>,
     /// The power that each node may sign for, by sealed and newer presences.
     seating: Seating,
-    seat_table: seat_table::SeatTableCell,
+    seat_cache: std::sync::Arc<seat_table::SeatCache>,
     /// When absences end, in seal time, with their participants.
     ends: OrdSet<(u64, PublicKey)>,
     lending: Lending,

@@ -80,7 +80,7 @@ impl Governance {
             sealed_presences,
             presences: OrdMap::new(),
             seating: Seating::default(),
-            seat_table: Arc::default(),
+            seat_cache: Arc::default(),
             ends: OrdSet::new(),
             lending: Lending::new(Arc::new([])),
             evidence: OrdMap::new(),
@@ -183,7 +183,7 @@ impl Governance {
 
     /// Moves a participant's power from the nodes named `before` to those named by its presences.
     pub(super) fn reseat(&mut self, author: &PublicKey, before: [Option<PublicKey>; 2]) {
-        self.seat_table = Arc::default();
+        self.seat_cache = Arc::default();
 
         let Some(power) = self.page.roster().power(author).map(u64::from) else { return };
         self.seating.leave(before, power);

@@ -26,6 +26,7 @@ impl Governance {
         next.page = page;
         next.past.seal(next.page.head());
         if is_new_order {
+            next.seat_cache = Default::default();
             next.past.note_order(&self.page, &next.page);
         }
         let mut ending = next.end_operations(listed);

@@ -72,7 +72,7 @@ impl Governance {
             newest_ballot: _,
             evidence: _,
             apart: _,
-            seat_table: _,
+            seat_cache: _,
             // The node reads them from the log.
             arrivals: _,
             operations,

@@ -43,7 +43,14 @@ pub(crate) fn founder<K>(roster: impl IntoIterator<Item = (K, u32)>) -> Option<(
 impl Governance {
     /// The founder and the number of expected friends, while the page is being founded.
     pub(crate) fn founder(&self) -> Option<(PublicKey, u32)> {
-        founder(self.page.roster().iter()).map(|(key, friends)| (*key, friends))
+        // All other participants have the power 1, so the total rules out most pages without a search.
+        let roster = self.page.roster();
+        let power = roster.total() + 1 - roster.len() as u64;
+        if !(u64::from(founder_power(1))..=u64::from(founder_power(FRIENDS_MAX))).contains(&power) {
+            return None;
+        }
+
+        founder(roster.iter()).map(|(key, friends)| (*key, friends))
     }
 
     /// Whether the founder has approved an operation. True on a page that is not being founded.

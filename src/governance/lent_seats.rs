@@ -127,8 +127,12 @@ impl Governance {
 
     /// [`Governance::speakers`] with the lent seats last, so that the first seat of a node is its owner's.
     pub(crate) fn speakers_owners_first(&self) -> impl Iterator<Item = Speaker<'_>> {
-        let own = self.speakers().filter(|speaker| !self.is_seat_lent(&speaker.participant));
-        own.chain(self.speakers().filter(|speaker| self.is_seat_lent(&speaker.participant)))
+        let speakers = |is_lent: bool| {
+            let rows = self.seat_table().rows().iter();
+            let rows = rows.filter(move |row| row.chosen.is_some_and(|(_, lent)| lent) == is_lent);
+            rows.filter_map(|row| self.speaker(&row.member))
+        };
+        speakers(false).chain(speakers(true))
     }
 
     /// The seats of each node. A seat that is moving counts for both nodes.

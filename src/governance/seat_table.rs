@@ -5,10 +5,13 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, OnceLock},
+    sync::OnceLock,
 };
 
-use super::{Governance, lent_seats::NodeSeats, presence::Presence, statement::Statement};
+use super::{
+    Governance, lent_seats::NodeSeats, presence::Presence, statement::Statement,
+    successors::Endorsed,
+};
 use crate::{
     key::{PublicKey, RawKey},
     page::genesis::Roster,
@@ -16,8 +19,13 @@ use crate::{
     util::sort::Order as _,
 };
 
-/// The table of a page, once it is made. Clones of the page share it.
-pub(super) type SeatTableCell = Arc<OnceLock<SeatTable>>;
+/// What has been derived from the present seats of a page. Clones of the page share it.
+#[derive(Default)]
+pub(super) struct SeatCache {
+    table: OnceLock<SeatTable>,
+    /// They are needed after every change of the page, so they do not wait for the table.
+    pub successors: OnceLock<Vec<Endorsed>>,
+}
 
 #[derive(Default)]
 pub(crate) struct SeatTable {
@@ -45,6 +53,8 @@ pub(crate) struct SeatRow {
     pub speaker: Option<(PublicKey, bool)>,
     /// The node in her newest presence, and whether that node has the seat as a loan.
     pub chosen: Option<(PublicKey, bool)>,
+    /// The name that she gives herself.
+    pub name: Option<Box<str>>,
     /// When she signed her newest presence, by her own clock.
     pub signed_at: Timestamp,
     /// Her own sealing node, and her further machines. The keys of further machines are unchecked.
@@ -53,7 +63,7 @@ pub(crate) struct SeatRow {
 
 impl Governance {
     pub(crate) fn seat_table(&self) -> &SeatTable {
-        self.seat_table.get_or_init(|| SeatTable::new(self))
+        self.seat_cache.table.get_or_init(|| SeatTable::new(self))
     }
 
     /// The power of the seats in `roster` that each node speaks for. `roster` differs little from the sealed roster.
@@ -148,7 +158,8 @@ impl SeatTable {
 
         let further = further.iter().copied().map(PublicKey::admitted_before);
         let machines = chosen.and_then(own).into_iter().chain(further).collect();
-        self.rows.push(SeatRow { member, power, speaker, chosen, signed_at, machines });
+        let name = newest.and_then(Presence::name).map(Box::from);
+        self.rows.push(SeatRow { member, power, speaker, chosen, name, signed_at, machines });
     }
 
     /// In the order of the roster.

@@ -95,6 +95,10 @@ pub(crate) struct Endorsed {
 impl Governance {
     /// The endorsed successors of this page, the most power first.
     pub(crate) fn successors(&self) -> Vec<Endorsed> {
+        self.seat_cache.successors.get_or_init(|| self.count_endorsements()).clone()
+    }
+
+    fn count_endorsements(&self) -> Vec<Endorsed> {
         let mut by_page: BTreeMap<Id, Endorsed> = BTreeMap::new();
         for statement in self.presences() {
             let Some(page) = statement.as_presence().and_then(Presence::successor) else {

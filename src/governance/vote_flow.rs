@@ -44,6 +44,15 @@ impl Governance {
         self.lending.lenders().map(|(position, _)| self.key_at(position))
     }
 
+    /// The participants who lend a part of their votes directly to a delegate.
+    pub(crate) fn lenders_to(&self, delegate: &PublicKey) -> impl Iterator<Item = PublicKey> {
+        let position = self.position(delegate);
+        let lenders = self.lending.lenders();
+        let own =
+            lenders.filter(move |(_, rows)| rows.shares(0).any(|(to, _)| Some(to) == position));
+        own.map(|(lender, _)| self.key_at(lender))
+    }
+
     /// When a participant last signed a ballot, by her own clock.
     pub(crate) fn last_voted(&self, key: &PublicKey) -> Timestamp {
         let ballot = self.newest_ballot.get(key).and_then(Statement::as_ballot);

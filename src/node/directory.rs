@@ -116,7 +116,7 @@ impl Node {
 }
 
 /// The names that the participants of a page give themselves there.
-pub(crate) fn chosen_names(page: &Governance) -> Vec<(RawKey, String)> {
+fn chosen_names(page: &Governance) -> Vec<(RawKey, String)> {
     let presences = page.presences().filter_map(Statement::as_presence);
     presences.filter_map(|it| Some((it.participant, it.name()?.to_owned()))).collect()
 }

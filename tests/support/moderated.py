@@ -140,22 +140,19 @@ class Town(Moderators):
         programs = [*programs, *[None] * HOSTS]
         self.hosts = [Node(f"host{n}", self.members[n], program=programs[n]) for n in range(HOSTS)]
 
-    def keep(self, node):
-        node.carry(self.history.bundle())
-        node.run("page", "join", PAGE, self.id, timeout=PATIENCE)
-
     def make_first_seal(self):
-        """Gives each host the founders and their presences, and waits for the first seal."""
-        popular.each(self.keep, self.hosts, at_once=2)
+        """Gives the first host the founders and their presences, and waits for the first seal."""
+        self.hosts[0].carry(self.history.bundle())
         for position, host in enumerate(self.hosts):
             for earlier in self.hosts[:position]:
                 host.meet(earlier)
+            host.run("page", "join", PAGE, self.id, timeout=PATIENCE)
 
         for host in self.hosts:
-            lab.wait_for(lambda host=host: self.summary(host)["height"], f"the first seal at {host.name}", PATIENCE, pause=2)
+            lab.wait_for(lambda host=host: self.height_at(host), f"the first seal at {host.name}", PATIENCE, pause=2)
 
-    def summary(self, node):
-        return next(row for row in node.json("page", "list", timeout=PATIENCE) if row["page_id"] == self.id)
+    def height_at(self, node):
+        return next((row["height"] for row in node.json("page", "list", timeout=PATIENCE) if row["page_id"] == self.id), 0)
 
     def catch_up(self):
         """Makes the hosts' newest seal the base of the next statements."""
@@ -194,4 +191,4 @@ class Town(Moderators):
         self.submit(self.history.admit(self.author, self.members[-1]), voters)
 
         for host in self.hosts:
-            lab.wait_for(lambda host=host: self.summary(host)["height"] > height, f"the admission at {host.name}", PATIENCE, pause=3)
+            lab.wait_for(lambda host=host: self.height_at(host) > height, f"the admission at {host.name}", PATIENCE, pause=3)

@@ -20,7 +20,9 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         survey.own.iter().filter(|page| page.is_named(&key) && !page.page().is_demonstration())
     {
         // A presence lists the machines on which the participant's key was used.
-        let presences = page.presences().filter_map(Statement::as_presence);
+        let members = page.members_with_machine(&key);
+        let presences =
+            members.iter().filter_map(|it| page.presence(it)).filter_map(Statement::as_presence);
         let own = presences.filter(|presence| {
             presence.own_node() == Some(key) && MachineList::of(presence).get(&key.raw()).is_some()
         });

@@ -9,7 +9,7 @@ use crate::{
     governance::Governance,
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
-    node::{Node, directory::chosen_names, petitions::inbox},
+    node::{Node, petitions::inbox},
     util::folding::lookalike,
 };
 
@@ -44,9 +44,10 @@ pub fn names(node: &Node) -> Vec<(String, String)> {
     for page in node.pages_without_unchosen_successors() {
         former.extend(former_names(node, &page));
 
-        // The key of a presence was checked with its signature.
-        let named = chosen_names(&page).into_iter();
-        names.extend(named.map(|(key, name)| (PublicKey::admitted_before(key).to_string(), name)));
+        let rows = page.seat_table().rows().iter();
+        names.extend(
+            rows.filter_map(|row| Some((row.member.to_string(), row.name.as_deref()?.to_owned()))),
+        );
         names.extend(newcomers::names(node, &page));
     }
     with_former(names, former)

@@ -178,7 +178,8 @@ impl<'p> PageFlows<'p> {
             let id = self.page.presence(&lender)?.id();
             Some((loan.sequence, Received { lender, id, share: *share }))
         };
-        let mut loans: Vec<(u64, Received)> = self.page.lenders().filter_map(received).collect();
+        let mut loans: Vec<(u64, Received)> =
+            self.page.lenders_to(delegate).filter_map(received).collect();
         if loans.is_empty() {
             return None;
         }
