@@ -9,7 +9,7 @@ A whole and a light reader reach the page by a link with a known seal. All daemo
 whole reader has no light copies.
 
 Seconds are processor time, and a command's seconds include those of its daemon. The measured host gets all statements from its peers.
-Bytes are IP packets in both directions. A seal's list of ids is part of the window, and is reported beside a new reader's bytes.
+Bytes are IP packets in both directions. The bytes of messages come from a reader's log.
 
 Everything runs in network namespaces without a route out. This needs root, nftables, python3-libtorrent, python3-cryptography
 and python3-msgpack. With 100,000 members it needs about 16 GB of memory.
@@ -18,6 +18,7 @@ and python3-msgpack. With 100,000 members it needs about 16 GB of memory.
 import contextlib
 import pathlib
 import random
+import re
 import resource
 import sys
 import time
@@ -35,7 +36,8 @@ OPEN_CHANGES = 64
 GROWN_MEMBERS = 300
 # A fifth of the members leave in each of five years.
 GROWN_DEPARTURES = 300
-LISTED_ID_BYTES = 34
+WINDOW_TAG = 5
+RESPONSE = re.compile(r"tag=(\d+) sent=(\d+) received=(\d+)")
 SEAT_TAGS = (b"\1", b"\3")
 
 
@@ -69,13 +71,24 @@ def host_cost(what: str, town: Town) -> Iterator[None]:
 
 def new_reader(name: str, host: Node, parent: History, settings: str = "") -> tuple[Node, int]:
     """A reader who has her first name, and her bytes for it."""
-    reader = Node(name, settings=settings)
+    reader = Node(name, settings=settings, log="info,djdns::peers::driver=trace")
     reader.meet(host)
     reader.run("page", "join", PARENT, parent.id.hex())
     before = reader.interface_bytes()
 
     lab.wait_for(lambda: reader.resolve(f"www.{PAGE}")[0], f"the first name at {name}", PATIENCE, pause=0.5)
     return reader, reader.interface_bytes() - before
+
+
+def message_bytes(reader: Node) -> tuple[int, int]:
+    """The bytes of a reader's requests and responses: without the window, and for the window."""
+    rest, window = 0, 0
+    for tag, sent, received in RESPONSE.findall(reader.log.read_text()):
+        if int(tag) == WINDOW_TAG:
+            window += int(sent) + int(received)
+        else:
+            rest += int(sent) + int(received)
+    return rest, window
 
 
 def publish_link(page: Moderators, hosts: list[Node]) -> History:
@@ -86,12 +99,12 @@ def publish_link(page: Moderators, hosts: list[Node]) -> History:
     return parent
 
 
-def measure_readers(town: Town, listed_ids: int) -> None:
+def measure_readers(town: Town) -> None:
     parent = publish_link(town, town.hosts)
 
     whole, count = new_reader("whole", town.hosts[0], parent, "peers.light-copies = false\n")
     report("a whole reader's first name", f"{megabytes(count)}, {whole.peak_memory() >> 20} MiB of memory")
-    report("  of these bytes, the window has at most", megabytes(listed_ids * LISTED_ID_BYTES))
+    report("  messages for the window", megabytes(message_bytes(whole)[1]))
 
     light, count = new_reader("light", town.hosts[0], parent)
     report("the first name of a reader who may keep a light copy", f"{megabytes(count)}, {light.peak_memory() >> 20} MiB of memory")
@@ -148,7 +161,7 @@ def measure_founded(members: int) -> None:
     with host_cost("an admission, with the same ballots", town):
         town.admit(voters)
 
-    measure_readers(town, members + 2 * len(voters))
+    measure_readers(town)
     measure_commands(town)
 
     crowd = town.voters(members * 7 // 10)
@@ -200,19 +213,19 @@ def measure_grown() -> None:
     host.carry(page.history.bundle())
     host.run("page", "join", PAGE, page.id)
     parent = publish_link(page, [host])
-    _, count = new_reader("newcomer", host, parent, "peers.light-copies = false\n")
+    reader, count = new_reader("newcomer", host, parent, "peers.light-copies = false\n")
+    proof_bytes, window_bytes = message_bytes(reader)
 
-    # A snapshot has the proofs and the window that a reader gets.
-    host.run("page", "export", page.id, "--format", "snapshot", "-o", "snapshot")
-    records = histories.read_bundle((host.folder / "snapshot").read_bytes())
-    proofs, window = histories.unpack(b"".join(data[8:] for kind, data in records if kind == histories.PASSAGE))
+    # Her snapshot has the proofs that she has fetched.
+    reader.run("page", "export", page.id, "--format", "snapshot", "-o", "snapshot")
+    records = histories.read_bundle((reader.folder / "snapshot").read_bytes())
+    proofs, _ = histories.unpack(b"".join(data[8:] for kind, data in records if kind == histories.PASSAGE))
     seat_bytes = sum(map(len, set(seats_in(proofs))))
-    window_bytes = len(histories.pack(window))
 
     report("a whole reader's first name", megabytes(count))
-    report("  of these bytes, the window has", megabytes(window_bytes))
+    report("  messages for the window, and other messages", f"{megabytes(window_bytes)}, {megabytes(proof_bytes)}")
     report(f"the different seats in her {len(proofs)} proofs", megabytes(seat_bytes))
-    report("her bytes without the window, for each byte of these seats", f"{(count - window_bytes) / seat_bytes:.2f}")
+    report("her other messages, for each byte of these seats", f"{proof_bytes / seat_bytes:.2f}")
 
 
 def main() -> None:

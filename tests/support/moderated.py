@@ -38,14 +38,17 @@ def did(key):
 
 
 class Node(popular.Node):
-    """A machine with the default settings. With `member` it has her key, and her machine's key."""
+    """A machine with the default settings. With `member` it has her key, and her machine's key. `log` is its log filter."""
 
-    def __init__(self, name, member=None, **options):
+    def __init__(self, name, member=None, log=None, **options):
         self.member = member
+        self.log_filter = log
         super().__init__(name, **options)
 
     def configure(self, settings):
         super().configure(settings)
+        if self.log_filter:
+            self.environment["DJDNS_LOG"] = self.log_filter
         if not self.member:
             return
 
