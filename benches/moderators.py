@@ -179,7 +179,7 @@ def grown_page() -> Moderators:
     history = page.history
     history.seal(*map(page.presence, range(DELEGATES)))
 
-    present = []
+    present: list[Key] = []
     chance = random.Random(1)
     for number in range(DELEGATES, GROWN_MEMBERS + GROWN_DEPARTURES):
         if number >= GROWN_MEMBERS:

@@ -63,7 +63,7 @@ pub mod seal;
 mod seal_budget;
 pub(crate) mod seal_date;
 pub mod sealing;
-pub(crate) mod seat_table;
+mod seat_table;
 mod slots;
 pub mod snapshot;
 pub mod solo;

@@ -51,7 +51,7 @@ mod future_seals;
 mod host_search;
 mod in_flight;
 pub(crate) mod introduction;
-pub(crate) mod ladder;
+mod ladder;
 pub(crate) mod last_heard;
 mod light;
 pub(crate) mod light_copy;
@@ -88,6 +88,10 @@ pub(crate) use book::{Group, WebEntries, WebSource};
 pub(crate) use dialling::{Call, NetworkFacts, Report};
 pub use engine::SyncEngine;
 pub(crate) use failure_log::FLOW_TARGET;
+pub(crate) use ladder::{
+    Begun, HeadsRequest, LadderFetch, LadderRequest, PARTS_BYTES, decode_proofs,
+    respond as respond_to_ladder, seats_of,
+};
 pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
 pub(crate) use page_lookup::Terms;
 pub(crate) use peer_state::is_due;

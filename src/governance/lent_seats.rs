@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use super::seat_table::{NodeSeats, SeatRow};
 use super::{
     Governance, Proposal, State,
     ballot::Choice,
@@ -88,18 +89,6 @@ impl Risk {
             None
         }
     }
-}
-
-/// The seats that one node may sign for.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct NodeSeats {
-    pub seats: usize,
-    pub power: u64,
-    /// The lent seats among them.
-    pub borrowed: usize,
-    pub borrowed_power: u64,
-    /// A participant whose machine the node is.
-    pub owner: Option<PublicKey>,
 }
 
 impl Governance {

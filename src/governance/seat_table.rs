@@ -8,11 +8,9 @@ use std::{
     sync::OnceLock,
 };
 
-use super::{
-    Governance, lent_seats::NodeSeats, presence::Presence, statement::Statement,
-    successors::Endorsed,
-};
+use super::{Governance, presence::Presence, statement::Statement};
 use crate::{
+    id::Id,
     key::{PublicKey, RawKey},
     page::genesis::Roster,
     time::Timestamp,
@@ -59,6 +57,28 @@ pub(crate) struct SeatRow {
     pub signed_at: Timestamp,
     /// Her own sealing node, and her further machines. The keys of further machines are unchecked.
     pub machines: Box<[PublicKey]>,
+}
+
+/// The seats that one node may sign for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct NodeSeats {
+    pub seats: usize,
+    pub power: u64,
+    /// The lent seats among them.
+    pub borrowed: usize,
+    pub borrowed_power: u64,
+    /// A participant whose machine the node is.
+    pub owner: Option<PublicKey>,
+}
+
+/// A page that participants endorse. It may be missing, and may be any page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Endorsed {
+    pub page: Id,
+    /// Sorted by key.
+    pub endorsers: Vec<PublicKey>,
+    /// The endorsers' own power on the old page. Lent votes do not count.
+    pub power: u64,
 }
 
 impl Governance {

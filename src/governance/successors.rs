@@ -4,6 +4,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
+pub(crate) use super::seat_table::Endorsed;
 use super::{Governance, presence::Presence};
 use crate::{id::Id, key::PublicKey, limits::PRESENCE_BEACONS_MAX};
 
@@ -80,16 +81,6 @@ impl Presence {
         self.beacons.push(endorsement.entry());
         self.drop_surplus_endorsement();
     }
-}
-
-/// A page that participants endorse. It may be missing, and may be any page.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Endorsed {
-    pub page: Id,
-    /// Sorted by key.
-    pub endorsers: Vec<PublicKey>,
-    /// The endorsers' own power on the old page. Lent votes do not count.
-    pub power: u64,
 }
 
 impl Governance {

@@ -130,7 +130,7 @@ impl Governance {
         self.position(key).map_or(0, |position| self.lending.carried(position))
     }
 
-    /// At most `most` of these participants, those who carry the most power first. Of equals, a lender comes last.
+    /// At most `most` of these participants, ordered by the power that they carry. Of equals, a lender comes last.
     pub(crate) fn strongest(
         &self,
         keys: impl Iterator<Item = PublicKey>,

@@ -14,10 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     participant_key, read_seat,
-    trie::{
-        DEPTH_MAX, Excerpt, Path, ProofRefusal,
-        excerpt::{ExcerptNode, branch_digest, nibbles},
-    },
+    trie::{DEPTH_MAX, Excerpt, ExcerptNode, Path, ProofRefusal, branch_digest, nibbles},
     trie_codec::{PartsRefusal, PieceRefusal, read_id, read_length, take, write_length},
 };
 use crate::{id::Id, key::PublicKey};

@@ -14,7 +14,7 @@ use crate::id::Id;
 
 mod builder;
 mod edit;
-pub(super) mod excerpt;
+mod excerpt;
 mod fetch;
 mod hash;
 mod levels;
@@ -28,6 +28,7 @@ mod subtree;
 
 pub use builder::Builder;
 pub use excerpt::Excerpt;
+pub(super) use excerpt::{ExcerptNode, branch_digest, nibbles};
 pub use fetch::{Fetch, Fetched, WHOLE, Want};
 pub use part::{Part, Visited};
 pub use piece::{Nodes, Path, Piece, Read};

@@ -121,7 +121,7 @@ impl ConnectionHandler for PeerConnections {
                 let founding = |page: &_, position| founding_part(&shared.node, page, position);
                 sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
             }
-            RequestKind::Ladder => sync::ladder::serve::respond(&request, &*shared.node),
+            RequestKind::Ladder => sync::respond_to_ladder(&request, &*shared.node),
             RequestKind::Report => super::calls::receive_report(shared, peer.key, &request),
             RequestKind::Relay => None,
             RequestKind::LastHeard => shared.node.serve_heard(&request),

@@ -17,12 +17,8 @@ use crate::{
     runtime::spawn_blocking,
     store::files,
     sync::{
-        LostPage, SealSigners,
-        ladder::{
-            fetch::{Begun, LadderFetch},
-            message::{HeadsRequest, LadderRequest, decode_proofs},
-            serve::PARTS_BYTES,
-        },
+        Begun, HeadsRequest, LadderFetch, LadderRequest, LostPage, PARTS_BYTES, SealSigners,
+        decode_proofs,
         message::{CertificatesRequest, Request},
     },
 };

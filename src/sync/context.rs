@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 use super::{
     Event, Moment, Pace, Postponed, Refused, Replica, Wish,
     error::SyncError,
-    ladder::message::{HeadsRequest, LadderRequest},
+    ladder::{HeadsRequest, LadderRequest},
     message::{CertificatesRequest, Request, Standing},
     page_lookup::PageLookup,
     page_rate::PageRate,

@@ -3,13 +3,22 @@
 //! A snapshot and a light copy ask for a ladder as one request, and get its proofs as one result. In between, [`LadderSync`]
 //! fetches the parts. It keeps what has arrived, so that a fetch from any peer continues after a failure.
 
-pub(crate) mod fetch;
-pub(crate) mod message;
-pub(crate) mod serve;
+mod fetch;
+mod message;
+mod serve;
 
 use std::time::Duration;
 
-use self::fetch::{Begun, LadderFailure, LadderFetch};
+use self::fetch::LadderFailure;
+pub(crate) use self::{
+    fetch::{Begun, LadderFetch, seats_of},
+    message::{HeadsRequest, LadderRequest, decode_proofs},
+    serve::{PARTS_BYTES, respond},
+};
+pub(super) use self::{
+    message::HEIGHTS_MAX,
+    serve::{expanded_bytes, ladder_through, whole_ladder},
+};
 use super::{
     Event,
     context::PageContext,

@@ -8,7 +8,7 @@ pub(crate) mod known_seal;
 use super::{
     Replica,
     delta_codec::{self, Common},
-    ladder::{message::HEIGHTS_MAX, serve::whole_ladder},
+    ladder::{HEIGHTS_MAX, whole_ladder},
     message::Request,
     proof_request::ProofRequest,
     small_page,

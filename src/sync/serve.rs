@@ -12,7 +12,7 @@ use std::{
 use super::{
     LocalPage, Replica,
     delta_codec::{self, Common},
-    ladder::serve::whole_ladder,
+    ladder::whole_ladder,
     link_hosts::LinkHosts,
     message::{
         OpenAnswer, Parts, Request, Standing, StatementsRequest, WindowRequest, write_items,

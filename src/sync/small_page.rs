@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     LocalPage, Replica,
-    ladder::serve::{expanded_bytes, ladder_through},
+    ladder::{expanded_bytes, ladder_through},
     message::Standing,
     trie_codec,
 };

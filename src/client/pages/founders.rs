@@ -20,7 +20,7 @@ const CELL_CHARS_MAX: usize = 80;
 pub(crate) enum FoundersRefusal {
     #[error("the file is not text: {0}\nSave a spreadsheet as CSV")]
     NotText(String),
-    #[error("the file has no key\nWrite one key on each line, as `djdns key show` prints it")]
+    #[error("the file has no key\nWrite one key on each line. A key begins with did:key:z6Mk")]
     Empty,
     #[error(
         "line {line} has no key\nEach line needs a whole key, which begins with did:key:z6Mk or z6Mk"

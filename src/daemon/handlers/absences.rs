@@ -21,9 +21,9 @@ use crate::{
     governance::{
         Governance, Proposal, State,
         ballot::Choice,
+        lent_seats::SeatRow,
         operation::{Change, RosterChange, Track},
         seal::quorum,
-        seat_table::SeatRow,
         tally::voters_needed,
     },
     key::{PublicKey, RawKey},

@@ -21,9 +21,8 @@ use crate::{
     },
     governance::{
         Governance,
-        lent_seats::{NodeSeats, Risk},
+        lent_seats::{NodeSeats, Risk, SeatRow},
         presence::Presence,
-        seat_table::SeatRow,
         statement::Statement,
     },
     key::{PublicKey, RawKey},

@@ -3,7 +3,10 @@
 //! Its excerpts may show all seats, so that the excerpts of all proofs share their nodes. Its certificate leaves out the seats
 //! and the presences that follow from the excerpts. A compact proof is expanded to a [`ChainProof`] before it is checked.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -17,8 +20,14 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{LADDER_SEATS_MAX, LISTED_ID_BYTES, PLAIN_LADDER_BYTES_MAX, SEAL_BYTES_MAX},
     page::{
-        Page, Seat, codec, entry::Rdata, excerpt_parts, parameters_key, participant_key,
-        participant_leaf, read_seat, trie::Excerpt,
+        Page, Seat,
+        codec::{
+            self,
+            fields::{Reader, Writer},
+        },
+        entry::Rdata,
+        excerpt_parts, parameters_key, participant_key, participant_leaf, read_seat,
+        trie::Excerpt,
     },
     util::collect::CollectTree as _,
 };
@@ -269,6 +278,16 @@ fn size_in_seats(excerpt: &Excerpt) -> u64 {
     let by_nodes = (excerpt.bytes() - excerpt.value_bytes()) / SEAT_NODE_BYTES;
     let by_values = excerpt.value_bytes() / SEAT_VALUE_BYTES;
     excerpt.leaf_count().max(by_nodes).max(by_values) as u64
+}
+
+/// Writes a proof into a checkpoint, without its excerpts.
+pub(super) fn write_proof(proof: &CompactProof, to: &mut Writer) {
+    to.bytes(&codec::encode(&proof.head()));
+}
+
+pub(super) fn read_proof(excerpts: &Excerpts, from: &mut Reader) -> Option<Arc<CompactProof>> {
+    let head: ProofHead = codec::decode(from.bytes()?, usize::MAX).ok()?;
+    Some(Arc::new(excerpts.resolve(&head)?))
 }
 
 /// Encodes excerpts for the disk, each different excerpt once. Similar excerpts should be adjacent.

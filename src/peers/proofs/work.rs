@@ -31,9 +31,9 @@ use crate::{
     peers::{Peers, Shared, ability::Family, wanted::Reason},
     sync::{
         Pace, Replica,
-        ladder::fetch::seats_of,
         proofs::{Source, known_seal},
         request_kind::RequestKind,
+        seats_of,
     },
     time::Tick,
     util::sort::Order as _,

@@ -5,7 +5,7 @@ use crate::{
     key::PublicKey,
     sync::{
         LocalPage, Pace, Replica,
-        ladder::{Outcome, fetch::seats_of, message::decode_proofs},
+        ladder::{Outcome, decode_proofs, seats_of},
         light::light_store,
         message::{CertificatesRequest, Request},
         peer_manager::{Form, PeerManager},

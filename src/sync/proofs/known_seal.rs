@@ -14,10 +14,7 @@ use crate::{
     page::{Roll, codec, trie::Excerpt},
     sync::{
         LocalPage,
-        ladder::{
-            fetch::{Begun, LadderFetch, seats_of},
-            message::{HeadsRequest, LadderRequest},
-        },
+        ladder::{Begun, HeadsRequest, LadderFetch, LadderRequest, seats_of},
         light_copy::LightCopy,
         message::{CertificatesRequest, Request},
     },

@@ -6,7 +6,7 @@ use crate::{
     sync::{
         Replica,
         context::PageContext,
-        ladder::message::decode_proofs,
+        ladder::decode_proofs,
         message::{CertificatesRequest, Part, Parts, WindowRequest},
         peer_manager::PeerManager,
         small_page::{STATE_BYTES_MAX, SmallPage},

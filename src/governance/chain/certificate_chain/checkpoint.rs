@@ -9,27 +9,15 @@ use imbl::Vector;
 use super::{CertificateChain, Foot, Milestones, Rung, RungProof, Steady};
 use crate::{
     governance::{
-        chain::compact::{CompactProof, Excerpts, ProofHead, store_excerpts},
+        chain::compact::{Excerpts, read_proof, store_excerpts, write_proof},
         seal::Seal,
     },
     page::{
         Page,
-        codec::{
-            self,
-            fields::{Reader, Writer},
-        },
+        codec::fields::{Reader, Writer},
         excerpt_parts,
     },
 };
-
-pub(super) fn write_proof(proof: &CompactProof, to: &mut Writer) {
-    to.bytes(&codec::encode(&proof.head()));
-}
-
-pub(super) fn read_proof(excerpts: &Excerpts, from: &mut Reader) -> Option<Arc<CompactProof>> {
-    let head: ProofHead = codec::decode(from.bytes()?, usize::MAX).ok()?;
-    Some(Arc::new(excerpts.resolve(&head)?))
-}
 
 impl CertificateChain {
     /// Writes the rungs and the milestones.

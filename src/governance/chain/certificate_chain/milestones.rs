@@ -9,15 +9,12 @@ use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
 use imbl::Vector;
 
-use super::{
-    CertificateChain,
-    checkpoint::{read_proof, write_proof},
-};
+use super::CertificateChain;
 use crate::{
     governance::{
         chain::{
             ChainProof, Known,
-            compact::{CompactProof, Excerpts},
+            compact::{CompactProof, Excerpts, read_proof, write_proof},
         },
         known_seal::KnownSeal,
         seal::{Seal, node_in, quorum},

@@ -305,17 +305,22 @@ fn a_dropped_known_seal_is_proved_from_the_log() {
     let club = Club::new();
     let node = &club.members.node;
 
-    // Each move of a seat makes a milestone.
-    for number in 0..1025u16 {
+    // Each move of a seat makes a milestone, and no rung.
+    let move_seat = |number: u16| {
         club.members.clock.fetch_add(61, Ordering::Relaxed);
         let mut presence = Presence::new(key(4).public().raw(), node.milliseconds());
         presence.node = vec![key(20 + (number % 2) as u8).public().raw()];
         let presence = Statement::sign(&club.id, Body::Presence(presence), &key(4)).unwrap();
         node.submit(&[presence]).unwrap();
-    }
-    assert!(!club.is_proved_by(&club.members, club.known));
-    assert_eq!(recall::wanted(node, &club.id), Some(club.known.height));
+    };
+    (0..4).for_each(move_seat);
+    let known = node.ladder(&club.id).unwrap().known_seal().unwrap();
+    assert!(club.is_proved_by(&club.members, known));
+
+    (4..1030).for_each(move_seat);
+    assert!(!club.is_proved_by(&club.members, known));
+    assert_eq!(recall::wanted(node, &club.id), Some(known.height));
 
     recall::run(node, &club.id);
-    assert!(club.is_proved_by(&club.members, club.known));
+    assert!(club.is_proved_by(&club.members, known));
 }
