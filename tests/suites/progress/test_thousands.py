@@ -47,7 +47,7 @@ class Thousands(lab.Test):
     def test_every_member_has_a_name(self):
         settle(self.town.hosts)
         listed = self.town.hosts[0].run("people", self.town.id, timeout=PATIENCE)
-        self.assertEqual([n for n in range(MEMBERS) if f"member{n} " not in listed], [0])
+        self.assertEqual([n for n in range(MEMBERS) if f"member{n} " not in listed], [])
 
 
 lab.main()
