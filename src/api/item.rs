@@ -36,7 +36,7 @@ impl<'r> Item<'r> {
         items
     }
 
-    /// All proposals if they are few. Otherwise one screen of them: those with the most approval first, and each author in turn.
+    /// All proposals if they are few. Otherwise one screen: the most approved proposals first, and each author in turn.
     pub(crate) fn short_list(batches: &'r [Batch], operations: &'r [Proposal]) -> Vec<Item<'r>> {
         let mut items = Item::all(batches, operations, &[]);
         if items.len() <= SHORT_LIST_ROWS {

@@ -61,7 +61,7 @@ mod unseen;
 ///
 /// If members have renewed one of your pages, a card compares the new page with the old page. Approving it switches this machine.
 ///
-/// Of more than 20 proposals on a page, a terminal shows 20: those with the most approval first, and each author in turn.
+/// Of more than 20 proposals on a page, a terminal shows 20: the most approved proposals first, and each author in turn.
 ///
 /// On a terminal the command shows one item at a time, and asks you to approve, reject or skip it; `q` quits. Approving
 /// a request proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output

@@ -65,7 +65,8 @@ impl Governance {
     }
 
     fn enough(&self, proposal: &Proposal) -> Vec<Statement> {
-        let (tally, track) = (proposal.flow.tally(), proposal.operation().change.track());
+        let tally = proposal.flow.tally();
+        let track = proposal.operation().change.track();
         let needed = tally.needed(track, self.page.parameters());
         let voters = tally::voters_needed(self.page.parameters(), self.page.roster().len());
         let approving = proposal.cast.iter().filter(|(_, cast)| cast.choice == Choice::Approve);

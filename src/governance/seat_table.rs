@@ -140,7 +140,8 @@ impl SeatTable {
         let named = |presence: Option<&Presence>| {
             presence.and_then(|presence| Some((presence.node()?, presence.is_seat_lent())))
         };
-        let (sealed_node, newer_node) = (named(sealed), named(newer));
+        let sealed_node = named(sealed);
+        let newer_node = named(newer);
         let is_replaced = sealed_node.is_none() || newer.is_some_and(Presence::replaces_lost_node);
         let speaker = if is_replaced { newer_node } else { sealed_node };
         let chosen = if newer.is_some() { newer_node } else { sealed_node };

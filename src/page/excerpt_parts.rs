@@ -8,7 +8,7 @@
 //! value  length bytes
 //! ```
 //! The kinds are: hidden, branch, leaf, a seat's leaf without its key, the node of the base excerpt in the same place, and a
-//! subtree that is left for a later part. Masks and lengths are those of [`super::trie_codec`].
+//! subtree that is left for a later part. Masks and lengths are encoded as in [`super::trie_codec`].
 
 use serde::{Deserialize, Serialize};
 

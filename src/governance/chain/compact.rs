@@ -176,7 +176,8 @@ impl CompactProof {
             certificate.presences = presences_beyond(self.deciding(), enclosed);
         }
 
-        let (known, below) = (self.known.clone(), self.below.clone());
+        let known = self.known.clone();
+        let below = self.below.clone();
         ChainProof { seal: self.seal.clone(), certificate, known, below }
     }
 

@@ -89,7 +89,7 @@ impl LadderFetch {
         self.sources.len() - self.earlier
     }
 
-    /// Goes on to the first excerpt that is not complete.
+    /// Advances to the first excerpt that is not complete.
     fn advance(&mut self) {
         while self.current.as_ref().is_none_or(ExcerptFetch::is_complete) {
             self.sources.extend(self.current.take().map(|complete| complete.to_excerpt()));

@@ -95,7 +95,7 @@ fn a_transfer_resumes_at_a_peer_with_a_newer_seal() {
     assert!(rest < whole - arrived / 4, "{arrived} and {rest} of {whole} bytes");
 }
 
-/// N20 refuses: a part with any other bit, a cut part, and a part that goes on.
+/// N20 refuses: a part with any other bit, a cut part, and a part with further bytes.
 #[test]
 fn a_false_or_cut_part_is_refused() {
     let (genesis, ladders) = ladders_with_churn(20, 1);
