@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) mod carried;
 mod exchange;
+mod lacking;
 
 use super::{
     lent_seats::Risk,
@@ -76,6 +77,7 @@ pub struct OpenHeight {
     proposals: BTreeMap<u32, SignedProposal>,
     objections: Objections,
     candidates: BTreeMap<Id, Candidate>,
+    lacking: lacking::LackingQueue,
     /// Statements that a candidate lists and that do not count here: the page does not keep these.
     listed: HashMap<Id, Statement>,
     /// Nodes with two different votes in one step. This one is among them if another node has its key.
@@ -146,6 +148,7 @@ impl OpenHeight {
             proposals: BTreeMap::new(),
             objections: Objections::default(),
             candidates: BTreeMap::new(),
+            lacking: lacking::LackingQueue::default(),
             listed: HashMap::new(),
             contradicting: BTreeSet::new(),
             has_waited: false,
@@ -486,6 +489,10 @@ impl OpenHeight {
         find: Lookup,
         may_propose: &mut dyn FnMut(&SealProposal) -> bool,
     ) -> Stepped {
+        if page.page().roster().len() > LARGE_PAGE_MEMBERS {
+            self.rounds.note_open_statements(page.open_presences_and_ballots());
+        }
+
         let mut stepped = Stepped::default();
         let mut is_refused = false;
         loop {
@@ -587,7 +594,10 @@ impl OpenHeight {
 
             let listed = &self.listed;
             let find = |id: &Id| listed.get(id).cloned().or_else(|| find(id));
-            let Some(mut judgement) = candidate.judge(page, clock, &find) else { continue };
+            let Some(mut judgement) = candidate.judge(page, clock, &find) else {
+                self.lacking.note_missing();
+                continue;
+            };
 
             if self.is_syncing && judgement == Judgement::Fresh {
                 self.awaits_sync = true;
@@ -635,13 +645,6 @@ impl OpenHeight {
         }
 
         debug_assert!(self.votes.values().filter(|vote| vote.node == rounds.me()).count() < 64);
-    }
-
-    /// Statements that proposed seals list and that are not here.
-    pub fn lacking(&self, find: Lookup) -> Vec<Id> {
-        let open = self.candidates.values().filter(|candidate| candidate.proposal.is_none());
-        let listed = open.flat_map(|candidate| candidate.value.contents.ids());
-        listed.filter(|id| !self.listed.contains_key(*id) && find(id).is_none()).copied().collect()
     }
 }
 

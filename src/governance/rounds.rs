@@ -9,7 +9,10 @@
 //! dishonest node counts. A round in which no seal can get a quorum any more ends immediately. A seat can change its
 //! node during a height, which the module `cited` allows for. The module `timers` has the timeouts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 mod cited;
 pub mod messages;
@@ -141,6 +144,8 @@ pub struct Rounds {
     moved_seats: Vec<MovedSeat>,
     /// The judged seals that are dated ahead of this node's clock.
     dated_ahead: BTreeSet<Id>,
+    /// Set by [`Rounds::note_open_statements`].
+    replay_time: Duration,
 }
 
 impl Electorate {
@@ -194,6 +199,7 @@ impl Rounds {
             wait: None,
             moved_seats: Vec::new(),
             dated_ahead: BTreeSet::new(),
+            replay_time: Duration::ZERO,
         }
     }
 

@@ -105,6 +105,12 @@ impl Governance {
         !Budget::default().take(support.iter().chain([&proposal.statement]))
     }
 
+    /// The number of presences and ballots that the next seal may list. A ballot counts once for each operation.
+    pub(super) fn open_presences_and_ballots(&self) -> usize {
+        let ballots: usize = self.operations.values().map(|proposal| proposal.cast.len()).sum();
+        self.presences.len() + ballots
+    }
+
     /// The operations that have passed, and that no seal has space for.
     pub(crate) fn oversized_operations(&self) -> impl Iterator<Item = &Proposal> {
         let passed = self.operations.values().filter(|proposal| self.has_enough_votes(proposal));

@@ -12,6 +12,9 @@ pub(crate) const ROUND_LONG_TIME: Duration = DAY.saturating_mul(7);
 /// By how much each round waits longer than the round before, up to a limit (choice).
 pub(crate) const ROUND_LONG_EXTRA: Duration = DAY;
 pub(crate) const ROUND_LONG_TIME_MAX: Duration = DAY.saturating_mul(21);
+/// How much longer a node waits for the proposer of a large page, for each open statement (choice: twice the time in which a
+/// slow processor applies a presence).
+pub(crate) const ROUND_STATEMENT_TIME: Duration = Duration::from_micros(300);
 /// How long a node waits for a proposer that is most likely off (choice).
 pub(crate) const ROUND_ABSENT_TIME: Duration = Duration::from_millis(250);
 /// How long a node without a quorum waits for statements that would make it agree with a proposal (choice: shorter

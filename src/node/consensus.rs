@@ -346,14 +346,16 @@ impl Node {
         kinds.map(Problem::new).collect()
     }
 
-    /// Statements that proposed seals list and that are not here.
+    /// Statements that proposed seals list and that are not here. Of very many, each call returns the next part.
     pub(crate) fn round_lacking(&self, id: &Id) -> Vec<Id> {
-        let state = self.state();
-        let Some(page) = state.pages.get(id) else { return Vec::new() };
-        let (Some(governance), Some(height)) = (&page.governance, &page.height) else {
+        let mut state = self.state();
+        let Some(page) = state.pages.get_mut(id) else { return Vec::new() };
+        let (Some(governance), Some(height)) = (&page.governance, &mut page.height) else {
             return Vec::new();
         };
-        height.lacking(&self.logged_statements(governance))
+
+        let is_stored = |wanted: &Id| matches!(self.store.find_in(id, wanted), Ok(Some(_)));
+        height.next_lacking(&self.logged_statements(governance), &is_stored)
     }
 
     /// Notes that a request about a page's next seal failed: the peer may lack what was in it.

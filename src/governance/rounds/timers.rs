@@ -40,6 +40,12 @@ impl Rounds {
         }
     }
 
+    /// Notes about how many statements the proposer has to replay. A round that ends before she is done wastes her work.
+    pub(crate) fn note_open_statements(&mut self, count: usize) {
+        let count = u32::try_from(count.min(SEAL_IDS_MAX)).unwrap_or(u32::MAX);
+        self.replay_time = ROUND_STATEMENT_TIME * count;
+    }
+
     /// The wait to store, if one has begun.
     pub(crate) fn wait(&self) -> Option<Wait> {
         self.wait
@@ -207,7 +213,7 @@ impl Rounds {
         if self.online.is_some() && self.round > 0 && self.is_proposer_silent(electorate) {
             return Some(ROUND_ABSENT_TIME);
         }
-        Some(round_timeout(ROUND_PROPOSE_TIME, self.round))
+        Some(round_timeout(ROUND_PROPOSE_TIME, self.round) + self.replay_time)
     }
 
     /// Without a quorum online, only a disputed proposal and a proposer that has missed a turn time out soon.
