@@ -363,7 +363,11 @@ impl Snapshot {
         if self.proofs.iter().map(ChainProof::bytes).sum::<usize>() <= PLAIN_PASSAGE_BYTES_MAX {
             return codec::encode(&(&self.proofs, &self.window));
         }
+        self.compact_passage()
+    }
 
+    /// A passage that has each presence once.
+    pub(super) fn compact_passage(&self) -> Vec<u8> {
         let ladder = CompactProof::all(&self.proofs);
         let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::head).collect();
         let excerpts = store_excerpts(&mut ladder.iter().flat_map(CompactProof::excerpts));

@@ -238,4 +238,4 @@ fn report(
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

@@ -195,6 +195,19 @@ mod tests {
     }
 
     #[test]
+    fn too_many_founders_get_a_warning() {
+        let is_too_large = |powers: &[u32]| too_large(powers, &Parameters::default()).is_some();
+        assert!(!is_too_large(&vec![1; 125_000]));
+
+        let mut powers = vec![1; 140_000];
+        assert!(is_too_large(&powers));
+
+        // Fewer members are a quorum if they have more power.
+        powers[..100].fill(1000);
+        assert!(!is_too_large(&powers));
+    }
+
+    #[test]
     fn survival_is_counted_for_the_worst_case() {
         let check = |powers: &[u32], parameters: Parameters, expect: [(usize, usize); 2]| {
             let Survival { track1, track2 } = Survival::of(powers.to_vec(), &parameters);

@@ -21,6 +21,14 @@ use crate::{
 /// So few bytes that a small ladder needs many responses.
 const RESPONSE_BYTES: usize = 2000;
 
+/// Rewrites the response with a small ladder, so that its excerpts have to be fetched in parts.
+pub(in crate::sync) fn as_heads(response: &[u8]) -> Vec<u8> {
+    let Ok(HeadsResponse::Whole(proofs)) = HeadsResponse::decode(response) else {
+        panic!("the ladder is not whole");
+    };
+    encode_heads(&CompactProof::all(&proofs), true)
+}
+
 /// Begins a fetch for which no parts come with the heads.
 fn begin(ladder: &[CompactProof], seats: Vec<Excerpt>) -> Box<LadderFetch> {
     match LadderFetch::begin(Id::ZERO, &encode_heads(ladder, true), seats).unwrap() {

@@ -9,6 +9,7 @@ use crate::{
     sync::{
         Input, Replica, Want,
         delta_codec::{self, Common, Versions},
+        ladder::{LadderRequest, tests::as_heads},
         message::{Request, write_items},
     },
 };
@@ -75,6 +76,11 @@ fn is_same(town: &Town, a: usize, b: usize, id: &Id) -> bool {
 /// and has reported and disconnected house 1.
 #[track_caller]
 fn check(seals: u64, is_new: bool, lie: Lie, word: &str) {
+    check_with(seals, is_new, word, |town| town.houses[1].lie = Some(lie));
+}
+
+#[track_caller]
+fn check_with(seals: u64, is_new: bool, word: &str, make_liar: impl FnOnce(&mut Town)) {
     let page = page(300);
     let id = page.page().id();
     let mut town = Town::new(4, 31);
@@ -87,7 +93,7 @@ fn check(seals: u64, is_new: bool, lie: Lie, word: &str) {
         let (first, others) = town.houses.split_at_mut(n);
         others[0].shelf.copy(&first[0].shelf, &id);
     }
-    town.houses[1].lie = Some(lie);
+    make_liar(&mut town);
     if !is_new {
         town.houses[3].shelf.put(&page);
     }
@@ -302,5 +308,28 @@ fn honest_nodes_disconnect_all_liars() {
     for honest in 0..5 {
         assert!((5..8).all(|liar| !town.is_linked(honest, liar)), "{honest}");
         assert!(town.named(honest).iter().all(|(who, _)| *who >= 5), "{:?}", town.named(honest));
+    }
+}
+
+/// N20 accepts: the ladder from another peer, after a false or cut part.
+#[test]
+fn a_false_part_is_fetched_from_another_peer() {
+    let false_part: LadderLie = |request, mut response| match request {
+        LadderRequest::Heads(_) => as_heads(&response),
+        LadderRequest::Parts(_) => {
+            flip_last(&mut response);
+            response
+        }
+    };
+    let cut_part: LadderLie = |request, response| match request {
+        LadderRequest::Heads(_) => as_heads(&response),
+        LadderRequest::Parts(_) => response[..response.len() / 2].to_vec(),
+    };
+
+    for (lie, word) in [(false_part, "a part of"), (cut_part, "invalid certificate proof")] {
+        check_with(70, true, word, |town| {
+            town.houses[1].ladder_lie = lie;
+            town.houses[3].sync.enable_ladder_parts();
+        });
     }
 }

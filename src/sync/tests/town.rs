@@ -16,11 +16,14 @@ use crate::{
     beacon::Beacon,
     id::Id,
     key::SecretKey,
-    sync::{SyncEngine, page_rate::on_the_wire},
+    page::codec,
+    sync::{SyncEngine, ladder::LadderRequest, page_rate::on_the_wire},
 };
 
 /// Replaces the answer of a liar; `None`: it does not answer.
 pub type Lie = Box<dyn Fn(&Request, Vec<u8>) -> Option<Vec<u8>>>;
+/// Replaces the response to a request for a ladder in parts (N20).
+pub type LadderLie = fn(&LadderRequest, Vec<u8>) -> Vec<u8>;
 
 pub struct House {
     pub key: SecretKey,
@@ -29,6 +32,7 @@ pub struct House {
     pub handed: Handed,
     pub events: Vec<Event>,
     pub lie: Option<Lie>,
+    pub ladder_lie: LadderLie,
     /// The extra delay of its answers, in milliseconds.
     pub lag: u64,
     /// How often each statement arrived.
@@ -91,6 +95,7 @@ impl Town {
                 sync,
                 events: Vec::new(),
                 lie: None,
+                ladder_lie: |_, response| response,
                 lag: 0,
                 came: BTreeMap::new(),
                 asked: 0,
@@ -245,6 +250,11 @@ impl Town {
                 let asker = self.houses[from].key.public();
                 let house = &self.houses[to];
                 let given = answer(&asker, address(from), &request, &house.shelf, &house.handed);
+                if let Ok(read) = codec::decode(&request, request.len()) {
+                    let answer = Ok((house.ladder_lie)(&read, given.unwrap()));
+                    return self.post(40, Delivery::Input(from, Input::Answered { ask, answer }));
+                }
+
                 let read = Request::decode(&request).unwrap();
                 let mut given = Some(given.expect("the request has an answer"));
                 if let Some(lie) = &house.lie {

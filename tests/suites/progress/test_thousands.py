@@ -3,11 +3,16 @@
 Without DJDNS_RELEASED=PROGRAM, all machines have this version.
 """
 
+import pathlib
+import re
+
 import lab
 from members import RELEASED
-from moderated import PAGE, PATIENCE, Node, Town, settle
+from moderated import DELEGATES, PAGE, PATIENCE, Node, Town, did, settle
 
 MEMBERS = 3000
+TERMINAL = pathlib.Path(lab.__file__).with_name("terminal.py")
+SCREEN_LINES = 45
 
 
 class Thousands(lab.Test):
@@ -48,6 +53,24 @@ class Thousands(lab.Test):
         settle(self.town.hosts)
         listed = self.town.hosts[0].run("people", self.town.id, timeout=PATIENCE)
         self.assertEqual([n for n in range(MEMBERS) if f"member{n} " not in listed], [])
+
+    def on_terminal(self, *words):
+        command = ["env", "PAGER=cat", "NO_COLOR=1", "python3", TERMINAL, "", "n", "djdns", *words]
+        shown = self.town.hosts[0].execute(*command, check=False, timeout=PATIENCE).stdout
+        self.assertLess(len(shown.splitlines()), SCREEN_LINES, shown)
+        return shown
+
+    def test_a_terminal_lists_the_delegates_first(self):
+        shown = self.on_terminal("people", self.town.id)
+        listed = {int(number) for number in re.findall(r"member(\d+)", shown)}
+        self.assertEqual((len(listed), listed - set(range(DELEGATES))), (20, set()), shown)
+        self.assertIn(f"of {MEMBERS + 1} members", shown.replace(",", ""))
+
+    def test_other_lists_fit_on_a_screen(self):
+        self.town.hosts[0].run("people", self.town.id, "remove", did(self.town.members[-2]), timeout=PATIENCE)
+        for words in (["page", "participants"], ["page", "show"], ["proposals"]):
+            self.assertIn("member", self.on_terminal(*words, self.town.id))
+        self.on_terminal("status")
 
 
 lab.main()

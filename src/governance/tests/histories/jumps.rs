@@ -242,6 +242,18 @@ fn a_snapshot_of_another_history_is_a_fork() {
     assert_eq!(refused, Some(JumpRefusal::Fork { height: held.height, held: held.seal, found }));
 }
 
+#[test]
+fn a_compact_passage_keeps_the_proofs() {
+    let snapshot = eventful().snapshot(0);
+    let passage = snapshot.compact_passage();
+    let read =
+        |bytes| Snapshot::from_passage(snapshot.genesis.clone(), bytes, snapshot.state.clone());
+
+    let whole = read(&passage).unwrap();
+    assert_eq!((&whole.proofs, &whole.window), (&snapshot.proofs, &snapshot.window));
+    assert!(read(&passage[..passage.len() / 2]).is_err());
+}
+
 /// The proofs of a snapshot survive encoding, and its past equals that of a copy that replayed.
 #[test]
 fn a_window_gives_back_the_past() {
