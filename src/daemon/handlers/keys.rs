@@ -8,7 +8,6 @@ use super::{Api, newcomers};
 use crate::{
     governance::Governance,
     key::{PublicKey, RawKey},
-    limits::PEOPLE_TOLD_MAX,
     node::{Node, petitions::inbox},
     util::folding::lookalike,
 };
@@ -75,7 +74,7 @@ fn with_former(
         let mut keys: HashSet<String> = names.iter().map(|(key, _)| key.clone()).collect();
         let mut in_use: HashSet<String> = names.iter().map(|(_, name)| lookalike(name)).collect();
 
-        for (key, name) in former.into_iter().take(PEOPLE_TOLD_MAX) {
+        for (key, name) in former {
             let Ok(key) = PublicKey::admit(key).map(|key| key.to_string()) else { continue };
             if !keys.contains(&key) && in_use.insert(lookalike(&name)) {
                 keys.insert(key.clone());
