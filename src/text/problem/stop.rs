@@ -34,7 +34,7 @@ impl PageStop {
             PageStop::TooManyBallots { page, operation } => advice!(
                 "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), bare(page);
                 "One seal cannot hold all the votes that it needs. Other changes still become final\n\
-                 Have members lend their votes to delegates who have agreed, or vote again without long reasons"
+                 Have members vote again without long reasons, or lend their votes to delegates before the change is proposed again"
             ),
         }
     }
