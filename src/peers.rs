@@ -76,6 +76,7 @@ mod port_search;
 mod proofs;
 mod public_address;
 mod queue;
+mod reach;
 mod reachability;
 mod refused_sends;
 mod relay;
@@ -141,6 +142,8 @@ pub(crate) struct Shared {
     genesis_lookups: Mutex<genesis_lookup::GenesisLookups>,
     sightings: Mutex<Sightings>,
     partings: Mutex<Partings>,
+    /// When [`Shared::reach`] last failed for each node.
+    failed_calls: Mutex<Partings>,
     contacts: Mutex<Vec<Contact>>,
     /// Data of the sync engine that answers to peers need.
     handed: ArcSwap<Handed>,
@@ -229,6 +232,7 @@ impl Peers {
             genesis_lookups: Mutex::default(),
             sightings: Mutex::default(),
             partings: Mutex::default(),
+            failed_calls: Mutex::default(),
             contacts: Mutex::default(),
             handed: ArcSwap::default(),
             liars: Mutex::default(),

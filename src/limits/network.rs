@@ -65,6 +65,11 @@ pub const NETWORK_KEEP_ALIVE: Duration = Duration::from_secs(5);
 pub const NETWORK_IDLE: Duration = Duration::from_secs(15);
 /// Added to both times on a relaxed connection (choice: keep-alives still come within 30 s).
 pub(crate) const NETWORK_RELAXED_EXTRA: Duration = Duration::from_secs(20);
+/// Two migrations so far apart show a router that has forgotten its mapping twice (choice: later than a repeated path
+/// challenge, and within two keep-alives). The addition then shrinks by a step (choice: the first step fits 20 s).
+pub(crate) const NETWORK_REBINDING_GAP: std::ops::Range<Duration> =
+    Duration::from_secs(8)..Duration::from_secs(60);
+pub(crate) const NETWORK_RELAXED_STEP: Duration = Duration::from_secs(8);
 /// Interval at which connections are checked for silence (choice).
 pub const NETWORK_HEARD_EVERY: Duration = Duration::from_secs(2);
 /// Silence after which a peer is shown as silent (choice: one keep-alive and one check missed).
@@ -157,6 +162,8 @@ pub const INTRODUCTION_CALLS: [Duration; 3] =
 pub const INTRODUCTION_TIME: Duration = Duration::from_secs(4);
 /// Time for a direct connection before peers are asked for an introduction (choice: a slow handshake).
 pub const INTRODUCTION_AFTER: Duration = Duration::from_secs(1);
+/// Time for both before the introducers of a node are looked up in the DHT (choice: most introductions have worked by then).
+pub(crate) const INTRODUCERS_ASKED_AFTER: Duration = Duration::from_secs(2);
 /// The longest wait for a peer that is asked for an introduction (choice: its sync engine may be busy for 2 s).
 pub const INTRODUCTION_PATIENCE: Duration = Duration::from_secs(3);
 /// Peers asked for one introduction at a time (choice: each that knows the node asks it to call).

@@ -84,7 +84,7 @@ impl Shared {
         if is_rung {
             self.meet(callee.clone(), true);
         }
-        match self.reach(&callee.addresses, callee.key, 0).await {
+        match self.dial(&callee.addresses, callee.key, 0).await {
             Err(error @ ConnectError::TimedOut { .. }) if is_rung && self.dht.is_joined() => {
                 let patience = MEETING_AWAITED - NETWORK_HANDSHAKE_TIME;
                 self.wait_for_peer(|peer| callee.is(peer), patience).await.ok_or(error)

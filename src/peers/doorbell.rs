@@ -266,7 +266,7 @@ impl Shared {
         let kept = if is_urgent { 0 } else { INTRODUCTIONS_KEPT };
         while !self.has_met(callee) {
             let pause = sleep(MEETING_PUNCH_EVERY);
-            if self.reach(&callee.addresses, callee.key, kept).await.is_ok() {
+            if self.dial(&callee.addresses, callee.key, kept).await.is_ok() {
                 return;
             }
             pause.await;
@@ -326,7 +326,7 @@ impl Shared {
     }
 
     /// Connects to a reader through the peers that it has published. Two readers may have no peer in common (N19).
-    pub(crate) async fn reach_by_introducers(&self, key: PublicKey) -> Option<Peer> {
+    pub(super) async fn meet_by_introducers(&self, key: PublicKey) -> Option<Peer> {
         let dht = self.dht.joined()?;
         if !lock(&self.doorbell.calls_to_introducers).take(
             &self.node.key(),
@@ -355,7 +355,7 @@ impl Shared {
             let may_call = || lock(limits).take(&self.node.key(), 0, clock::tick());
             if is_callable && is_connected().await.is_none() && may_call() {
                 self.try_address(address);
-                let _ = self.reach(&[address], None, INTRODUCTIONS_PER_PEER).await;
+                let _ = self.dial(&[address], None, INTRODUCTIONS_PER_PEER).await;
             }
             if is_connected().await.is_some() && !self.has_met(callee) {
                 let who =

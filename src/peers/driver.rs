@@ -386,7 +386,7 @@ impl Shared {
                 let may_call_indirectly = engine.may_call_indirectly(key.as_ref(), &addresses);
                 self.runtime.clone().spawn(async move {
                     let reached = if may_call_indirectly {
-                        self.reach_within(&addresses, key, kept, direct_timeout).await
+                        self.dial_within(&addresses, key, kept, direct_timeout).await
                     } else {
                         self.clone().call_directly(addresses.clone(), key).await
                     };

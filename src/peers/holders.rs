@@ -67,14 +67,7 @@ impl Shared {
         let count = called.len();
         let new = holders.into_iter().filter(|(key, _)| is_worth(key) && called.insert(*key));
         for (key, beacon) in new.take(HOLDERS_CALLED) {
-            let shared = self.clone();
-            self.runtime.spawn(async move {
-                let looking = shared.clone();
-                let addresses = spawn_blocking(move || looking.host_addresses(&key, beacon)).await;
-                if let Err(error) = shared.reach(&addresses.unwrap_or_default(), Some(key), 0).await {
-                    tracing::debug!(node = %key, %error, "cannot reach a node that may have the content");
-                }
-            });
+            self.runtime.spawn(self.clone().reach(key, beacon, 0));
         }
         called.len() > count && called.len() < BOOK_HEARD_MAX
     }

@@ -58,17 +58,17 @@ impl Introductions {
 
 impl Shared {
     /// Connects to a node, directly, by an introduction, or else through a relay (N11). `kept`: the introductions that are not used for it.
-    pub(crate) async fn reach(
+    pub(super) async fn dial(
         &self,
         addresses: &[SocketAddr],
         key: Option<PublicKey>,
         kept: u64,
     ) -> Result<Peer, ConnectError> {
-        self.reach_within(addresses, key, kept, INTRODUCTION_AFTER).await
+        self.dial_within(addresses, key, kept, INTRODUCTION_AFTER).await
     }
 
-    /// [`Shared::reach`], which asks for the introduction after `direct_timeout`.
-    pub(super) async fn reach_within(
+    /// [`Shared::dial`], which asks for the introduction after `direct_timeout`.
+    pub(super) async fn dial_within(
         &self,
         addresses: &[SocketAddr],
         key: Option<PublicKey>,

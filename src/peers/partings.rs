@@ -18,6 +18,11 @@ impl Partings {
         }
     }
 
+    /// The time for one peer.
+    pub fn of(&self, key: &PublicKey) -> Option<Timestamp> {
+        self.0.get(key).copied()
+    }
+
     /// All that are remembered.
     pub fn all(&self) -> impl Iterator<Item = (PublicKey, Timestamp)> {
         self.0.iter().map(|(key, ended)| (*key, *ended))

@@ -7,7 +7,6 @@
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     future::{Future, pending},
-    net::SocketAddr,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -32,7 +31,7 @@ use crate::{
         outbox::{self, Delivery},
     },
     runtime::spawn_blocking,
-    sync::{Input, Known, outbox::Errand},
+    sync::{Input, outbox::Errand},
 };
 
 /// All requests that are due for one host.
@@ -199,44 +198,6 @@ impl Shared {
             }
         }
         true
-    }
-
-    /// Whether a host is connected, or can be.
-    pub(crate) async fn can_connect(
-        self: Arc<Self>,
-        host: PublicKey,
-        beacon: Option<Beacon>,
-    ) -> bool {
-        if self.connected_peers().iter().any(|peer| peer.key == host) {
-            return true;
-        }
-        let shared = self.clone();
-        let addresses = spawn_blocking(move || shared.host_addresses(&host, beacon)).await;
-        let met = self.reach(&addresses.unwrap_or_default(), Some(host), INTRODUCTIONS_KEPT).await;
-        met.inspect_err(|why| tracing::debug!(%host, %why, "cannot connect to a host")).is_ok()
-    }
-
-    /// The addresses of a host: from the page's beacon, from discovery, and from the address book.
-    pub(crate) fn host_addresses(
-        &self,
-        host: &PublicKey,
-        beacon: Option<Beacon>,
-    ) -> Vec<SocketAddr> {
-        let now = self.node.now();
-        let good = beacon.filter(|beacon| !beacon.is_expired(now));
-        let signed = good.map(|beacon| beacon.addresses().to_vec()).unwrap_or_default();
-        let found = lock(&self.sightings).of(host).unwrap_or_default();
-        let key = *host;
-        let known = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
-            engine.book().get(&key).map(Known::addresses)
-        });
-        let mut addresses: Vec<SocketAddr> = Vec::new();
-        for address in signed.into_iter().chain(found).chain(known.flatten().unwrap_or_default()) {
-            if !addresses.contains(&address) {
-                addresses.push(address);
-            }
-        }
-        addresses
     }
 
     /// Passes an answer to the outbox. An invalid one counts as misbehaviour of the host.

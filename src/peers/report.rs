@@ -79,7 +79,12 @@ impl Peers {
 
     /// When the last connection with a node ended, if that was since the start.
     pub(crate) fn parted_at(&self, node: &PublicKey) -> Option<Timestamp> {
-        lock(&self.shared.partings).all().find(|(key, _)| key == node).map(|(_, ended)| ended)
+        lock(&self.shared.partings).of(node)
+    }
+
+    /// When a call of a node for a service, an agent, a request or a download last failed.
+    pub(crate) fn call_failed_at(&self, node: &PublicKey) -> Option<Timestamp> {
+        lock(&self.shared.failed_calls).of(node)
     }
 
     /// The report of `djdns peers`.

@@ -82,10 +82,8 @@ pub(crate) const SERVICE_UPLOAD_STALLED: Duration = Duration::from_millis(250);
 pub(crate) const SERVICE_RESET_DELAY: Duration = Duration::from_millis(100);
 /// How long a visitor waits for a machine that is known to be away (choice: a machine that is back responds in this time).
 pub(crate) const SERVICE_AWAY_PATIENCE: Duration = Duration::from_secs(2);
-/// Time after the end of a connection in which a machine counts as away, despite its recent signatures (choice).
+/// Time after a failed call, or the end of a member's connection, in which a machine counts as away (choice).
 pub(crate) const SERVICE_JUST_PARTED: Duration = Duration::from_secs(60);
-/// Time without news of a machine after which a node that does not host the page takes it for away (choice).
-pub(crate) const SERVICE_AWAY_AFTER: Duration = Duration::from_secs(3600);
 
 /// Addresses of a URL that are tried (choice: what fits into [`SERVICE_REQUEST_TIME`]).
 pub(crate) const SERVICE_ADDRESSES_MAX: usize = 3;

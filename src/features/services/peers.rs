@@ -198,33 +198,18 @@ impl Peers {
 }
 
 impl Shared {
-    /// Connects to a node at the addresses that the page, discovery and the address book have, by an introduction, or through a
-    /// relay.
+    /// [`Shared::reach`] with the node's beacon in the page of its service.
     async fn reach_sharing_node(self: Arc<Self>, key: PublicKey, page: Id) -> Option<Peer> {
-        let is_connected = self.network()?.peers().iter().any(|peer| peer.key == key);
-        let shared = self.clone();
-        let addresses = move || {
-            let mut beacons = Replica::beacons(&*shared.node, &page).into_iter();
-            shared.host_addresses(&key, beacons.find(|beacon| beacon.key() == key))
-        };
-        let addresses = match is_connected {
-            true => Vec::new(),
-            false => spawn_blocking(addresses).await.ok()?,
-        };
+        let network = self.network()?;
         // A stranger's site can make a browser request many services, and must not use up the user's introductions.
-        let kept = if self.network()?.is_own_node(&key) { 0 } else { INTRODUCTIONS_KEPT };
-        let reached = self.reach(&addresses, Some(key), kept).await;
-        if reached.is_err()
-            && !self.network()?.is_own_node(&key)
-            && let Some(peer) = self.reach_by_introducers(key).await
-        {
-            return Some(peer);
-        }
+        let kept = if network.is_own_node(&key) { 0 } else { INTRODUCTIONS_KEPT };
 
-        reached
-            .inspect_err(
-                |error| tracing::debug!(node = %key, %error, "cannot reach a sharing node"),
-            )
-            .ok()
+        let mut beacon = None;
+        if network.peers().iter().all(|peer| peer.key != key) {
+            let node = self.node.clone();
+            let beacons = spawn_blocking(move || Replica::beacons(&*node, &page)).await.ok()?;
+            beacon = beacons.into_iter().find(|beacon| beacon.key() == key);
+        }
+        self.reach(key, beacon, kept).await
     }
 }

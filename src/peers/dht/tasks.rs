@@ -236,7 +236,7 @@ impl Shared {
 
     async fn connect_if_meant(&self, address: SocketAddr, short: &Short) -> Option<Peer> {
         let was_there = self.is_connected_at(&address);
-        let peer = self.reach(&[address], None, 0).await.ok()?;
+        let peer = self.dial(&[address], None, 0).await.ok()?;
         let is_meant = short.matches(&peer.key);
         if !is_meant && !was_there {
             self.network()?.close(&peer.key, "the request was meant for another node");

@@ -6,11 +6,7 @@ use super::shares;
 use crate::{
     api::trace::{MachineState, ServiceMachine},
     daemon::handlers::{Api, quorum::Attendance},
-    features::services::{
-        Target,
-        limits::{SERVICE_AWAY_AFTER, SERVICE_JUST_PARTED},
-        node::only_member,
-    },
+    features::services::{Target, limits::SERVICE_JUST_PARTED, node::only_member},
     governance::{Governance, operation::Register},
     key::PublicKey,
     node::Node,
@@ -41,7 +37,8 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
         parted: peers.parted_at(&key).map(|time| now.since(time)),
         seen: attendance.last_met(&page, &key).map(|time| now.since(time)),
         has_listened: node.has_listened(&target.page),
-        is_host: node.is_hosted(&page),
+        call_failed: peers.call_failed_at(&key).map(|time| now.since(time)),
+        are_members: node.is_hosted(&page) && page.seating().includes(&key),
     };
     Some(ServiceMachine { owner, state: sighting.state() })
 }
@@ -66,17 +63,23 @@ struct Sighting {
     seen: Option<Duration>,
     /// Whether this node has had the time to find it.
     has_listened: bool,
-    /// Whether this node hosts the page, and so stays connected with the members' machines.
-    is_host: bool,
+    /// The last call that did not reach it.
+    call_failed: Option<Duration>,
+    /// Whether both machines belong to members of the page, and so stay connected. Other machines close spare connections.
+    are_members: bool,
 }
 
 impl Sighting {
     fn state(self) -> MachineState {
-        let has_just_parted = self.parted.is_some_and(|ago| ago < SERVICE_JUST_PARTED);
-        let is_overdue = |ago: Duration| self.is_host || ago >= SERVICE_AWAY_AFTER;
-        if self.is_connected || self.is_there && !has_just_parted {
+        let is_recent = |ago: Duration| ago < SERVICE_JUST_PARTED;
+        let is_newest = |ago: &Duration| self.parted.is_none_or(|parted| *ago <= parted);
+        let has_just_failed = self.call_failed.filter(is_newest).is_some_and(is_recent);
+        let has_just_parted = self.are_members && self.parted.is_some_and(is_recent);
+        let is_missed = self.parted.is_some() || self.has_listened && self.seen.is_some();
+
+        if self.is_connected || self.is_there && !has_just_parted && !has_just_failed {
             MachineState::On
-        } else if self.parted.is_some() || self.has_listened && self.seen.is_some_and(is_overdue) {
+        } else if has_just_failed || self.are_members && is_missed {
             MachineState::Away { seconds: self.seen.map(|ago| ago.as_secs()) }
         } else {
             MachineState::Unknown
@@ -88,19 +91,38 @@ impl Sighting {
 mod tests {
     use super::*;
 
+    fn ago(seconds: u64) -> Option<Duration> {
+        Some(Duration::from_secs(seconds))
+    }
+
     #[test]
-    fn a_machine_is_away_only_with_evidence() {
-        let (unseen, away) = (Sighting::default(), MachineState::Away { seconds: Some(5) });
-        let seen = Sighting { seen: Some(Duration::from_secs(5)), ..unseen };
-        let parted = Sighting { parted: Some(Duration::from_secs(5)), is_there: true, ..seen };
+    fn a_member_is_away_only_with_evidence() {
+        let away = MachineState::Away { seconds: Some(5) };
+        let unseen = Sighting { are_members: true, ..Sighting::default() };
+        let seen = Sighting { seen: ago(5), ..unseen };
+        let parted = Sighting { parted: ago(5), is_there: true, ..seen };
         for (sighting, state) in [
             (parted, away),
             (Sighting { is_connected: true, ..parted }, MachineState::On),
-            (Sighting { parted: Some(Duration::from_secs(500)), ..parted }, MachineState::On),
-            (Sighting { has_listened: true, is_host: true, ..seen }, away),
-            (Sighting { is_host: true, ..seen }, MachineState::Unknown),
-            (Sighting { has_listened: true, ..seen }, MachineState::Unknown),
-            (Sighting { has_listened: true, is_host: true, ..unseen }, MachineState::Unknown),
+            (Sighting { parted: ago(500), ..parted }, MachineState::On),
+            (Sighting { has_listened: true, ..seen }, away),
+            (seen, MachineState::Unknown),
+            (Sighting { has_listened: true, ..unseen }, MachineState::Unknown),
+        ] {
+            assert_eq!(sighting.state(), state);
+        }
+    }
+
+    #[test]
+    fn a_closed_spare_connection_is_no_absence() {
+        let closed =
+            Sighting { parted: ago(30), seen: ago(30), has_listened: true, ..Sighting::default() };
+        for (sighting, state) in [
+            (closed, MachineState::Unknown),
+            (Sighting { parted: ago(9000), seen: ago(9000), ..closed }, MachineState::Unknown),
+            (Sighting { call_failed: ago(5), ..closed }, MachineState::Away { seconds: Some(30) }),
+            (Sighting { call_failed: ago(40), ..closed }, MachineState::Unknown),
+            (Sighting { call_failed: ago(90), parted: None, ..closed }, MachineState::Unknown),
         ] {
             assert_eq!(sighting.state(), state);
         }

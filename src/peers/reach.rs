@@ -1,0 +1,96 @@
+//! Connects to a node by its key: the one way of services, agents, requests and downloads (N9, N11, N19).
+
+use std::{net::SocketAddr, pin::pin, sync::Arc};
+
+use futures_util::future::{Either, select};
+use tokio::time::timeout;
+
+use super::{Shared, lock};
+use crate::{
+    beacon::Beacon,
+    key::PublicKey,
+    limits::{INTRODUCERS_ASKED_AFTER, INTRODUCTIONS_KEPT, PEERS_LOOK_PATIENCE},
+    network::Peer,
+    runtime::spawn_blocking,
+    sync::{Known, introduction::Who},
+};
+
+impl Shared {
+    /// Connects to a node, unless it is connected. `kept`: the introductions that are not used for it.
+    pub(crate) async fn reach(
+        self: Arc<Self>,
+        key: PublicKey,
+        beacon: Option<Beacon>,
+        kept: u64,
+    ) -> Option<Peer> {
+        if let Some(peer) = self.connected_any_way(&Who::Key(key)) {
+            self.queue.run(move |engine| engine.note_used(&key));
+            return Some(peer);
+        }
+
+        let shared = self.clone();
+        let addresses = spawn_blocking(move || shared.known_addresses(&key, beacon)).await.ok()?;
+        let peer = self.dial_or_ask_introducers(key, &addresses, kept).await;
+        if peer.is_none() {
+            lock(&self.failed_calls).note(key, self.node.timestamp());
+        }
+        peer
+    }
+
+    /// [`Shared::reach`] for work that no person waits for.
+    pub(crate) async fn can_connect(
+        self: Arc<Self>,
+        key: PublicKey,
+        beacon: Option<Beacon>,
+    ) -> bool {
+        self.reach(key, beacon, INTRODUCTIONS_KEPT).await.is_some()
+    }
+
+    async fn dial_or_ask_introducers(
+        &self,
+        key: PublicKey,
+        addresses: &[SocketAddr],
+        kept: u64,
+    ) -> Option<Peer> {
+        let mut dialled = pin!(async {
+            let result = self.dial(addresses, Some(key), kept).await;
+            result.inspect_err(|error| tracing::debug!(node = %key, %error, "cannot dial")).ok()
+        });
+
+        // The members' machines ring each other, and such a meeting asks the introducers (D8).
+        if self.network()?.is_own_node(&key) {
+            return dialled.await;
+        }
+
+        // Two readers may have no peer in common. But a lookup in the DHT costs more than a call, so it waits a moment.
+        match timeout(INTRODUCERS_ASKED_AFTER, &mut dialled).await {
+            Ok(Some(peer)) => Some(peer),
+            Ok(None) => self.meet_by_introducers(key).await,
+            Err(_) => match select(dialled, Box::pin(self.meet_by_introducers(key))).await {
+                Either::Left((Some(peer), _)) | Either::Right((Some(peer), _)) => Some(peer),
+                Either::Left((None, introduced)) => introduced.await,
+                Either::Right((None, dialled)) => dialled.await,
+            },
+        }
+    }
+
+    /// The addresses of a node: from its beacon, from discovery, and from the address book. Blocks.
+    fn known_addresses(&self, key: &PublicKey, beacon: Option<Beacon>) -> Vec<SocketAddr> {
+        let now = self.node.now();
+        let current = beacon.filter(|beacon| !beacon.is_expired(now));
+        let signed = current.map(|beacon| beacon.addresses().to_vec()).unwrap_or_default();
+        let found = lock(&self.sightings).of(key).unwrap_or_default();
+        let key = *key;
+        let known = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
+            engine.book().get(&key).map(Known::addresses)
+        });
+
+        let mut addresses: Vec<SocketAddr> = Vec::new();
+        for address in signed.into_iter().chain(found).chain(known.flatten().unwrap_or_default()) {
+            if !addresses.contains(&address) {
+                addresses.push(address);
+            }
+        }
+        addresses
+    }
+}
