@@ -556,7 +556,7 @@ fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<
     let mut last = String::new();
     let mut note_change = |client: &Client, task: &Task| {
         let state = match task.other_agents.last() {
-            Some(agent) if task.stored_by > 0 => {
+            Some(agent) if task.is_agent_offline() => {
                 let nodes = agree(task.stored_by, "node keeps", "nodes keep");
                 format!("{} is offline. {} {nodes} the task for it", clean(agent), task.stored_by)
             }

@@ -62,10 +62,18 @@ pub const MAIL_FETCHED_EVERY_WAITING: Duration = Duration::from_secs(2);
 pub const MAIL_FETCHED_EVERY: Duration = Duration::from_secs(60);
 /// The same while the inbox has no space for some of them (choice: its owner has to read first).
 pub const MAIL_FETCHED_FULL: Duration = Duration::from_secs(600);
-/// The same at a node that only earlier cards name, and how many such nodes are remembered (choice: few senders still
-/// use them).
-pub(crate) const MAIL_FETCHED_FORMER: Duration = Duration::from_secs(600);
+/// The same at a node that hosts no page of the agent, and how many nodes of earlier cards are remembered (choice: each fetch
+/// takes a handshake, and messages wait there only after this node could not be reached).
+pub(crate) const MAIL_FETCHED_SELDOM: Duration = Duration::from_secs(12 * 3600);
 pub(crate) const MAIL_FORMER_HOSTS_MAX: usize = 16;
+/// Attempts of such a fetch (choice: a minute, in which a laptop has its network back).
+pub(crate) const MAIL_FETCH_ATTEMPTS: u32 = 4;
+/// Time without a peer after which all messages are fetched (choice: longer than the pause between two looks).
+pub(crate) const MAIL_OFFLINE_AFTER: Duration = Duration::from_secs(150);
+/// How long an undelivered message causes frequent requests (choice: its sender has stopped watching by then).
+pub(crate) const MAIL_URGENT: Duration = Duration::from_secs(600);
+/// How long a receiver's node is awaited before it is called offline (choice: a relay by one of its introducers).
+pub(crate) const MAIL_DELIVERY_WAIT: Duration = Duration::from_secs(10);
 /// The longest time for an answer about messages (choice: the other node writes them to its disk).
 pub const MAIL_ANSWER_PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes that are asked at a time (choice).

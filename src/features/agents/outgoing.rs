@@ -17,9 +17,10 @@ use super::{
     card::{Card, NodeContact},
     exchange::{FetchOf, Messages, Request, Verdict},
     limits::{
-        AGENTS_MAX, MAIL_FETCHED_EVERY, MAIL_FETCHED_EVERY_WAITING, MAIL_FETCHED_FORMER,
-        MAIL_FETCHED_FULL, MAIL_FORMER_HOSTS_MAX, MAIL_FULL_PAUSE, MAIL_PLACES_MAX, MAIL_RETRY,
-        MAIL_RETRY_MAX, MESSAGE_LIFE, REPORT_WORDS_BYTES_MAX,
+        AGENTS_MAX, MAIL_FETCH_ATTEMPTS, MAIL_FETCHED_EVERY, MAIL_FETCHED_EVERY_WAITING,
+        MAIL_FETCHED_FULL, MAIL_FETCHED_SELDOM, MAIL_FORMER_HOSTS_MAX, MAIL_FULL_PAUSE,
+        MAIL_PLACES_MAX, MAIL_RETRY, MAIL_RETRY_MAX, MAIL_URGENT, MESSAGE_LIFE,
+        REPORT_WORDS_BYTES_MAX,
     },
     message::{Body, Message, MessageRefusal, SealedMessage},
     rows::{AgentRefusal, Change, Outgoing, Recipient, Relay, Row, Sealed, places},
@@ -73,6 +74,12 @@ struct Round<'a> {
 impl Body {
     fn places(&self) -> usize {
         places(codec::encode(self).len())
+    }
+}
+
+impl Outgoing {
+    fn is_urgent(&self, now: Timestamp) -> bool {
+        now < Timestamp(self.created) + MAIL_URGENT
     }
 }
 
@@ -178,6 +185,12 @@ impl Agents {
         !self.outgoing.is_empty() || self.asked.values().any(|asked| asked.is_open())
     }
 
+    /// Whether an answer may arrive soon, so that messages are fetched often.
+    fn expects_answer(&self, now: Timestamp) -> bool {
+        self.outgoing.values().any(|row| row.is_urgent(now))
+            || self.asked.values().any(|asked| asked.is_open())
+    }
+
     /// The requests that are due now. Nodes that are `busy` with earlier ones get none. `node`: the key of this one.
     pub fn due(
         &mut self,
@@ -207,7 +220,7 @@ impl Agents {
         let soon = self.is_waiting().then(|| now + Duration::from_secs(1));
         let pauses = self.pauses.values().chain(self.card_pauses.values()).copied();
         let fetches = self.relays.values().flat_map(|relay| {
-            [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_FETCHED_FORMER]
+            [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_FETCHED_SELDOM]
                 .map(|pause| relay.fetched + pause)
         });
         let retries = self.retries.times();
@@ -235,9 +248,11 @@ impl Agents {
         let home = card.home().key;
         let is_away = self.retries.is_silent(&home) || self.is_paused(&home, &agent, round.now);
         if is_away {
-            // It may have moved.
-            self.ask_for_card(&agent, &hosts, round);
-            self.ask_for_card(&agent, &row.to.hints, round);
+            // It may have moved. During a long absence, that is checked only as often as its node is called.
+            if row.is_urgent(round.now) || self.retries.is_due(&home, round.now) {
+                self.ask_for_card(&agent, &hosts, round);
+                self.ask_for_card(&agent, &row.to.hints, round);
+            }
         } else if card.is_old(round.now) && !self.card_pauses.contains_key(&(home, agent)) {
             // The agent may have deleted the key of this card.
             return self.ask_for_card(&agent, &card.body().nodes, round);
@@ -339,28 +354,43 @@ impl Agents {
             self.relays.entry(*key).or_default().named = Some((place.clone(), round.now));
         }
         self.visit_former_relays(&named, round);
-        let is_waiting = self.is_waiting();
+
+        let expects_answer = self.expects_answer(round.now);
         for (key, (place, cards)) in named {
             if !self.is_free(&key, round) {
                 continue;
             }
+            let is_host = self.own().any(|agent| agent.is_hosted_by(&key));
             let relay = self.relays.entry(key).or_default();
-            let mut add = |request| {
-                round.errands.push(Errand { host: place.clone(), request, rows: Vec::new() });
-            };
             let is_new = |card: &&Card| {
                 relay.cards.get(&card.agent()).map(|last| last.0)
                     != Some(Timestamp(card.body().issued))
             };
-            for card in cards.iter().filter(is_new) {
+            let new_cards: Vec<&Card> = cards.iter().filter(is_new).collect();
+
+            let pause = if relay.is_full {
+                MAIL_FETCHED_FULL
+            } else if expects_answer {
+                MAIL_FETCHED_EVERY_WAITING
+            } else if is_host {
+                MAIL_FETCHED_EVERY
+            } else {
+                MAIL_FETCHED_SELDOM
+            };
+            // A correspondent's node may be gone for good. Its new cards go with a fetch, whose attempts are limited.
+            let has_news = !is_host && !new_cards.is_empty() && relay.unanswered == 0;
+            let fetches = has_news || relay.is_due(pause, round.now);
+            if !is_host && !fetches {
+                continue;
+            }
+
+            let mut add = |request| {
+                round.errands.push(Errand { host: place.clone(), request, rows: Vec::new() });
+            };
+            for card in new_cards {
                 add(Request::Card(Rdata(card.bytes().into())));
             }
-            let pause = match is_waiting {
-                _ if relay.is_full => MAIL_FETCHED_FULL,
-                true => MAIL_FETCHED_EVERY_WAITING,
-                false => MAIL_FETCHED_EVERY,
-            };
-            if round.now >= relay.fetched + pause {
+            if fetches {
                 let agents = cards.iter().map(|card| card.agent().raw()).collect();
                 add(relay.fetch(agents, round.now));
             }
@@ -389,7 +419,7 @@ impl Agents {
         for (host, _) in former {
             let is_free = self.is_free(&host.key, round);
             let Some(relay) = self.relays.get_mut(&host.key) else { continue };
-            if is_free && now >= relay.fetched + MAIL_FETCHED_FORMER {
+            if is_free && relay.is_due(MAIL_FETCHED_SELDOM, now) {
                 let request = relay.fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
                 round.errands.push(Errand { host, request, rows: Vec::new() });
             }
@@ -518,6 +548,7 @@ impl Agents {
             }
         }
         let relay = self.relays.entry(*host).or_default();
+        relay.unanswered = 0;
         relay.done.retain(|id| !done.contains(id));
         relay.cards.retain(|agent, _| !unknown.contains(&agent.raw()));
         relay.after = if more { last } else { Id::ZERO };
@@ -538,11 +569,13 @@ impl Agents {
         self.retries.forget(host) || is_relay
     }
 
-    /// Fetches messages soon, because their owner is looking.
+    /// Fetches messages soon, because their owner is looking, or this node was offline.
     pub fn hurry(&mut self) {
-        self.relays
-            .values_mut()
-            .for_each(|relay| (relay.fetched, relay.is_full) = (NEVER_FETCHED, false));
+        for relay in self.relays.values_mut() {
+            relay.fetched = NEVER_FETCHED;
+            relay.unanswered = 0;
+            relay.is_full = false;
+        }
         self.retries.clear();
     }
 
@@ -565,9 +598,15 @@ fn read<T: Serialize + DeserializeOwned>(answer: &[u8], request: &Request) -> Re
 }
 
 impl Relay {
+    /// Whether the pause since the last fetch is over, or that fetch has to be repeated.
+    fn is_due(&self, pause: Duration, now: Timestamp) -> bool {
+        now >= self.fetched + pause || (1..MAIL_FETCH_ATTEMPTS).contains(&self.unanswered)
+    }
+
     /// The request for the messages of these agents.
     fn fetch(&mut self, agents: Vec<RawKey>, now: Timestamp) -> Request {
         self.fetched = now;
+        self.unanswered = self.unanswered.saturating_add(1);
         let done = self.done.iter().take(MESSAGES_DONE_MAX).copied().collect();
         Request::Fetch(FetchOf { agents, done, after: self.after })
     }

@@ -141,6 +141,11 @@ impl OwnAgent {
         Ok(has_changed)
     }
 
+    /// Whether a node is in its card as a host of its page, and not only as the node of a correspondent.
+    pub(super) fn is_hosted_by(&self, node: &PublicKey) -> bool {
+        self.nodes.iter().any(|place| place.key == *node)
+    }
+
     /// Remembers the nodes of an agent to which it writes. Returns whether the card has changed.
     ///
     /// # Errors

@@ -7,8 +7,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{
-    NodeContact,
-    limits::{MAIL_ANSWER_PATIENCE, MAIL_HOSTS_AT_ONCE, MAIL_LOOKED_LEAST},
+    Agents, NodeContact,
+    limits::{MAIL_ANSWER_PATIENCE, MAIL_HOSTS_AT_ONCE, MAIL_LOOKED_LEAST, MAIL_OFFLINE_AFTER},
     outgoing::Errand,
 };
 use crate::{
@@ -65,9 +65,19 @@ impl Shared {
     /// Sends due requests for as long as the node runs. A slow node does not delay others.
     pub(crate) async fn exchange_mail(self: Arc<Self>) {
         let mut tasks = HostTasks::new(MAIL_HOSTS_AT_ONCE);
+        let mut online_at = self.node.timestamp();
         loop {
             let (looking, busy, checked) = (self.clone(), tasks.busy(), self.node.timestamp());
-            let due = spawn_blocking(move || looking.mail_due(&busy)).await.unwrap_or_default();
+
+            // Other nodes have kept the messages while this node was asleep or offline.
+            let is_online = !self.connected_peers().is_empty();
+            let is_back = is_online && checked.since(online_at) >= MAIL_OFFLINE_AFTER;
+            if is_online {
+                online_at = checked;
+            }
+
+            let due = spawn_blocking(move || looking.mail_due(&busy, is_back));
+            let due = due.await.unwrap_or_default();
             let mut by_host: BTreeMap<PublicKey, Vec<Errand>> = BTreeMap::new();
             for errand in due {
                 by_host.entry(errand.host.key).or_default().push(errand);
@@ -109,14 +119,16 @@ impl Shared {
         Card::admit(&cards.first()?.0).ok().filter(|card| card.agent().raw() == agent)
     }
 
-    /// The requests that are due.
-    fn mail_due(&self, busy: &[PublicKey]) -> Vec<Errand> {
+    /// The requests that are due. `is_back`: all fetches are.
+    fn mail_due(&self, busy: &[PublicKey], is_back: bool) -> Vec<Errand> {
         let node = &self.node;
         if !node.has_agents() {
             return Vec::new();
         }
         node.set_home(self.own_beacon());
-        node.mail_due(busy).unwrap_or_else(|failure| {
+
+        let hurried = if is_back { node.with_agents(Agents::hurry) } else { Ok(()) };
+        hurried.and_then(|()| node.mail_due(busy)).unwrap_or_else(|failure| {
             let failure = failure.to_string();
             if let Some(count) = self.log_limiter.count(&failure) {
                 tracing::warn!(count, "agents' messages cannot be sent for now: {failure}");

@@ -185,6 +185,8 @@ pub struct Relay {
     pub(super) cards: BTreeMap<PublicKey, (Timestamp, bool)>,
     /// When messages were fetched last. The default makes that due.
     pub(super) fetched: Timestamp,
+    /// The fetches in a row that got no answer.
+    pub(super) unanswered: u32,
     /// Messages that have arrived here.
     pub(super) done: Vec<Id>,
     /// The last message of an answer that had not all.

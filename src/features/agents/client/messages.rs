@@ -1,7 +1,5 @@
 //! Sends and reads the messages of agents.
 
-use std::time::Duration;
-
 use super::POLL_INTERVAL;
 use crate::{
     client::{Client, ClientError, Result, report_fields as field},
@@ -9,15 +7,13 @@ use crate::{
     features::agents::{
         api::{self, AgentInbox, DELIVERED, KEPT, Letter},
         calls,
+        limits::MAIL_DELIVERY_WAIT,
     },
     id::Id,
     key::PublicKey,
     time::Timestamp,
     util::pasted,
 };
-
-/// The time to wait for the delivery of a message (choice: most messages arrive by then).
-const DELIVERY_WAIT: Duration = Duration::from_secs(3);
 
 /// The progress of a sent message. The node retries for 14 days.
 #[derive(Clone, Debug)]
@@ -94,8 +90,10 @@ impl Client {
         }
         let (to, from) = (pasted::key(to), from.map(str::to_owned));
         let mut sent = Delivery::of(self.call(calls::send(from, &to, text))?)?;
-        let deadline = clock::tick() + DELIVERY_WAIT;
-        while sent.state == DeliveryState::Pending
+
+        // Other nodes take copies while the recipient's node is still being called.
+        let deadline = clock::tick() + MAIL_DELIVERY_WAIT;
+        while sent.state != DeliveryState::Delivered
             && clock::tick() < deadline
             && self.daemon_runs()?
         {

@@ -10,7 +10,7 @@ use crate::{
         Attachment,
         api::{FETCHING, NewTask, TaskReport},
         calls,
-        limits::TASK_TIME,
+        limits::{MAIL_DELIVERY_WAIT, TASK_TIME},
         task::TaskState,
     },
     id::Id,
@@ -53,6 +53,11 @@ pub struct Task {
 }
 
 impl Task {
+    /// Whether other nodes store it, and the agent's node has had the time to respond.
+    pub(crate) fn is_agent_offline(&self) -> bool {
+        self.stored_by > 0 && clock::timestamp() >= Timestamp(self.created) + MAIL_DELIVERY_WAIT
+    }
+
     /// The state as tables and JSON name it.
     pub(crate) fn state_word(&self) -> &'static str {
         let is_fetching = self.state == TaskState::Completed && self.ended.is_none();

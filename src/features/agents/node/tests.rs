@@ -211,8 +211,36 @@ fn a_message_waits_for_its_receiver() {
     world.send(2, &ben, to, "an answer");
     world.run(40);
     world.off = [key(2)].into();
-    world.run(70);
+    world.node(1).hurry();
+    world.run(5);
     assert_eq!(world.texts(1, &ann), ["an answer"]);
+}
+
+/// A3 refuses: regular requests between two nodes because of an earlier message.
+#[test]
+fn correspondents_do_not_keep_polling() {
+    for is_gone in [false, true] {
+        let mut world = World::new([1, 2, 3]);
+        let ann = world.agent(1, &[], None);
+        let ben = world.agent(2, &[3], None);
+        let to = world.to(&ben, &[2]);
+        world.send(1, &ann, to, "hello");
+        world.run(10);
+        assert_eq!(world.texts(2, &ben), ["hello"]);
+        if is_gone {
+            world.off.insert(key(2));
+        }
+
+        let mut requests = 0;
+        for _ in 0..24 * 60 {
+            world.now += 59;
+            let now = world.now + 1;
+            let errands = world.node(1).clone().due(&key(1), &[], &mut |_, _, _| None, now);
+            requests += errands.iter().filter(|errand| errand.host.key == key(2)).count();
+            world.run(1);
+        }
+        assert!((1..=5).contains(&requests), "{requests} requests in a day");
+    }
 }
 
 #[test]
