@@ -283,9 +283,18 @@ impl Live {
     /// Records when packets arrive, sends keep-alives, and closes the connection if the peer stays silent.
     async fn listen(&self, shared: &Shared) -> std::convert::Infallible {
         let mut received = 0;
+        let mut challenged = 0;
         let mut silence = Silence::default();
         loop {
-            let datagrams = self.connection.stats().udp_rx.datagrams;
+            let stats = self.connection.stats();
+
+            // The side that sees a new address challenges the other side (RFC 9000 section 9.3).
+            let challenges = stats.frame_rx.path_challenge + stats.frame_tx.path_challenge;
+            if std::mem::replace(&mut challenged, challenges) != challenges {
+                silence.on_migration();
+            }
+
+            let datagrams = stats.udp_rx.datagrams;
             let has_heard = std::mem::replace(&mut received, datagrams) != datagrams;
             let is_relaxed = self.is_relaxed.load(Ordering::Relaxed);
             // As in RFC 9000 section 10.1, a slow line gets the time for three retransmissions.

@@ -4,7 +4,10 @@
 
 use std::time::Duration;
 
-use crate::limits::{NETWORK_HEARD_EVERY, NETWORK_KEEP_ALIVE, NETWORK_RELAXED_EXTRA};
+use crate::limits::{
+    NETWORK_HEARD_EVERY, NETWORK_KEEP_ALIVE, NETWORK_REBINDING_GAP, NETWORK_RELAXED_EXTRA,
+    NETWORK_RELAXED_STEP,
+};
 
 /// The time without a packet of the peer.
 #[derive(Default)]
@@ -12,6 +15,10 @@ pub(super) struct Silence {
     /// The part that is expected, because the connection was relaxed.
     excused: Duration,
     counted: Duration,
+    /// How much less is excused, because a router on the way forgets sooner.
+    shortened: Duration,
+    /// The time since the address of either side last changed.
+    since_migration: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,13 +30,30 @@ pub(super) enum Liveness {
 }
 
 impl Silence {
+    /// Notes that the address of either side has changed.
+    ///
+    /// A machine that moves does so once. A router that forgets its mapping gives each keep-alive a new port, and the
+    /// validation of that path costs as much as a hundred keep-alives.
+    pub fn on_migration(&mut self) {
+        let previous = self.since_migration.replace(Duration::ZERO);
+        if previous.is_some_and(|ago| NETWORK_REBINDING_GAP.contains(&ago)) {
+            self.shortened = NETWORK_RELAXED_EXTRA.min(self.shortened + NETWORK_RELAXED_STEP);
+        }
+    }
+
     /// To be called every [`NETWORK_HEARD_EVERY`].
     pub fn check(&mut self, has_heard: bool, is_relaxed: bool, timeout: Duration) -> Liveness {
+        if let Some(ago) = &mut self.since_migration {
+            *ago += NETWORK_HEARD_EVERY;
+        }
         if has_heard {
-            *self = Silence::default();
+            self.excused = Duration::ZERO;
+            self.counted = Duration::ZERO;
             return Liveness::Alive;
         }
-        if is_relaxed && self.counted.is_zero() && self.excused < NETWORK_RELAXED_EXTRA {
+
+        let is_excused = self.excused + self.shortened < NETWORK_RELAXED_EXTRA;
+        if is_relaxed && self.counted.is_zero() && is_excused {
             self.excused += NETWORK_HEARD_EVERY;
             return Liveness::Alive;
         }
@@ -62,6 +86,34 @@ mod tests {
     fn a_relaxed_connection_waits_longer() {
         assert_eq!([0, 99].map(|span| seconds_until(Liveness::NeedsKeepAlive, span)), [4, 24]);
         assert_eq!([0, 99].map(|span| seconds_until(Liveness::Lost, span)), [16, 36]);
+    }
+
+    /// The migrations in an hour behind a router with this memory, and the last pause between keep-alives, in seconds.
+    fn behind_router(memory: u64, moves_at: u64) -> (u32, u64) {
+        let mut silence = Silence::default();
+        let mut migrations = 0;
+        let mut sent_at = 0;
+        let mut pause = 0;
+        for now in (2..3600).step_by(2) {
+            let has_heard = now == sent_at + 2;
+            if has_heard && pause > memory || now == moves_at {
+                migrations += 1;
+                silence.on_migration();
+            }
+            if silence.check(has_heard, true, NETWORK_IDLE) == Liveness::NeedsKeepAlive {
+                pause = now - sent_at;
+                sent_at = now;
+            }
+        }
+        (migrations, pause)
+    }
+
+    #[test]
+    fn keep_alives_adapt_to_a_forgetful_router() {
+        assert_eq!(behind_router(30, 0), (0, 26));
+        assert_eq!(behind_router(30, 500), (1, 26), "a move changes nothing");
+        assert_eq!(behind_router(20, 0), (2, 18));
+        assert_eq!(behind_router(12, 0), (3, 10));
     }
 
     #[test]
