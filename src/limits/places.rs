@@ -82,8 +82,12 @@ pub(crate) const SOURCE_REPLACED_WITHIN: Duration = Duration::from_secs(60);
 pub(crate) const IDLE_PEER_TIME: Duration = Duration::from_secs(120);
 /// How long a light node does not call a peer that it has left as spare (choice).
 pub(crate) const SPARE_PEER_PAUSE: Duration = Duration::from_secs(3600);
-/// The interval at which a reader with a host visits another host (choice: one host cannot hide a seal for longer).
+/// The interval at which a page in use is compared with another host (choice: one host cannot hide a seal for longer).
 pub(crate) const OTHER_HOST_EVERY: Duration = Duration::from_secs(3600);
+/// The first pause between such checks of a stale page, which doubles (choice: two looks at the queried pages).
+pub(crate) const STALE_CHECK_PAUSE: Duration = Duration::from_secs(120);
+/// The hosts that one check calls in turn, until one of them responds (choice: most members' laptops may be off).
+pub(crate) const HOST_CHECK_CALLS_MAX: usize = 4;
 
 /// Pages in one report, and the shortest pause between two reports to a peer (N19, choice).
 pub(crate) const REPORTED_PAGES_MAX: usize = 16;

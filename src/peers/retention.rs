@@ -6,7 +6,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::Shared;
 use crate::{
-    clock, limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, runtime::spawn_blocking,
+    clock, id::Id, limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds,
+    runtime::spawn_blocking, util::collect::CollectTree as _,
 };
 
 impl Shared {
@@ -45,7 +46,10 @@ impl Shared {
 
         // Queries are answered from disk meanwhile.
         if !queried.is_empty() && !self.is_alone() {
-            self.queue.run(move |engine| engine.refresh_queried(queried));
+            let view = self.view.load();
+            let is_stale = |id: &Id| view.page(id).is_some_and(|page| !page.meta().fresh);
+            let queried = queried.iter().map(|id| (*id, is_stale(id))).collect_tree();
+            self.queue.run(move |engine| engine.on_queried(queried));
         }
     }
 }

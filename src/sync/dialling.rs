@@ -3,6 +3,7 @@
 //! Discovery only offers addresses. [`policy`] says for each page whether it has the sources that this node's role needs,
 //! and every call that no person has asked for follows from that.
 
+mod host_check;
 mod inbound;
 mod offers;
 mod outbound;

@@ -44,32 +44,26 @@ impl SyncEngine {
         }
     }
 
-    /// Searches for the hosts of the queried pages that no connected peer keeps current.
-    pub(crate) fn refresh_queried(&mut self, queried: BTreeSet<Id>) {
-        for id in queried {
-            if self.pages.get(&id).is_some_and(|page| page.context.peers.is_empty()) {
-                self.search_hosts(id);
-            }
-        }
-    }
-
     /// Whether a node is called for a missing page, so that a query or a person may be waiting.
     pub(crate) fn is_awaited(&self, key: &PublicKey) -> bool {
         let mut searches = self.host_searches.pages.values();
         searches.any(|search| search.is_for_lookup && search.called.contains(key))
     }
 
-    /// Whether a node is called as a possible host of a linked page.
+    /// Whether a node is called as a possible host of a page.
     pub(super) fn is_searched(&self, key: &PublicKey) -> bool {
         self.host_searches.pages.values().any(|search| search.called.contains(key))
+            || self.pages.values().any(|page| page.seat_calls.check.has_called(key))
     }
 
-    /// Whether a page is missing, or no node with a seat on it is connected. A light copy knows no seats, and needs any peer.
+    /// Whether a page is missing or stale, or no node with a seat on it is connected. For a light copy any peer counts.
     pub(super) fn lacks_host(&self, id: &Id) -> bool {
         let Some(page) = self.pages.get(id) else { return false };
         let has_seat =
             |key: &PublicKey| page.light.is_held() || self.manager.named.has_seat(id, key);
-        page.context.lookup.is_some() || !page.context.peers.keys().any(has_seat)
+        page.context.lookup.is_some()
+            || page.seat_calls.check.lacks_host()
+            || !page.context.peers.keys().any(has_seat)
     }
 
     /// Begins the rounds that are due, and asks new peers.
@@ -131,7 +125,9 @@ impl SyncEngine {
             .pages
             .get(&parent)
             .is_some_and(|page| page.light.is_held() && !page.supply.has_host);
-        let is_orphan = self.pages.get(id).is_some_and(|page| page.context.peers.is_empty());
+        let is_orphan = self.pages.get(id).is_some_and(|page| {
+            page.context.peers.is_empty() || page.seat_calls.check.lacks_host()
+        });
         // A reader keeps one host of the parent, and the page may be known only to another host.
         let lacks_guide = self.lacks_host(&parent)
             || is_light_without_host
@@ -223,8 +219,9 @@ impl SyncEngine {
         is_from_host: bool,
         search: &Search,
     ) -> Vec<Beacon> {
-        let has_source =
-            self.pages.get(id).is_some_and(|page| page.context.sources().next().is_some());
+        let has_source = self.pages.get(id).is_some_and(|page| {
+            page.context.sources().next().is_some() && !page.seat_calls.check.lacks_host()
+        });
         let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_PATIENT_ROUNDS;
         if is_stalled || !has_source && (is_from_host || search.called.len() < HOST_SEARCH_CALLS) {
             return beacons.to_vec();

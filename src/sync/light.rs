@@ -81,6 +81,8 @@ pub enum NextStep {
 #[derive(Default)]
 pub struct LightSync {
     is_held: bool,
+    /// The height of the copy's seal.
+    pub height: u64,
     /// Whether all buckets are current, and no peer reports a newer seal.
     pub is_in_step: bool,
     /// The seal whose whole state may be fetched.
@@ -249,6 +251,7 @@ impl LightSync {
             return;
         };
         self.is_held = true;
+        self.height = copy.seal.newest.height;
         let now = manager.now;
         if page.policy.pace != Pace::Paused {
             self.poll(&copy, page, manager);

@@ -141,6 +141,7 @@ impl SyncEngine {
             let peers: Vec<PublicKey> = page.context.sources().collect();
             let is_linked = page.parent.is_some();
             let is_missing = page.context.lookup.is_some();
+            let is_member = self.manager.named.is_member(&id, &self.manager.me);
             if is_linked && peers.len() < PAGE_SOURCES_WANTED && self.lacks_host(&id) {
                 // A reader of a thousand pages cannot stay connected to all their hosts, and visits them in turn.
                 if !is_missing && !replica.is_chosen(&id) && !self.peer_requests.take(now) {
@@ -153,7 +154,7 @@ impl SyncEngine {
                 continue;
             }
             if peers.len() < PAGE_SOURCES_WANTED
-                && self.wants_helpers()
+                && (is_member || self.wants_helpers())
                 && self.peer_requests.take(now)
                 && let Some(peer) = self.manager.best(peers)
             {

@@ -95,7 +95,7 @@ impl SyncEngine {
         let is_named =
             addresses.first().is_some_and(|at| self.manager.named.named_by(key, at).is_some());
         let is_supplied = match self.dialler.demand {
-            Demand::Settled => true,
+            Demand::Settled | Demand::InClub => true,
             Demand::Hosting => self.dialler.facts.is_reachable,
             Demand::Seeking | Demand::Adrift => false,
         };

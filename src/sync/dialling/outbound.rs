@@ -36,6 +36,7 @@ impl SyncEngine {
         if lacking == 0 {
             self.dialler.connect_at = self.manager.after(CONNECT_REST);
             self.turn_over(&links);
+            self.call_members();
             return self.call_user_nodes();
         }
         let chosen = self.candidates(&links, lacking);
@@ -103,9 +104,16 @@ impl SyncEngine {
         self.manager.book.candidates_among(links, count, now, is_wanted)
     }
 
+    /// Calls the machines of this node's clubs, if it fills no places from the address book.
+    fn call_members(&mut self) {
+        if self.dialler.demand.is_light() {
+            let is_member = self.is_fellow_member();
+            self.call_named(OUTBOUND_WANTED, &|key, _| key.is_some_and(&is_member));
+        }
+    }
+
     /// Calls nodes that the user named, although all outbound places are taken.
     fn call_user_nodes(&mut self) {
-        let now = self.manager.now;
         let named = self.manager.named.clone();
         if !named.has_user_nodes() {
             return;
@@ -127,9 +135,19 @@ impl SyncEngine {
         let is_wanted = |key: Option<&PublicKey>, at: &SocketAddr| {
             named.is_named_by_user(key, at) && key.is_none_or(|key| !spare.contains(key))
         };
+        self.call_named(USER_PEERS_WANTED, &is_wanted);
+    }
+
+    /// Calls wanted nodes until this node has so many outbound connections with them.
+    fn call_named(
+        &mut self,
+        count: usize,
+        is_wanted: &dyn Fn(Option<&PublicKey>, &SocketAddr) -> bool,
+    ) {
+        let now = self.manager.now;
         let links = self.links();
         let is_called = |link: &&Link| link.outbound && is_wanted(link.key.as_ref(), &link.address);
-        let missing = USER_PEERS_WANTED.saturating_sub(links.iter().filter(is_called).count());
+        let missing = count.saturating_sub(links.iter().filter(is_called).count());
         if missing == 0 {
             return;
         }
@@ -161,9 +179,13 @@ impl SyncEngine {
         key: Option<PublicKey>,
         addresses: Vec<SocketAddr>,
     ) {
-        if key.is_none() || self.dialler.connecting.values().all(|(other, _)| *other != key) {
-            self.begin_attempt(key, addresses);
+        if let Some(node) = &key {
+            if self.dialler.connecting.values().any(|(other, _)| *other == key) {
+                return;
+            }
+            self.resolve_for_call(node);
         }
+        self.begin_attempt(key, addresses);
     }
 
     /// Calls a node, even while a call to an earlier address of it waits for its timeout.

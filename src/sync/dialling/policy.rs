@@ -28,6 +28,8 @@ pub struct Source {
     /// Whether it shows that packets leave this network.
     pub is_remote: bool,
     pub is_host: bool,
+    /// Whether it lacks a seal that this node has, or the page has gone stale beside it.
+    pub is_behind: bool,
     /// Whether this node chose it. An attacker can open any number of inbound connections.
     pub is_called: bool,
     pub is_recommended: bool,
@@ -65,8 +67,11 @@ impl Source {
             return true;
         }
 
-        let is_suitable =
-            if self.is_host { !self.is_crowded } else { self.is_called && self.is_reachable };
+        let is_suitable = if self.is_host {
+            !self.is_crowded && !self.is_behind
+        } else {
+            self.is_called && self.is_reachable
+        };
         is_suitable && self.way == Way::Udp
     }
 }
@@ -124,16 +129,18 @@ impl Supply {
     }
 }
 
-/// What all pages together ask of this machine.
+/// Whether this machine looks for further peers. What a connection costs depends only on its own pages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Demand {
     /// A page lacks sources, or there is no page yet. Any node is called, over every way.
     #[default]
     Seeking,
-    /// This node is a member, and has many peers on each page.
+    /// This node is a member of a page with many peers, and no page lacks sources.
     Hosting,
-    /// This node only reads and has enough sources, but knows no way to a host.
+    /// The pages that this node reads have enough sources, but one of them has no way to a host.
     Adrift,
+    /// The pages that this node reads need nothing, and it is a member of small pages.
+    InClub,
     /// This node only reads, and needs nothing.
     Settled,
 }
@@ -141,16 +148,22 @@ pub enum Demand {
 impl Demand {
     pub fn of(pages: impl Iterator<Item = Supply>) -> Demand {
         let pages: Vec<Supply> = pages.filter(|page| page.role != Role::Guest).collect();
-        // A small page may have no more than its host.
-        let is_supplied =
-            |page: &Supply| page.has_enough || page.role == Role::Reader && page.has_host;
+        let is_club = |page: &Supply| page.role == Role::Member && !page.has_enough;
+        let has_club = pages.iter().any(is_club);
 
-        if !pages.iter().all(is_supplied) || !pages.iter().any(|page| page.has_enough) {
+        // A small page may have no more than its host. No stranger can add to a club, whose members are called by name.
+        let is_supplied = |page: &Supply| page.has_enough || page.has_host || is_club(page);
+        // But a club needs introducers and relays, which the sources of another page can be.
+        let has_helpers = |page: &Supply| page.has_enough && (!has_club || page.remote_sources > 0);
+
+        if !pages.iter().all(is_supplied) || !pages.iter().any(has_helpers) {
             Demand::Seeking
-        } else if pages.iter().any(|page| page.role == Role::Member) {
+        } else if pages.iter().any(|page| page.role == Role::Member && page.has_enough) {
             Demand::Hosting
-        } else if pages.iter().any(|page| page.distance.is_none()) {
+        } else if pages.iter().any(|page| page.role == Role::Reader && page.distance.is_none()) {
             Demand::Adrift
+        } else if has_club {
+            Demand::InClub
         } else {
             Demand::Settled
         }
@@ -158,7 +171,7 @@ impl Demand {
 
     /// Whether this node keeps only the peers that a page needs.
     pub fn is_light(self) -> bool {
-        matches!(self, Demand::Adrift | Demand::Settled)
+        matches!(self, Demand::Adrift | Demand::InClub | Demand::Settled)
     }
 }
 
@@ -204,7 +217,33 @@ pub fn kept_sources(role: Role, sources: &[Source]) -> Vec<PublicKey> {
 
 fn preferred_host(sources: &[Source]) -> Option<PublicKey> {
     let hosts = sources.iter().filter(|source| source.is_host);
-    let best =
-        hosts.min_by_key(|host| (!host.is_kept, host.way != Way::Udp, host.is_crowded, host.lot));
+    let best = hosts.min_by_key(|host| {
+        (host.is_behind, !host.is_kept, host.way != Way::Udp, host.is_crowded, host.lot)
+    });
     best.map(|host| host.key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_club_seeks_no_peers_beside_a_served_page() {
+        let club = Supply { role: Role::Member, sources: 2, ..Supply::default() };
+        let popular =
+            Supply { has_enough: true, remote_sources: 4, distance: Some(1), ..Supply::default() };
+        let local = Supply { remote_sources: 0, ..popular };
+        let large_club = Supply { role: Role::Member, ..popular };
+
+        for (pages, demand) in [
+            (vec![popular], Demand::Settled),
+            (vec![club], Demand::Seeking),
+            (vec![popular, club], Demand::InClub),
+            (vec![local, club], Demand::Seeking),
+            (vec![popular, club, Supply::default()], Demand::Seeking),
+            (vec![popular, club, large_club], Demand::Hosting),
+        ] {
+            assert_eq!(Demand::of(pages.iter().copied()), demand, "{pages:?}");
+        }
+    }
 }

@@ -71,22 +71,71 @@ impl SyncEngine {
         self.pages.get(id).is_some_and(|page| {
             page.context.sources().count() < PAGE_SOURCES_WANTED && !page.supply.is_served()
                 || page.supply.role == Role::Reader
-                    && (page.supply.distance.is_none() || page.seat_calls.has_lost_hosts())
+                    && (page.supply.distance.is_none()
+                        || page.seat_calls.has_lost_hosts()
+                        || page.seat_calls.check.is_stale())
         })
     }
 
     /// The peers whose loss may go unnoticed for half a minute, so that rare keep-alives are enough (N1).
     pub(crate) fn relaxed_peers(&self) -> BTreeSet<PublicKey> {
-        let is_relaxed = |peer: &Peer| {
-            self.dialler.demand.is_light()
-                || peer.named_by.is_none() && !peer.ties.is_needed && peer.ties.received.is_some()
+        let watched = self.watched_peers();
+        let is_relaxed = |key: &PublicKey, peer: &Peer| {
+            let is_spare_stranger =
+                peer.named_by.is_none() && !peer.ties.is_needed && peer.ties.received.is_some();
+            is_spare_stranger || !watched.contains(key)
         };
-        self.manager
-            .peers
-            .iter()
-            .filter(|(_, peer)| is_relaxed(peer))
-            .map(|(key, _)| *key)
-            .collect_tree()
+        let relaxed = self.manager.peers.iter().filter(|(key, peer)| is_relaxed(key, peer));
+        relaxed.map(|(key, _)| *key).collect_tree()
+    }
+
+    /// The peers that a page needs to miss soon. The other pages of this node make no difference.
+    fn watched_peers(&self) -> BTreeSet<PublicKey> {
+        let is_light = self.dialler.demand.is_light();
+        let mut watched = self.fellow_members();
+        let mut with_page = BTreeSet::new();
+
+        for page in self.pages.values() {
+            let is_short = !is_light && !page.supply.is_served();
+            for key in page.context.peers.keys() {
+                with_page.insert(*key);
+                let is_called = self.manager.peers.get(key).is_some_and(|it| it.ties.is_called);
+                // A member's readers look after their connections themselves.
+                let is_watched =
+                    if page.supply.role == Role::Member { is_called } else { is_short };
+                if is_watched {
+                    watched.insert(*key);
+                }
+            }
+        }
+
+        // The remaining peers introduce and relay for the pages that are short of sources.
+        if !is_light {
+            watched.extend(self.manager.peers.keys().filter(|key| !with_page.contains(key)));
+        }
+        let relays = self.dialler.facts.relays.iter().filter(|(key, _)| watched.contains(key));
+        let relays: Vec<PublicKey> = relays.map(|(_, relay)| *relay).collect();
+        watched.extend(relays);
+        watched
+    }
+
+    /// Says whether a node is a member's machine on a page where this node is one too.
+    pub(super) fn is_fellow_member(&self) -> impl Fn(&PublicKey) -> bool + use<> {
+        let own = self.pages.iter().filter(|(_, page)| page.supply.role == Role::Member);
+        let seatings: Vec<_> = own.map(|(id, _)| self.manager.named.seating(id)).collect();
+        move |key| seatings.iter().any(|seating| seating.includes(key))
+    }
+
+    /// The connected machines of the members of this node's own pages.
+    fn fellow_members(&self) -> BTreeSet<PublicKey> {
+        let is_fellow_member = self.is_fellow_member();
+        self.manager.peers.keys().copied().filter(is_fellow_member).collect_tree()
+    }
+
+    /// Keeps a connection that a service, an agent or a request uses, as after a transfer.
+    pub(crate) fn note_used(&mut self, key: &PublicKey) {
+        let now = self.manager.now.tick();
+        self.manager.peers.entry(*key).and_modify(|peer| peer.ties.busy_at = Some(now));
     }
 
     /// Events come in bursts, and one review covers them all.
@@ -176,14 +225,14 @@ impl SyncEngine {
         kept: &BTreeSet<PublicKey>,
     ) -> Vec<Source> {
         let Some(page) = self.pages.get(id) else { return Vec::new() };
+        let height = page.context.standing().map_or(page.light.height, |own| own.height);
 
         let mut sources = Vec::new();
         for key in page.context.sources().filter(|key| !unusable.contains(key)) {
             let Some(peer) = self.manager.peers.get(&key) else { continue };
             let ties = &peer.ties;
-            let is_elsewhere =
-                page.context.peers.get(&key).is_some_and(|state| page.context.is_elsewhere(state));
-            if is_elsewhere {
+            let Some(state) = page.context.peers.get(&key) else { continue };
+            if page.context.is_elsewhere(state) {
                 continue;
             }
 
@@ -195,6 +244,8 @@ impl SyncEngine {
                 way: Way::of(peer.address),
                 is_remote: self.is_remote(peer),
                 is_host,
+                is_behind: state.standing.height < height
+                    || page.seat_calls.check.doubts(peer.since.tick()),
                 is_called: ties.is_called,
                 is_recommended: page.seat_calls.recommended.contains(&key),
                 is_kept: kept.contains(&key),
@@ -248,8 +299,12 @@ impl SyncEngine {
         }
 
         let before = replace(&mut page.supply, supply);
+        if before.has_host != supply.has_host {
+            // The checks at other hosts begin.
+            calls.at = calls.at.min(now.next());
+        }
         if before == supply || supply.role != Role::Reader {
-            return;
+            return self.timers.set(*id, Some(page.wake_at()));
         }
 
         let has_lost_host = before.has_host && !supply.has_host;
@@ -274,6 +329,7 @@ impl SyncEngine {
         let demand = self.dialler.demand;
         kept.extend(self.dialler.facts.relays.values());
         kept.extend(self.gateways());
+        kept.extend(self.fellow_members());
 
         // Closing these peers would only make this node call the next nodes of its address book.
         let called =

@@ -4,12 +4,14 @@
 //! no invention of an attacker. They stay connected to each other. They cannot hold all followers of a large page, so a
 //! follower visits one from time to time, and keeps a few of the peers that it recommends.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use super::{policy::Role, state::Call, turnover::lowest};
 use crate::{
     beacon::{Beacon, host_names_of, web_addresses_of},
-    governance::Governance,
     id::Id,
     key::PublicKey,
     limits::*,
@@ -17,9 +19,9 @@ use crate::{
         How, Pace, Replica,
         book::{Known, WebSource},
         engine::SyncEngine,
+        light::light_store,
         message::Request,
         named_nodes::NamedBy,
-        page::Page,
         peer_manager::Peer,
     },
     time::Tick,
@@ -53,6 +55,9 @@ impl SyncEngine {
         let soon = self.manager.now.tick().next();
         for (id, page) in &mut self.pages {
             let calls = &mut page.seat_calls;
+            if self.manager.peers.contains_key(key) {
+                calls.check.on_connected(key, &mut |span| self.manager.after(span));
+            }
             if calls.recommended.contains(key)
                 || calls.calling.contains(key)
                 || self.manager.named.has_seat(id, key)
@@ -75,10 +80,12 @@ impl SyncEngine {
             let read_at = self.read_beacons(id, replica);
             next = read_at.min(match self.manager.named.has_seat(id, &self.manager.me) {
                 true => self.call_other_seats(id, replica.is_chosen(id)),
-                false => self.visit(id).min(self.call_referred(id)),
+                false => {
+                    self.visit(id).min(self.call_referred(id)).min(self.check_host(id, replica))
+                }
             });
         } else if page.light.is_held() {
-            next = self.call_referred(id);
+            next = self.call_referred(id).min(self.check_host(id, replica));
         }
         if let Some(page) = self.pages.get_mut(id) {
             page.seat_calls.at = next.max(now.next());
@@ -108,20 +115,22 @@ impl SyncEngine {
             for address in web_addresses_of(&held.governance) {
                 self.web_entries().add(address, WebSource::Club);
             }
-            return self.resolve_hosts(id, &held.governance);
+            let host_names = host_names_of(&held.governance);
+            self.pages.entry(*id).and_modify(|page| page.seat_calls.host_names = host_names);
+            return self.resolve_hosts(id);
         }
         read_at
     }
 
     /// Requests the addresses of the absent hosts that have a host name. Returns when the page is read next.
-    fn resolve_hosts(&mut self, id: &Id, governance: &Governance) -> Tick {
+    fn resolve_hosts(&mut self, id: &Id) -> Tick {
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let calls = &mut page.seat_calls;
         if page.supply.is_served() && !calls.has_lost_hosts() {
             return calls.read_at;
         }
 
-        for (node, name, port) in host_names_of(governance) {
+        for (node, name, port) in calls.host_names.clone() {
             if node == self.manager.me || self.manager.peers.contains_key(&node) {
                 continue;
             }
@@ -133,6 +142,15 @@ impl SyncEngine {
             }
         }
         calls.read_at
+    }
+
+    /// Resolves the host name of a node that is being called, because its address in dynamic DNS may have changed.
+    pub(super) fn resolve_for_call(&mut self, key: &PublicKey) {
+        let trusted = self.dialler.facts.trusted.iter().filter_map(|id| self.pages.get(id));
+        let mut names = trusted.flat_map(|page| &page.seat_calls.host_names);
+        if let Some((_, name, port)) = names.find(|(node, ..)| node == key).cloned() {
+            self.dialler.push(Call::Resolve(name, port));
+        }
     }
 
     /// Calls other nodes with seats while too few are connected. Returns when to try again.
@@ -183,7 +201,7 @@ impl SyncEngine {
         let peers = self.manager.peers.iter().filter(|(_, peer)| peer.named_by.is_some());
         let connected: Vec<PublicKey> = peers.map(|(key, _)| *key).filter(has_seat).collect();
         if !connected.is_empty() {
-            return self.ask_for_peers(id, connected).min(self.visit_other_host(id));
+            return self.ask_for_peers(id, connected);
         }
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let is_paused = page.context.policy.pace == Pace::Paused;
@@ -208,42 +226,110 @@ impl SyncEngine {
         if is_paused || is_calling || self.visited() >= VISITED_MAX {
             return next;
         }
-        self.call_host(id);
+        self.call_host(id, &has_seat);
         next
     }
 
-    /// Keeps a reader from depending on one host. Returns when to continue.
-    fn visit_other_host(&mut self, id: &Id) -> Tick {
-        let is_reader =
-            |page: &&mut Page| page.supply.role == Role::Reader && page.supply.has_enough;
-        let Some(page) = self.pages.get_mut(id).filter(is_reader) else { return Tick::NEVER };
+    /// Takes the pages that queries have used, each with whether it is stale.
+    pub(crate) fn on_queried(&mut self, queried: BTreeMap<Id, bool>) {
+        let now = self.manager.now.tick();
+        for (id, is_stale) in queried {
+            let Some(page) = self.pages.get_mut(&id) else { continue };
+            let calls = &mut page.seat_calls;
+            if calls.check.on_queried(is_stale, now) {
+                calls.at = calls.at.min(now.next());
+                self.timers.set(id, Some(page.wake_at()));
+            }
+            if page.context.peers.is_empty() {
+                self.search_hosts(id);
+            }
+        }
+    }
+
+    /// Keeps a page that is in use from depending on one host. Returns when to continue.
+    fn check_host(&mut self, id: &Id, replica: &dyn Replica) -> Tick {
+        let now = self.manager.now.tick();
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let calls = &mut page.seat_calls;
 
-        let next = self.manager.after(OTHER_HOST_EVERY);
-        let due = (*calls.other_host_at.get_or_insert(next)).max(calls.paused_until);
-        if due > self.manager.now.tick() {
-            return due;
+        // A whole copy without a host makes visits instead.
+        let is_visiting = !page.light.is_held() && !page.supply.has_host && !calls.check.is_stale();
+        if is_visiting || page.context.policy.pace == Pace::Paused {
+            return Tick::NEVER;
         }
 
-        calls.other_host_at = Some(next);
-        if page.supply.has_host {
-            self.call_host(id);
+        let is_followed = page.supply.role != Role::Guest;
+        let due_at = calls.check.due_at(is_followed, &mut |span| self.manager.after(span));
+        let due_at = due_at.max(calls.paused_until);
+        if due_at > now {
+            return due_at;
         }
-        next
+
+        if calls.check.begin_step(now) && calls.check.is_stale() {
+            self.search_hosts(*id);
+        }
+        let hosts = self.uncalled_hosts(id, replica);
+        let called = self.call_host(id, &|key| hosts.contains(key));
+        tracing::debug!(page = %id.short(), ?called, "checking the page at another host");
+
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
+        let check = &mut page.seat_calls.check;
+        let asks = check.end_step(called, now, &mut |span| self.manager.after(span));
+        let due_at = check.due_at(is_followed, &mut |span| self.manager.after(span));
+        if asks {
+            self.ask_for_other_hosts(id);
+        }
+        due_at
     }
 
-    /// Calls a node with a seat, if possible a node that has places and has not failed.
-    fn call_host(&mut self, id: &Id) {
+    /// The hosts of a page that its running check has not called, as far as this node could call them.
+    fn uncalled_hosts(&self, id: &Id, replica: &dyn Replica) -> BTreeSet<PublicKey> {
+        let Some(page) = self.pages.get(id) else { return BTreeSet::new() };
+        let calls = &page.seat_calls;
+
+        let seating = self.manager.named.seating(id);
+        let known = self.manager.book.nodes().map(|(key, _)| *key);
+        let named = calls.host_names.iter().map(|(key, ..)| *key);
+        let mut hosts: BTreeSet<PublicKey> =
+            known.chain(named).filter(|key| seating.names(key)).collect_tree();
+
+        // A light copy knows no seats, but referrals name hosts, and its seal names the signers.
+        let copy = light_store(&self.manager, replica).and_then(|store| store.light_copy(id));
+        hosts.extend(copy.iter().flat_map(|copy| copy.seal.signing_nodes()));
+        hosts.extend(calls.hosts.iter().map(Beacon::key));
+
+        hosts.retain(|key| !calls.check.has_called(key));
+        hosts
+    }
+
+    /// Asks a peer of the page and a peer of its parent for the page's nodes. A stuck host still knows the other hosts.
+    fn ask_for_other_hosts(&mut self, id: &Id) {
+        let parent = self.pages.get(id).and_then(|page| page.parent);
+        for asked in [Some(*id), parent].into_iter().flatten() {
+            let Some(page) = self.pages.get(&asked) else { continue };
+            let named = &self.manager.named;
+            let sources = page.context.sources();
+            let peer = sources.max_by_key(|key| named.page_names(&asked, key));
+
+            if let Some(peer) = peer
+                && self.peer_requests.take(self.manager.now.tick())
+            {
+                let request = Request::Peers(*id);
+                let bytes_max = request.answer_bytes_max();
+                self.manager.ask(&peer, request, bytes_max);
+            }
+        }
+    }
+
+    /// Calls a host that is not connected, if possible a host that has places and has not failed. Returns that host.
+    fn call_host(&mut self, id: &Id, is_host: &dyn Fn(&PublicKey) -> bool) -> Option<PublicKey> {
         let now = self.manager.now;
         let turn = self.manager.chance();
-        let seating = self.manager.named.seating(id);
+        let calls = &self.pages.get(id)?.seat_calls;
         let book = &self.manager.book;
 
         let mut hosts = Vec::new();
-        for (key, known) in book
-            .nodes()
-            .filter(|(key, _)| seating.names(key) && !self.manager.peers.contains_key(key))
-        {
+        for (key, known) in book.nodes().filter(|(key, _)| is_host(key)) {
             let Some(address) = known.addresses().first().copied() else { continue };
             // The book counts a visit as a failure, but visits have pauses of their own.
             if known.is_crowded() {
@@ -253,11 +339,27 @@ impl SyncEngine {
             }
         }
 
-        let Some(key) = lowest(hosts.into_iter(), turn) else { return };
-        let addresses = book.get(&key).map(Known::addresses).unwrap_or_default();
-        if self.may_call(SEAT_CALLS_RESERVED) {
-            self.try_connect(Some(key), addresses);
+        // These hosts get into the book only by a call.
+        let referred = calls.hosts.iter().map(Beacon::key);
+        let named = calls.host_names.iter().map(|(key, ..)| *key);
+        let unknown = referred.chain(named).filter(|key| is_host(key) && book.get(key).is_none());
+        hosts.extend(unknown.map(|key| (1, key)));
+
+        hosts.retain(|(_, key)| {
+            !self.manager.peers.contains_key(key) && self.manager.refuses(key).is_none()
+        });
+        let key = lowest(hosts.into_iter(), turn)?;
+        let beacon = calls.hosts.iter().find(|host| host.key() == key).cloned();
+        if !self.may_call(SEAT_CALLS_RESERVED) {
+            return None;
         }
+
+        if let Some(beacon) = beacon {
+            self.hear(&beacon, How::Exchange, None);
+        }
+        let addresses = self.manager.book.get(&key).map(Known::addresses).unwrap_or_default();
+        self.try_connect(Some(key), addresses);
+        Some(key)
     }
 
     /// Takes the pause that a full host asks for.

@@ -2,8 +2,10 @@
 
 use std::collections::VecDeque;
 
+use super::host_check::HostCheck;
 use crate::{
-    beacon::Beacon, key::PublicKey, limits::VISITS_FAILED_MAX, sync::message::Standing, time::Tick,
+    beacon::Beacon, key::PublicKey, limits::VISITS_FAILED_MAX, page::name::Name,
+    sync::message::Standing, time::Tick,
 };
 
 /// The calls of one page. Times are ticks.
@@ -44,8 +46,9 @@ pub struct SeatCalls {
     pub referral_requests: u32,
     /// The end of the pause that a full host has asked for.
     pub paused_until: Tick,
-    /// When a reader that has a host visits another host.
-    pub other_host_at: Option<Tick>,
+    pub check: HostCheck,
+    /// The hosts that a trusted page names by a host name and a port (D6).
+    pub host_names: Vec<(PublicKey, Name, u16)>,
     /// Since when a reader that had enough sources has fewer.
     pub short_since: Option<Tick>,
 }
@@ -73,7 +76,8 @@ impl SeatCalls {
             referrals_at: Tick::START,
             referral_requests: 0,
             paused_until: Tick::START,
-            other_host_at: None,
+            check: HostCheck::default(),
+            host_names: Vec::new(),
             short_since: None,
         }
     }

@@ -192,7 +192,8 @@ impl SyncEngine {
     /// connections. If there are more than are wanted, the least useful one leaves at once.
     pub(super) fn turn_over(&mut self, links: &[Link]) {
         let now = self.manager.now;
-        if self.manager.outbound() > OUTBOUND_WANTED {
+        // A light node closes its spare connections in the review, and needs all others.
+        if self.manager.outbound() > OUTBOUND_WANTED && !self.dialler.demand.is_light() {
             if let Some(old) = self.least_useful() {
                 self.close(old, "this node has enough other peers");
             }

@@ -3,16 +3,27 @@
 use std::collections::BTreeSet;
 
 use super::{
+    people::{host, page, person},
     places::{MINUTE, called, remote},
     town::*,
     turnover::{Lone, closed},
 };
 use crate::{
     beacon::{Beacon, web_address::WebAddress},
+    governance::{
+        Governance,
+        presence::Presence,
+        statement::{Body, Statement},
+    },
     id::Id,
     limits::*,
-    page::entry::Rdata,
-    sync::{Call, How, Input, Report, WebSource, dialling::Referral, introduction::STREAM_PORT},
+    page::{entry::Rdata, name::Name},
+    sync::{
+        Call, How, Input, NetworkFacts, Replica, Report, WebSource,
+        dialling::Referral,
+        introduction::STREAM_PORT,
+        message::{Follow, Notice, Standing},
+    },
 };
 
 impl Lone {
@@ -47,6 +58,127 @@ impl Lone {
         self.follow(node);
         self.report(node, distance, |_| {});
     }
+}
+
+/// A node that reads a linked page, and is connected with the first of its two hosts.
+fn guest() -> (Lone, [Beacon; 2]) {
+    let mut lone = Lone::driven();
+    let hosts = [remote(0), remote(1)];
+    let page = lone.page();
+    lone.seat(0, &hosts[0]);
+    lone.seat(1, &hosts[1]);
+    lone.house.sync.set_parent(&page, Some(Id::ZERO));
+    lone.source(&hosts[0], 0);
+
+    // With its outbound places taken, it calls only the nodes that the page needs.
+    for n in 0..OUTBOUND_WANTED {
+        lone.connect(&remote(100 + n), true);
+    }
+    lone.wait(MINUTE);
+    (lone, hosts)
+}
+
+/// N7 accepts: a call to another host within about an hour of a query, and at once if the page is stale.
+/// N7 refuses: such a call for a page that no query uses.
+#[test]
+fn a_queried_page_is_checked_at_another_host() {
+    for (query, minutes, is_called) in [
+        (None, 200, false),
+        (Some(false), 40, false),
+        (Some(false), 80, true),
+        (Some(true), 1, true),
+    ] {
+        let (mut lone, hosts) = guest();
+        let page = lone.page();
+        lone.house.sync.on_queried(query.map(|is_stale| (page, is_stale)).into_iter().collect());
+
+        let other = hosts[1].key();
+        lone.until(minutes * MINUTE, |output| called(output).filter(|key| *key == other));
+        assert_eq!(lone.house.sync.is_searched(&other), is_called, "{query:?} {minutes}");
+    }
+}
+
+/// N19 refuses: to keep a host that lacks the newest seal, beside a host that has it.
+#[test]
+fn a_reader_leaves_the_host_that_is_behind() {
+    for stuck in [0, 1] {
+        let mut lone = Lone::driven();
+        let id = lone.page();
+        let hosts = [remote(0), remote(1)];
+        let old = Standing::of(&lone.house.shelf.held(&id).unwrap());
+
+        // A third node seals the page, with enough of its power.
+        let sealer = node_key(7);
+        for who in 0..4 {
+            let mut presence = Presence::new(person(who).public().raw(), 1);
+            presence.node = vec![sealer.public().raw()];
+            let said = Statement::sign(&id, Body::Presence(presence), &person(who));
+            lone.house.shelf.say(&said.unwrap());
+        }
+        lone.house.shelf.seal(&id, &sealer, BEGIN);
+        for (who, node) in [(0, &hosts[0]), (1, &hosts[1])] {
+            let mut presence = Presence::new(person(who).public().raw(), 2);
+            presence.node = vec![node.key().raw()];
+            let said = Statement::sign(&id, Body::Presence(presence), &person(who));
+            lone.house.shelf.say(&said.unwrap());
+        }
+        lone.input(Input::Changed { page: id });
+
+        (2..5).for_each(|n| lone.source(&remote(n), 1));
+        hosts.iter().for_each(|host| lone.source(host, 0));
+        let notice = Notice::Follow(Follow { live: true, standings: vec![old] }).encode();
+        lone.input(Input::Told { peer: hosts[stuck].key(), notice });
+
+        lone.wait(9000);
+        assert!(!lone.has_peer(&hosts[stuck]) && lone.has_peer(&hosts[1 - stuck]), "{stuck}");
+    }
+}
+
+/// D6 accepts: a host whose address in dynamic DNS has changed, without a wait for the next reading of the page.
+#[test]
+fn a_host_name_is_resolved_for_each_call() {
+    let (mut lone, host) = (Lone::driven(), remote(0));
+    let id = lone.page();
+    let mut presence = Presence::new(person(0).public().raw(), 1);
+    presence.node = vec![host.key().raw()];
+    presence.beacons = vec!["host:home.example:31415".to_owned()];
+    lone.house.shelf.say(&Statement::sign(&id, Body::Presence(presence), &person(0)).unwrap());
+    lone.input(Input::Changed { page: id });
+    lone.house.sync.observe(NetworkFacts { trusted: [id].into(), ..NetworkFacts::default() });
+    lone.source(&host, 0);
+    lone.wait(2 * MINUTE);
+
+    lone.input(Input::Left { peer: host.key() });
+    let resolution = Call::Resolve(Name::parse("home.example").unwrap(), 31415);
+    assert!(lone.wait(10_000).contains(&resolution));
+}
+
+/// N19 accepts: rare keep-alives for the sources of a served page, on a machine that also has a club.
+/// N19 refuses: further strangers for that club.
+#[test]
+fn a_club_adds_only_its_own_connections() {
+    let mut lone = Lone::driven();
+    let readers: Vec<Beacon> = (0..4).map(remote).collect();
+    readers.iter().for_each(|reader| lone.source(reader, 1));
+
+    let club: Governance = page(4);
+    let (id, friend) = (club.page().id(), remote(50));
+    let mut presence = Presence::new(person(1).public().raw(), 1);
+    presence.node = vec![friend.key().raw()];
+    presence.beacons = vec![friend.to_string()];
+    lone.house.shelf.put(&club);
+    lone.house.shelf.say(&host(&club, 0, 1));
+    lone.house.shelf.say(&Statement::sign(&id, Body::Presence(presence), &person(1)).unwrap());
+    lone.input(Input::Changed { page: id });
+    assert_eq!(lone.until(MINUTE, called), Some(friend.key()));
+    lone.connect(&friend, true);
+    lone.wait(MINUTE);
+
+    (60..70).for_each(|n| lone.house.sync.hear(&remote(n), How::Exchange, None));
+    let is_stranger = |key: &_| (60..70).any(|n| remote(n).key() == *key);
+    assert_eq!(lone.until(10 * MINUTE, |output| called(output).filter(is_stranger)), None);
+    assert!(lone.has_peer(&friend) && !lone.house.sync.is_settled());
+    assert_eq!(lone.house.sync.relaxed_peers(), readers.iter().map(Beacon::key).collect());
 }
 
 fn streams(calls: Vec<Call>) -> Vec<WebAddress> {
