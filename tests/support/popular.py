@@ -6,6 +6,7 @@ import socket
 import struct
 import time
 
+import homes
 import lab
 
 PAGE = "ourtown"
@@ -19,12 +20,13 @@ def each(job, items, at_once=6):
 
 
 class Node(lab.Home):
-    """A home in a /16 of its own. `program` replaces the tested program."""
+    """A home in a /16 of its own. `program` replaces the tested program, and `environment` is added to that of djdns."""
 
-    def __init__(self, name, kind="server", settings="", program=None):
+    def __init__(self, name, kind="server", settings="", program=None, environment=None):
         lab.world().is_wide = True
         super().__init__(name, kind, serve=None)
         self.configure(settings)
+        self.environment |= environment or {}
         if program:
             (self.folder / "djdns").symlink_to(program)
             self.environment["PATH"] = f"{self.folder}:{self.environment['PATH']}"
@@ -33,6 +35,18 @@ class Node(lab.Home):
     def configure(self, settings):
         (self.folder / ".config/djdns").mkdir(parents=True, exist_ok=True)
         (self.folder / ".config/djdns/djdns.toml").write_text(settings)
+
+    def forget_mappings_after(self, seconds):
+        """Sets how long this home's router remembers a UDP flow without packets."""
+        timeout = "net.netfilter.nf_conntrack_udp_timeout"
+        homes.shell(f"sysctl -qw {timeout}={seconds} {timeout}_stream={seconds}", self.namespaces[0])
+
+    def block(self, server):
+        """Makes this home's router drop all packets to a server."""
+        homes.shell(f"ip route add blackhole {server.ipv4}", self.namespaces[0])
+
+    def unblock(self):
+        homes.shell("ip route flush type blackhole", self.namespaces[0])
 
     def resolve(self, name, timeout=5):
         """The address of a name or None, and whether it is final. A process for each query would slow the crowd down."""
@@ -78,6 +92,22 @@ class Crowd(lab.Club):
         added = each(add, enumerate(kinds, len(self.readers)), at_once=3)
         self.readers += added
         return added
+
+    def list_agent(self, reader, name):
+        """Gives a reader an agent that returns its input. `name` is its name in the page, and its capability."""
+        program = reader.folder / "agent/echo"
+        program.parent.mkdir(exist_ok=True)
+        program.write_text("#!/bin/sh\ncat input\n")
+        program.chmod(0o755)
+
+        # The founder's key proposes the name from there. The machine stays a reader.
+        founder = self.members[0]
+        reader.run("key", "import", founder.name, "-", input=founder.run("key", "export", founder.name))
+        reader.run("agent", "new", name, "--page", PAGE, "--capability", name, "--run", program, "--as", founder.name)
+        for row in reader.json("proposals", PAGE)["operations"]:
+            if row["state"] == "open":
+                self.approve(row["id"])
+        lab.wait_for(lambda: reader.json("agent", "list")[0]["nodes"], "the agent's card at a host")
 
     def seal(self, address):
         """Changes the address of www. Returns for each reader how many seconds after the first host it had the seal."""
