@@ -100,8 +100,7 @@ pub const BASIS_POINTS: u16 = 10_000;
 pub const PRESENCE_BYTES_MAX: usize = 4 * KIB;
 /// Characters of the name that a participant gives itself (choice: the first and the last name of most people).
 pub const PERSON_NAME_CHARS_MAX: usize = 40;
-/// Names up to which a name without a namesake is shown without its key, and names of former members that a command gets
-/// (choice: the members of a large club's pages).
+/// Names up to which a name without a namesake is shown without its key (choice: the members of a large club's pages).
 pub const PEOPLE_TOLD_MAX: usize = 2000;
 /// People whom a user has named (choice).
 pub const PEOPLE_MAX: usize = 10_000;
