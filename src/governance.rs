@@ -52,6 +52,7 @@ mod newcomers;
 pub mod node_power;
 pub mod operation;
 pub(crate) mod owners;
+pub(crate) mod padding;
 pub mod petition;
 pub mod presence;
 mod queries;

@@ -15,8 +15,11 @@ use crate::{
         request::Failure,
         trust::{TrustFault, TrustProblem},
     },
-    governance::{Governance, chain::certificate_chain::CertificateChain, known_seal::KnownSeal},
-    id::Id,
+    governance::{
+        Governance, chain::certificate_chain::CertificateChain, known_seal::KnownSeal,
+        seal::SealRecord,
+    },
+    id::{Id, Kind},
     page::{Page, PageRefusal, genesis::Genesis, name::Name},
 };
 
@@ -68,7 +71,7 @@ impl Node {
 
     fn admit_whole(
         &self,
-        page_log: PageLog,
+        mut page_log: PageLog,
         cause: Cause,
         progress: Progress,
     ) -> Result<Governance, Failure> {
@@ -78,14 +81,26 @@ impl Node {
         });
 
         let mut has_replayed_known = false;
+        let mut unpadded = Vec::new();
         let reopened = replay::reopen_watched(&page_log, Check::Full, progress, &mut |step| {
+            if let Step::Sealed(below, record, _) = &step {
+                unpadded.push(below.without_padding(record));
+            }
+
             let (Step::Sealed(.., page) | Step::Jumped(.., page)) = step;
             let head = KnownSeal { height: page.page().height(), id: page.page().seal() };
             has_replayed_known |= Some(head) == known;
             Ok(())
         });
-        let reopened = reopened
-            .map_err(|refusal| Failure::refused(format!("the page is refused: {refusal}")))?;
+        let refused = |refusal| Failure::refused(format!("the page is refused: {refusal}"));
+        let mut reopened = reopened.map_err(refused)?;
+
+        // The ladder of the first replay has the padded certificates.
+        if drop_padding(&mut page_log, unpadded) {
+            let replayed =
+                replay::reopen_watched(&page_log, Check::Trusted, progress, &mut |_| Ok(()));
+            reopened = replayed.map_err(refused)?;
+        }
 
         if let Some(known) =
             known.filter(|it| !has_replayed_known && !reopened.ladder.has_seal(*it))
@@ -202,6 +217,23 @@ impl Node {
         stored.for_each(|id| self.choice_changed(&id));
         Ok(before)
     }
+}
+
+/// Drops the padding of a checked bundle (S1), and returns whether it had any. `unpadded` has an item for each of its seals.
+fn drop_padding(page_log: &mut PageLog, unpadded: Vec<Option<SealRecord>>) -> bool {
+    let mut was_padded = false;
+
+    let seals = page_log.said.iter_mut().filter(|(kind, _)| *kind == Kind::Seal);
+    for ((_, bytes), record) in seals.zip(unpadded) {
+        if let Some(record) = record {
+            *bytes = record.encode();
+            was_padded = true;
+        }
+    }
+    for jump in &mut page_log.jumps {
+        was_padded |= jump.drop_padding();
+    }
+    was_padded
 }
 
 /// Refuses a demonstration page, since its keys are public (P6).

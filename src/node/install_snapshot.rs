@@ -110,26 +110,26 @@ impl Node {
             return self.adopt_founded(genesis, snapshot);
         }
         // Everything is checked before the state is locked.
-        let certificates = match &own {
+        let new = match &own {
             Some(own) => {
                 own.jumped(snapshot).map_err(Box::new)?;
                 None
             }
-            None => {
-                let page = Governance::from_snapshot(snapshot).map_err(Box::new)?;
-                let certificates =
-                    CertificateChain::of_snapshot(&genesis, &snapshot.proofs, page.page());
-                Some((page, certificates))
-            }
+            None => Some(Governance::from_snapshot(snapshot).map_err(Box::new)?),
         };
+        let unpadded = snapshot.without_padding();
+        let snapshot = unpadded.as_ref().unwrap_or(snapshot);
+
         let before = match &own {
             Some(own) => own.page().state().clone(),
             None => founding_state(&snapshot.genesis),
         };
         let landing = self.write_jump(&id, &genesis, &before, snapshot)?;
-        match (own, certificates) {
+        match (own, new) {
             (Some(own), _) => self.install_held(&own, snapshot, &landing),
-            (None, Some((page, certificates))) => {
+            (None, Some(page)) => {
+                let certificates =
+                    CertificateChain::of_snapshot(&genesis, &snapshot.proofs, page.page());
                 self.install_new(page, certificates, snapshot, &landing)
             }
             (None, None) => Ok(()),

@@ -157,6 +157,24 @@ fn only_newer_presences_of_the_page_may_be_enclosed() {
     assert!(matches!(refusal(&page, &proposal, forged), Some(Presence(_))));
 }
 
+/// S1 accepts: presences that no commit needs, which are dropped.
+#[test]
+fn padding_is_dropped_and_the_seal_stays_valid() {
+    let (page, proposal) = ready();
+    let seal = &proposal.seal;
+    let commits = || vec![commit(seal, &node(), &[1, 2, 3]), commit(seal, &other(), &[0])];
+    let needed = moved(&page, 0, &other());
+    let plain = proposal.certified(certificate(commits(), std::slice::from_ref(&needed)));
+    assert_eq!(page.without_padding(&plain), None);
+
+    // Participant 4 has not signed, and the keys from 5 on are strangers.
+    let mut enclosed = Vec::from_iter((4..20).map(|who| moved(&page, who, &node())));
+    enclosed.push(needed);
+    let padded = certificate(commits(), &enclosed);
+    assert_eq!(refusal(&page, &proposal, padded.clone()), None);
+    assert_eq!(page.without_padding(&proposal.certified(padded)), Some(plain));
+}
+
 /// S2 accepts: the node of the sealed presence, or that of an enclosed newer one.
 /// S2 refuses: both for one seat, and the older one once the newer is sealed.
 #[test]

@@ -60,7 +60,8 @@ impl PendingAppend {
     /// [`SealRefusal`], with nothing changed.
     pub fn seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
         let sealed = self.page.admit_seal(seal, find)?;
-        self.push_seal(seal, sealed);
+        let unpadded = self.page.without_padding(seal);
+        self.push_seal(unpadded.as_ref().unwrap_or(seal), sealed);
         Ok(())
     }
 

@@ -141,6 +141,16 @@ impl SnapshotRecord {
         snapshot.proofs.last().map(|proof| proof.seal.clone())
     }
 
+    /// Drops the padding in the checked proofs (S1). Returns whether they had any.
+    pub(crate) fn drop_padding(&mut self) -> bool {
+        let proofs = Snapshot::from_passage(Vec::new(), &self.arrived.passage, Trie::default());
+        let Some(unpadded) = proofs.ok().and_then(|it| it.without_padding()) else { return false };
+
+        self.arrived.passage = unpadded.passage();
+        self.landing.passage = Id::hash(&[&self.arrived.passage]);
+        true
+    }
+
     /// The records of the jump, in order.
     pub fn records(self) -> impl Iterator<Item = Record> {
         let SnapshotRecord { arrived: Download { leaves, passage }, landing, .. } = self;
