@@ -6,7 +6,8 @@ use super::{Api, resolve};
 use crate::{
     api::{
         error::page::PageError,
-        page::PageAnswer,
+        page::{JoinProgress, PageAnswer},
+        problem::FetchProgress,
         report::replacement::{Comparison, NameSource, Rosters, SomeKeys},
         request::{Answer, Failure},
     },
@@ -33,6 +34,12 @@ pub fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<An
     let node = api.node;
     node.keep_anchor(&name, page)?;
 
+    if awaits_file(api, &page) {
+        node.set_anchor(&name, Some(page))?;
+        let cause = "this machine fetches no pages now, so a file has to bring the page".to_owned();
+        let progress = FetchProgress::Failed { cause, is_retried: false };
+        return Ok(PageAnswer::Joining(JoinProgress::Wanted { progress, unreached: None }).into());
+    }
     let Some(peers) = peers_to_fetch_from(api, &name, &page)? else {
         return node.join(&name, &page).map(|()| Answer::Joined);
     };
@@ -54,9 +61,13 @@ pub fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<An
 /// Responds with no comparison if the page would replace no other page.
 pub fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
     let node = api.node;
-    let peers = peers_to_fetch_from(api, name, &page)?;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
     let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
+    if awaits_file(api, &page) && !other_source().is_some_and(|(id, _)| needs_consent(&id)) {
+        return Ok(Answer::Compared(None));
+    }
+
+    let peers = peers_to_fetch_from(api, name, &page)?;
     if other_source().is_some_and(|(id, _)| node.page(&id).is_none() && needs_consent(&id)) {
         resolve::fetch(api, &QueryName::from(name), RecordType::SOA);
     }
@@ -100,6 +111,13 @@ pub fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), F
     node.set_anchor(name, Some(page))?;
     peers.fetch_anchors();
     Ok(())
+}
+
+/// Whether the user has given the known seal of a missing page that cannot be fetched now. A file can then bring the page (T9).
+fn awaits_file(api: Api<'_>, page: &Id) -> bool {
+    let state = api.node.state();
+    let has_seal = state.known_seals.row(page).required.is_some();
+    has_seal && state.name_of(page).is_none() && api.peers().is_none()
 }
 
 /// The peers, if a page has to be fetched. `None` if it is stored and can be trusted for the name.
