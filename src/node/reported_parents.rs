@@ -51,14 +51,28 @@ impl Node {
                 return;
             }
 
-            rows.retain(|page, _| self.store.has(page));
-            rows.insert(report.page, new);
-            let bytes = codec::encode(&Vec::from_iter(rows.iter()));
-            if self.store.save(files::PARENTS, &bytes).is_err() {
-                self.store.save_later(files::PARENTS, &bytes);
-            }
+            self.store_report(rows, report.page, new);
         });
         true
+    }
+
+    /// Gives a renewed page the parent of the old page. The member who has reported that parent may be among the lost members.
+    pub(super) fn inherit_reported_parent(&self, old: &Id, new: Id) {
+        self.with_reported_parents(|rows| {
+            if let Some(reported) = rows.get(old).copied().filter(|_| !rows.contains_key(&new)) {
+                self.store_report(rows, new, reported);
+            }
+        });
+    }
+
+    fn store_report(&self, rows: &mut BTreeMap<Id, Reported>, page: Id, reported: Reported) {
+        rows.retain(|page, _| self.store.has(page));
+        rows.insert(page, reported);
+
+        let bytes = codec::encode(&Vec::from_iter(rows.iter()));
+        if self.store.save(files::PARENTS, &bytes).is_err() {
+            self.store.save_later(files::PARENTS, &bytes);
+        }
     }
 
     pub(crate) fn reported_parent(&self, page: &Id) -> Option<Id> {

@@ -191,6 +191,9 @@ impl Node {
         let rival = self.switched_to(old).filter(|id| *id != new.id());
         let is_interim = self.needs_interim_anchor(old.name(), new.name());
         self.join(new.name(), &new.id())?;
+        if old.name() == new.name() {
+            self.inherit_reported_parent(&old.id(), new.id());
+        }
 
         if let Some(rival) = rival {
             self.decide(rival, |decision| decision.switched_to = Some(new.id()))?;
