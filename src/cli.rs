@@ -226,6 +226,7 @@ fn open_after_double_click() -> ExitCode {
 }
 
 fn run(arguments: Vec<OsString>) -> ExitCode {
+    let has_yes = arguments.iter().any(|argument| argument == "--yes");
     let (cli, name) = match parse(arguments) {
         Ok(parsed) => parsed,
         Err(error) => {
@@ -278,6 +279,10 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     }
     if reminds {
         members::finish_admissions(&mut context, true);
+    }
+    if is_everyday {
+        let may_ask = !has_yes && !context.json && !context.quiet;
+        context.keep_links_safe(may_ask);
     }
     ExitCode::SUCCESS
 }

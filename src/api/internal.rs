@@ -15,6 +15,7 @@ use super::{
     review::ReviewRequest,
     successors::{SuccessorAnswer, SuccessorRequest},
     tree::{Hierarchy, RootNames, TreeRequest},
+    trust::TrustRequest,
     vote::{VoteAnswer, VoteRequest},
 };
 use crate::{
@@ -74,7 +75,7 @@ pub enum InternalRequest {
     /// How pages leave this machine.
     Transfer(TransferRequest),
     /// Known seals, and holes in a history.
-    Trust(super::trust::TrustRequest),
+    Trust(TrustRequest),
     /// Lists the hierarchy of pages, or follows a tree (N14).
     Tree(TreeRequest),
     /// The unserved entries of a root page, after the user's answer about its reverse names is stored.
@@ -97,6 +98,12 @@ impl InternalRequest {
         match self {
             InternalRequest::Successors(SuccessorRequest::IsSealOverdue { .. })
             | InternalRequest::Objections(_)
+            | InternalRequest::Trust(TrustRequest::DueLinks | TrustRequest::NoteAsked(..))
+            | InternalRequest::Transfer(
+                TransferRequest::UnprovedSubpages { .. }
+                | TransferRequest::FollowsLink(_)
+                | TransferRequest::NoteInTree(_),
+            )
             | InternalRequest::Timeline(super::timeline::TimelineRequest::Events(..))
             | InternalRequest::Vote(VoteRequest::CountOpen(_)) => "0.8.0",
             InternalRequest::Trust(_)

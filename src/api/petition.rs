@@ -82,6 +82,9 @@ pub struct Petition {
     /// The links that it asks for. Only in lists, while it waits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked_links: Vec<super::links::CheckedLink>,
+    /// Only in lists, while a request for a linked name waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) link_standing: Option<mark::LinkStanding>,
     /// Who has sent it, if it is a zone file. Only in a host's lists, while it waits.
     #[serde(default)]
     pub(crate) zone_sender: Option<super::zone_sender::ZoneSender>,
@@ -316,6 +319,7 @@ impl Petition {
             standing: None,
             related: Vec::new(),
             checked_links: Vec::new(),
+            link_standing: None,
             zone_sender: None,
             rejected_in: None,
             owner,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     api::{increment::VisitReport, problem::PeerProblem},
     id::Id,
-    page::entry::Rdata,
+    page::{entry::Rdata, name::Name},
 };
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -18,6 +18,15 @@ pub enum TransferRequest {
     IsUnsent(Id),
     /// What the file of a tree needs beside the bundle of a stored page.
     Branch(Id),
+    /// The stored subpages of a page whose bundles or snapshots would not prove the known seals in their links (T9).
+    UnprovedSubpages {
+        parent: Id,
+        as_snapshots: bool,
+    },
+    /// Whether a link decides which history of a page is stored. The page may be missing.
+    FollowsLink(Id),
+    /// Makes a subpage that a tree's file has just brought follow its link.
+    NoteInTree(Id),
     AddAttestations(Id, Vec<Rdata>),
     /// An incremental bundle of a page, with what follows this height (S10).
     ExportIncrement(String, u64),
@@ -33,6 +42,8 @@ pub enum TransferAnswer {
     HostAddresses(Option<Vec<String>>),
     /// The linked pages, each with whether it is stored whole, and the page's attestations.
     Branch(Vec<(Id, bool)>, Vec<Rdata>),
+    UnprovedSubpages(Vec<Name>),
+    FollowsLink(bool),
     Added,
     Exported(Rdata, Box<VisitReport>),
     Imported(Box<VisitReport>),

@@ -23,6 +23,10 @@ pub enum TrustRequest {
     Holes(PageSelector),
     /// The parent's link to a page with the page's present known seal, if the link has another seal.
     NewerLink(PageSelector),
+    /// The links of hosted pages for which a newer known seal is to be requested now.
+    DueLinks,
+    /// Notes that a seal needs no further request for the link to this page.
+    NoteAsked(Id, KnownSeal),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -34,6 +38,8 @@ pub enum TrustAnswer {
     Holes(Vec<Hole>),
     /// With the id of the parent.
     NewerLink(Option<(Id, NewLink)>),
+    DueLinks(Vec<(Id, NewLink)>),
+    Noted,
 }
 
 /// A stored copy that was compared with a known seal.

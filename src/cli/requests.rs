@@ -42,8 +42,9 @@ mod decide;
 /// expires. Requests for one name are listed together. Your own requests are listed by `djdns request status`.
 /// JSON and the protocol call a request a petition.
 ///
-/// --approve proposes the listed requests as one batch with your vote, and prints its id. It takes only new names and
-/// requests from the owner, unless you give ids or --only. --refuse refuses the listed requests. Without ids, both
+/// --approve proposes the listed requests as one batch with your vote, and prints its id. It takes only new names,
+/// requests from the owner and proved seals of links, unless you give ids or --only. An unproved seal needs its id.
+/// --refuse refuses the listed requests. Without ids, both
 /// show the list and ask first. If a request cannot be decided, the other requests still are, and the command fails.
 /// A single change, and each change of an existing link, is a proposal with its own id.
 #[derive(Args)]

@@ -76,7 +76,9 @@ impl Filter {
         match request.mark() {
             // The moderator has not read the parts that are still on their way.
             _ if is_approval && !request.is_whole => !self.ids.is_empty(),
-            Some(Mark::New | Mark::FromOwner) => true,
+            // A false seal would lead new readers to a former member's history (T9).
+            Some(Mark::UnprovedSeal) if is_approval => !self.ids.is_empty(),
+            Some(Mark::New | Mark::FromOwner | Mark::ProvedSeal) => true,
             Some(Mark::Join) => is_named,
             _ => is_named || !is_approval,
         }
@@ -136,7 +138,15 @@ impl Decided {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{governance::owners::Standing, key::SecretKey, page::name::Name};
+    use crate::{
+        api::{
+            links::{CheckedLink, LinkCheck, SealChange},
+            petition::mark::LinkStanding,
+        },
+        governance::owners::Standing,
+        key::SecretKey,
+        page::name::Name,
+    };
 
     fn requests() -> [Petition; 4] {
         let owner = SecretKey::from_seed(&[2; 32]).public();
@@ -168,6 +178,40 @@ mod tests {
         let checked =
             [&["a1", "b4"][..], &["a"], &["c"]].map(|it| ids(it).check_ids(&requests()).is_ok());
         assert_eq!(checked, [true, false, false]);
+    }
+
+    #[test]
+    fn approving_all_only_moves_a_link_forward() {
+        let stranger = Standing::NotFromOwner(SecretKey::from_seed(&[2; 32]).public());
+        let owner = Standing::FromOwner;
+        let request = |standing, seal, link_standing| {
+            let check = LinkCheck::Passed;
+            let link =
+                CheckedLink { name: Name::root(), page: Id::ZERO, check, replaces: None, seal };
+            let example = Petition::example_for(0xa1, 1, "club", standing);
+            Petition { checked_links: vec![link], link_standing, ..example }
+        };
+        let is_approved = |standing, seal, link_standing| {
+            Filter::default().includes(&request(standing, seal, link_standing), true)
+        };
+        let proved = Some(SealChange::Proved);
+
+        assert!(is_approved(stranger, proved, Some(LinkStanding::FollowedSeal)));
+        assert!(is_approved(owner, proved, None));
+        assert!(!is_approved(stranger, proved, None));
+        assert!(!is_approved(owner, proved, Some(LinkStanding::Covered(Id::ZERO))));
+        assert!(!is_approved(owner, None, Some(LinkStanding::OwnerLeft)));
+
+        for seal in [SealChange::Unproved, SealChange::Removed] {
+            let risky = request(owner, Some(seal), None);
+            let by_mark = Filter { mark: Some(Mark::UnprovedSeal), ..Filter::default() };
+            let by_id = Filter { ids: vec!["a1".into()], ..Filter::default() };
+
+            assert!(!Filter::default().includes(&risky, true));
+            assert!(!by_mark.includes(&risky, true));
+            assert!(by_mark.includes(&risky, false));
+            assert!(by_id.includes(&risky, true));
+        }
     }
 
     #[test]

@@ -12,12 +12,12 @@ use serde::Serialize;
 use super::{Client, ClientError, Result, report_fields};
 use crate::{
     api::report::{Carried, states::CarryOutcome},
-    client::{ExportOptions, pages::export::Output},
+    client::{ExportFormat, ExportOptions, pages::export::Output},
     control::calls::transfer,
     id::{Id, Kind},
     limits::{CONTROL_PART_BYTES, TREE_LINKS_MAX},
     page::{bundle, codec, genesis::Genesis},
-    text::tree::left_out,
+    text::tree::{left_out, unproved_subpages},
     util::plural::counted,
 };
 
@@ -50,12 +50,18 @@ pub(crate) fn export(
     let mut queue = VecDeque::from([report_fields::id(&top.page_id)?]);
     let mut attestations = Vec::new();
     let mut missing = 0;
+    let mut unproved = Vec::new();
+    let as_snapshots = options.format == ExportFormat::Snapshot;
 
     // Each link adds a label to the name, so no page comes twice.
     while let Some(page) = queue.pop_front() {
         client.export_page(&page.to_string(), options, out)?;
         let (links, signed) = client.call(transfer::branch(page))?;
         attestations.push(codec::encode(&(page, signed)));
+        if !links.is_empty() {
+            let call = transfer::unproved_subpages(page, as_snapshots);
+            unproved.extend(client.call_if_possible(call).unwrap_or_default());
+        }
         for (link, is_stored) in links {
             queue.extend(is_stored.then_some(link));
             missing += usize::from(!is_stored);
@@ -67,6 +73,9 @@ pub(crate) fn export(
     client.note(format!("the file has {}", counted(attestations.len(), "page")));
     if missing > 0 {
         client.warn(left_out("file", missing, &report_fields::name(&top.name)?));
+    }
+    if !unproved.is_empty() {
+        client.warn(unproved_subpages(&unproved));
     }
     Ok(())
 }
@@ -130,7 +139,14 @@ fn carry_part(
         return Ok(false);
     }
 
+    // The import makes any page a chosen page, so this is asked first.
+    let follows_link =
+        !is_top && client.call_if_possible(transfer::follows_link(page)) == Some(true);
     let carried = client.import_report(part, None)?;
+    if follows_link {
+        client.call(transfer::note_in_tree(page))?;
+    }
+
     linked.extend(client.call(transfer::branch(page))?.0.into_iter().map(|(link, _)| link));
     if CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
         let name = &carried.page.name;

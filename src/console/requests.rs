@@ -21,8 +21,8 @@ const SHOWN: usize = 100;
 /// The mark of a request as a badge.
 pub fn mark_badge(request: &Petition) -> Markup {
     let tone = |mark: Mark| match mark {
-        Mark::FromOwner => Tone::Good,
-        Mark::NotFromOwner => Tone::Bad,
+        Mark::FromOwner | Mark::ProvedSeal => Tone::Good,
+        Mark::NotFromOwner | Mark::UnprovedSeal => Tone::Bad,
         Mark::Contested | Mark::Outdated | Mark::NoOwner => Tone::Notice,
         Mark::New | Mark::Join => Tone::Dim,
     };

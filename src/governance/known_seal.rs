@@ -16,7 +16,11 @@ use super::{
 use crate::{
     id::Id,
     limits::PAGE_BEACONS_MAX,
-    page::{Roll, record::PageLink},
+    page::{
+        Roll,
+        entry::RecordSet,
+        record::{PageLink, RecordType},
+    },
     util::pasted,
 };
 
@@ -85,6 +89,11 @@ impl KnownSeal {
         texts.iter().find_map(|text| KnownSeal::from_word(text))
     }
 
+    /// The known seal of the link among the records of a name.
+    pub(crate) fn in_entry(sets: &[RecordSet]) -> Option<KnownSeal> {
+        KnownSeal::in_link(&link_in(sets)?.beacons)
+    }
+
     /// Makes this the known seal of a link. In a full link it replaces the last beacon.
     pub fn write_to(self, link: &mut PageLink) {
         link.beacons.retain(|text| KnownSeal::from_word(text).is_none());
@@ -106,6 +115,26 @@ impl KnownSeal {
 
         ladder[position + 1..].iter().try_fold(start, |known, proof| proof.check(&known)).is_ok()
     }
+}
+
+fn link_in(sets: &[RecordSet]) -> Option<PageLink> {
+    let set = sets.iter().find(|set| set.rtype == RecordType::PAGE)?;
+    PageLink::from_rdata(&set.rdata.first()?.0)
+}
+
+/// The new known seal of a link, if nothing else differs between two versions of its entry.
+pub(crate) fn only_new_seal(before: &[RecordSet], after: &[RecordSet]) -> Option<KnownSeal> {
+    let mut link = link_in(before)?;
+    let new = KnownSeal::in_entry(after)?;
+    if KnownSeal::in_link(&link.beacons) == Some(new) {
+        return None;
+    }
+
+    new.write_to(&mut link);
+    let mut expected = before.to_vec();
+    let set = expected.iter_mut().find(|set| set.rtype == RecordType::PAGE)?;
+    set.rdata.first_mut()?.0 = link.to_rdata()?.into();
+    (expected == after).then_some(new)
 }
 
 /// Whether power that has been lost since an earlier seal is enough to sign a history from that seal. `roll` has its seats,
@@ -173,6 +202,31 @@ mod tests {
             assert_eq!(KnownSeal::find(&word[..end]), Err(ParseKnownSealError), "{end}");
         }
         assert!(KnownSeal::find(&example(0).word()).is_err());
+    }
+
+    #[test]
+    fn a_new_seal_may_bring_no_other_change() {
+        let entry = |page, ttl, beacons: &[&str]| {
+            let link =
+                PageLink { page, beacons: beacons.iter().map(|&it| it.to_owned()).collect() };
+            let rdata = vec![crate::page::entry::Rdata(link.to_rdata().unwrap().into())];
+            [RecordSet { rtype: RecordType::PAGE, ttl, rdata }]
+        };
+        let [old, new] = [1, 2].map(|height| example(height).word());
+        let before = entry(Id::ZERO, 60, &["host", &old]);
+        let after = entry(Id::ZERO, 60, &["host", &new]);
+
+        assert_eq!(only_new_seal(&before, &after), Some(example(2)));
+        assert_eq!(only_new_seal(&entry(Id::ZERO, 60, &["host"]), &after), Some(example(2)));
+        for other in [
+            before.clone(),
+            entry(Id::ZERO, 60, &["host"]),
+            entry(Id::ZERO, 60, &["other host", &new]),
+            entry(Id::ZERO, 1, &["host", &new]),
+            entry(Id::hash(&[b"other page"]), 60, &["host", &new]),
+        ] {
+            assert_eq!(only_new_seal(&before, &other), None);
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@ use super::{
     Node, State,
     history::holes::last_snapshot,
     links::pages_above,
+    log::replay::{NOTE, Note},
     name_path::{first_label, link_in},
     retention::choice::Choice,
     sentence,
@@ -22,7 +23,8 @@ use crate::{
     id::Id,
     limits::WISHES_MAX,
     page::{Roll, name::Name, record::PageLink},
-    store::files,
+    store::{Cursor, files},
+    time::Timestamp,
 };
 
 pub(crate) mod recall;
@@ -96,9 +98,56 @@ fn seal_in(link: PageLink, page: &Id) -> Option<KnownSeal> {
 /// The known seals with which a stored copy has to be compared.
 pub(crate) fn to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
     let state = node.state();
-    let offered = state.known_seals.row(page).offered.filter(|_| state.name_of(page).is_some());
-    let linked = of_sealed_link(&state, page).filter(|linked| Some(*linked) != offered);
-    offered.into_iter().chain(linked).collect()
+    if state.name_of(page).is_none() {
+        return Vec::new();
+    }
+
+    // The page may have been fetched while the file with its required seal was lost.
+    let row = state.known_seals.row(page);
+    let mut seals = Vec::new();
+    for known in [row.offered, of_sealed_link(&state, page), row.for_repair()].into_iter().flatten()
+    {
+        if !seals.contains(&known) {
+            seals.push(known);
+        }
+    }
+    seals
+}
+
+/// Whether a reader would accept the export of a subpage below its parent. True also if the subpage is not stored whole.
+pub(crate) fn export_proves_link(node: &Node, parent: &Id, page: &Id, is_snapshot: bool) -> bool {
+    let known = link(&node.state(), parent, page).and_then(|link| seal_in(link, page));
+    let Some((known, ladder)) = known.zip(node.ladder(page)) else { return true };
+
+    if is_snapshot {
+        known.position_in(&ladder.with_all_milestones()).is_some()
+    } else {
+        is_proved_here(node, page, known)
+    }
+}
+
+/// When the log of a page was begun or last shortened.
+pub(crate) fn stored_since(node: &Node, page: &Id) -> Option<Timestamp> {
+    let (records, _) = node.store.read_change(page, Cursor::START).ok()??;
+    let note = records.iter().find(|record| record.kind == NOTE)?;
+    Some(Timestamp(Note::read(&note.bytes)?.time))
+}
+
+/// Whether this machine knows another history that branches off above a height, and on which the user has not decided.
+pub(crate) fn has_rival_above(node: &Node, page: &Id, height: u64) -> bool {
+    let forks = node.state().forks_of(page);
+    let mut ignored = forks.ignored().iter().filter(|(_, is_dismissed)| !is_dismissed);
+    let has_ignored = ignored
+        .any(|(rival, _)| rival.seal.height > height && forks.decided(rival.seal.height).is_none());
+
+    has_ignored
+        || forks.is_open()
+        || to_compare(node, page).into_iter().any(|known| is_contradicted(node, page, known))
+}
+
+fn is_contradicted(node: &Node, page: &Id, known: KnownSeal) -> bool {
+    agreement(node, page, known) == Some(Agreement::Contradicts)
+        || has_other_seal(node, page, known)
 }
 
 /// Whether the stored copy itself shows that its newest seal is proved from a seal.
@@ -159,10 +208,13 @@ pub(crate) fn set_required(
 
 /// Stores a seal from which the stored copy is proved, unless a later seal is stored.
 pub(crate) fn confirm(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
-    let mut state = node.state();
-    let row = state.known_seals.row(page);
-    let required = row.required.filter(|it| it.height > known.height).or(Some(known));
-    save(node, &mut state, page, Row { required, offered: None, ..row })
+    // The user has decided for the stored history, against the seals that contradict it.
+    let row = node.state().known_seals.row(page);
+    let fits = |seal: &KnownSeal| !is_contradicted(node, page, *seal);
+    let later = row.required.filter(|it| it.height > known.height).filter(fits);
+
+    let row = Row { required: later.or(Some(known)), offered: None, floor: row.floor.filter(fits) };
+    save(node, &mut node.state(), page, row)
 }
 
 /// Makes a page that is being forgotten start again from the last seal that the user has given.

@@ -153,7 +153,8 @@ impl Node {
                 page.attestations = attestations;
                 page.download = partial;
                 page.is_fetched = origin.is_fetched();
-                page.is_used = page.is_fetched && (origin.is_used || self.has_petitioned(id));
+                page.is_used = (page.is_fetched || self.came_in_tree(id))
+                    && (origin.is_used || self.has_petitioned(id));
                 drop(state);
                 self.show_reopened(*reopened);
                 self.show_trouble(&self.state(), id);

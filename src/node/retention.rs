@@ -24,7 +24,7 @@ use crate::{
     id::Id,
     limits::*,
     page::{genesis::Genesis, name::Name},
-    store::{PetitionBox, StoreError},
+    store::{PetitionBox, StoreError, page_files::PageFile},
     util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
 };
 
@@ -92,6 +92,12 @@ impl Node {
 
     /// Why a page is kept, if not for queries or as the parent of another.
     fn own_reason(&self, state: &State, page: &Governance) -> Option<Kept> {
+        let first = self.user_reasons(state, page).next();
+        first.or_else(|| page.is_named(&self.key()).then_some(Kept::Hosted))
+    }
+
+    /// The ways in which the user has chosen a page, the strongest first.
+    fn user_reasons(&self, state: &State, page: &Governance) -> impl Iterator<Item = Kept> + use<> {
         let id = page.page().id();
         let held = state.pages.get(&id);
         let reasons = [
@@ -107,8 +113,7 @@ impl Node {
                     || self.announce_setting(&id) == Some(true),
             ),
         ];
-        let first = reasons.into_iter().find(|(_, holds)| *holds).map(|(kept, _)| kept);
-        first.or_else(|| page.is_named(&self.key()).then_some(Kept::Hosted))
+        reasons.into_iter().filter(|(_, holds)| *holds).map(|(kept, _)| kept)
     }
 
     /// [`Node::own_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
@@ -164,7 +169,33 @@ impl Node {
             state.of(id).is_fetched = false;
             self.choice_changed(id);
         }
+        if self.came_in_tree(id) {
+            self.store.set_page_file(id, PageFile::InTree, None).map_err(sentence)?;
+        }
         Ok(())
+    }
+
+    /// Notes that the last import of a page was only a part of a tree's file, and that no earlier import was more.
+    pub(crate) fn note_in_tree(&self, id: &Id) -> Result<(), Failure> {
+        self.store.set_page_file(id, PageFile::InTree, Some(&[])).map_err(sentence)?;
+        self.notify_change(id);
+        Ok(())
+    }
+
+    /// Whether [`Node::note_in_tree`] holds for a page.
+    pub(crate) fn came_in_tree(&self, id: &Id) -> bool {
+        self.store.page_file(id, PageFile::InTree).is_some()
+    }
+
+    /// Whether a link decides which history of a page is stored (T9). Who imports a tree chooses its top page, and no history
+    /// of the pages below it.
+    pub(crate) fn follows_link(&self, state: &State, id: &Id) -> bool {
+        let Some(page) = state.page(id) else {
+            return self.page_choice_in(state, id) != Choice::User;
+        };
+        let is_of_tree = |reason: Kept| reason == Kept::Brought && self.came_in_tree(id);
+
+        self.user_reasons(state, page).all(is_of_tree) && !self.is_hosted_in(state, page)
     }
 
     /// Whether this machine sent a petition to a page. Petitions of other machines are no reason to

@@ -32,6 +32,10 @@ pub(crate) enum PageFile {
     FalseSeal,
     /// The machines that incremental bundles have visited (S10).
     Visits,
+    /// The known seal that was last requested for the page's link (T9).
+    AskedSeal,
+    /// An empty file: the user has imported the page only as a subpage in the file of a tree (N14).
+    InTree,
 }
 
 impl PageFile {
@@ -45,6 +49,8 @@ impl PageFile {
             PageFile::Rivals => ("rivals", *b"djdnsrv1"),
             PageFile::FalseSeal => ("false-seal", *b"djdnsfs1"),
             PageFile::Visits => ("visits", *b"djdnsvi1"),
+            PageFile::AskedSeal => ("asked-seal", *b"djdnsak1"),
+            PageFile::InTree => ("in-tree", *b"djdnsit1"),
         }
     }
 }

@@ -3,10 +3,13 @@
 //! Each frame ends with the digest on which the next frame builds, so the frames after a fault can
 //! still be checked one by one.
 
-use std::{io::ErrorKind, path::Path};
+use std::{
+    io::ErrorKind,
+    path::{Path, PathBuf},
+};
 
 use super::{
-    Record, Store,
+    Record, Store, atomic_file,
     disk::Access,
     frame::{self, DIGEST_BYTES, FileHead, Head, LogPosition, Records},
     report::{StoreError, failed},
@@ -84,6 +87,19 @@ impl Store {
             let _ = self.disk.remove(&path(number));
         }
         Ok(())
+    }
+
+    /// Copies the log of a page that is about to be removed. The copy replaces an earlier one of that page.
+    ///
+    /// # Errors
+    /// A disk error.
+    pub(crate) fn set_contradicted_aside(&self, page: &Id) -> Result<PathBuf, StoreError> {
+        let copy = self.dir.join(format!("{page}.contradicted"));
+        atomic_file::remove_if_there(&*self.disk, &copy)?;
+
+        self.copy_file(&self.log_path(page), &copy)?;
+        self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
+        Ok(copy)
     }
 
     fn copy_file(&self, from: &Path, to: &Path) -> Result<(), StoreError> {

@@ -131,6 +131,27 @@ pub(crate) fn link_asked(name: &Name, id: Id, is_proposed: bool) -> String {
     }
 }
 
+/// Says that a newer known seal was requested without a command for it.
+pub(crate) fn seal_asked(name: &Name, request: Id) -> String {
+    format!(
+        "{} is asked for a newer known seal of {}, which protects new readers\n\
+         See `djdns request status {}`",
+        parent_of(name),
+        bare(name),
+        request.short()
+    )
+}
+
+/// Asks a member of both pages whether she proposes a newer known seal.
+pub(crate) fn new_seal_question(name: &Name) -> String {
+    format!(
+        "The link to {} needs a newer known seal, which protects new readers.\n\
+         Propose it in {}, with your vote?",
+        bare(name),
+        parent_of(name)
+    )
+}
+
 /// The problem of a member whose parent page has not followed.
 pub(crate) fn outdated_link(link: &OutdatedLink, command: &str) -> Advice {
     let parent = parent_of(&link.name);

@@ -7,7 +7,10 @@ use super::{
 use crate::{
     api::{
         change::Subject,
-        petition::{Petition, PetitionState, Purpose, mark::Mark},
+        petition::{
+            Petition, PetitionState, Purpose,
+            mark::{LinkStanding, Mark},
+        },
         proposal::ProposalState,
         sentence::{Note, Text, Word},
         zone_sender::ZoneSender,
@@ -91,6 +94,8 @@ impl Mark {
             Mark::NoOwner => "without an owner",
             Mark::NotFromOwner => "not from the owner",
             Mark::Outdated => "outdated",
+            Mark::ProvedSeal => "proved seal",
+            Mark::UnprovedSeal => "unproved seal",
             Mark::Join => "to join",
         }
     }
@@ -147,9 +152,10 @@ pub(crate) fn notes(request: &Petition) -> Vec<Note> {
     });
     let links = request.checked_links.iter().flat_map(super::links::notes);
 
-    request
-        .standing
-        .map(|standing| of_standing(standing, is_zone_file(&request.message)))
+    let by_owner = || Some(of_standing(request.standing?, is_zone_file(&request.message)));
+    let standing = request.link_standing.map(of_link_standing).or_else(by_owner);
+
+    standing
         .into_iter()
         .chain(request.zone_sender.map(zone_sender_note))
         .chain(rejected)
@@ -173,6 +179,21 @@ pub(super) fn zone_sender_note(sender: ZoneSender) -> Note {
         ],
     };
     Note { text, is_warning: sender != ZoneSender::Usual }
+}
+
+fn of_link_standing(standing: LinkStanding) -> Note {
+    let text = match standing {
+        LinkStanding::FollowedSeal => words![
+            "This request changes only the known seal, within the history that this machine follows."
+        ],
+        LinkStanding::Covered(other) => {
+            words!["The request ", other.short(), " has the same or a newer known seal."]
+        }
+        LinkStanding::OwnerLeft => {
+            words!["This request is from the owner, who is not a member of the linked page."]
+        }
+    };
+    Note { text, is_warning: standing == LinkStanding::OwnerLeft }
 }
 
 fn of_standing(standing: Standing, is_zone_file: bool) -> Note {

@@ -114,3 +114,20 @@ pub(crate) fn left_out(what: &str, count: usize, top: &Name) -> String {
         typed_page(top)
     )
 }
+
+/// Warns that a reader will refuse some subpages in the file of a tree. `names` is not empty.
+pub(crate) fn unproved_subpages(names: &[Name]) -> String {
+    /// Choice: a line.
+    const NAMES_MAX: usize = 5;
+
+    let shown: Vec<String> =
+        names.iter().take(NAMES_MAX).map(|it| typed_page(it).to_string()).collect();
+    format!(
+        "readers will refuse {} of this file, and the pages below: {}{}\n\
+         The stored copy does not prove the known seal in its link. It may be behind, lack that history, or have another\n\
+         `djdns status` names a contradiction. `djdns page follow PAGE --history whole` fetches the history for a bundle",
+        counted(names.len(), "page"),
+        shown.join(", "),
+        if names.len() > NAMES_MAX { ", …" } else { "" }
+    )
+}

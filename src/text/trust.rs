@@ -90,7 +90,7 @@ impl TrustProblem {
             ),
             TrustFault::WeakLink(weakness) => advice!(
                 "the link to {name} in {} needs a newer known seal", parent_of(&self.name);
-                "{}\nIf no other member has asked for it yet, run `djdns page ask-parent {}`",
+                "{}\nThe members of the parent have to approve it. If no member has a request open, run `djdns page ask-parent {}`",
                 match weakness {
                     LinkWeakness::FormerQuorum => "Keys that have lost their power could show new readers another history",
                     LinkWeakness::Relinked => "The link has had no known seal since it was moved to this page",

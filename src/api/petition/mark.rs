@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Petition;
-use crate::{governance::owners::Standing, id::Id, key::PublicKey};
+use crate::{api::links::SealChange, governance::owners::Standing, id::Id, key::PublicKey};
 
 /// The kind of decision that a waiting request needs. Each request has one mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,10 +14,25 @@ pub(crate) enum Mark {
     Contested,
     NoOwner,
     NotFromOwner,
-    /// From the owner, but not newer than the owner's last applied request.
+    /// From the owner, but not newer than the owner's last applied request. Also a known seal that another request brings.
     Outdated,
+    /// Not from the owner, but it only moves a link's known seal forward in the history that this machine follows.
+    ProvedSeal,
+    /// It removes a link's known seal, or names a seal that this machine cannot prove.
+    UnprovedSeal,
     /// To become a participant, or to replace a lost key.
     Join,
+}
+
+/// What the history of a linked page says about a request for its name (T9). It counts before the name's owner.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum LinkStanding {
+    /// The request changes only the known seal, to a later seal of the history that this machine follows.
+    FollowedSeal,
+    /// This other request changes only the known seal too, to the same or a later seal.
+    Covered(Id),
+    /// The request is from the name's owner, who is no longer a member of the linked page.
+    OwnerLeft,
 }
 
 /// Another waiting request for the same name, or for a name above or below it.
@@ -28,13 +43,15 @@ pub struct Related {
 }
 
 impl Mark {
-    pub(crate) const ALL: [Mark; 7] = [
+    pub(crate) const ALL: [Mark; 9] = [
         Mark::New,
         Mark::FromOwner,
         Mark::Contested,
         Mark::NoOwner,
         Mark::NotFromOwner,
         Mark::Outdated,
+        Mark::ProvedSeal,
+        Mark::UnprovedSeal,
         Mark::Join,
     ];
 
@@ -47,6 +64,8 @@ impl Mark {
             Mark::NoOwner => "no-owner",
             Mark::NotFromOwner => "not-from-owner",
             Mark::Outdated => "outdated",
+            Mark::ProvedSeal => "proved-seal",
+            Mark::UnprovedSeal => "unproved-seal",
             Mark::Join => "join",
         }
     }
@@ -62,6 +81,27 @@ impl Petition {
         if self.joins_as.is_some() {
             return self.is_pending().then_some(Mark::Join);
         }
+
+        let by_owner = self.mark_by_owner()?;
+        let mut seals = self.checked_links.iter().filter_map(|link| link.seal);
+        if seals.any(SealChange::is_risky) {
+            return Some(Mark::UnprovedSeal);
+        }
+
+        Some(match self.link_standing {
+            Some(LinkStanding::FollowedSeal) if by_owner != Mark::FromOwner => Mark::ProvedSeal,
+            Some(LinkStanding::Covered(_)) => Mark::Outdated,
+            Some(LinkStanding::OwnerLeft) => Mark::NotFromOwner,
+            _ => by_owner,
+        })
+    }
+
+    /// Whether the decision on another request settles this one.
+    pub(crate) fn is_covered(&self) -> bool {
+        matches!(self.link_standing, Some(LinkStanding::Covered(_)))
+    }
+
+    fn mark_by_owner(&self) -> Option<Mark> {
         Some(match self.standing? {
             Standing::Free if self.related.iter().any(|it| it.author != self.author) => {
                 Mark::Contested

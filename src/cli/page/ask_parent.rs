@@ -15,8 +15,8 @@ use crate::{
 
 /// Ask the parent page to bring its link up to date.
 ///
-/// A link names a known seal, from which new readers prove the page. After members have left, this command asks for a newer
-/// seal. `djdns status` says when that is needed.
+/// A link names a known seal, from which new readers prove the page. When that seal no longer protects them, djdns requests
+/// a newer seal by itself. This command does so for a key with a passphrase, for a member of the parent page, and after a refusal.
 ///
 /// After a renewal it asks for a link to the new page, if the request of `djdns page renew` has failed or expired. A participant of the
 /// parent page proposes the link, and any other member sends a request. The parent's voters see who endorses the new page.

@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::render;
 use crate::{
+    api::petition::mark::Mark,
     cli::{
         context::Context,
         output::{self, clean},
@@ -142,11 +143,13 @@ impl Decision {
             context.note(format!("The other members vote with `{vote}`"));
         }
         if !skipped.is_empty() {
+            let needs_ids = skipped.iter().any(|it| it.mark() == Some(Mark::UnprovedSeal));
             context.note(format!(
-                "{} still {} ({})\nDecide such a request by its id, or with --only",
+                "{} still {} ({})\nDecide such a request by its id{}",
                 counted(skipped.len(), "request"),
                 agree(skipped.len(), "waits", "wait"),
-                counts(skipped)
+                counts(skipped),
+                if needs_ids { "" } else { ", or with --only" }
             ));
         }
         Ok(())

@@ -193,6 +193,7 @@ impl<'c> Watcher<'c> {
         let _ = self.client.finish_key_replacements();
         let _ = self.client.finish_removals();
         self.client.finish_admissions();
+        self.client.keep_links_safe(false);
         equal_grants::add_up(self.client);
         if self.login.is_some() {
             let settings = self.client.notice_settings();

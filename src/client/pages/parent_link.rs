@@ -8,18 +8,25 @@ use crate::{
     },
     client::{
         Client, ClientError, Petition, Result,
+        keys::ring::Keyring,
         links::LinkRequest,
         participant,
         propose::{entry, proposer::Proposer},
         signing,
     },
     control::calls,
-    governance::petition::{edit::Edit, request::Wanted},
+    governance::{
+        known_seal::KnownSeal,
+        petition::{edit::Edit, request::Wanted},
+    },
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::PageLink},
-    text::links::link_asked,
+    text::links::{link_asked, new_seal_question, seal_asked},
 };
+
+/// The message of a request for a newer known seal.
+const SEAL_REASON: &str = "a newer known seal, which protects new readers";
 
 /// A successor, and the page that it replaces.
 pub(crate) struct NewPage<'a> {
@@ -58,6 +65,12 @@ impl Client {
             return Err(SuccessorError::NotSwitched { name: succession.name }.into());
         };
 
+        // The parent has followed the renewal, and its new link has no seal.
+        let newer_link = self.call_if_possible(calls::trust::newer_link(&id.to_string())).flatten();
+        if let Some((parent, link)) = newer_link {
+            return self.ask_for_known_seal(&parent.to_string(), link, key);
+        }
+
         let key = match (key, &stored.own_keys[..]) {
             (None, [only]) => signing::signer(self, Some(&only.to_string()))?,
             _ => signing::signer(self, key)?,
@@ -74,26 +87,80 @@ impl Client {
         asked.ok_or_else(|| SuccessorError::NoLinkToChange { name: stored.name.clone() }.into())
     }
 
+    /// Requests a newer known seal for each link that no longer protects, if a key can sign without a passphrase.
+    ///
+    /// A member of the parent would vote by proposing the seal, so she has to agree, and is asked only with `may_ask`. After a
+    /// failure, the next call tries again.
+    pub(crate) fn keep_links_safe(&mut self, may_ask: bool) {
+        let keys = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
+        if keys.is_empty() || !self.daemon_runs().unwrap_or_default() {
+            return;
+        }
+
+        for (parent, link) in self.call_if_possible(calls::trust::due_links()).unwrap_or_default() {
+            let name = link.name.clone();
+            if let Err(error) = self.keep_link_safe(&parent.to_string(), link, may_ask) {
+                tracing::debug!(%error, %name, "a newer known seal was not requested");
+            }
+        }
+    }
+
+    fn keep_link_safe(&mut self, parent: &str, link: NewLink, may_ask: bool) -> Result<()> {
+        let members = participant::members(self, &link.page.to_string())?;
+        if members.is_empty() {
+            return Ok(());
+        }
+
+        // A light copy of the parent has no drafts, and its participants have the whole page.
+        if participant::members(self, parent).unwrap_or_default().is_empty() {
+            let Some(key) = members.iter().find_map(|key| key.file.secret()) else { return Ok(()) };
+            let name = link.name.clone();
+            let link = PageLink::from(link);
+
+            let request = self.request_relink(parent, &name, &link, &key, SEAL_REASON)?;
+            self.note_asked(&link);
+            self.note(seal_asked(&name, request.id));
+        } else if may_ask && self.ui().can_confirm() {
+            if self.confirm(&new_seal_question(&link.name))? {
+                let _ = self.ask_for_known_seal(parent, link, None).inspect_err(|it| self.warn(it));
+            } else {
+                self.note_asked(&link.into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Keeps [`Client::keep_links_safe`] from asking for the seal of this link again.
+    fn note_asked(&mut self, link: &PageLink) {
+        if let Some(known) = KnownSeal::in_link(&link.beacons) {
+            self.call_if_possible(calls::trust::note_asked(link.page, known));
+        }
+    }
+
     fn ask_for_known_seal(
         &mut self,
         parent: &str,
         link: NewLink,
         key: Option<&str>,
     ) -> Result<LinkRequest> {
-        const REASON: &str = "a newer known seal, which protects new readers";
         let name = link.name.clone();
         let link = PageLink::from(link);
 
         let asked = if let Some(voter) = self.parent_key(parent, None, key)? {
             let edit = |sets: &mut entry::Sets| entry::set_link(sets, &link);
-            self.request_link(parent, &name, link.page, voter, REASON, &edit)?
+            self.request_link(parent, &name, link.page, voter, SEAL_REASON, &edit)?
         } else {
             let member = participant::signer(self, &link.page.to_string(), key)?;
-            LinkRequest::Requested(Box::new(
-                self.request_relink(parent, &name, &link, &member, REASON)?,
-            ))
+            LinkRequest::Requested(Box::new(self.request_relink(
+                parent,
+                &name,
+                &link,
+                &member,
+                SEAL_REASON,
+            )?))
         };
 
+        self.note_asked(&link);
         self.note(link_asked(&name, asked.id(), matches!(asked, LinkRequest::Proposed(_))));
         Ok(asked)
     }
@@ -207,21 +274,41 @@ impl Client {
         key: &SecretKey,
         reason: &str,
     ) -> Result<Petition> {
-        let is_undecided = |it: &Petition| it.link == Some(link.page) && it.is_undecided();
-        if let Some(earlier) = self.own_petitions()?.into_iter().find(is_undecided) {
-            return Ok(earlier);
-        }
-
         let above = name.parent().unwrap_or_else(Name::root);
         let owner = name.relative_to(&above).map_err(ClientError::invalid)?;
         let draft = self.draft_request(parent, key, vec![owner.clone()])?;
         let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
 
+        // A request that moves the link loses its seal when it is granted, so there any seal will do.
+        let keeps_page = entry::linked(seen) == Some(link.page);
+        let known = KnownSeal::in_link(&link.beacons).filter(|_| keeps_page);
+        if let Some(earlier) = self.open_link_request(link.page, known)? {
+            return Ok(earlier);
+        }
+
         // The beacons beside a link belong to its page.
-        let mut sets =
-            if entry::linked(seen) == Some(link.page) { seen.clone() } else { Vec::new() };
+        let mut sets = if keeps_page { seen.clone() } else { Vec::new() };
         entry::set_link(&mut sets, link)?;
         let wanted = Wanted { owner, edit: Edit::between(seen, &sets, false), sets };
         self.send_wanted(&draft, key, reason, &[wanted])
+    }
+
+    /// This machine's undecided request for a link to a page, with this known seal if one is given.
+    fn open_link_request(
+        &mut self,
+        page: Id,
+        known: Option<KnownSeal>,
+    ) -> Result<Option<Petition>> {
+        for request in self.own_petitions()? {
+            if request.link != Some(page) || !request.is_undecided() {
+                continue;
+            }
+
+            let (_, signed) = self.signed_petition(&request.id.to_string())?;
+            if known.is_none() || known == KnownSeal::in_entry(&signed.asking().sets) {
+                return Ok(Some(request));
+            }
+        }
+        Ok(None)
     }
 }

@@ -23,6 +23,7 @@ use crate::{
     governance::{
         ballot::Choice,
         corrections::REPLACED,
+        known_seal::only_new_seal,
         operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
         owners::{
             Registry, Standing,
@@ -244,8 +245,16 @@ fn submit(
             Ok(signed.statements.clone())
         })?;
     }
+
+    // Any member of a linked page may ask for a newer known seal (T9).
+    let is_new_seal = |name: &Owner| {
+        let change = plan.changes.get(name);
+        change.is_some_and(|it| only_new_seal(registry.sets(name), &it.sets).is_some())
+    };
     for (request, result) in requests.iter().map(|request| request.id).zip(&plan.results) {
-        if let Ok(granted) = result {
+        if let Ok(granted) = result
+            && !granted.names.iter().all(is_new_seal)
+        {
             warn_of_standing(client, request, granted.standing);
         }
     }

@@ -90,6 +90,7 @@ impl ConsoleSite {
         let _ = client.finish_key_replacements();
         let _ = client.finish_removals();
         client.finish_admissions();
+        client.keep_links_safe(false);
         equal_grants::add_up(&mut client);
         let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
         let keys = keys(&client);

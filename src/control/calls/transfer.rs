@@ -9,7 +9,7 @@ use crate::{
     },
     control::calls::declare_calls,
     id::Id,
-    page::entry::Rdata,
+    page::{entry::Rdata, name::Name},
 };
 
 declare_calls! {
@@ -23,6 +23,13 @@ declare_calls! {
         = InternalRequest::Transfer(TransferRequest::IsUnsent(page)), InternalAnswer::Transfer(TransferAnswer::IsUnsent(is_unsent)) => is_unsent;
     branch(page: Id) -> (Vec<(Id, bool)>, Vec<Rdata>)
         = InternalRequest::Transfer(TransferRequest::Branch(page)), InternalAnswer::Transfer(TransferAnswer::Branch(links, signed)) => (links, signed);
+    unproved_subpages(parent: Id, as_snapshots: bool) -> Vec<Name>
+        = InternalRequest::Transfer(TransferRequest::UnprovedSubpages { parent, as_snapshots }),
+          InternalAnswer::Transfer(TransferAnswer::UnprovedSubpages(names)) => names;
+    follows_link(page: Id) -> bool
+        = InternalRequest::Transfer(TransferRequest::FollowsLink(page)), InternalAnswer::Transfer(TransferAnswer::FollowsLink(follows)) => follows;
+    note_in_tree(page: Id) -> ()
+        = InternalRequest::Transfer(TransferRequest::NoteInTree(page)), InternalAnswer::Transfer(TransferAnswer::Added) => ();
     add_attestations(page: Id, signed: Vec<Rdata>) -> ()
         = InternalRequest::Transfer(TransferRequest::AddAttestations(page, signed)), InternalAnswer::Transfer(TransferAnswer::Added) => ();
     export_increment(page: &str, since: u64) -> (Rdata, VisitReport)

@@ -23,4 +23,8 @@ declare_calls! {
         = InternalRequest::Trust(TrustRequest::Holes(page.into())), InternalAnswer::Trust(TrustAnswer::Holes(holes)) => holes;
     newer_link(page: &str) -> Option<(Id, NewLink)>
         = InternalRequest::Trust(TrustRequest::NewerLink(page.into())), InternalAnswer::Trust(TrustAnswer::NewerLink(link)) => link;
+    due_links() -> Vec<(Id, NewLink)>
+        = InternalRequest::Trust(TrustRequest::DueLinks), InternalAnswer::Trust(TrustAnswer::DueLinks(links)) => links;
+    note_asked(page: Id, known: KnownSeal) -> ()
+        = InternalRequest::Trust(TrustRequest::NoteAsked(page, known)), InternalAnswer::Trust(TrustAnswer::Noted) => ();
 }

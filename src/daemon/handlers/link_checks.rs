@@ -1,6 +1,6 @@
 //! Finds the new links to subpages in proposals and requests, and checks them (P6).
 
-use super::{Api, link_endorsements, link_seals, petition_changes};
+use super::{Api, link_endorsements, link_seals, link_standing, petition_changes};
 use crate::{
     api::{
         links::{CheckedLink, LinkCheck, LinkDefect, NewLink},
@@ -51,7 +51,7 @@ pub(super) fn check_requests(api: Api<'_>, parent: &Governance, requests: &mut [
 
         let links = request.parts.iter().filter_map(|part| {
             let stored = petition_changes::find(api.node, parent, &part.id).ok()??;
-            new_link(parent, &part.owner, &stored.petition.asking().sets)
+            new_link(parent, &part.owner, &stored.requested_sets(parent))
         });
         links.collect()
     };
@@ -63,6 +63,7 @@ pub(super) fn check_requests(api: Api<'_>, parent: &Governance, requests: &mut [
         request.checked_links = check(api, Some(parent), links);
         link_endorsements::add(api, parent, &mut request.checked_links);
     }
+    link_standing::add(api, parent, requests);
 }
 
 /// Asks peers about the linked pages that are not stored here.

@@ -22,7 +22,7 @@ use crate::{
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parent that links a page, and its link.
-fn present_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
+pub(super) fn present_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
     let Parent::Stored { page: parent, .. } = node.watched_parent(page.page()) else { return None };
     Some((parent, known_seals::link(&node.state(), &parent, &page.page().id())?))
 }
@@ -110,9 +110,12 @@ pub(super) fn check_change(
         |seal: &KnownSeal| known_seals::is_proved_here(api.node, &link.page, *seal);
 
     // Without an earlier seal, a peer's proof would start at the founders. Only the stored copy says more than that.
+    // A former member can prove her own history from the earlier seal too, so the stored copy has to agree.
     let is_proved = seals.iter().all(is_proved_here)
-        || (old.is_some()
-            && peers.is_some_and(|peers| peers.of_page(link.page, TIMEOUT).prove(&seals)));
+        || peers.filter(|_| old.is_some()).is_some_and(|peers| {
+            let peers = peers.of_page(link.page, TIMEOUT);
+            peers.prove(&seals) && peers.compare(new) == Agreement::Agrees
+        });
 
     Some(match (is_proved, old) {
         (true, Some(_)) => SealChange::Proved,

@@ -15,7 +15,10 @@ use crate::{
         Node,
         petitions::{inbox, outbox, requested},
     },
-    page::{entry::RecordSets, name::Name},
+    page::{
+        entry::{RecordSet, RecordSets},
+        name::Name,
+    },
     sync::outbox::SentFate,
 };
 
@@ -92,6 +95,17 @@ pub(super) struct Stored {
     pub edit: Option<Edit>,
     /// The operation with which a participant has taken it up.
     pub operation: Option<Id>,
+}
+
+impl Stored {
+    /// The entry as it would be if the petition were granted now.
+    pub fn requested_sets(&self, page: &Governance) -> Vec<RecordSet> {
+        let asking = self.petition.asking();
+        match &self.edit {
+            Some(edit) => edit.apply(&asking.sets, page.ratified(&asking.owner).0.as_slice()),
+            None => asking.sets.clone(),
+        }
+    }
 }
 
 pub(super) fn find(node: &Node, page: &Governance, id: &Id) -> Result<Option<Stored>, Failure> {

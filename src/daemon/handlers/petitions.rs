@@ -327,6 +327,7 @@ impl Api<'_> {
                 superseded: superseded::of(node, &page, &key, now),
             };
             link_checks::check_requests(self, &page, &mut awaiting.petitions);
+            awaiting.petitions.retain(|request| !request.is_covered());
             if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
                 pages.push(awaiting);
             }
@@ -605,6 +606,7 @@ pub(crate) fn with_progress(
         standing: None,
         related: Vec::new(),
         checked_links: Vec::new(),
+        link_standing: None,
         zone_sender: None,
         rejected_in: None,
         summary: String::new(),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Api, link_seals, survey::Survey};
+use super::{Api, link_requests, link_seals, survey::Survey};
 use crate::{
     api::{
         error::claim::ClaimError,
@@ -55,6 +55,11 @@ pub(super) fn handle(
         }
         TrustRequest::NewerLink(page) => {
             TrustAnswer::NewerLink(link_seals::newer_link(node, &node.select(&page)?))
+        }
+        TrustRequest::DueLinks => TrustAnswer::DueLinks(link_requests::due(node)?),
+        TrustRequest::NoteAsked(page, known) => {
+            link_requests::note_asked(node, &page, known)?;
+            TrustAnswer::Noted
         }
     })
 }
@@ -226,6 +231,7 @@ fn history_fault(node: &Node, page: &Id) -> Option<TrustFault> {
 /// What keeps a stored copy from agreeing with the known seals of the user and of its link.
 fn disagreement(node: &Node, page: &Id) -> Option<TrustFault> {
     let linked = known_seals::of_sealed_link(&node.state(), page);
+    let offered = node.state().known_seals.row(page).offered;
 
     known_seals::to_compare(node, page).into_iter().find_map(|known| {
         let is_from_link = linked == Some(known);
@@ -234,7 +240,7 @@ fn disagreement(node: &Node, page: &Id) -> Option<TrustFault> {
         match known_seals::agreement(node, page, known) {
             Some(Agreement::Agrees) => None,
             Some(Agreement::Contradicts) => Some(contradicted),
-            _ if is_from_link => {
+            _ if is_from_link || offered != Some(known) => {
                 known_seals::has_other_seal(node, page, known).then_some(contradicted)
             }
             _ => Some(TrustFault::Unconfirmed(known)),

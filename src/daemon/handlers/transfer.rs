@@ -8,7 +8,7 @@ use crate::{
     },
     daemon::handlers::Api,
     id::Id,
-    node::{links::all_links, visit},
+    node::{known_seals, links::all_links, visit},
     page::entry::Rdata,
     peers::Peers,
     sync::Replica as _,
@@ -36,6 +36,20 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
                 attestations.extend(node.stored(&id, statement).map(|bytes| Rdata(bytes.into())));
             }
             TransferAnswer::Branch(links, attestations)
+        }
+        TransferRequest::UnprovedSubpages { parent, as_snapshots } => {
+            let mut links = all_links(&node.select(&parent.to_string())?);
+            links.retain(|it| {
+                !known_seals::export_proves_link(node, &parent, &it.page, as_snapshots)
+            });
+            TransferAnswer::UnprovedSubpages(links.into_iter().map(|link| link.name).collect())
+        }
+        TransferRequest::FollowsLink(id) => {
+            TransferAnswer::FollowsLink(node.follows_link(&node.state(), &id))
+        }
+        TransferRequest::NoteInTree(id) => {
+            node.note_in_tree(&id)?;
+            TransferAnswer::Added
         }
         TransferRequest::AddAttestations(id, signed) => {
             // They are verified like a peer's attestations. Without them the page is only stale.

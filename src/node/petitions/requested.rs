@@ -57,7 +57,11 @@ pub(crate) fn unclear(row: &Row) -> Failure {
 }
 
 /// The version that an operation replaced, with its records.
-fn replaced_by(node: &Node, page: &Governance, operation: &Id) -> Option<(Id, Vec<RecordSet>)> {
+pub(super) fn replaced_by(
+    node: &Node,
+    page: &Governance,
+    operation: &Id,
+) -> Option<(Id, Vec<RecordSet>)> {
     let statement = node.stored_statement(&page.page().id(), operation)?;
     let changed = node.page_changes(page.page(), &[*operation]).ok()?.pop()??;
     Some((statement.as_operation()?.change.parent(), changed.before?.into_vec()))

@@ -2,12 +2,13 @@
 //!
 //! An approval of the operation cites the request. An operation without a citation counts once the page has what was requested.
 
-use super::requested::{VERSIONS_MAX, stored_at};
+use super::requested::{VERSIONS_MAX, replaced_by, stored_at};
 use crate::{
     governance::{
         Governance, Proposal, State,
         history::Outcome,
-        operation::Register,
+        known_seal::only_new_seal,
+        operation::{Change, Register},
         owners,
         petition::{
             Petition,
@@ -36,6 +37,7 @@ pub(super) fn find(
         let mut operation_of = |row: &Row| {
             let name = changed_name(page, &row.petition);
             open_operation(page, &request, row)
+                .or_else(|| equal_seal_operation(page, &row.petition))
                 .or_else(|| written(node, page, inbox, &request, row, &name))
         };
         let open: Vec<(&Row, Option<Id>)> = open.map(|row| (row, operation_of(row))).collect();
@@ -126,6 +128,17 @@ fn open_operation(page: &Governance, request: &Request<Row>, row: &Row) -> Optio
     row.verdict.is_none().then_some(operation)
 }
 
+/// An open operation that gives a link the known seal that a petition requests. Each member of the linked page may ask for it (T9).
+fn equal_seal_operation(page: &Governance, petition: &Petition) -> Option<Id> {
+    let asking = petition.asking();
+    only_new_seal(page.ratified(&asking.owner).0.as_slice(), &asking.sets)?;
+
+    let register = Register::Entry(asking.owner.clone());
+    let is_equal = |open: &&Proposal| matches!(&open.operation().change, Change::SetEntry(set) if set.sets == asking.sets);
+    let mut equal = page.proposals_on(&register).filter(is_equal).map(|open| open.statement().id());
+    equal.find(|operation| !has_lost(page, operation))
+}
+
 /// The version of the petition's entry that was written for the request. The log is read once for each present version.
 fn written(
     node: &Node,
@@ -155,13 +168,25 @@ fn written(
     versions.take_while(is_recent).find(is_citing).or_else(|| {
         // Two people may ask for the same records, but only one of them gets the name.
         // A refused request stays refused if its author asks again with success.
-        let is_granted = row.refusal().is_none()
+        let is_fulfilled = row.refusal().is_none()
             && inbox.objection(&petition.id()).is_none()
-            && is_present(page, petition)
-            && is_ratified_after(node, page, &present, row.received)
-            && owners::recorded_key(page, owner).is_none_or(|key| key == petition.author());
+            && is_present(page, petition);
+        let is_for_author = || {
+            is_ratified_after(node, page, &present, row.received)
+                && owners::recorded_key(page, owner).is_none_or(|key| key == petition.author())
+        };
+        let is_granted =
+            is_fulfilled && (is_for_author() || is_new_seal(node, page, owner, &present));
         is_granted.then_some(present)
     })
+}
+
+/// Whether the present version of an entry has changed only a link's known seal.
+fn is_new_seal(node: &Node, page: &Governance, owner: &Owner, present: &Id) -> bool {
+    let sets = page.ratified(owner).0;
+    sets.page_link().is_some()
+        && replaced_by(node, page, present)
+            .is_some_and(|(_, before)| only_new_seal(&before, sets.as_slice()).is_some())
 }
 
 /// Whether an operation in effect was stored, got a vote, or was sealed after this time. Its proposal may be much older.

@@ -109,27 +109,40 @@ pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
             Agreement::Agrees | Agreement::Unproved => false,
         };
         if is_other {
-            fetch_again_if_unchosen(shared, page, known);
+            follow_link(shared, page, known);
         }
     }
     Work::of(node, page).is_none()
 }
 
 /// Replaces a copy that contradicts its link, unless the user has chosen it.
-fn fetch_again_if_unchosen(shared: &Shared, page: &Id, known: KnownSeal) {
+fn follow_link(shared: &Shared, page: &Id, known: KnownSeal) {
     let node = &shared.node;
     let state = node.state();
     let Some(name) = state.name_of(page).cloned() else { return };
-    if node.page_choice_in(&state, page) == Choice::User
-        || state.page(page).is_some_and(|page| node.is_hosted_in(&state, page))
-        || known_seals::required(&state, page, &name) != Some(known)
+    if !node.follows_link(&state, page) || known_seals::required(&state, page, &name) != Some(known)
     {
         return;
+    }
+
+    // The user may have no other copy of what a file has brought.
+    let is_from_file = node.came_in_tree(page);
+    if is_from_file {
+        match node.store.set_contradicted_aside(page) {
+            Ok(copy) => tracing::warn!(page = %name, "the log is kept as {}", copy.display()),
+            Err(error) => {
+                return tracing::warn!(page = %name, %error, "the log could not be set aside");
+            }
+        }
     }
 
     tracing::warn!(page = %name, %known, "the stored copy contradicts its link, and is fetched again");
     match node.remove_page_locked(state, page) {
         Ok(_) => {
+            // A repair must not return to a seal of the removed history.
+            if is_from_file && let Err(failure) = known_seals::start_again(node, page) {
+                tracing::warn!(page = %name, %failure, "the known seal of the removed copy stays");
+            }
             shared.forget_failure(page);
             shared.urge(Reason::Query, Lacking { page: *page, name });
         }

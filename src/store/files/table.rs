@@ -74,6 +74,8 @@ files! {
     "pages/*/reported" Cache Own, Never, "when your failed proposals were first shown";
     "pages/*/rivals" Cache Own, Never, "seals of other histories that are ignored";
     "pages/*/false-seal" Cache Own, Never, "the alarm about a seal that does not follow from its votes";
+    "pages/*/asked-seal" Cache Own, Never, "the known seal that was last requested for the page's link";
+    "pages/*/in-tree" Cache Own, Never, "the mark of a subpage that came only in the file of a tree";
     "pages/*/log" Data Own, Always, "a page";
     "pages/*/inbox/*" Data Own, Always, "requests to a page";
     "pages/*/outbox/*" Data Own, Always, "this machine's requests";
@@ -81,6 +83,7 @@ files! {
     "content/**" Data Own, Own, "music and the files of tasks, by hash";
     "*.damaged-*" Other Own, Never, "a damaged file that was set aside";
     "pages/*/log.damaged-*" Other Own, Never, "the last three damaged logs of a page";
+    "*.contradicted" Other Own, Never, "the log of a subpage from a tree's file that contradicted its link";
     "*.repaired" Other Own, Never, "a repaired file, until the next start";
     "lock" Other Own, Never, "the running daemon's lock";
     "control.sock" Other Own, Never, "the socket for commands, or on Windows the name of a pipe";

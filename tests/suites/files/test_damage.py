@@ -18,7 +18,8 @@ SERVE = ("--dot", "127.0.0.1:8853")
 RARE = {"joins", "successors", "requests", "asked", "behind", "old-machine", "restored", "port", "dns-cert.previous.pem", "light/*", "pages/*/image",
         "pages/*/checkpoint", "pages/*/verified", "pages/*/late", "pages/*/carried", "pages/*/heard", "pages/*/reported",
         "addresses", "ports", "passes", "serials", "public-names", "link-hosts", "parents", "last-good.toml", "predecessors", "pages/*/listened",
-        "port-53-taken", "reverse-names", "web-addresses", "pages/*/rivals", "pages/*/false-seal", "pages/*/visits", "unlisted-copies"}
+        "port-53-taken", "reverse-names", "web-addresses", "pages/*/rivals", "pages/*/false-seal", "pages/*/visits", "unlisted-copies",
+        "pages/*/asked-seal", "pages/*/in-tree"}
 DAMAGE = {
     "changed": lambda file, content: file.write_bytes(content[:-30] + bytes([content[-30:][0] ^ 0x80]) + content[-30:][1:]),
     "emptied": lambda file, _: file.write_bytes(b""),

@@ -139,6 +139,7 @@ fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
         standing: None,
         related: Vec::new(),
         checked_links: Vec::new(),
+        link_standing: None,
         zone_sender: None,
         rejected_in: None,
         summary: String::new(),

@@ -1,0 +1,146 @@
+//! Judges the waiting requests for linked names by the history of the linked page (T9, G15).
+//!
+//! The owner of a linked name is usually the page's founder, and stays its owner when the page removes her. So the owner alone
+//! must not decide what a bulk approval takes.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use super::{Api, petition_changes};
+use crate::{
+    api::petition::{
+        Petition, PetitionState,
+        mark::{LinkStanding, Mark},
+    },
+    dns::Lacking,
+    governance::{
+        Governance,
+        known_seal::{KnownSeal, only_new_seal},
+        operation::RosterChange,
+        owners::{Standing, recorded_name},
+    },
+    id::Id,
+    key::PublicKey,
+    node::{Node, known_seals},
+    page::name::Owner,
+    util::sort::Order as _,
+};
+
+/// A request that changes only the known seal of a link.
+struct NewSeal {
+    page: Id,
+    old: Option<KnownSeal>,
+    new: KnownSeal,
+}
+
+/// Adds the standings to requests whose links are checked.
+pub(super) fn add(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) {
+    let mut new_seals = Vec::new();
+
+    for request in requests.iter_mut().filter(|it| it.state == PetitionState::Waiting) {
+        let seal = NewSeal::proved_in(api.node, parent, request);
+        if seal.as_ref().is_some_and(|seal| seal.is_followed(api.node, request)) {
+            request.link_standing = Some(LinkStanding::FollowedSeal);
+        } else if is_from_former_member(api, parent, request) {
+            request.link_standing = Some(LinkStanding::OwnerLeft);
+        }
+
+        new_seals.extend(seal.map(|seal| (seal, request)));
+    }
+
+    // The members of a page ask without knowing of each other, and a moderator should decide only once.
+    new_seals.order_by_key(|(seal, request)| {
+        let mark = request.mark();
+        let is_approvable = matches!(mark, Some(Mark::FromOwner | Mark::ProvedSeal));
+        let has_left = request.link_standing == Some(LinkStanding::OwnerLeft);
+        (!is_approvable, Reverse(seal.new.height), has_left, mark != Some(Mark::FromOwner))
+    });
+
+    let mut highest: BTreeMap<Id, (u64, Id)> = BTreeMap::new();
+    for (seal, request) in new_seals {
+        match highest.get(&seal.page) {
+            Some(&(height, other)) if height >= seal.new.height => {
+                request.link_standing = Some(LinkStanding::Covered(other));
+            }
+            _ => {
+                highest.insert(seal.page, (seal.new.height, request.id));
+            }
+        }
+    }
+}
+
+impl NewSeal {
+    /// `None` if the request changes anything else, or its seal is not proved.
+    fn proved_in(node: &Node, parent: &Governance, request: &Petition) -> Option<NewSeal> {
+        let ([part], [link]) = (&request.parts[..], &request.checked_links[..]) else {
+            return None;
+        };
+        if link.seal?.is_risky() {
+            return None;
+        }
+
+        let present = parent.ratified(&part.owner).0;
+        let stored = petition_changes::find(node, parent, &part.id).ok()??;
+        let new = only_new_seal(present.as_slice(), &stored.requested_sets(parent))?;
+        let old = KnownSeal::in_link(&present.page_link()?.beacons);
+        Some(NewSeal { page: link.page, old, new })
+    }
+
+    /// Whether the stored history is independent of the request, and has no rival. A copy that was fetched only to check the
+    /// request may have come from its author.
+    fn is_followed(&self, node: &Node, request: &Petition) -> bool {
+        if node.page(&self.page).is_none() {
+            return false;
+        }
+        let is_independent = node.page_choice(&self.page).is_chosen()
+            || known_seals::stored_since(node, &self.page).is_some_and(|it| it < request.received);
+
+        // The link's present seal already rules out the histories that branch off below it.
+        let old_height = self.old.map_or(0, |old| old.height);
+        is_independent && !known_seals::has_rival_above(node, &self.page, old_height)
+    }
+}
+
+/// Whether the owner asks for a change of a linked name, although she has left the linked page.
+fn is_from_former_member(api: Api<'_>, parent: &Governance, request: &Petition) -> bool {
+    if request.standing.and_then(Standing::is_from_owner) != Some(true) {
+        return false;
+    }
+
+    request.parts.iter().any(|part| {
+        let name = recorded_name(&part.owner).unwrap_or_else(|| part.owner.clone());
+        let Some(linked) = linked_page(api, parent, &name) else { return false };
+        if linked.page().roster().power(&request.author).is_some() {
+            return false;
+        }
+
+        // After a renewal, the old page may be gone from this machine, and nothing shows that she was left out.
+        let moves_link = request.link.is_some_and(|page| page != linked.page().id());
+        moves_link || was_member(api.node, &linked, &request.author)
+    })
+}
+
+/// The whole copy of the page that a name links to. It is fetched if it is missing.
+fn linked_page(api: Api<'_>, parent: &Governance, name: &Owner) -> Option<Governance> {
+    let page = parent.ratified(name).0.page_link()?.page;
+    if let Some(peers) = api.peers().filter(|_| !api.node.has_light_copy(&page)) {
+        peers.fetch_for_review(&Lacking { page, name: name.at(parent.page().name()).ok()? });
+    }
+    api.node.page(&page)
+}
+
+/// Whether a key has taken part in a page, or in a stored page of the same name, such as the page before a renewal.
+fn was_member(node: &Node, page: &Governance, key: &PublicKey) -> bool {
+    let has_key = |other: &Governance| {
+        let other = other.page();
+        other.roster().power(key).or(other.genesis().roster().power(key)).is_some()
+    };
+    if node.state().named(page.page().name()).any(has_key) {
+        return true;
+    }
+
+    node.roster_changes(page).any(|sealed| match sealed.change {
+        RosterChange::Remove(removed) => removed == key.raw(),
+        RosterChange::Replace(replacement) => replacement.old == key.raw(),
+        _ => false,
+    })
+}
