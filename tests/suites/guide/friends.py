@@ -36,6 +36,7 @@ ANSWERS = {
     r"(?:Approve|Refuse) \d+ requests?\? \[y/N\]": "y",
     r"--reject`\s+Continue\? \[y/N\]": "y",
     r"Request the link\? \[Y/n\]": "y",
+    r"with your vote\? \[y/N\]": "y",
     r"Remove djdns now\? \[y/N\]": "y",
     r"by https\? .*\[y/N\]": "n",
 }

@@ -3,20 +3,15 @@
 import collections
 import os
 import pathlib
-import sys
 
 import dns.flags
 import dns.message
 import dns.query
 import homes
 import lab
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "guide"))
-from friends import PERSON, event
+from communities import HOSTS, large_zone, wait_for_proposal
 from reader import HIERARCHY, Reader
 
-MEMBERS = {".": ("ann", "ben"), "ct": ("cleo", "dan"), "ff.ct": ("eve", "fay"), "mesh": ("max",)}
-HOSTS = [name for names in MEMBERS.values() for name in names]
 NSD = """server:
   ip-address: 10.53.0.2
   username: ""
@@ -27,11 +22,6 @@ zone:
   name: n0.mesh
   zonefile: n0.zone
 """
-
-
-def large_zone(page):
-    """A zone that is too large for the parent's hosts to keep."""
-    return "".join(f'n{n}.{page}. 900 TXT "name number {n}, which its community has described at some length"\n' for n in range(4000))
 
 
 def mesh_zone():
@@ -45,35 +35,6 @@ ZONES = {
     ("eve", "ff.zone"): "brickwindows.ff.ct. 900 A 192.0.2.42\n" + large_zone("ff.ct"),
     ("max", "mesh.zone"): mesh_zone(),
 }
-
-
-@event(r'the founding of "(\S+)" ends')
-def end_founding(friends, page):
-    founder = friends.terminals[MEMBERS[page][0]]
-    assert founder.wait() == 0, str(founder)
-
-    def has_equal_votes(name):
-        roster = friends.homes[name].json("page", "show", page)["roster"]
-        return [(seat["power"], bool(seat["node"])) for seat in roster] == [(1, True)] * 2
-
-    friends.wait_for_seal(lambda: all(map(has_equal_votes, MEMBERS[page])), f"equal votes in {page}")
-
-
-@event(rf'({PERSON}) has (\d) requests? for "(\S+)"')
-def wait_for_requests(friends, name, count, page):
-    lab.wait_for(lambda: len(friends.homes[name].json("requests", page)["petitions"]) == int(count), f"the requests at {name}'s")
-
-
-@event(rf'({PERSON}) has a proposal for "(\S+)"')
-def wait_for_proposal(friends, name, page):
-    lab.wait_for(lambda: f"djdns vote {page} " in friends.homes[name].run("inbox"), f"the proposal at {name}'s")
-
-
-@event(f"({PERSON}) makes djdns the nameserver")
-def enable_nameserver(friends, name):
-    friends.run(name, 'sudo setcap cap_net_bind_service=+ep "$(command -v djdns)"')
-    friends.restart(name)
-    friends.run(name, 'sudo "$(command -v djdns)" system enable')
 
 
 def start_delegated_server():

@@ -123,6 +123,69 @@ class KnownSeals(machines.Test):
         zoe.carry(tree)
         self.wait_for_address(zoe, TRUE)
 
+    def test_a_subpage_from_a_tree_follows_its_link(self):
+        town, tom = self.town(), Key.named("tom")
+        eve = self.holder("eve", town, self.false)
+        tree = eve.export("ourtown", "--tree")
+        town.decide(town.set_entry(tom, "club", link(self.true.id, f"SEAL:{self.known}")), tom)
+        eve.carry(town.bundle())
+        self.assertIn(f"readers will refuse 1 page of this file, and the pages below: {CLUB}",
+                      eve.says("page", "export", "ourtown", "--tree", "-o", "tree"))
+        eve.stop()
+
+        # kim has also imported the subpage by itself.
+        zoe, kim = self.machine("zoe"), self.machine("kim")
+        kim.carry(self.false.bundle())
+        ben = self.holder("ben", town, self.true)
+        self.assertNotIn("refuse", ben.says("page", "export", "ourtown", "--tree", "-o", "tree"))
+        for reader in zoe, kim:
+            reader.carry(tree)
+            reader.run("page", "join", "ourtown", town.id.hex())
+            reader.restart()
+            reader.meet(ben)
+
+        self.wait_for_address(zoe, TRUE)
+        self.assertIn(self.false.head, (zoe.folder / f".local/share/djdns/{self.page}.contradicted").read_bytes())
+        kim.wait_for_text("contradicts the known seal of its link", "status")
+        self.assertEqual(kim.resolves(WWW), FALSE)
+
+    def test_a_seal_guards_a_file_without_a_daemon(self):
+        zoe = self.machine("zoe")
+        zoe.stop()
+        zoe.run("page", "join", CLUB, self.page, self.known)
+        self.assertIn("does not prove the known seal", zoe.carry(self.false.bundle()))
+
+        zoe.carry(self.true.bundle())
+        zoe.start()
+        self.assertEqual(zoe.resolves(WWW), TRUE)
+
+    def test_a_repaired_seal_is_compared_with_the_stored_page(self):
+        zoe = self.machine("zoe")
+        zoe.stop()
+        zoe.run("page", "join", CLUB, self.page, self.known)
+        zoe.run("backup", "saved")
+        (zoe.folder / ".local/share/djdns/known-seals").write_bytes(b"damaged")
+        zoe.carry(self.false.bundle())
+
+        zoe.run("repair", "--from", "saved")
+        zoe.start()
+        zoe.wait_for_text("contradicts the known seal that you gave", "status")
+
+    def test_padding_is_neither_stored_nor_passed_on(self):
+        history = self.false
+        holder = self.holder("eve", history)
+        strangers = [history.copy().presence(Key.named(f"stranger {n}")) for n in range(50)]
+        history.seal(enclosed=strangers)
+
+        readers = [holder, self.machine("zoe"), self.machine("max")]
+        for reader, file in zip(readers, [history.bundle(), history.bundle(), history.snapshot()], strict=True):
+            self.assertIn(strangers[0].author, file)
+            reader.carry(file)
+            self.assertEqual(reader.json("page", "show", self.page)["seal"], history.head.hex())
+            for form in ("bundle", "snapshot"):
+                self.assertNotIn(strangers[0].author, reader.export(self.page, "--format", form), reader.name)
+            reader.run("page", "verify", self.page, "--full")
+
     def test_the_seal_survives_a_backup_and_a_repair(self):
         ben = self.holder("ben", self.true)
         zoe = self.machine("zoe", ben)
