@@ -201,6 +201,7 @@ mod tests {
         assert!(!is_approved(stranger, proved, None));
         assert!(!is_approved(owner, proved, Some(LinkStanding::Covered(Id::ZERO))));
         assert!(!is_approved(owner, None, Some(LinkStanding::OwnerLeft)));
+        assert!(!is_approved(owner, proved, Some(LinkStanding::OwnerUnchecked)));
 
         for seal in [SealChange::Unproved, SealChange::Removed] {
             let risky = request(owner, Some(seal), None);

@@ -117,7 +117,8 @@ impl KnownSeal {
     }
 }
 
-fn link_in(sets: &[RecordSet]) -> Option<PageLink> {
+/// The link among the records of a name.
+pub(crate) fn link_in(sets: &[RecordSet]) -> Option<PageLink> {
     let set = sets.iter().find(|set| set.rtype == RecordType::PAGE)?;
     PageLink::from_rdata(&set.rdata.first()?.0)
 }

@@ -187,13 +187,21 @@ fn of_link_standing(standing: LinkStanding) -> Note {
             "This request changes only the known seal, within the history that this machine follows."
         ],
         LinkStanding::Covered(other) => {
-            words!["The request ", other.short(), " has the same or a newer known seal."]
+            words![
+                "The request or proposal ",
+                other.short(),
+                " has the same or a newer known seal."
+            ]
         }
         LinkStanding::OwnerLeft => {
             words!["This request is from the owner, who is not a member of the linked page."]
         }
+        LinkStanding::OwnerUnchecked => words![
+            "This request replaces the link's known seal, and this machine cannot tell whether the owner is still a member of the linked page."
+        ],
     };
-    Note { text, is_warning: standing == LinkStanding::OwnerLeft }
+    let is_warning = matches!(standing, LinkStanding::OwnerLeft | LinkStanding::OwnerUnchecked);
+    Note { text, is_warning }
 }
 
 fn of_standing(standing: Standing, is_zone_file: bool) -> Note {

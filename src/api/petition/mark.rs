@@ -29,10 +29,13 @@ pub(crate) enum Mark {
 pub(crate) enum LinkStanding {
     /// The request changes only the known seal, to a later seal of the history that this machine follows.
     FollowedSeal,
-    /// This other request changes only the known seal too, to the same or a later seal.
+    /// This other request, or this open proposal, changes only the known seal too, to the same or a later seal.
     Covered(Id),
     /// The request is from the name's owner, who is no longer a member of the linked page.
     OwnerLeft,
+    /// The request is from the name's owner, and replaces a known seal. This machine cannot tell whether she is still a member,
+    /// because it has two histories of the linked page, or no whole copy.
+    OwnerUnchecked,
 }
 
 /// Another waiting request for the same name, or for a name above or below it.
@@ -92,6 +95,7 @@ impl Petition {
             Some(LinkStanding::FollowedSeal) if by_owner != Mark::FromOwner => Mark::ProvedSeal,
             Some(LinkStanding::Covered(_)) => Mark::Outdated,
             Some(LinkStanding::OwnerLeft) => Mark::NotFromOwner,
+            Some(LinkStanding::OwnerUnchecked) => Mark::UnprovedSeal,
             _ => by_owner,
         })
     }

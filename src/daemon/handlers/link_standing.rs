@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{Api, petition_changes};
+use super::{Api, link_checks::proposed_link, petition_changes};
 use crate::{
     api::petition::{
         Petition, PetitionState,
@@ -14,14 +14,14 @@ use crate::{
     dns::Lacking,
     governance::{
         Governance,
-        known_seal::{KnownSeal, only_new_seal},
+        known_seal::{KnownSeal, link_in, only_new_seal},
         operation::RosterChange,
         owners::{Standing, recorded_name},
     },
     id::Id,
     key::PublicKey,
     node::{Node, known_seals},
-    page::name::Owner,
+    page::{name::Owner, record::PageLink},
     util::sort::Order as _,
 };
 
@@ -40,8 +40,10 @@ pub(super) fn add(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) 
         let seal = NewSeal::proved_in(api.node, parent, request);
         if seal.as_ref().is_some_and(|seal| seal.is_followed(api.node, request)) {
             request.link_standing = Some(LinkStanding::FollowedSeal);
-        } else if is_from_former_member(api, parent, request) {
-            request.link_standing = Some(LinkStanding::OwnerLeft);
+        } else if request.standing.and_then(Standing::is_from_owner) == Some(true) {
+            let mut parts = request.parts.iter();
+            request.link_standing =
+                parts.find_map(|part| judge_owner(api, parent, request, &part.id, &part.owner));
         }
 
         new_seals.extend(seal.map(|seal| (seal, request)));
@@ -55,7 +57,11 @@ pub(super) fn add(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) 
         (!is_approvable, Reverse(seal.new.height), has_left, mark != Some(Mark::FromOwner))
     });
 
-    let mut highest: BTreeMap<Id, (u64, Id)> = BTreeMap::new();
+    if new_seals.is_empty() {
+        return;
+    }
+
+    let mut highest = proposed_seals(api.node, parent);
     for (seal, request) in new_seals {
         match highest.get(&seal.page) {
             Some(&(height, other)) if height >= seal.new.height => {
@@ -66,6 +72,22 @@ pub(super) fn add(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) 
             }
         }
     }
+}
+
+/// For each linked page, the height of the highest proved seal on which the parent is voting, and that proposal.
+fn proposed_seals(node: &Node, parent: &Governance) -> BTreeMap<Id, (u64, Id)> {
+    let mut highest = BTreeMap::new();
+    for proposal in parent.proposals() {
+        let Some(link) = proposed_link(parent, proposal) else { continue };
+        let Some(known) = KnownSeal::in_link(&link.beacons) else { continue };
+
+        if known_seals::is_proved_here(node, &link.page, known) {
+            let proposed = (known.height, proposal.statement().id());
+            let best = highest.entry(link.page).or_insert(proposed);
+            *best = proposed.max(*best);
+        }
+    }
+    highest
 }
 
 impl NewSeal {
@@ -100,28 +122,52 @@ impl NewSeal {
     }
 }
 
-/// Whether the owner asks for a change of a linked name, although she has left the linked page.
-fn is_from_former_member(api: Api<'_>, parent: &Governance, request: &Petition) -> bool {
-    if request.standing.and_then(Standing::is_from_owner) != Some(true) {
-        return false;
+/// What the linked page says about one part of an owner's request. `None` if the name has no link, or she may decide.
+fn judge_owner(
+    api: Api<'_>,
+    parent: &Governance,
+    request: &Petition,
+    part: &Id,
+    owner: &Owner,
+) -> Option<LinkStanding> {
+    let name = recorded_name(owner).unwrap_or_else(|| owner.clone());
+    let present = parent.ratified(&name).0.page_link()?;
+    let old_seal = KnownSeal::in_link(&present.beacons);
+
+    // A part that only hands the name over keeps its link.
+    let mut requested = Some(present.clone());
+    if name == *owner {
+        let stored = petition_changes::find(api.node, parent, part).ok()??;
+        requested = link_in(&stored.requested_sets(parent));
+    }
+    let kept = requested.filter(|link| link.page == present.page);
+    let changes_seal = kept.as_ref().and_then(|it| KnownSeal::in_link(&it.beacons)) != old_seal;
+
+    let Some(linked) = linked_page(api, parent, &name, &present) else {
+        return (kept.is_none() && changes_seal).then_some(LinkStanding::OwnerUnchecked);
+    };
+
+    if linked.page().roster().power(&request.author).is_some() {
+        // The stored history may be her own.
+        let old_height = old_seal.map_or(0, |old| old.height);
+        let is_disputed = (kept.is_none() || changes_seal)
+            && known_seals::has_rival_above(api.node, &present.page, old_height);
+        return is_disputed.then_some(LinkStanding::OwnerUnchecked);
     }
 
-    request.parts.iter().any(|part| {
-        let name = recorded_name(&part.owner).unwrap_or_else(|| part.owner.clone());
-        let Some(linked) = linked_page(api, parent, &name) else { return false };
-        if linked.page().roster().power(&request.author).is_some() {
-            return false;
-        }
-
-        // After a renewal, the old page may be gone from this machine, and nothing shows that she was left out.
-        let moves_link = request.link.is_some_and(|page| page != linked.page().id());
-        moves_link || was_member(api.node, &linked, &request.author)
-    })
+    // She may have handed the name to a second key. And after a renewal, nothing may show that she was left out.
+    let has_left = kept.is_none() || was_member(api.node, &linked, &request.author);
+    has_left.then_some(LinkStanding::OwnerLeft)
 }
 
 /// The whole copy of the page that a name links to. It is fetched if it is missing.
-fn linked_page(api: Api<'_>, parent: &Governance, name: &Owner) -> Option<Governance> {
-    let page = parent.ratified(name).0.page_link()?.page;
+fn linked_page(
+    api: Api<'_>,
+    parent: &Governance,
+    name: &Owner,
+    link: &PageLink,
+) -> Option<Governance> {
+    let page = link.page;
     if let Some(peers) = api.peers().filter(|_| !api.node.has_light_copy(&page)) {
         peers.fetch_for_review(&Lacking { page, name: name.at(parent.page().name()).ok()? });
     }
