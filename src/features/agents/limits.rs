@@ -66,14 +66,15 @@ pub const MAIL_FETCHED_FULL: Duration = Duration::from_secs(600);
 /// takes a handshake, and messages wait there only after this node could not be reached).
 pub(crate) const MAIL_FETCHED_SELDOM: Duration = Duration::from_secs(12 * 3600);
 pub(crate) const MAIL_FORMER_HOSTS_MAX: usize = 16;
-/// Attempts of such a fetch (choice: a minute, in which a laptop has its network back).
-pub(crate) const MAIL_FETCH_ATTEMPTS: u32 = 4;
+/// Attempts of such a fetch (choice: longer than a laptop can be offline without [`MAIL_OFFLINE_AFTER`] noticing it).
+pub(crate) const MAIL_FETCH_ATTEMPTS: u32 = 7;
 /// Time without a peer after which all messages are fetched (choice: longer than the pause between two looks).
 pub(crate) const MAIL_OFFLINE_AFTER: Duration = Duration::from_secs(150);
 /// How long an undelivered message causes frequent requests (choice: its sender has stopped watching by then).
 pub(crate) const MAIL_URGENT: Duration = Duration::from_secs(600);
-/// How long a receiver's node is awaited before it is called offline (choice: a relay by one of its introducers).
-pub(crate) const MAIL_DELIVERY_WAIT: Duration = Duration::from_secs(10);
+/// How long a receiver's node is awaited before it is called offline (choice: the slowest way takes about 10 s, for a call, a lookup
+/// of its introducers, an introduction, and then a relay).
+pub(crate) const MAIL_DELIVERY_WAIT: Duration = Duration::from_secs(15);
 /// The longest time for an answer about messages (choice: the other node writes them to its disk).
 pub const MAIL_ANSWER_PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes that are asked at a time (choice).

@@ -239,7 +239,7 @@ fn correspondents_do_not_keep_polling() {
             requests += errands.iter().filter(|errand| errand.host.key == key(2)).count();
             world.run(1);
         }
-        assert!((1..=5).contains(&requests), "{requests} requests in a day");
+        assert!((1..=8).contains(&requests), "{requests} requests in a day");
     }
 }
 
