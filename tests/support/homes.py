@@ -100,7 +100,7 @@ class Machine:
         elif kind == "ipv6":
             self.add_ipv6_router()
         else:
-            world.plug(self.namespaces[0], (4,))
+            self.ipv4 = world.plug(self.namespaces[0], (4,))[0]
             if kind == "double":
                 self.add_nat("100.64.0", "filter")
             self.add_nat("192.168.1", kind)

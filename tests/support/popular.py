@@ -41,9 +41,9 @@ class Node(lab.Home):
         timeout = "net.netfilter.nf_conntrack_udp_timeout"
         homes.shell(f"sysctl -qw {timeout}={seconds} {timeout}_stream={seconds}", self.namespaces[0])
 
-    def block(self, server):
-        """Makes this home's router drop all packets to a server."""
-        homes.shell(f"ip route add blackhole {server.ipv4}", self.namespaces[0])
+    def block(self, other):
+        """Makes this home's router drop all packets to a server, or to another home."""
+        homes.shell(f"ip route add blackhole {other.ipv4}", self.namespaces[0])
 
     def unblock(self):
         homes.shell("ip route flush type blackhole", self.namespaces[0])

@@ -52,45 +52,48 @@ class StuckHost(lab.Test):
         peers = {peer["key"] for peer in reader.peers()["peers"]}
         return [host for host in self.hosts if host.peers()["node"] in peers]
 
-    def check_leaves(self, name, is_light, address):
-        # The reader meets the only host that is on.
+    def wait_for(self, readers, address, what, seconds):
+        for reader in readers:
+            lab.wait_for(lambda reader=reader: reader.resolve(f"www.{LINKED}") == (address, True), f"{what} at {reader.name}", seconds)
+
+    def test_a_whole_and_a_light_copy_leave(self):
+        # The readers meet the only host that is on. Each has to find another host by herself.
         stuck, *others = self.hosts
         for host in others:
             host.stop()
-        reader = self.node(name, "filter")
-        self.addCleanup(reader.stop)
-        self.crowd.fetch(reader)
-        if is_light:
-            reader.run("page", "follow", self.club.id, "--light")
-        lab.wait_for(lambda: reader.resolve(f"www.{LINKED}")[1], "the linked page")
-        self.assertEqual("light copy" in reader.run("page", "list"), is_light)
+        whole, light = readers = [self.node(name, "filter") for name in ["wanda", "lisa"]]
+        whole.block(light)
+        light.block(whole)
+        for reader in readers:
+            self.crowd.fetch(reader)
+        light.run("page", "follow", self.club.id, "--light")
+        self.wait_for(readers, "192.0.2.7", "the linked page", 60)
+        self.assertEqual(["light copy" in reader.run("page", "list") for reader in readers], [False, True])
 
-        # Her calls to the other hosts have to end before these return.
+        # Their calls to the other hosts have to end before these return.
         time.sleep(40)
         for host in others:
             host.start()
         # The parent's host keeps small subpages, and would pass the change on.
         for source in [stuck, self.crowd.members[0]]:
             source.run("page", "follow", LINKED, "--paused")
-            self.addCleanup(source.run, "page", "follow", LINKED, "--live")
-        self.set_address(address, others)
-        self.assertLessEqual(set(self.hosts_of(reader)), {stuck})
-        self.assertNotEqual(reader.resolve(f"www.{LINKED}")[0], address)
+        self.set_address("192.0.2.8", others)
+        for reader in readers:
+            self.assertLessEqual(set(self.hosts_of(reader)), {stuck})
+            self.assertEqual(reader.resolve(f"www.{LINKED}")[0], "192.0.2.7")
 
         # The hourly check follows the monotonic clock. But a stale page is checked at once.
-        self.clock.write_text(str(int(self.clock.read_text()) + 25 * HOUR))
-        lab.wait_for(lambda: reader.resolve(f"www.{LINKED}") == (address, True), "the new address", 300)
+        self.clock.write_text(str(25 * HOUR))
+        for reader in readers:
+            reader.resolve(f"www.{LINKED}")
+        self.wait_for(readers, "192.0.2.8", "the new address", 300)
 
-        # She keeps a host that goes on.
+        # Each keeps a host that goes on.
         time.sleep(20)
-        self.set_address("192.0.2.7", others)
-        lab.wait_for(lambda: reader.resolve(f"www.{LINKED}") == ("192.0.2.7", True), "the next change", 90)
-
-    def test_a_whole_copy_leaves(self):
-        self.check_leaves("wanda", False, "192.0.2.8")
-
-    def test_a_light_copy_leaves(self):
-        self.check_leaves("lisa", True, "192.0.2.9")
+        self.set_address("192.0.2.9", others)
+        self.wait_for(readers, "192.0.2.9", "the next change", 90)
+        for reader in readers:
+            self.assertTrue(set(self.hosts_of(reader)) & set(others), reader.name)
 
 
 if __name__ == "__main__":
