@@ -16,10 +16,11 @@ use crate::{
         statement::{Body, Statement},
     },
     id::Id,
+    key::PublicKey,
     limits::*,
     page::{entry::Rdata, name::Name},
     sync::{
-        Call, How, Input, NetworkFacts, Replica, Report, WebSource,
+        Call, How, Input, NetworkFacts, Output, Replica, Report, WebSource, answer,
         dialling::Referral,
         introduction::STREAM_PORT,
         message::{Follow, Notice, Standing},
@@ -39,6 +40,24 @@ impl Lone {
         self.until(span, |_| None::<()>);
         self.ticks = end;
         self.house.sync.take_calls()
+    }
+
+    /// Lets a second pass, in which the peers respond with this node's first page. Returns the called nodes.
+    fn second_with_responses(&mut self) -> Vec<PublicKey> {
+        self.ticks += 1000;
+        let mut outputs = self.input(Input::Wake);
+
+        let mut calls = Vec::new();
+        while let Some(output) = outputs.pop() {
+            calls.extend(called(&output));
+            if let Output::Ask { ask, peer, request, .. } = output {
+                let House { shelf, handed, .. } = Lone::new().house;
+                shelf.copy(&self.house.shelf, &self.page());
+                let response = answer(&peer, address(1), &request, &shelf, &handed).unwrap();
+                outputs.extend(self.input(Input::Answered { ask, answer: Ok(response) }));
+            }
+        }
+        calls
     }
 
     fn report(&mut self, node: &Beacon, distance: u8, change: impl FnOnce(&mut Report)) {
@@ -71,10 +90,10 @@ fn guest() -> (Lone, [Beacon; 2]) {
     lone.source(&hosts[0], 0);
 
     // With its outbound places taken, it calls only the nodes that the page needs.
-    for n in 0..OUTBOUND_WANTED {
+    for n in 1..OUTBOUND_WANTED {
         lone.connect(&remote(100 + n), true);
     }
-    lone.wait(MINUTE);
+    (0..60).for_each(|_| drop(lone.second_with_responses()));
     (lone, hosts)
 }
 
@@ -92,9 +111,13 @@ fn a_queried_page_is_checked_at_another_host() {
         let page = lone.page();
         lone.house.sync.on_queried(query.map(|is_stale| (page, is_stale)).into_iter().collect());
 
-        let other = hosts[1].key();
-        lone.until(minutes * MINUTE, |output| called(output).filter(|key| *key == other));
-        assert_eq!(lone.house.sync.is_searched(&other), is_called, "{query:?} {minutes}");
+        // The turnover of peers may call that host too, but does not search for it.
+        let is_checked = (0..minutes * 60).any(|_| {
+            lone.second_with_responses();
+            lone.house.sync.is_searched(&hosts[1].key())
+        });
+        let supply = lone.house.sync.pages[&page].supply;
+        assert_eq!(is_checked, is_called, "{query:?} {minutes} {supply:?}");
     }
 }
 
@@ -158,10 +181,9 @@ fn a_host_name_is_resolved_for_each_call() {
 #[test]
 fn a_club_adds_only_its_own_connections() {
     let mut lone = Lone::driven();
-    let readers: Vec<Beacon> = (0..4).map(remote).collect();
-    readers.iter().for_each(|reader| lone.source(reader, 1));
 
-    let club: Governance = page(4);
+    // The page with the lower id is the page that the node reads.
+    let club: Governance = (4..).map(page).find(|club| club.page().id() > lone.page()).unwrap();
     let (id, friend) = (club.page().id(), remote(50));
     let mut presence = Presence::new(person(1).public().raw(), 1);
     presence.node = vec![friend.key().raw()];
@@ -170,13 +192,17 @@ fn a_club_adds_only_its_own_connections() {
     lone.house.shelf.say(&host(&club, 0, 1));
     lone.house.shelf.say(&Statement::sign(&id, Body::Presence(presence), &person(1)).unwrap());
     lone.input(Input::Changed { page: id });
-    assert_eq!(lone.until(MINUTE, called), Some(friend.key()));
+
+    let readers: Vec<Beacon> = (0..4).map(remote).collect();
+    readers.iter().for_each(|reader| lone.source(reader, 1));
     lone.connect(&friend, true);
-    lone.wait(MINUTE);
+    (0..300).for_each(|_| drop(lone.second_with_responses()));
 
     (60..70).for_each(|n| lone.house.sync.hear(&remote(n), How::Exchange, None));
     let is_stranger = |key: &_| (60..70).any(|n| remote(n).key() == *key);
-    assert_eq!(lone.until(10 * MINUTE, |output| called(output).filter(is_stranger)), None);
+    let calls: Vec<PublicKey> = (0..600).flat_map(|_| lone.second_with_responses()).collect();
+    let supplies = Vec::from_iter(lone.house.sync.pages.values().map(|page| page.supply));
+    assert!(!calls.iter().any(is_stranger), "{supplies:?}");
     assert!(lone.has_peer(&friend) && !lone.house.sync.is_settled());
     assert_eq!(lone.house.sync.relaxed_peers(), readers.iter().map(Beacon::key).collect());
 }

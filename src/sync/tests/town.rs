@@ -17,7 +17,11 @@ use crate::{
     id::Id,
     key::SecretKey,
     page::codec,
-    sync::{SyncEngine, ladder::LadderRequest, page_rate::on_the_wire},
+    sync::{
+        SyncEngine,
+        ladder::{self, LadderRequest},
+        page_rate::on_the_wire,
+    },
 };
 
 /// Replaces the answer of a liar; `None`: it does not answer.
@@ -249,12 +253,13 @@ impl Town {
                 }
                 let asker = self.houses[from].key.public();
                 let house = &self.houses[to];
-                let given = answer(&asker, address(from), &request, &house.shelf, &house.handed);
                 if let Ok(read) = codec::decode(&request, request.len()) {
-                    let answer = Ok((house.ladder_lie)(&read, given.unwrap()));
+                    let response = ladder::respond(&request, &house.shelf).unwrap();
+                    let answer = Ok((house.ladder_lie)(&read, response));
                     return self.post(40, Delivery::Input(from, Input::Answered { ask, answer }));
                 }
 
+                let given = answer(&asker, address(from), &request, &house.shelf, &house.handed);
                 let read = Request::decode(&request).unwrap();
                 let mut given = Some(given.expect("the request has an answer"));
                 if let Some(lie) = &house.lie {
