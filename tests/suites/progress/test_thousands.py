@@ -68,9 +68,10 @@ class Thousands(lab.Test):
 
     def test_other_lists_fit_on_a_screen(self):
         self.town.hosts[0].run("people", self.town.id, "remove", did(self.town.members[-2]), timeout=PATIENCE)
-        for words in (["page", "participants"], ["page", "show"], ["proposals"]):
-            self.assertIn("member", self.on_terminal(*words, self.town.id))
-        self.on_terminal("status")
+        self.assertIn("carry the most votes", self.on_terminal("page", "participants", self.town.id))
+        self.assertIn("known seal", self.on_terminal("page", "show", self.town.id))
+        self.assertIn("%", self.on_terminal("proposals", self.town.id))
+        self.assertIn("pages", self.on_terminal("status"))
 
 
 lab.main()
