@@ -255,6 +255,8 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
         && !cli.global.quiet
         && !matches!(cli.command, Command::Inbox(_) | Command::Status(_));
     let is_everyday = reminds || matches!(cli.command, Command::Inbox(_) | Command::Status(_));
+    // People vote many times in a row, and a vote changes no link before it is sealed.
+    let checks_links = is_everyday && !matches!(cli.command, Command::Vote(_));
     // Other commands may choose a node themselves, so they finish an admission afterwards.
     if is_everyday && !reminds {
         members::finish_admissions(&mut context, false);
@@ -280,7 +282,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     if reminds {
         members::finish_admissions(&mut context, true);
     }
-    if is_everyday {
+    if checks_links {
         let may_ask = !has_yes && !context.json && !context.quiet;
         context.keep_links_safe(may_ask);
     }
