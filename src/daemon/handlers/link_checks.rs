@@ -63,7 +63,11 @@ pub(super) fn check_requests(api: Api<'_>, parent: &Governance, requests: &mut [
         request.checked_links = check(api, Some(parent), links);
         link_endorsements::add(api, parent, &mut request.checked_links);
     }
-    link_standing::add(api, parent, requests);
+
+    let proposed = parent
+        .proposals()
+        .filter_map(|proposal| Some((proposal.statement().id(), proposed_link(parent, proposal)?)));
+    link_standing::add(api, parent, proposed, requests);
 }
 
 /// Asks peers about the linked pages that are not stored here.

@@ -5,11 +5,14 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{Api, link_checks::proposed_link, petition_changes};
+use super::{Api, petition_changes};
 use crate::{
-    api::petition::{
-        Petition, PetitionState,
-        mark::{LinkStanding, Mark},
+    api::{
+        links::NewLink,
+        petition::{
+            Petition, PetitionState,
+            mark::{LinkStanding, Mark},
+        },
     },
     dns::Lacking,
     governance::{
@@ -32,8 +35,13 @@ struct NewSeal {
     new: KnownSeal,
 }
 
-/// Adds the standings to requests whose links are checked.
-pub(super) fn add(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) {
+/// Adds the standings to requests whose links are checked. `proposed` are the links on which the parent is voting, with their proposals.
+pub(super) fn add(
+    api: Api<'_>,
+    parent: &Governance,
+    proposed: impl Iterator<Item = (Id, NewLink)>,
+    requests: &mut [Petition],
+) {
     let mut new_seals = Vec::new();
 
     for request in requests.iter_mut().filter(|it| it.state == PetitionState::Waiting) {
@@ -61,7 +69,7 @@ pub(super) fn add(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) 
         return;
     }
 
-    let mut highest = proposed_seals(api.node, parent);
+    let mut highest = highest_seals(api.node, proposed);
     for (seal, request) in new_seals {
         match highest.get(&seal.page) {
             Some(&(height, other)) if height >= seal.new.height => {
@@ -74,15 +82,17 @@ pub(super) fn add(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) 
     }
 }
 
-/// For each linked page, the height of the highest proved seal on which the parent is voting, and that proposal.
-fn proposed_seals(node: &Node, parent: &Governance) -> BTreeMap<Id, (u64, Id)> {
+/// For each linked page, the height of the highest proved seal among these proposals, and its proposal.
+fn highest_seals(
+    node: &Node,
+    proposals: impl Iterator<Item = (Id, NewLink)>,
+) -> BTreeMap<Id, (u64, Id)> {
     let mut highest = BTreeMap::new();
-    for proposal in parent.proposals() {
-        let Some(link) = proposed_link(parent, proposal) else { continue };
+    for (proposal, link) in proposals {
         let Some(known) = KnownSeal::in_link(&link.beacons) else { continue };
 
         if known_seals::is_proved_here(node, &link.page, known) {
-            let proposed = (known.height, proposal.statement().id());
+            let proposed = (known.height, proposal);
             let best = highest.entry(link.page).or_insert(proposed);
             *best = proposed.max(*best);
         }
@@ -134,17 +144,17 @@ fn judge_owner(
     let present = parent.ratified(&name).0.page_link()?;
     let old_seal = KnownSeal::in_link(&present.beacons);
 
-    // A part that only hands the name over keeps its link.
-    let mut requested = Some(present.clone());
-    if name == *owner {
-        let stored = petition_changes::find(api.node, parent, part).ok()??;
-        requested = link_in(&stored.requested_sets(parent));
-    }
+    // A new record of the owner keeps the link, and its removal gives the name up.
+    let sets = petition_changes::find(api.node, parent, part).ok()??.requested_sets(parent);
+    let is_handover = name != *owner && !sets.is_empty();
+    let requested = if is_handover { Some(present.clone()) } else { link_in(&sets) };
+    let moves_link = requested.as_ref().is_some_and(|link| link.page != present.page);
     let kept = requested.filter(|link| link.page == present.page);
     let changes_seal = kept.as_ref().and_then(|it| KnownSeal::in_link(&it.beacons)) != old_seal;
+    let drops_seal = kept.is_none() && changes_seal;
 
     let Some(linked) = linked_page(api, parent, &name, &present) else {
-        return (kept.is_none() && changes_seal).then_some(LinkStanding::OwnerUnchecked);
+        return drops_seal.then_some(LinkStanding::OwnerUnchecked);
     };
 
     if linked.page().roster().power(&request.author).is_some() {
@@ -155,8 +165,9 @@ fn judge_owner(
         return is_disputed.then_some(LinkStanding::OwnerUnchecked);
     }
 
-    // She may have handed the name to a second key. And after a renewal, nothing may show that she was left out.
-    let has_left = kept.is_none() || was_member(api.node, &linked, &request.author);
+    // After a renewal, nothing may show that she was left out. And she may have handed the name to a second key, which would
+    // end the link and then request it again without its seal.
+    let has_left = moves_link || drops_seal || was_member(api.node, &linked, &request.author);
     has_left.then_some(LinkStanding::OwnerLeft)
 }
 
