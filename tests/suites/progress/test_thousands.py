@@ -71,7 +71,7 @@ class Thousands(lab.Test):
         self.assertIn("carry the most votes", self.on_terminal("page", "participants", self.town.id))
         self.assertIn("known seal", self.on_terminal("page", "show", self.town.id))
         self.assertIn("%", self.on_terminal("proposals", self.town.id))
-        self.assertIn("pages", self.on_terminal("status"))
+        self.assertIn("more: see", self.on_terminal("status"))
 
 
 lab.main()
