@@ -88,7 +88,7 @@ class StuckHost(lab.Test):
             reader.resolve(f"www.{LINKED}")
         self.wait_for(readers, "192.0.2.8", "the new address", 300)
 
-        # Each keeps a host that goes on.
+        # Each reader stays connected to a host that still gets new seals.
         time.sleep(20)
         self.set_address("192.0.2.9", others)
         self.wait_for(readers, "192.0.2.9", "the next change", 90)
