@@ -20,7 +20,7 @@ jobs:
 
   build:
     runs-on: ubuntu-24.04
-    # Each of the six programs takes up to 40 minutes of processor time.
+    # Each of the six programs takes about 45 minutes of processor time.
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v7
