@@ -102,6 +102,7 @@ const BEFORE: &[(&[&str], &str)] = &[
     (&["host", "peers", "attest", "lend", "seal"], "djdns -q host ff.ct --as alice"),
     (&["shop.zone"], "echo 'shop 300 A 192.0.2.8' > shop.zone"),
     (&["ff.ct.zone"], "djdns -q page export ff.ct > ff.ct.zone"),
+    (&["members.csv"], "djdns -q key new yara | grep -o 'did:key:.*' > members.csv"),
     (&["friends.zone"], "printf 'www A 192.0.2.1\\n' > friends.zone"),
 ];
 
