@@ -195,7 +195,7 @@ impl Departure {
     }
 }
 
-/// A lent seat that needs attention.
+/// A seat that needs attention.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum SeatProblem {
     /// Loans have given a node the power to stall or fork a page.
@@ -208,4 +208,6 @@ pub(crate) enum SeatProblem {
     NotLent { page: Name, delegate: String },
     /// The user's seat is on a machine that she has called lost. Only the client finds this problem.
     OnGoneMachine { page: Name, machine: String },
+    /// A seat has moved from the machine of a restored backup to a machine that this node has not met.
+    OnLaterMachine { page: Name, machine: String },
 }

@@ -244,6 +244,12 @@ impl SeatProblem {
                  To take over now: `djdns host {} --old-node-lost`",
                 typed_page(page)
             ),
+            SeatProblem::OnLaterMachine { page, machine } => advice!(
+                "the machine {} has replaced the machine of the restored backup, and still signs in {}", clean(machine), bare(page);
+                "If it was yours and is gone for good, run `djdns host {} --old-node-lost` here\n\
+                 If it still runs: `djdns repair --dismiss`",
+                typed_page(page)
+            ),
             SeatProblem::NotLent { page, delegate } => advice!(
                 "your seat in {} was not lent to {} when you joined, so this machine has to sign", bare(page), clean(delegate);
                 "To see why, or to try again: `djdns delegate {0} --to {1} --seat`\n\

@@ -6,11 +6,13 @@ use crate::{
         files::{OldMachine, is_nameserver},
         grants::{GrantProblem, GrantsOf, Holder, ROUTINE_SEARCH_MAX, Right},
         problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy, RestoreStep},
+        seats::SeatProblem,
     },
     daemon::handle::ListenerHooks,
-    governance::Governance,
+    governance::{Governance, machines::MachineList},
     hooks::Features,
     key::PublicKey,
+    peers::Peers,
     store::files::{Declared, OLD_MACHINE},
 };
 
@@ -29,10 +31,10 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The pages whose participants still name the node of the backup.
+/// The pages whose participants still name the node of the backup, or the node that has replaced it.
 pub(super) fn old_node_problems(survey: &Survey<'_>) -> Vec<Problem> {
     let Some(old) = survey.node.old_machine() else { return Vec::new() };
-    survey.pages.iter().filter_map(|page| hosting(survey.api, &old, page)).collect()
+    survey.pages.iter().filter_map(|page| hosting(survey, &old, page)).collect()
 }
 
 fn problem(step: RestoreStep, remedy: Remedy) -> Problem {
@@ -109,7 +111,8 @@ fn old_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
 }
 
 /// The step for a page whose participants still name the old node.
-fn hosting(api: Api<'_>, old: &OldMachine, page: &Governance) -> Option<Problem> {
+fn hosting(survey: &Survey<'_>, old: &OldMachine, page: &Governance) -> Option<Problem> {
+    let api = survey.api;
     let own = api.node.key();
     let old =
         old.node.iter().chain(&old.earlier_nodes).filter_map(|key| PublicKey::parse(key).ok());
@@ -124,12 +127,37 @@ fn hosting(api: Api<'_>, old: &OldMachine, page: &Governance) -> Option<Problem>
     }
     let names_old_node = |key| last_own_node(page, key).is_some_and(|node| old.contains(&node));
     let count = page.page().roster().iter().filter(|(key, _)| names_old_node(key)).count();
+    if count == 0 {
+        return later_machine(survey, &old, page);
+    }
+
     let page = page.page().name();
-    (count > 0).then(|| {
-        let step =
-            RestoreStep::OldNodeSigns { page: page.clone(), participants: count, new_node: own };
-        problem(step, Remedy::Host { selector: page.to_string() })
-    })
+    let step = RestoreStep::OldNodeSigns { page: page.clone(), participants: count, new_node: own };
+    Some(problem(step, Remedy::Host { selector: page.to_string() }))
+}
+
+/// The problem of a page in which a later machine has replaced an old node. Its loss may be the reason for the restore.
+fn later_machine(survey: &Survey<'_>, old: &[PublicKey], page: &Governance) -> Option<Problem> {
+    if survey.node.is_hosted(page) {
+        return None;
+    }
+
+    // A signature on the newest seal does not show that a machine still runs.
+    let met = survey.api.peers().map(Peers::all_met).unwrap_or_default();
+
+    let machine = page.page().roster().iter().find_map(|(participant, _)| {
+        let list = MachineList::of(page.presence(participant)?.as_presence()?);
+        if !old.iter().any(|node| list.is_removed(&node.raw())) {
+            return None;
+        }
+
+        let node = last_own_node(page, participant)?;
+        let name = list.get(&node.raw())?.name.clone();
+        (!met.contains_key(&node)).then_some(name)
+    })?;
+
+    let problem = SeatProblem::OnLaterMachine { page: page.page().name().clone(), machine };
+    Some(InternalProblem::Seats(Box::new(problem)).into())
 }
 
 /// The node of her own that a participant has named last, unless her seat has moved to a delegate.

@@ -10,6 +10,7 @@ from members import DAY, DISK, Machine, Members, Transcript, calendar
 
 THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
 VOTED_TWICE, STILL_LENT = "its key has voted twice", "is still lent to ann"
+REPLACED = "has replaced the machine of the restored backup"
 
 
 class Story(lab.Test):
@@ -143,6 +144,42 @@ class LenderLost(Story):
         host = self.commands("dan", "the old machine's node still signs")[0]
         dan.must(*host, "--old-node-lost")
         self.assert_makes_progress()
+
+
+class TwoMachinesLost(Story):
+    """Dan's second machine has replaced his first machine, but he has a backup only of the first machine."""
+
+    def setUp(self):
+        club = self.club = Members(FOUR)
+        self.addCleanup(club.only)
+        club.propose("ann", "ben", "www")
+        club.wait_until_final("www")
+        self.backup = club.back_up("dan")
+
+        club.replace_machine("dan").must("restore", self.backup)
+        club.only(*FOUR)
+        club["dan"].must("host", CLUB, "--old-node-lost")
+        club.wait_until_sealed()
+
+    def test_the_third_machine_takes_the_seat(self):
+        club = self.club
+        dan = club.replace_machine("dan")
+        dan.must("restore", self.backup)
+        club.only("ann", "ben", "dan")
+
+        host, _ = self.commands("dan", REPLACED)
+        dan.must(*host)
+        self.assert_makes_progress()
+        self.assertNotIn(REPLACED, dan.status())
+
+    def test_a_second_machine_that_runs_keeps_the_seat(self):
+        club = self.club
+        third = club.machines["third"] = Machine("third", club.transcript)
+        third.must("restore", self.backup)
+        third.switch_on()
+
+        club.wait_for(lambda: third.page().get("seal") == club["dan"].page()["seal"], "the newest seal at the third machine")
+        club.wait_for(lambda: "--old-node-lost" not in third.status(), "the end of the advice")
 
 
 class LaggingClock(lab.Test):
