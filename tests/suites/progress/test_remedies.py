@@ -172,6 +172,16 @@ class TwoMachinesLost(Story):
         self.assert_makes_progress()
         self.assertNotIn(REPLACED, dan.status())
 
+    def test_the_advice_can_be_dismissed(self):
+        club = self.club
+        dan = club.replace_machine("dan")
+        dan.must("restore", self.backup)
+        dan.switch_on()
+
+        _, dismiss = self.commands("dan", REPLACED)
+        dan.must(*dismiss)
+        self.assertNotIn(REPLACED, dan.status())
+
     def test_a_second_machine_that_runs_keeps_the_seat(self):
         club = self.club
         third = club.machines["third"] = Machine("third", club.transcript)
