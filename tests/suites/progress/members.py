@@ -187,13 +187,18 @@ class Members:
         return result
 
     def wait_until_sealed(self):
-        """Waits until the running machines have the same seal, and no member's choice of a node is open."""
+        """Waits until the running machines have the same seal and the same nodes, and no member's choice of a node is open."""
 
         def is_sealed():
             pages = [self[name].page() for name in self.running()]
             seats = [seat for page in pages for seat in page.get("roster", [{"node": None}])]
             is_named = all(seat["node"] and seat["node"] == seat["voting_node"] for seat in seats)
-            return is_named and len({page["seal"] for page in pages}) == 1 and pages[0]["height"] > 0
+            if not is_named:
+                return False
+
+            # After `host --old-node-lost`, the new node votes on its own machine before any peer has heard of it.
+            views = {(page["seal"], *(seat["node"] for seat in page["roster"])) for page in pages}
+            return len(views) == 1 and pages[0]["height"] > 0
 
         self.wait_for(is_sealed, "a seal with all seats")
 
