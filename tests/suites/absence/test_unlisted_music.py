@@ -22,6 +22,9 @@ class UnlistedMusic(lab.Test):
         club.club.approve(club["ann"].run("track", "add", album(club["ann"], "First", ["Harbour"]), "-q"))
         lab.wait_for(lambda: [track["state"] for track in tracks(club["ben"])] == ["copy"], "the copy")
         club.club.approve(club["ann"].run("track", "unlist", "First", "-q"))
+        # The 30 days begin when the host notes the date, a few seconds after the change.
+        dates = club["ben"].path(club["ben"].folder / ".local/share/djdns/unlisted-copies")
+        lab.wait_for(dates.exists, "the date of the unlisting")
 
         let_days_pass(29)
         # Copies are checked every 30 s.
