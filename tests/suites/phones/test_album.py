@@ -95,7 +95,8 @@ class Albums(lab.Test):
         """Each pause is longer than the silence after which a node's own programs get a new connection."""
         shape(self.server, 20)
         self.addCleanup(self.server.execute, "tc", "qdisc", "delete", "dev", "eth0", "root")
-        with self.crowd.start(host("photos"), self.album.requests, range(1, 7)) as visit:
+        # This share is a port. A URL has 4 s to accept a connection, which run out if a pause begins in between.
+        with self.crowd.start(host("chat"), self.album.requests, range(1, 7)) as visit:
             lab.wait_for(visit.outcomes, "the first photo")
             for _ in range(3):
                 self.ann.daemon.send_signal(signal.SIGSTOP)
