@@ -20,18 +20,21 @@ PASSWORD = "correct-horse"
 SLOW = 4 * lab.PATIENCE
 SUBMIT = """for (const [name, value] of Object.entries(args[0])) document.querySelector(`[name=${name}]`).value = value
             setTimeout(() => document.querySelector("[type=submit]").click(), 50)"""
-# Starts a kernel with a POST, and runs code in it over a WebSocket.
+# Starts a kernel with a POST, and runs code in it over a WebSocket. The kernel may send a printed line in several messages.
 COMPUTE = """const headers = {"X-XSRFToken": document.cookie.match(/_xsrf=([^;]+)/)[1]}
     const kernel = `/api/kernels/${(await (await fetch("/api/kernels", {method: "POST", headers})).json()).id}`
     const socket = new WebSocket(`${location.origin.replace("http", "ws")}${kernel}/channels`)
     const header = {msg_id: "1", msg_type: "execute_request", session: "1", username: "", version: "5.3"}
     socket.onopen = () => socket.send(JSON.stringify({header, parent_header: {}, metadata: {}, channel: "shell",
                                                       content: {code: "print(6 * 7)", silent: false}}))
+    let printed = ""
     socket.onmessage = async ({data}) => {
         const message = JSON.parse(data)
         if (message.msg_type != "stream") return
+        printed += message.content.text
+        if (!printed.endsWith("\\n")) return
         await fetch(kernel, {method: "DELETE", headers})
-        window.computed = message.content.text
+        window.computed = printed
     }"""
 
 
