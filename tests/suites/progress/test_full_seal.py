@@ -21,7 +21,9 @@ class FullSeal(lab.Test):
 
         # No delegate votes, so the admission needs nearly all of these ballots.
         cls.voters = town.members[DELEGATES : DELEGATES + VOTERS]
-        cls.admission = town.history.admit(town.author, Key.named("newcomer"))
+
+        # `set_name` takes the page's height as the slot. Of two open proposals in one slot, one replaces the other.
+        cls.admission = town.history.admit(town.author, Key.named("newcomer"), slot=0)
 
     def status(self):
         return " ".join(self.town.hosts[0].run("status", check=False, timeout=PATIENCE).split())
