@@ -139,9 +139,9 @@ class Life:
         for name in self.founders:
             self.note_node(name)
         if self.lender:
-            # A seat can be lent only after the first choice of a machine is final.
-            self.club.wait_until_sealed()
-            self.club[self.lender].must("delegate", CLUB, "--to", self.delegate, "--seat", "--allow-concentration")
+            # A seat can be lent only after the first choice of a machine is final. The first seal may lack that choice.
+            lend = "delegate", CLUB, "--to", self.delegate, "--seat", "--allow-concentration"
+            self.club.wait_for(lambda: self.club[self.lender].attempt(*lend).returncode == 0, "the lender's machine to be final")
             self.club.wait_for(lambda: "this machine may go off" in self.club[self.lender].status(), "the loan")
             self.club.wait_until_sealed()
         self.oldest = {name: self.save(name) for name in self.founders}
