@@ -35,7 +35,9 @@ class History(lab.Test):
         self.change("set", "nas", "A", "192.0.2.10")
         self.change("delete", "nas", "--reason", "It was sold")
         cleo.go("why?name=nas.ourclub")
-        cleo.sees("The name does not exist.", "ann removed nas.ourclub", "ann and ben agreed.", "It was sold")
+        cleo.sees("The name does not exist.", "ann removed nas.ourclub", "It was sold")
+        # Voters are listed by the times of their ballots, which each machine rounds up by less than 64 ms.
+        self.assertRegex(cleo.text, r"(ann and ben|ben and ann) agreed\.")
         self.look()
 
         cleo.click("Undo")
