@@ -1,5 +1,7 @@
 """The rows of History in "Why?" and "Votes", a refused Undo, and the warning about an older folder."""
 
+import time
+
 import lab
 from club import site
 from people import Person
@@ -23,7 +25,10 @@ class History(lab.Test):
         lab.wait_for(lambda: "not final" not in status(), f"the seal of {name}")
 
     def change(self, action, name, *words):
-        self.club.change(action, name, *words)
+        proposal = self.ann.run("propose", "ourclub", action, name, *words, "-q")
+        # Voters are listed by the times of their ballots, which each machine rounds up by less than 64 ms.
+        time.sleep(0.1)
+        self.club.approve(proposal)
         self.wait_until_final(f"{name}.ourclub")
 
     def look(self):
@@ -35,9 +40,7 @@ class History(lab.Test):
         self.change("set", "nas", "A", "192.0.2.10")
         self.change("delete", "nas", "--reason", "It was sold")
         cleo.go("why?name=nas.ourclub")
-        cleo.sees("The name does not exist.", "ann removed nas.ourclub", "It was sold")
-        # Voters are listed by the times of their ballots, which each machine rounds up by less than 64 ms.
-        self.assertRegex(cleo.text, r"(ann and ben|ben and ann) agreed\.")
+        cleo.sees("The name does not exist.", "ann removed nas.ourclub", "ann and ben agreed.", "It was sold")
         self.look()
 
         cleo.click("Undo")
