@@ -139,12 +139,16 @@ class Life:
         for name in self.founders:
             self.note_node(name)
         if self.lender:
-            # A seat can be lent only after the first choice of a machine is final. The first seal may lack that choice.
-            lend = "delegate", CLUB, "--to", self.delegate, "--seat", "--allow-concentration"
-            self.club.wait_for(lambda: self.club[self.lender].attempt(*lend).returncode == 0, "the lender's machine to be final")
+            self.club.wait_for(self.try_to_lend, "the lender's machine to be final")
             self.club.wait_for(lambda: "this machine may go off" in self.club[self.lender].status(), "the loan")
             self.club.wait_until_sealed()
         self.oldest = {name: self.save(name) for name in self.founders}
+
+    def try_to_lend(self):
+        """A seat can be lent only after the first choice of a machine is final. The first seal may lack that choice."""
+        done = self.club[self.lender].attempt("delegate", CLUB, "--to", self.delegate, "--seat", "--allow-concentration")
+        assert done.returncode == 0 or "choice of a machine is not final yet" in done.stderr, f"the loan is refused:\n{done.stderr}"
+        return done.returncode == 0
 
     def meet(self, *names):
         seconds = self.random.choice([0.3, 1, 3, 3])
