@@ -12,6 +12,8 @@ mod dns {
     pub mod leaks;
     pub mod listeners;
     pub mod loops;
+    #[cfg(target_os = "linux")]
+    mod own_names;
     pub mod properties;
     #[cfg(target_os = "linux")]
     mod recursion;

@@ -14,7 +14,10 @@ pub(crate) use self::recursion::PageSource;
 use self::recursion::Recursion;
 use super::{
     Answer, Rcode, Resolver, View, Wanted,
-    answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_NOT_AUTHORITATIVE, EDE_OTHER, Part},
+    answer::{
+        EDE_NO_REACHABLE_AUTHORITY, EDE_NOT_AUTHORITATIVE, EDE_OTHER, EDE_STALE,
+        EDE_STALE_NXDOMAIN, Part,
+    },
     lookup::CIRCLE,
     query_name::QueryName,
     referral::{Referral, alias},
@@ -61,7 +64,7 @@ pub(crate) fn follow<'a, 'v: 'a>(
         let rest = {
             let mut chase = Chase::after(found, view, wanted, outside);
             if !leads_out(&chase.answer, &wanted.name) {
-                return chase.answer;
+                return chase.finish();
             }
             chase.passed.push(wanted.name);
             Box::pin(chase.run(Recursion::new(outside, pages, deadline)))
@@ -104,7 +107,7 @@ pub(super) fn follow_known<'v>(
         }
         chase.passed.push(name);
     }
-    Some(chase.answer)
+    Some(chase.finish())
 }
 
 /// Follows the aliases of an answer.
@@ -167,7 +170,28 @@ impl<'v, 'o> Chase<'v, 'o> {
             self.add(found, &name, zone.as_ref());
             self.passed.push(name);
         }
-        self.answer
+        self.finish()
+    }
+
+    /// The answer, in which no name of the overrides or the hosts file is denied.
+    ///
+    /// Such a name is forwarded for types other than its addresses. NXDOMAIN holds for all types (RFC 2308 section 5), so
+    /// a client's cache would deny the addresses too. It gets "no data" instead.
+    fn finish(self) -> Answer<'v> {
+        let Chase { view, wanted, mut answer, .. } = self;
+        if answer.rcode != Rcode::NXDOMAIN {
+            return answer;
+        }
+        let Some(aliases) = aliases_to_own_name(view, &answer, &wanted) else { return answer };
+
+        keep_aliases(&mut answer, &wanted.name, &aliases);
+        answer.authentic = false;
+        for error in &mut answer.errors {
+            if error.code == EDE_STALE_NXDOMAIN {
+                error.code = EDE_STALE;
+            }
+        }
+        answer
     }
 
     /// Adds what was found for `name`, by the servers of `zone` if they have no other.
@@ -238,18 +262,49 @@ fn cut(
         }
         passed.push(target);
     };
-    let owner = |part: &Part<'_>| part.owner.clone().unwrap_or_else(|| name.wire().into());
-    found.answer.retain(|part| {
+    keep_aliases(found, name, &passed);
+    Some(target)
+}
+
+/// The names whose aliases lead from the queried name to the first name of the overrides or the hosts file. `None` if the
+/// answer reaches no such name.
+fn aliases_to_own_name(
+    view: &View,
+    answer: &Answer<'_>,
+    wanted: &Wanted,
+) -> Option<Vec<QueryName>> {
+    // A page wins over the overrides, also where it denies a name.
+    let is_forwarded = |name: &QueryName| {
+        let outside = Answer::look_up(view, name, wanted.qtype).outside;
+        outside.is_some_and(|outside| outside.wire() == name.wire())
+    };
+
+    let mut aliases = Vec::new();
+    let mut name = wanted.name;
+    // Only a loop has more steps than the answer has record sets.
+    while aliases.len() <= answer.answer.len() {
+        if view.own_names().has(name.wire()) && is_forwarded(&name) {
+            return Some(aliases);
+        }
+        let target = alias(answer, &name, &wanted.name)?;
+        aliases.push(name);
+        name = target;
+    }
+    None
+}
+
+/// Reduces the answer for `asked` to the records of `aliases`. What it said about their target is dropped, also a denial
+/// and its proof.
+fn keep_aliases(answer: &mut Answer<'_>, asked: &QueryName, aliases: &[QueryName]) {
+    let owner = |part: &Part<'_>| part.owner.clone().unwrap_or_else(|| asked.wire().into());
+    answer.answer.retain(|part| {
         let owner = owner(part);
         // The alias itself, or one made by a DNAME above it.
         let is_signed_dname = |rdata: &[u8]| rdata.starts_with(&RecordType::DNAME.0.to_be_bytes());
         let is_dname = part.rtype == RecordType::DNAME
             || part.rtype == RecordType::RRSIG && part.iter().any(|it| is_signed_dname(it.rdata));
-        passed
-            .iter()
-            .any(|passed| passed.cut_at(&owner).is_some_and(|label| label == 0 || is_dname))
+        aliases.iter().any(|name| name.cut_at(&owner).is_some_and(|label| label == 0 || is_dname))
     });
-    found.authority.clear();
-    found.rcode = Rcode::NOERROR;
-    Some(target)
+    answer.authority.clear();
+    answer.rcode = Rcode::NOERROR;
 }

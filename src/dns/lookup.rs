@@ -222,6 +222,8 @@ impl<'v> Search<'v> {
     /// Answers a name that is in no page. An alias that leads here is still a valid answer.
     fn outside(&mut self, name: &QueryName) {
         let own = self.view.own_names();
+        // A name with an address exists, if on this machine alone.
+        let unless_own = |rcode| if own.has(name.wire()) { Rcode::NOERROR } else { rcode };
         if let Some(real) = suffix::strip(name) {
             // Names below the suffix are never forwarded.
             let zone = name.suffix(real.labels());
@@ -240,14 +242,12 @@ impl<'v> Search<'v> {
             if record.is_none() {
                 self.answer.add_error(EDE_SYNTHESIZED, why);
             }
-            // A name with an address exists, if on this machine alone.
-            let rcode = if own.has(name.wire()) { Rcode::NOERROR } else { rcode };
-            self.local(name, name.suffix(zone), rcode, record);
+            self.local(name, name.suffix(zone), unless_own(rcode), record);
         } else if self.view.is_searched_page_name(name, self.qtype) {
             let text =
                 "this is a page's name with a search domain appended, so it is not forwarded";
             self.answer.add_error(EDE_SYNTHESIZED, text);
-            self.local(name, name.wire(), Rcode::NXDOMAIN, None);
+            self.local(name, name.wire(), unless_own(Rcode::NXDOMAIN), None);
         } else if self.view.may_be_private(name) && !self.view.is_reserved_for_network(name) {
             let text = "the file `anchors` with the trusted pages is damaged or missing";
             self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
