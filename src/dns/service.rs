@@ -382,7 +382,7 @@ impl Service {
             return None;
         }
 
-        if let Some((outside, wanted)) = self.outside_query(&answer, query) {
+        if let Some((outside, wanted)) = self.outside_query(&answer, query, exchange) {
             answer = follow::follow_known(&view, answer, wanted, outside)?;
             if self.may_come(&answer, query) {
                 return None;
@@ -408,7 +408,7 @@ impl Service {
                 Ok(begun) => {
                     // An alias from an upstream resolver, or from a delegated server, may lead into a missing page.
                     let left = if begun.lacking.is_none() { pages_left } else { 0 };
-                    let answer = self.complete(&view, begun, query).await;
+                    let answer = self.complete(&view, begun, query, exchange).await;
                     match self.awaited(answer, query, left) {
                         Ok(answer) => return self.respond(query, &answer, exchange),
                         Err(awaited) => awaited,
@@ -466,8 +466,8 @@ impl Service {
         client: Client,
     ) -> Answer<'v> {
         let exchange = self.exchange(message, client);
-        let answer =
-            self.complete(view, self.answer_from_view(view, query, &exchange), query).await;
+        let begun = self.answer_from_view(view, query, &exchange);
+        let answer = self.complete(view, begun, query, &exchange).await;
         Answer { authentic: answer.has_ad(query, exchange.wants_ad), ..answer }
     }
 
@@ -477,9 +477,10 @@ impl Service {
         view: &'v View,
         answer: Answer<'v>,
         query: &Query<'_>,
+        exchange: &Exchange,
     ) -> Answer<'v> {
         let pages = self.0.fetch.as_deref().map(|fetch| PageSource { fetch, views: &self.0.views });
-        let following = match self.outside_query(&answer, query) {
+        let following = match self.outside_query(&answer, query, exchange) {
             Some((outside, wanted)) => follow::follow(view, answer, wanted, outside, pages),
             None => return self.fail_alias_loop(answer, query),
         };
@@ -502,10 +503,15 @@ impl Service {
         &self,
         answer: &Answer<'_>,
         query: &Query<'_>,
+        exchange: &Exchange,
     ) -> Option<(&dyn Resolver, Wanted)> {
         let outside = self.0.outside.as_deref()?;
         let question = query.question.as_ref()?;
         if !follow::leads_out(answer, &question.path) || !query.recursion_desired {
+            return None;
+        }
+        // A credential reads back the NS records that it wrote, so it gets the referral (U3). Its tool may leave RD set.
+        if exchange.reader.is_some() && answer.outside.is_none() {
             return None;
         }
 

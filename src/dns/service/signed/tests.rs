@@ -356,6 +356,26 @@ async fn a_credential_reads_its_own_page() {
     assert_eq!(server.ask(&query("home.ct", 301), UDP).await, "NOERROR", "it is forwarded");
 }
 
+/// U3 accepts: a query for a delegated name gets the page's referral, although it has RD.
+#[tokio::test]
+async fn a_credential_reads_its_own_delegation() {
+    let server = Server::new();
+    let page = name("home.ct");
+    let owner = Owner::parse("lab", &page).unwrap();
+    let record = (RecordType::NS, 3600, name("ns.example.net").wire().to_vec());
+    let sets = RecordSets::gather([record], &owner, &page).unwrap();
+    let views = server.service.views();
+    views.store(Arc::new(views.load().with_entry(&Id::hash(&[b"home"]), &owner, &sets, None)));
+
+    for (asked, qtype) in [("lab.home.ct", 2), ("www.lab.home.ct", 1)] {
+        let response = server.send(&sign(query(asked, qtype), NOW), UDP).await;
+        let response = Message::from_vec(&response).unwrap();
+        let servers: Vec<String> =
+            response.authorities.iter().map(|record| record.data.to_string()).collect();
+        assert_eq!(servers, ["ns.example.net."], "{asked}");
+    }
+}
+
 #[tokio::test]
 async fn no_damaged_update_is_left_unanswered() {
     let server = Server::new();
