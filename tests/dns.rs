@@ -6,6 +6,7 @@ mod dns {
     mod encrypted;
     mod fast_path;
     pub mod fetch;
+    mod fitting;
     pub mod fixtures;
     pub mod forward;
     pub mod genreport;

@@ -3,7 +3,7 @@
 use hickory_proto::{
     rr::{
         self, RData, Record,
-        rdata::{CNAME, NS, NULL, PTR},
+        rdata::{CNAME, MX, NS, NULL, PTR, SOA},
     },
     serialize::binary::{BinDecodable, BinDecoder, BinEncodable, BinEncoder, NameEncoding},
 };
@@ -34,10 +34,19 @@ pub(super) fn to_data(rtype: RecordType, rdata: &[u8]) -> RData {
         RecordType::CNAME => target().map(|name| RData::CNAME(CNAME(name))),
         RecordType::NS => target().map(|name| RData::NS(NS(name))),
         RecordType::PTR => target().map(|name| RData::PTR(PTR(name))),
+        RecordType::MX => read_whole::<MX>(rdata).map(RData::MX),
+        RecordType::SOA => read_whole::<SOA>(rdata).map(RData::SOA),
         _ if rdata.is_empty() => Some(RData::Update0(code)),
         _ => None,
     };
     read.unwrap_or_else(|| RData::Unknown { code, rdata: NULL::with(rdata.to_vec()) })
+}
+
+/// Reads a value that takes all of `wire`.
+fn read_whole<'w, T: BinDecodable<'w>>(wire: &'w [u8]) -> Option<T> {
+    let mut decoder = BinDecoder::new(wire);
+    let value = T::read(&mut decoder).ok()?;
+    decoder.is_empty().then_some(value)
 }
 
 /// A record of class IN.

@@ -5,7 +5,7 @@
 use hickory_proto::{
     ProtoError,
     op::{Edns, EmitAndCount, MessageType, Metadata, OpCode, ResponseCode, emit_message_parts},
-    rr::{Name, Record, rdata::opt::EdnsOption::Unknown},
+    rr::{Name, RData, Record, rdata::opt::EdnsOption::Unknown},
     serialize::binary::{BinDecoder, BinEncodable, BinEncoder},
 };
 use hickory_server::zone_handler::{MessageResponse, MessageResponseBuilder, Queries};
@@ -14,6 +14,7 @@ use super::{
     answer::{Answer, Part},
     convert::{read_name, to_data},
     query::{PADDING_OPTION, Query},
+    query_name::name_len,
     source::Source,
     wire::{EDE_OPTION, EdnsOption, Transport},
 };
@@ -44,7 +45,7 @@ pub(super) struct Response {
     authority: Vec<Record>,
     additional: Vec<Record>,
     edns: Option<Edns>,
-    /// Whether it has so many records that only [`Response::write`] fits them into the client's size.
+    /// Whether it has so many records or octets that only [`Response::write`] surely fits them into the client's size.
     is_long: bool,
     /// Upper bound of the different suffixes of its names.
     suffixes: usize,
@@ -87,17 +88,19 @@ impl Response {
             answer.additional[..answer.needed].iter().map(|part| usize::from(part.count)).sum();
         let parts = answer.answer.iter().chain(&answer.authority).chain(&answer.additional);
         let records: usize = parts.clone().map(|part| usize::from(part.count)).sum();
+        let octets_max: usize = parts.clone().map(|part| octets(part, asked.len())).sum();
+        let surely_fits = octets_max <= free_bytes;
         let mut response = Response {
             metadata,
             answer: read(&answer.answer),
             authority: read(&answer.authority),
             additional: read(&answer.additional),
             edns,
-            is_long: records > SHORT_RECORDS_MAX,
-            suffixes: count_labels(asked) + parts.clone().map(labels).sum::<usize>(),
+            is_long: records > SHORT_RECORDS_MAX || !surely_fits,
+            suffixes: count_labels(asked) + parts.map(labels).sum::<usize>(),
             source: answer.source,
         };
-        if parts.map(|part| octets(part, asked.len())).sum::<usize>() > free_bytes {
+        if !surely_fits {
             response.cut(asked, free_bytes, needed);
         }
         response
@@ -122,30 +125,39 @@ impl Response {
     /// Leaves out what does not fit into `free_bytes` after the question. The first `needed` additional records are
     /// glue that a resolver cannot do without (RFC 9471).
     fn cut(&mut self, asked: &[u8], free_bytes: usize, needed: usize) {
+        // hickory compresses only names of the same spelling, and the owner after an alias is in lower case.
+        for record in &mut self.answer {
+            if let RData::CNAME(target) = &mut record.data {
+                target.0 = target.0.to_lowercase();
+            }
+        }
+
         let mut bytes = Vec::new();
         let mut encoder = encoder(&mut bytes, read_name(asked).as_ref());
-        encoder.set_max_size(u16::try_from(encoder.len() + free_bytes).unwrap_or(u16::MAX));
-        let mut emit = |records: &[Record]| match self.is_long {
-            true => Section(records).emit(&mut encoder),
-            false => encoder.emit_all(records.iter()),
-        };
+        // The question's type and class, so that names have the offsets that they will have in the message.
+        let _ = encoder.emit_u32(0);
+        let limit = encoder.offset() + free_bytes;
+
         for section in [&mut self.answer, &mut self.authority] {
             if self.metadata.truncation {
                 section.clear();
-            } else if let Err(error) = emit(section) {
-                section.truncate(written(&error));
-                self.metadata.truncation = true;
+                continue;
             }
+            let fitting = Section(section).emit_within(&mut encoder, limit);
+            self.metadata.truncation = fitting < section.len();
+            section.truncate(fitting);
         }
         if self.metadata.truncation {
             return self.additional.clear();
         }
-        let mut kept = 0;
+
+        let fitting = Section(&self.additional).emit_within(&mut encoder, limit);
         let is_one_set = |one: &Record, other: &Record| {
             one.name == other.name && one.record_type() == other.record_type()
         };
+        let mut kept = 0;
         for set in self.additional.chunk_by(is_one_set) {
-            if emit(set).is_err() {
+            if kept + set.len() > fitting {
                 break;
             }
             kept += set.len();
@@ -276,14 +288,6 @@ fn padded_options(edns: &Edns) -> Option<usize> {
         .then(|| options.iter().map(|(_, option)| OPTION + usize::from(option.len())).sum())
 }
 
-/// How many records were written before one did not fit.
-fn written(error: &ProtoError) -> usize {
-    match error {
-        ProtoError::NotAllRecordsWritten { count, .. } => *count,
-        _ => 0,
-    }
-}
-
 /// Upper bound of the octets that these records take.
 fn octets(part: &Part<'_>, asked: usize) -> usize {
     let owner = part.owner.as_ref().map_or(asked, |owner| owner.len());
@@ -292,11 +296,17 @@ fn octets(part: &Part<'_>, asked: usize) -> usize {
 
 /// The labels in the owner of these records, and in the names of their data that are compressed.
 fn labels(part: &Part<'_>) -> usize {
-    let mut labels = part.owner.as_deref().map_or(0, count_labels);
-    if matches!(part.rtype, RecordType::CNAME | RecordType::NS | RecordType::PTR) {
-        labels += part.iter().map(|record| count_labels(record.rdata)).sum::<usize>();
-    }
-    labels
+    let in_data = |rdata: &[u8]| match part.rtype {
+        RecordType::CNAME | RecordType::NS | RecordType::PTR => count_labels(rdata),
+        RecordType::MX => rdata.get(2..).map_or(0, count_labels),
+        RecordType::SOA => {
+            let mailbox = name_len(rdata).and_then(|len| rdata.get(len..));
+            count_labels(rdata) + mailbox.map_or(0, count_labels)
+        }
+        _ => 0,
+    };
+    let in_owner = part.owner.as_deref().map_or(0, count_labels);
+    in_owner + part.iter().map(|record| in_data(record.rdata)).sum::<usize>()
 }
 
 fn count_labels(mut name: &[u8]) -> usize {

@@ -14,7 +14,7 @@ use hickory_proto::{
 
 /// Names after the question that hickory compresses.
 pub(in crate::dns) const COMPRESSED_NAMES_MAX: usize = 119;
-/// Most records that hickory surely compresses: each has up to two names.
+/// Most records that hickory surely compresses: each has up to two names, and the one SOA has three.
 pub(super) const SHORT_RECORDS_MAX: usize = COMPRESSED_NAMES_MAX / 2;
 
 /// The bits that mark a pointer.
@@ -41,15 +41,31 @@ impl EmitAndCount for Question<'_> {
     }
 }
 
+impl Section<'_> {
+    /// Writes records until one ends after the offset `limit`, and returns the number of those before it.
+    ///
+    /// The encoder's own limit would refuse records that fit, because hickory writes a whole name before it compresses it.
+    pub(super) fn emit_within(&self, encoder: &mut BinEncoder<'_>, limit: usize) -> usize {
+        let pointer = &Cell::new(None);
+        let mut last_owner = None;
+        for (count, record) in self.0.iter().enumerate() {
+            let row = Row { record, repeats_owner: last_owner == Some(&record.name), pointer };
+            if row.emit(encoder).is_err() || encoder.offset() > limit {
+                return count;
+            }
+            last_owner = Some(&record.name);
+        }
+        self.0.len()
+    }
+}
+
 impl EmitAndCount for Section<'_> {
     fn emit(&mut self, encoder: &mut BinEncoder<'_>) -> Result<usize, ProtoError> {
-        let pointer = &Cell::new(None);
-        let owners = self.0.chunk_by(|one, other| one.name == other.name);
-        let rows: Vec<Row> = owners
-            .flat_map(|records| records.iter().enumerate())
-            .map(|(n, record)| Row { record, repeats_owner: n > 0, pointer })
-            .collect();
-        encoder.emit_all(rows.iter())
+        let count = self.emit_within(encoder, u16::MAX.into());
+        match count == self.0.len() {
+            true => Ok(count),
+            false => Err(ProtoError::from("the records do not fit into a message")),
+        }
     }
 }
 

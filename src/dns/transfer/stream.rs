@@ -165,7 +165,7 @@ impl Transfer {
         let zone = self.zone.name().wire().len().min(self.question.len());
         let (mut records, mut names) = (Vec::with_capacity(COMPRESSED_NAMES_MAX), 0);
         let mut owner = Vec::new();
-        while names + 2 <= COMPRESSED_NAMES_MAX
+        while names + 3 <= COMPRESSED_NAMES_MAX
             && let Some(item) = self.next_item()
         {
             // hickory writes a name in full before it compresses the name. The first owner always has space for that.
@@ -187,7 +187,11 @@ impl Transfer {
                 continue;
             };
             free -= octets;
-            names += if matches!(record.data, RData::Unknown { .. }) { 1 } else { 2 };
+            names += match record.data {
+                RData::Unknown { .. } => 1,
+                RData::SOA(_) => 3,
+                _ => 2,
+            };
             records.push(record);
         }
         records
