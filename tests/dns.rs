@@ -13,6 +13,7 @@ mod dns {
     pub mod leaks;
     pub mod listeners;
     pub mod loops;
+    mod odd_queries;
     #[cfg(target_os = "linux")]
     mod own_names;
     pub mod properties;

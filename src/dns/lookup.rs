@@ -7,9 +7,9 @@ use std::borrow::Cow;
 use super::{
     additional,
     answer::{
-        Answer, CLASS_IN, EDE_INVALID_TYPE, EDE_NOT_AUTHORITATIVE, EDE_NOT_READY,
-        EDE_NOT_SUPPORTED, EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN, EDE_SYNTHESIZED, Lacking,
-        NOT_ASKED, NXNAME, Part, Rcode, STALE,
+        Answer, EDE_INVALID_TYPE, EDE_NOT_AUTHORITATIVE, EDE_NOT_READY, EDE_NOT_SUPPORTED,
+        EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN, EDE_SYNTHESIZED, Lacking, NOT_ASKED, NXNAME,
+        Part, Rcode, STALE,
     },
     forward::loops,
     packed_name::{PackedName, Prebuilt},
@@ -35,7 +35,7 @@ impl<'v> Answer<'v> {
             (None, Some(question)) => question,
             (fault, _) => return Answer::faulty(fault.unwrap_or(Fault::Questions)),
         };
-        if question.class != CLASS_IN {
+        if !question.includes_class_in() {
             let text = "only class IN is served";
             return Answer::failed(Rcode::REFUSED, EDE_NOT_AUTHORITATIVE, text);
         }

@@ -9,9 +9,10 @@ use hickory_proto::rr::rdata::opt::EdnsOption;
 use hickory_server::{net::xfer::Protocol, server::Request};
 
 use super::{
-    answer::Rcode,
+    answer::{CLASS_IN, Rcode},
     cookie::{self, Cookie},
     query_name::QueryName,
+    wire,
 };
 use crate::page::record::RecordType;
 
@@ -38,7 +39,7 @@ pub struct Query<'q> {
 pub enum Fault {
     /// The opcode is not that of a standard query.
     Opcode,
-    /// The message is cut short, has trailing octets, or has a record in a wrong place.
+    /// The message is cut short, or has a record in a wrong place.
     Form,
     /// It has no question, or more than one (RFC 9619).
     Questions,
@@ -85,6 +86,11 @@ impl Question<'_> {
     pub fn spelling(&self) -> &[u8] {
         &self.raw[..self.path.wire().len()]
     }
+
+    /// Whether the question asks for records of class IN. Class ANY includes them (RFC 1035 section 3.2.5).
+    pub(crate) fn includes_class_in(&self) -> bool {
+        [CLASS_IN, CLASS_ANY].contains(&self.class)
+    }
 }
 
 /// Content of an OPT record (RFC 6891 section 6.1).
@@ -117,6 +123,11 @@ pub enum Keepalive {
 pub const KEEPALIVE_OPTION: u16 = 11;
 /// Code of the padding option (RFC 7830 section 3).
 pub const PADDING_OPTION: u16 = 12;
+/// Code of the client subnet option (RFC 7871 section 6).
+const SUBNET_OPTION: u16 = 8;
+/// An option code without a meaning (RFC 6891 section 9).
+const RESERVED_OPTION: u16 = 65_535;
+const CLASS_ANY: u16 = 255;
 const HEADER: usize = 12;
 const OPCODE_QUERY: u8 = 0;
 const OPCODE_UPDATE: u8 = 5;
@@ -126,7 +137,7 @@ impl<'q> Query<'q> {
     /// response, and answering those could make two servers answer each other for ever.
     pub fn read(bytes: &'q [u8]) -> Option<Query<'q>> {
         let anywhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
-        let request = Request::from_bytes(bytes.to_vec(), anywhere, Protocol::Udp).ok();
+        let request = parse_request(bytes, anywhere, Protocol::Udp);
         Query::of(bytes, request.as_ref())
     }
 
@@ -195,8 +206,8 @@ impl<'q> Query<'q> {
 
     /// Takes over question and OPT. `None` where the message is malformed.
     ///
-    /// hickory tolerates octets after the last record, an OPT that is not at the root (RFC 6891 section 6.1.1) and
-    /// options that are cut short. That is checked here for messages with one additional record or none.
+    /// hickory tolerates an OPT that is not at the root (RFC 6891 section 6.1.1) and options that are cut short. That is
+    /// checked here for messages with one additional record. Octets after the last record are ignored, as by other servers.
     fn read_sections(
         &mut self,
         header: &[u8; HEADER],
@@ -219,7 +230,7 @@ impl<'q> Query<'q> {
             return request.map(|_| ());
         }
         if header[11] == 0 {
-            return rest.is_empty().then_some(());
+            return Some(());
         }
         let Some((opt, options)) = read_opt(rest) else {
             return request.filter(|_| edns.is_none()).map(|_| ());
@@ -234,6 +245,31 @@ impl<'q> Query<'q> {
         });
         Some(())
     }
+}
+
+/// Parses a message with hickory.
+pub(super) fn parse_request(
+    message: &[u8],
+    from: SocketAddr,
+    protocol: Protocol,
+) -> Option<Request> {
+    let parse = |bytes| Request::from_bytes(bytes, from, protocol).ok();
+    // hickory refuses a message whose client subnet it cannot read, such as one of family 0. No answer depends on it.
+    parse(message.to_vec()).or_else(|| parse(hide_client_subnet(message)?))
+}
+
+/// A copy of a message in which client subnets are unknown options. `None` if it has none.
+fn hide_client_subnet(message: &[u8]) -> Option<Vec<u8>> {
+    let options = wire::options(message)?;
+    let mut copy = message.to_vec();
+    let mut at = options.start;
+    while let Some(head) = copy.get_mut(at..options.end).and_then(<[u8]>::first_chunk_mut::<4>) {
+        if head[..2] == SUBNET_OPTION.to_be_bytes() {
+            head[..2].copy_from_slice(&RESERVED_OPTION.to_be_bytes());
+        }
+        at += head.len() + usize::from(u16::from_be_bytes([head[2], head[3]]));
+    }
+    (copy != message).then_some(copy)
 }
 
 fn read_question(bytes: &[u8]) -> Option<(Question<'_>, &[u8])> {
@@ -259,13 +295,11 @@ pub(super) fn skip_name(bytes: &[u8]) -> Option<usize> {
     }
 }
 
-/// Reads an OPT at the end of a message, and returns its options. They count as malformed.
+/// Reads an OPT, and returns its options. They count as malformed.
 fn read_opt(record: &[u8]) -> Option<(Edns, &[u8])> {
-    let (head, options) = record.split_first_chunk::<11>()?;
+    let (head, rest) = record.split_first_chunk::<11>()?;
     let [0, 0, 41, high, low, _, version, flags, _, len_high, len_low] = *head else { return None };
-    if usize::from(u16::from_be_bytes([len_high, len_low])) != options.len() {
-        return None;
-    }
+    let options = rest.get(..usize::from(u16::from_be_bytes([len_high, len_low])))?;
     let payload = u16::from_be_bytes([high, low]);
     let dnssec_ok = flags & 0x80 != 0;
     let (cookie, keepalive) = (None, Keepalive::NotAsked);

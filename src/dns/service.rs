@@ -13,7 +13,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use hickory_server::{net::xfer::Protocol, server::Request};
+use hickory_server::net::xfer::Protocol;
 use tokio::time::{sleep, timeout};
 
 use super::{
@@ -25,7 +25,7 @@ use super::{
     hooks::DnsHooks,
     lookup::CIRCLE,
     options::{self, Client},
-    query::{Fault, Keepalive},
+    query::{Fault, Keepalive, parse_request},
     query_name::QueryName,
     response::Response,
     transfer::{Transfer, Transfers, tsig::Signing},
@@ -219,7 +219,7 @@ impl Service {
             Transport::Udp => Protocol::Udp,
             _ => Protocol::Tcp,
         };
-        let request = Request::from_bytes(message.to_vec(), from, protocol).ok();
+        let request = parse_request(message, from, protocol);
         let Some(query) = Query::of(message, request.as_ref()) else {
             self.0.observer.iter().for_each(QueryObserver::silent);
             return Begun::Silence("not a DNS query");

@@ -1,5 +1,7 @@
 //! Transports and their limits, and what can be read from a written response.
 
+use std::ops::Range;
+
 use super::query::{Query, skip_name};
 pub use super::response::{write, write_with};
 use crate::{
@@ -83,6 +85,8 @@ const QDCOUNT: usize = 4;
 const ANCOUNT: usize = 6;
 const NSCOUNT: usize = 8;
 const ARCOUNT: usize = 10;
+/// Octets of a record without its owner and data.
+const RECORD: usize = 10;
 const TC: u8 = 0x02;
 /// The code of extended errors (RFC 8914 section 2).
 pub(super) const EDE_OPTION: u16 = 15;
@@ -140,6 +144,20 @@ pub(super) fn last_record(response: &[u8]) -> Option<usize> {
     (records > 0).then_some(at)
 }
 
+/// Position of the options in a message's first OPT. The message may end before them.
+pub(super) fn options(message: &[u8]) -> Option<Range<usize>> {
+    let mut at = question_end(message)?;
+    let counts = [ANCOUNT, NSCOUNT, ARCOUNT].map(|counter| u32::from(count(message, counter)));
+    for _ in 0..counts.iter().sum::<u32>() {
+        let (_, end) = ttl_at(message, at)?;
+        if has_type(message, at, RecordType::OPT) {
+            return Some(at + skip_name(&message[at..])? + RECORD..end);
+        }
+        at = end;
+    }
+    None
+}
+
 /// Offset of the TSIG record, if the message has one. The outer `None`: the records do not fill the message exactly, or
 /// a TSIG record is not the last additional record (RFC 8945 section 5.2).
 pub(super) fn tsig_record(message: &[u8]) -> Option<Option<usize>> {
@@ -182,7 +200,7 @@ pub(super) fn ttls(response: &[u8]) -> Option<Box<[u16]>> {
 /// The TTL of the record at `at`, and the offset after the record.
 fn ttl_at(response: &[u8], at: usize) -> Option<(u32, usize)> {
     let fixed = at + skip_name(response.get(at..)?)?;
-    let head = response.get(fixed..)?.first_chunk::<10>()?;
+    let head = response.get(fixed..)?.first_chunk::<RECORD>()?;
     let ttl = u32::from_be_bytes([head[4], head[5], head[6], head[7]]);
     Some((ttl, fixed + head.len() + usize::from(u16::from_be_bytes([head[8], head[9]]))))
 }

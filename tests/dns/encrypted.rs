@@ -374,8 +374,8 @@ async fn a_bad_http_request_gets_the_right_status() {
         assert_ne!(headers["content-length"], "0");
     }
     // A DNS error is no HTTP error (RFC 8484 section 4.2.1).
-    let malformed = [&good[..], &[0]].concat();
-    let (status, _, body) = doh.post(&malformed).await;
+    let malformed = &good[..good.len() - 1];
+    let (status, _, body) = doh.post(malformed).await;
     assert_eq!((status, &render(&body)[0][..7]), (StatusCode::OK, "FORMERR"));
     let missing = fixtures::query("no.ct.", 1, None);
     assert_eq!(doh.get(&missing).await.1["cache-control"], "max-age=60");

@@ -8,7 +8,7 @@ use super::limits::origins::{GATEWAY_ANSWER_TTL, WEB_NAMES_LISTED_MAX, WEB_NAMES
 use crate::{
     dns::{
         Answer, Query, Source, View,
-        answer::{CLASS_IN, Part},
+        answer::Part,
         packed_name::PackedName,
         query_name::QueryName,
         view::{Authority, PageView},
@@ -84,7 +84,7 @@ pub(crate) fn gateway_answer(
     let (gateway, labels) = view.gateway()?;
     let question = query.question.as_ref().filter(|_| query.fault.is_none())?;
     let (name, qtype) = (&question.path, question.qtype);
-    if question.class != CLASS_IN || !is_enabled(labels, name, qtype, client) {
+    if !question.includes_class_in() || !is_enabled(labels, name, qtype, client) {
         return None;
     }
     match look_up_path(view, name) {
