@@ -1,0 +1,1 @@
+"""The parts of benches/bad_networks.py."""
