@@ -1,4 +1,4 @@
-"""An installation of version 0.7, with the lines that it advised, keeps its names after the update. Needs DJDNS_RELEASED=PROGRAM."""
+"""An installation of version 0.7, with the lines that it advised, keeps its names after the update. Needs DJDNS_0_7=PROGRAM."""
 
 import os
 import re
@@ -7,12 +7,12 @@ import unittest
 import household
 from household import NAS, PRINTER, PUBLIC, ROUTER, SERVER, laptop_finds
 
-VERSION_0_7 = os.environ.get("DJDNS_RELEASED")
+VERSION_0_7 = os.environ.get("DJDNS_0_7")
 RELAY, GATEWAY = "198.19.0.53", "198.18.0.53"
 SETTINGS = "/etc/docker/daemon.json"
 
 
-@unittest.skipUnless(VERSION_0_7, "DJDNS_RELEASED names no program")
+@unittest.skipUnless(VERSION_0_7, "DJDNS_0_7 names no program")
 class Update(household.Test):
     def enable_0_7(self, *units, **options):
         """Follows what that version prints."""

@@ -265,7 +265,7 @@ class Life:
         """Both machines run with one node key, one after the other. The copy then stays off."""
         if not self.may_forget(name, saved.height):
             return False
-        original, copy = self.club[name], Machine(f"{name}-copy", self.transcript, self.club[name].is_released)
+        original, copy = self.club[name], Machine(f"{name}-copy", self.transcript, self.club[name].old_program)
         copy.note("gets the files from before this change")
         copy.execute("tar", "-x", input=saved.files, text=False)
 
@@ -409,7 +409,7 @@ class Life:
             self.look(*present)
             if label and all(self.club[name].is_final(label) for name in members):
                 return True
-            if needs_released and self.club[self.released].is_released and time.monotonic() > began + UPDATE_AFTER:
+            if needs_released and self.club[self.released].old_program and time.monotonic() > began + UPDATE_AFTER:
                 self.summary.append(f"{self.released} HAD TO UPDATE")
                 self.club[self.released].update()
 

@@ -19,7 +19,8 @@ from nodes import poll
 
 DAY = 24 * 3600
 RELEASED = os.environ.get("DJDNS_RELEASED") and os.path.abspath(os.environ["DJDNS_RELEASED"])
-needs_released = unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+VERSION_0_7 = os.environ.get("DJDNS_0_7") and os.path.abspath(os.environ["DJDNS_0_7"])
+needs_0_7 = unittest.skipUnless(VERSION_0_7, "DJDNS_0_7 names no program")
 # The two problems that `status` reports whatever their cause.
 LAGGING, OVERDUE = "does not catch up", "is overdue"
 DISK = ".local/share"
@@ -30,14 +31,14 @@ calendar = functools.cache(Laptops)
 
 
 class Machine(Laptop):
-    """A laptop that is off at first. Its data directory is on a disk of its own."""
+    """A laptop that is off at first. Its data directory is on a disk of its own. `old_program` replaces the program under test."""
 
-    def __init__(self, name, transcript, is_released=False):
+    def __init__(self, name, transcript, old_program=None):
         super().__init__(name, "server", {"DJDNS_TEST_CLOCK": str(calendar().clock), "LD_PRELOAD": str(calendar().library)})
-        self.transcript, self.is_on, self.is_released = transcript, False, is_released
+        self.transcript, self.is_on, self.old_program = transcript, False, old_program
         self.environment["PATH"] = f"{self.folder}:{self.environment['PATH']}"
-        if is_released:
-            (self.folder / "djdns").symlink_to(RELEASED)
+        if old_program:
+            (self.folder / "djdns").symlink_to(old_program)
         self.execute("sh", "-c", f"mkdir -p {DISK} && mount -t tmpfs -o size=4g none {DISK}")
 
     def note(self, text):
@@ -67,7 +68,7 @@ class Machine(Laptop):
     def update(self):
         self.note("installs the new version")
         (self.folder / "djdns").unlink()
-        self.is_released = False
+        self.old_program = None
         self.restart()
 
     def attempt(self, *words, **options):
@@ -142,14 +143,14 @@ class Transcript:
 class Members:
     """A sealed club whose machines are all on. `members["ann"]` is the machine that Ann uses now."""
 
-    def __init__(self, names, released=(), transcript=None):
+    def __init__(self, names, released=(), transcript=None, old_program=RELEASED):
         self.transcript = transcript or Transcript()
-        self.machines = {name: Machine(name, self.transcript, name in released) for name in names}
+        self.machines = {name: Machine(name, self.transcript, old_program if name in released else None) for name in names}
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=os.environ["LAB_SCRATCH"]))
         self.only(*names)
 
         self.id = lab.Club(CLUB, *self.machines.values()).id
-        self.transcript.note(f"{', '.join(names)} found {CLUB}" + "".join(f"; {name} has the released version" for name in released))
+        self.transcript.note(f"{', '.join(names)} found {CLUB}" + "".join(f"; {name} has a released version" for name in released))
         self.wait_until_sealed()
 
     def __getitem__(self, name):
@@ -222,12 +223,12 @@ class Members:
         self[name].must("backup", "--keys", file)
         return file
 
-    def replace_machine(self, name, is_released=None):
+    def replace_machine(self, name, is_updated=False):
         """A member's machine never runs again. Returns her new machine, which is empty and off."""
         old = self[name]
         old.switch_off(is_crash=True)
         old.note("gets a new machine, at a new address")
-        self.machines[name] = Machine(name, self.transcript, old.is_released if is_released is None else is_released)
+        self.machines[name] = Machine(name, self.transcript, None if is_updated else old.old_program)
         return self[name]
 
     def carry(self, author, visits):

@@ -1,7 +1,7 @@
 """`status`, the console and the metrics report a page that does not catch up or does not seal, and no healthy page.
 
 The daemons measure these waits by the monotonic clock, which the lab does not move. So all clubs start together, and wait side by side.
-The overdue seals need DJDNS_RELEASED=PROGRAM, a build of version 0.7.
+The overdue seals need DJDNS_0_7=PROGRAM, a build of version 0.7.
 """
 
 import concurrent.futures
@@ -14,7 +14,7 @@ import time
 
 import lab
 from laptops import CLUB
-from members import LAGGING, OVERDUE, RELEASED, Members, needs_released
+from members import LAGGING, OVERDUE, VERSION_0_7, Members, needs_0_7
 from nodes import poll
 
 THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
@@ -42,13 +42,13 @@ def console_home(machine):
 
 
 class ReplacedLaptop:
-    """A club of the released version that is stuck. Only the new laptop of `owner` has the program under test.
+    """A club of version 0.7 that is stuck. Only the new laptop of `owner` has the program under test.
 
     Her old laptop proposed a seal and signed it once. Her friends locked on that seal, and were off when she named the new laptop.
     """
 
     def __init__(self):
-        club = self.club = Members(THREE, released=THREE)
+        club = self.club = Members(THREE, released=THREE, old_program=VERSION_0_7)
         club.propose("ann", "ben", "www")
         club.wait_until_final("www")
         owner = club.proposer(club["ann"].page())
@@ -65,7 +65,7 @@ class ReplacedLaptop:
         wait_for_signatures(83)
 
         club.only()
-        self.owner = club.replace_machine(owner, is_released=False)
+        self.owner = club.replace_machine(owner, is_updated=True)
         self.owner.must("restore", backup)
         self.owner.switch_on()
         self.owner.must("host", CLUB, "--old-node-lost")
@@ -128,7 +128,7 @@ def setUpModule():
     LargePackets.club = Members(FOUR)
     threads = concurrent.futures.ThreadPoolExecutor(4)
     healthy, waiting = threads.submit(live_healthily), threads.submit(wait_for_friends)
-    if RELEASED:
+    if VERSION_0_7:
         renewed, updated = threads.submit(ReplacedLaptop), threads.submit(ReplacedLaptop)
 
 
@@ -186,7 +186,7 @@ class LargePackets(lab.Test):
         self.assertEqual(warnings(self.dan, "freshness"), 0)
 
 
-@needs_released
+@needs_0_7
 class OverdueSeal(lab.Test):
     @classmethod
     def setUpClass(cls):

@@ -1,6 +1,6 @@
 """A page of 3,000 members has hosts, a whole reader and a light reader of this version and of version 0.7.
 
-Without DJDNS_RELEASED=PROGRAM, all machines have this version.
+Version 0.7 does not fetch or send seats in parts. Without DJDNS_0_7=PROGRAM, all machines have this version.
 """
 
 import pathlib
@@ -9,7 +9,7 @@ import subprocess
 
 import lab
 from browsers import Chromium
-from members import RELEASED
+from members import VERSION_0_7
 from moderated import DELEGATES, PAGE, PATIENCE, Node, Town, did, settle
 
 MEMBERS = 3000
@@ -21,7 +21,7 @@ class Thousands(lab.Test):
     @classmethod
     def setUpClass(cls):
         # Each version has too few seats for a quorum of its own.
-        cls.town = Town(MEMBERS, [None, RELEASED, RELEASED])
+        cls.town = Town(MEMBERS, [None, VERSION_0_7, VERSION_0_7])
         cls.readers = []
 
     def add_reader(self, name, host, *flags, program=None):
@@ -40,8 +40,8 @@ class Thousands(lab.Test):
         new, old = self.town.hosts[:2]
         self.add_reader("light", new, "--light")
         self.add_reader("whole", old)
-        self.add_reader("old-light", new, "--light", program=RELEASED)
-        self.add_reader("old-whole", new, program=RELEASED)
+        self.add_reader("old-light", new, "--light", program=VERSION_0_7)
+        self.add_reader("old-whole", new, program=VERSION_0_7)
 
     def test_all_readers_follow_a_seal(self):
         self.town.set_name("www", "192.0.2.3", self.town.voters())
