@@ -30,7 +30,7 @@ impl Bailiwick {
     /// [`reply::read`] without records outside the zone. [`Fault::Referral`] is a referral that does not lead down to
     /// the name.
     pub fn read(&self, message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
-        let answer = match reply::read(message, asked) {
+        let answer = match reply::read_with_referrals(message, asked) {
             Ok(Response::Whole(kept)) => Some(kept),
             Err(Fault::Referral) => None,
             other => return other,

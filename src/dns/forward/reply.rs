@@ -83,6 +83,8 @@ pub struct Record {
 }
 
 const HEADER: usize = 12;
+/// The bit of an authoritative answer, in the third octet.
+const AA: u8 = 0x04;
 
 /// Reads a message as the response to `asked`.
 ///
@@ -90,10 +92,21 @@ const HEADER: usize = 12;
 /// clients should not see the random letter case.
 ///
 /// # Errors
-/// The first [`Fault`]. After [`Fault::OtherId`], [`Fault::OtherQuestion`] and [`Fault::BesideTheQuestion`]
+/// The first [`Fault`]. After [`Fault::OtherId`] and [`Fault::OtherQuestion`]
 /// the genuine response may still arrive. [`Fault::OtherCase`] means a server that changes letter case, or a
 /// forged response.
 pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
+    match read_with_referrals(message, asked) {
+        // Old servers deny a type with their NS records instead of the SOA (RFC 2308 section 2.2.1).
+        Err(Fault::Referral) if message[2] & AA != 0 => {
+            Ok(Response::Whole(Kept { negative: true, ..Kept::default() }))
+        }
+        result => result,
+    }
+}
+
+/// Does the same as [`read`], but NS records without an SOA are [`Fault::Referral`] even with AA.
+pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
     let header = *message.first_chunk::<HEADER>().ok_or(Fault::Malformed)?;
     // QR is set and the opcode is QUERY.
     if header[2] & 0xf8 != 0x80 {
@@ -151,11 +164,13 @@ pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
     let qtype = asked.question.get(name.wire().len()..).and_then(|rest| rest.first_chunk());
     let qtype = RecordType(u16::from_be_bytes(*qtype.ok_or(Fault::Malformed)?));
 
-    let had_answers = !answer.is_empty();
+    // Other types at the queried name mean "no data". Filters explain a block with such a record.
+    let is_about_other_names =
+        !answer.is_empty() && answer.iter().all(|record| *record.owner != *name.wire());
     let names = chain(&answer, name.wire());
     let answer: Box<[Record]> =
         answer.into_iter().filter(|record| answers(record, qtype, &names)).collect();
-    if answer.is_empty() && had_answers {
+    if answer.is_empty() && is_about_other_names && rcode == Rcode::NOERROR {
         return Err(Fault::BesideTheQuestion);
     }
 
@@ -194,7 +209,7 @@ impl Sections {
 
         let mut at = HEADER + asked.question.len();
         Some(Sections {
-            is_authoritative: header[2] & 0x04 != 0,
+            is_authoritative: header[2] & AA != 0,
             answer: read_section(message, &mut at, count(6), |_| true)?,
             servers: read_section(message, &mut at, count(8), |rtype| rtype == RecordType::NS)?,
             addresses: read_section(message, &mut at, count(10), is_address)?,
@@ -652,7 +667,7 @@ mod tests {
         let text = b"\xc0\x0c\0\x10\0\x01\0\0\x01\x2c\0\x02\x01a";
         assert_eq!(kept(&[ADDRESS, text, &signed(1), &signed(16)]), Ok(vec![1, 46]));
         assert_eq!(kept(&[ALIAS, &signed(5)]), Ok(vec![5, 46]));
-        assert_eq!(kept(&[text]), Err(Fault::BesideTheQuestion));
+        assert_eq!(kept(&[text]), Ok(vec![]));
         assert_eq!(kept(&[BAIT]), Err(Fault::BesideTheQuestion));
         for rtype in [41, 250] {
             let meta = [b"\0\0", &[rtype][..], b"\0\x01\0\0\0\0\0\0"].concat();
@@ -674,6 +689,16 @@ mod tests {
         assert_eq!((kept.answer.len(), kept.negative), (1, false));
         let one = whole(&response([0x81, 0x80], [1, 0, 0], &[ADDRESS]));
         assert_eq!(kept.bytes(), one.bytes());
+    }
+
+    #[test]
+    fn name_servers_with_aa_deny_the_type() {
+        let server = b"\xc0\x10\0\x02\0\x01\0\0\0\x3c\0\x02\xc0\x0c";
+        let kept = whole(&response([0x85, 0x80], [0, 1, 0], &[server]));
+        assert!(kept.is_answer() && kept.is_negative() && kept.authority.is_empty());
+
+        let mut referral = response([0x81, 0x80], [0, 1, 0], &[server]);
+        assert_eq!(read(&mut referral, &asked()), Err(Fault::Referral));
     }
 
     #[test]
