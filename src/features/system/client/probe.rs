@@ -103,6 +103,9 @@ pub fn daemon_at(data_dir: &Path) -> Option<(Status, Vec<String>)> {
 const TRIES: u32 = 4;
 const BETWEEN: Duration = Duration::from_secs(2);
 
+/// Timeout for a lookup by the C library (choice: glibc asks its second server after 5 s).
+const SYSTEM_TIMEOUT: Duration = Duration::from_secs(7);
+
 /// Any name outside the pages; it need not exist (RFC 2606).
 const ELSEWHERE: &str = "example.com";
 
@@ -156,7 +159,7 @@ pub fn by_system(desired: &DesiredSetup) -> Result<(), String> {
         if tried > 0 {
             clock::pause(BETWEEN);
         }
-        match look_up(name) {
+        match look_up_within(name, SYSTEM_TIMEOUT) {
             Ok(_) => return Ok(()),
             Err(error) => last = error,
         }
@@ -175,12 +178,19 @@ fn look_up(name: &str) -> Result<Vec<IpAddr>, String> {
     }
 }
 
-/// The addresses that the system's resolver finds for a name. `None` without an answer in time: getaddrinfo(3) has no timeout.
-pub fn system_addresses(name: &str) -> Option<Vec<IpAddr>> {
+/// Does the same as [`look_up`] with a timeout, which getaddrinfo(3) lacks.
+fn look_up_within(name: &str, timeout: Duration) -> Result<Vec<IpAddr>, String> {
     let (sender, receiver) = mpsc::channel();
     let name = name.to_owned();
-    thread::spawn(move || sender.send(look_up(&name).ok()));
-    receiver.recv_timeout(2 * PATIENCE).ok().flatten()
+    thread::spawn(move || sender.send(look_up(&name)));
+
+    let no_answer = |_| Err(format!("no answer within {} s", timeout.as_secs()));
+    receiver.recv_timeout(timeout).unwrap_or_else(no_answer)
+}
+
+/// The addresses that the system's resolver finds for a name. `None` without an answer in time.
+pub fn system_addresses(name: &str) -> Option<Vec<IpAddr>> {
+    look_up_within(name, 2 * PATIENCE).ok()
 }
 
 /// Whether programs get answers for names outside the pages.
