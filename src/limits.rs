@@ -302,9 +302,9 @@ pub const STALE_TTL: Duration = Duration::from_secs(30);
 pub const EDE_TEXT_BYTES_MAX: usize = 200;
 /// Record sets in the additional section of one answer, with addresses of its targets (choice).
 pub const ADDITIONAL_SETS_MAX: usize = 32;
-/// The longest time from a forwarded query to its answer: a stub resolver waits 5 s
+/// The longest time from a forwarded query to its answer: a stub resolver asks twice, and waits 5 s each time
 /// (resolv.conf(5)).
-pub const FORWARD_DEADLINE: Duration = Duration::from_secs(4);
+pub const FORWARD_DEADLINE: Duration = Duration::from_secs(10);
 /// The part of that time reserved for writing and sending the answer (choice).
 pub const FORWARD_FAREWELL: Duration = Duration::from_millis(200);
 /// How long a client waits for a new answer when a stale one is cached (RFC 8767 section 5).
@@ -318,31 +318,31 @@ pub const FORWARD_STALE_TTL: u32 = 30;
 pub const FORWARD_TTL_MAX: Duration = Duration::from_secs(24 * 3600);
 /// The longest a negative answer is cached (RFC 2308 section 5: one to three hours).
 pub const FORWARD_NEGATIVE_TTL_MAX: Duration = Duration::from_secs(3 * 3600);
-/// How long a query that no upstream could answer is not forwarded again (RFC 9520 section 3.2: one
+/// How long a query that got only error responses is not forwarded again (RFC 9520 section 3.2: one
 /// second to five minutes).
 pub const FORWARD_FAILURE_TTL: Duration = Duration::from_secs(5);
 /// Failed queries that are remembered (choice).
 pub const FORWARD_FAILURES_MAX: usize = 10_000;
 /// Approximate size of the cache of answers, in bytes (choice).
 pub const FORWARD_CACHE_BYTES: usize = 64 * MIB;
-/// The shortest and longest wait for one upstream before another is asked as well (choice).
+/// The shortest and longest wait for the fastest upstream before another is asked as well (choice). They are also the shortest pause
+/// before a resend, and the pause of a server that has not answered yet.
 pub const FORWARD_HEDGE_MIN: Duration = Duration::from_millis(50);
 pub const FORWARD_HEDGE_MAX: Duration = Duration::from_millis(400);
-/// The longest time for one attempt at an upstream. After it the upstream counts as failing and
-/// another is asked (choice: resolvers answer within a second, even when they have to look up the
-/// name). A later answer is still used.
+/// How long a query waits for an upstream that sends nothing at all, before that counts as a failure (choice: resolvers answer within
+/// a second, even when they have to look up the name). A slow link gets longer, and a later answer is still used.
 pub const FORWARD_ATTEMPT: Duration = Duration::from_millis(1500);
 /// Answers of other upstreams after which an upstream is asked first for once, to measure it again
 /// (choice: one query in fifty waits a little longer, if it is still slow).
 pub const FORWARD_UNMEASURED_MAX: u32 = 50;
-/// Consecutive failures of an upstream before users are warned (choice: each query is sent twice, and
-/// a datagram may be lost).
+/// Consecutive failures of an upstream before users are warned (choice: one failed query, which counts
+/// twice).
 pub const FORWARD_FAILURES_TOLD: u32 = 2;
 /// Further probes of a silent resolver on this machine, and the pause before each (choice: it starts within two minutes of a boot).
 pub(crate) const LOCAL_UPSTREAM_PROBES: u32 = 40;
 pub(crate) const LOCAL_UPSTREAM_PAUSE: Duration = Duration::from_secs(3);
 /// Consecutive failures of every upstream after which names outside the pages count as unavailable
-/// (choice: three queries, each sent twice). Failures of only one or two domains stay below it.
+/// (choice: three queries, which count twice each). Failures of only one or two domains stay below it.
 pub const FORWARD_FAILURES_OUTAGE: u32 = 6;
 /// Pause after a failure of an upstream, times its consecutive failures (choice).
 pub const FORWARD_REST: Duration = Duration::from_secs(2);
@@ -361,13 +361,13 @@ pub const FORWARD_PORT_QUESTIONS_MAX: u32 = 16;
 pub const FORWARD_PORT_TIME: Duration = Duration::from_secs(1);
 /// Idle sockets that are kept for each upstream (choice: more questions than that are rarely open).
 pub const FORWARD_PORTS_KEPT: usize = 64;
-/// Pause between questions that find out whether silent upstreams are back (choice: a person who has just plugged in the
-/// cable hardly notices).
+/// Pause between the copies of queries that find out whether a replaced upstream is back (choice: a person who has just restarted it
+/// hardly notices).
 pub const FORWARD_PROBE_EVERY: Duration = Duration::from_secs(1);
 /// Datagrams that do not match a query before it is repeated over TCP (choice): so many mean that
 /// an attacker is guessing.
 pub const FORWARD_MISMATCHES_MAX: usize = 8;
-/// Queries that wait on one connection to an upstream by TLS or HTTPS (RFC 9113 section 6.5.2: at
+/// Queries that are sent at a time on one connection to an upstream by TLS or HTTPS (RFC 9113 section 6.5.2: at
 /// least 100 streams).
 pub const SECURE_WAITING_MAX: usize = 100;
 /// Unanswered queries that are remembered on one TLS connection, to recognise a late answer
@@ -375,8 +375,9 @@ pub const SECURE_WAITING_MAX: usize = 100;
 pub const SECURE_GIVEN_UP_MAX: usize = 1000;
 /// The longest time to open a connection to such an upstream (choice: less than
 /// [`FORWARD_DEADLINE`], so that waiting queries can still be answered).
-pub const SECURE_CONNECT: Duration = Duration::from_secs(3);
-/// Pause after a failure to open such a connection (choice).
+pub const SECURE_CONNECT: Duration = Duration::from_secs(9);
+#[doc(hidden)]
+#[deprecated(note = "the next query tries to connect again")]
 pub const SECURE_REST: Duration = Duration::from_secs(1);
 /// How long such a connection stays open unused (choice: public resolvers close after 10 s to 60
 /// s).
@@ -386,8 +387,8 @@ pub const SECURE_PADDING_BYTES: usize = 128;
 /// Bytes of the headers of one HTTP response (choice: a dozen short lines).
 pub const SECURE_HEADERS_BYTES_MAX: u32 = 16 * 1024;
 /// Forwarded queries of clients that wait at a time, over all UDP sockets, and as many over all of
-/// TCP, so that neither delays the other (choice).
-pub const FORWARD_WAITING_MAX: usize = 1024;
+/// TCP, so that neither delays the other (choice: twice the 2,000 queries of a thousand names at once).
+pub const FORWARD_WAITING_MAX: usize = 4096;
 /// Bytes of the configuration, and of each system file that lists servers (choice: ten thousand
 /// lines).
 pub const CONFIG_BYTES_MAX: u64 = MIB as u64;
@@ -711,9 +712,11 @@ pub(crate) const CHECKPOINT_RENEWED_LEAVES_MAX: usize = 100_000;
 const _: () = {
     assert!(BATCH_BYTES_MAX + MIB <= NETWORK_ANSWER_BYTES_MAX);
     assert!(MISS_SOUGHT_MAX < MISS_REMEMBERED_MAX);
-    assert!(MISS_PATIENCE.as_secs() < FORWARD_DEADLINE.as_secs());
+    assert!(MISS_PATIENCE.as_secs() < DELEGATED_DEADLINE.as_secs());
+    assert!(QUERY_LIFETIME.as_secs() < FORWARD_DEADLINE.as_secs());
+    assert!(SECURE_CONNECT.as_millis() < QUERY_LIFETIME.as_millis());
     assert!(MISS_WAITING_PER_PAGE_MAX < MISS_WAITING_MAX);
-    assert!(MISS_WAITING_MAX * 2 <= FORWARD_WAITING_MAX);
+    assert!(MISS_WAITING_MAX * 2 <= FORWARD_WAITING_MIN);
     assert!(BEACON_LIFE.as_secs() < BEACON_LIFE_MAX.as_secs());
     assert!(BEACON_REMINDED.as_secs() < BEACON_LIFE.as_secs());
     assert!(HTTP_HEAD_TIME.as_secs() < HTTP_CONNECTION_TIME.as_secs());

@@ -22,6 +22,7 @@ mod dns {
     pub mod reference;
     pub mod refusals;
     pub mod replay;
+    mod retries;
     pub mod secure_upstreams;
     pub mod sizes;
     pub mod sockets;

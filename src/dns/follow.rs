@@ -6,7 +6,7 @@
 
 mod recursion;
 
-use std::{iter::successors, pin::Pin};
+use std::{iter::successors, pin::Pin, time::Duration};
 
 use tokio::time::{sleep, timeout_at};
 
@@ -22,7 +22,13 @@ use super::{
     query_name::QueryName,
     referral::{Referral, alias},
 };
-use crate::{limits::CNAME_CHAIN_MAX, page::record::RecordType};
+use crate::{
+    limits::{CNAME_CHAIN_MAX, FORWARD_DEADLINE, FORWARD_FAREWELL},
+    page::record::RecordType,
+};
+
+/// How long all steps of one query may take.
+const TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL);
 
 /// Whether other servers have the rest of an answer to a query for `asked`.
 pub(crate) fn leads_out(answer: &Answer<'_>, asked: &QueryName) -> bool {
@@ -52,7 +58,7 @@ pub(crate) fn follow<'a, 'v: 'a>(
     pages: Option<PageSource<'a>>,
 ) -> Following<'a, 'v> {
     // All steps share this timer's deadline.
-    let deadline = sleep(recursion::TIMEOUT).deadline();
+    let deadline = sleep(TIMEOUT).deadline();
     let is_forwarded = begun.outside.is_some_and(|name| name.wire() == wanted.name.wire())
         && !Referral::is_in(&begun, &wanted.name);
     if !is_forwarded {
@@ -158,9 +164,13 @@ impl<'v, 'o> Chase<'v, 'o> {
         while let Some((name, referral)) = self.next_step() {
             let next = Wanted { name, ..self.wanted };
             let zone = referral.as_ref().map(|referral| referral.zone.name);
+            let delegation;
             let seeking = match referral {
                 None => self.outside.resolve(next),
-                Some(referral) => Box::pin(recursion.resolve(self.view, next, referral)),
+                Some(referral) => {
+                    delegation = recursion.start_delegation();
+                    Box::pin(delegation.resolve(self.view, next, referral))
+                }
             };
 
             let Ok(found) = timeout_at(recursion.deadline, seeking).await else {

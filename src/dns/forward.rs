@@ -1,11 +1,10 @@
 //! Forwards names outside all pages to upstream resolvers, and caches the answers.
 //!
-//! Equal questions share one upstream query. The fastest upstream is asked first, and the next one as well if
-//! the answer is late. If no upstream answers, clients get an expired answer with a short TTL (RFC 8767), or
-//! SERVFAIL with a reason. Every client has its answer within [`FORWARD_DEADLINE`].
+//! Equal questions share one upstream query, which `policy` sends again until a response comes. If no upstream answers, clients get an
+//! expired answer with a short TTL (RFC 8767), or SERVFAIL with a reason. Every client has its answer within [`FORWARD_DEADLINE`].
 //!
-//! [`cache`] keeps answers, [`pool`] orders the upstreams, and [`reply`] validates responses: these three use
-//! neither clock nor socket. [`exchange`] speaks plain DNS, [`secure`] DNS over TLS and HTTPS, and `network`
+//! [`cache`] keeps answers, [`pool`] orders the upstreams, `policy` decides about each send, and [`reply`] validates responses: these
+//! four use neither clock nor socket. [`exchange`] speaks plain DNS, [`secure`] DNS over TLS and HTTPS, and `network`
 //! combines them. `dnssec` validates answers if that is turned on. Nothing here knows about pages.
 //!
 //! The servers of delegated zones are queried in the same way, by `servers`. `bailiwick` limits their responses to their zone.
@@ -46,11 +45,13 @@ pub(crate) mod home;
 mod local;
 pub mod loops;
 mod network;
+mod policy;
 pub mod pool;
 mod ports;
 pub mod reply;
 pub mod secure;
 mod servers;
+mod signals;
 
 use cache::{Freshness, Hit};
 pub(crate) use network::portal::PortalUnavailable;
@@ -299,7 +300,7 @@ impl Forward {
                 return answer;
             }
 
-            // The rules were replaced meanwhile. The new network is asked if there is time left.
+            // The flight was cancelled, as when the rules are replaced. It is repeated if there is time left.
             if time_left.is_zero() {
                 let text = "the upstream resolvers changed: try again";
                 let answer = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, text);
@@ -311,10 +312,6 @@ impl Forward {
 
 /// How long a client waits. The answer must still be written and sent in time.
 const CLIENT_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_millis(300));
-/// How long one question may take with all upstreams.
-const FLIGHT_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_millis(400));
-/// Attempts per upstream (choice: a datagram may be lost).
-const TRIES: usize = 2;
 
 impl Resolver for Forward {
     fn at_once(&self, wanted: &Wanted) -> Option<Answer<'static>> {

@@ -1,5 +1,13 @@
 //! Limits for names below NS delegations. They bound what one query can cost this machine and other servers (NXNS).
 
+use std::time::Duration;
+
+/// The longest time for all steps below a page's delegation (choice: less than the 5 s after which a stub resolver asks again).
+pub(crate) const DELEGATED_DEADLINE: Duration = Duration::from_secs(4);
+/// The longest time for one query to the servers of a zone (choice: just below that deadline, so that their errors are reported).
+pub(crate) const DELEGATED_QUERY_LIFETIME: Duration = Duration::from_millis(3600);
+/// Sends of one query to one delegated server (RFC 9520 section 3.1).
+pub(crate) const DELEGATED_SENDS_MAX: u32 = 3;
 /// Name servers of one zone that are used (choice: the largest public zones have 13).
 pub const ZONE_SERVERS_MAX: usize = 20;
 /// Addresses of one zone's servers that are used, and the attempts that they share (choice: two for each of 13 servers).
@@ -17,4 +25,4 @@ pub const SERVER_LOOKUPS_MAX: usize = 24;
 /// Queries to delegated servers for one client's query (choice: two zones may use all their attempts).
 pub const DELEGATED_QUERIES_MAX: usize = 2 * ZONE_ADDRESSES_MAX;
 /// Time without an answer until one more name server is looked up (choice: 13 of them within the query's deadline).
-pub const SERVER_LOOKUP_DELAY: std::time::Duration = std::time::Duration::from_millis(250);
+pub const SERVER_LOOKUP_DELAY: Duration = Duration::from_millis(250);

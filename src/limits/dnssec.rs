@@ -20,7 +20,7 @@ pub(crate) const DNSSEC_LABELS_AT_ONCE: usize = 8;
 /// Record sets of one answer whose chains are fetched at once (choice: three aliases and an address. Their 64 queries at most
 /// fit into one encrypted connection).
 pub(crate) const DNSSEC_CHAINS_AT_ONCE: usize = 4;
-/// How long a validation continues after its client's timeout (choice: three more queries that each take as long as they may).
+/// How long a validation continues after its client's timeout (choice: six more round trips on a link that takes 2 s for each).
 pub(crate) const DNSSEC_BACKGROUND_TIMEOUT: Duration = Duration::from_secs(12);
 /// Validations that continue so at a time (choice: a browser that restores its tabs asks for some hundred names).
 pub(crate) const DNSSEC_BACKGROUND_MAX: usize = 256;

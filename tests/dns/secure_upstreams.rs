@@ -561,14 +561,14 @@ async fn a_question_on_a_lost_connection_is_repeated() {
 }
 
 #[tokio::test]
-async fn silence_and_garbage_fail_within_four_seconds() {
+async fn silence_and_garbage_fail_with_their_cause() {
     let check = async |scheme, act: Act, expect: &str| {
         let (server, resolver) = good(scheme, move |_, _| act).await;
         let said = failure(&server, &resolver, expect).await;
         assert!(said.contains(expect), "{scheme:?}: {said}");
     };
+    join_all(SCHEMES.map(|scheme| check(scheme, Act::Silence, "in time"))).await;
     for scheme in SCHEMES {
-        check(scheme, Act::Silence, "in time").await;
         check(scheme, Act::Lie, "question section does not match").await;
     }
     check(Scheme::Tls, Act::Garbage, "responses that match no query").await;
@@ -584,10 +584,59 @@ async fn a_silent_connection_is_replaced() {
     for scheme in SCHEMES {
         let script = |n, _| if n == 0 { Act::Silence } else { Act::Answer(8) };
         let (server, resolver) = good(scheme, script).await;
-        // By the second attempt, or else by the next question.
-        resolver.ask("one.example").await;
+        assert_eq!(resolver.ask("one.example").await, found(&["60 192.0.2.8"]), "{scheme:?}");
         assert_eq!(resolver.ask("two.example").await, found(&["60 192.0.2.8"]), "{scheme:?}");
         assert_eq!(server.connections.load(Ordering::SeqCst), 2, "{scheme:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_stalled_handshake_is_replaced() {
+    let authority = Authority::new();
+    let tls = authority.server("dns.example", 2090, b"dot");
+    let server = listen(Scheme::Tls, move |stream, n, heard| {
+        let tls = tls.clone();
+        Box::pin(async move {
+            if n == 0 {
+                return std::future::pending().await;
+            }
+            let script: Script = Arc::new(|_, _| Act::Answer(8));
+            serve_tls(tls.accept(stream).await.unwrap(), n, &script, &heard).await;
+        })
+    })
+    .await;
+
+    let resolver = resolver(&[&server], authority.roots());
+    assert_eq!(resolver.ask("www.example").await, found(&["60 192.0.2.8"]));
+}
+
+#[tokio::test]
+async fn a_burst_waits_for_streams_if_connections_are_limited() {
+    let authority = Authority::new();
+    for scheme in SCHEMES {
+        let tls = authority.server("dns.example", 2090, alpn(scheme));
+        let server = listen(scheme, move |stream, n, heard| {
+            let tls = tls.clone();
+            Box::pin(async move {
+                if n > 0 {
+                    return;
+                }
+                stream.set_nodelay(true).unwrap();
+                let stream = tls.accept(stream).await.unwrap();
+                let script: Script = Arc::new(|_, _| Act::Late(4, 200));
+                match scheme {
+                    Scheme::Tls => serve_tls(stream, n, &script, &heard).await,
+                    Scheme::Https => serve_https(stream, n, &script, &heard).await,
+                }
+            })
+        })
+        .await;
+
+        let resolver = resolver(&[&server], authority.roots());
+        let names: Vec<String> = (0..250).map(|n| format!("n{n}.example")).collect();
+        for answer in join_all(names.iter().map(|name| resolver.ask(name))).await {
+            assert_eq!(answer, found(&["60 192.0.2.4"]), "{scheme:?}");
+        }
     }
 }
 

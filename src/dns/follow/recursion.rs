@@ -32,8 +32,8 @@ mod error;
 use error::DelegationError;
 
 const DNS_PORT: u16 = 53;
-/// How long all steps of one query may take.
-pub(super) const TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL);
+/// How long all steps below one delegation may take.
+const TIMEOUT: Duration = DELEGATED_DEADLINE.saturating_sub(FORWARD_FAREWELL);
 
 /// Fetches the pages that have the names of servers.
 #[derive(Clone, Copy)]
@@ -69,6 +69,11 @@ impl<'a> Recursion<'a> {
             lookups: Budget::new(SERVER_LOOKUPS_MAX),
             waiting: Vec::new(),
         }
+    }
+
+    /// The same limits, with the shorter deadline of a delegation that is followed from now on.
+    pub fn start_delegation(&self) -> Recursion<'a> {
+        Recursion { deadline: self.deadline.min(sleep(TIMEOUT).deadline()), ..self.clone() }
     }
 
     /// Follows a page's referral down to the zone that answers.

@@ -45,6 +45,8 @@ struct Entry {
     kept: Arc<Kept>,
     since: Tick,
     until: Tick,
+    /// Until when no client waits for a newer answer.
+    overdue_until: Tick,
 }
 
 /// A cached answer.
@@ -111,9 +113,10 @@ impl Cache {
         Some(Hit { kept: entry.kept.clone(), age: age as u32, freshness })
     }
 
-    /// Stores an answer, unless its TTL is zero.
+    /// Stores an answer, unless its TTL is zero. Either way it replaces the old answer, which must not return in an outage.
     pub fn keep(&mut self, key: Key, kept: Arc<Kept>, now: u64) {
         self.failed.pop(&key);
+        self.forget(&key);
 
         let ttl_max = if kept.is_negative() { FORWARD_NEGATIVE_TTL_MAX } else { FORWARD_TTL_MAX };
         let ttl = Duration::from_secs(kept.ttl().into()).min(ttl_max);
@@ -121,9 +124,11 @@ impl Cache {
             return;
         }
 
-        self.forget(&key);
         self.bytes += size(&key, &kept);
-        self.entries.put(key, Entry { kept, since: Tick(now), until: Tick(now) + ttl });
+        self.entries.put(
+            key,
+            Entry { kept, since: Tick(now), until: Tick(now) + ttl, overdue_until: Tick::START },
+        );
 
         while self.bytes > self.bytes_max {
             match self.entries.pop_lru() {
@@ -133,7 +138,19 @@ impl Cache {
         }
     }
 
-    /// Records that no upstream answered.
+    /// Records that a client has waited in vain for a newer answer than the expired one.
+    pub(super) fn set_overdue(&mut self, key: &Key, now: Tick) {
+        if let Some(entry) = self.entries.peek_mut(key) {
+            entry.overdue_until = now + STALE_RECHECK_AFTER;
+        }
+    }
+
+    /// Whether the next clients get the expired answer without waiting.
+    pub(super) fn is_overdue(&self, key: &Key, now: Tick) -> bool {
+        self.entries.peek(key).is_some_and(|entry| now < entry.overdue_until)
+    }
+
+    /// Records that the upstreams have responded with errors.
     pub fn fail(&mut self, key: Key, now: u64) {
         self.failed.put(key, (Tick(now) + FORWARD_FAILURE_TTL, None));
     }
@@ -165,6 +182,7 @@ impl Cache {
         }
         for (_, entry) in &mut self.entries {
             entry.until = entry.until.min(Tick(now));
+            entry.overdue_until = Tick::START;
         }
     }
 
@@ -229,8 +247,9 @@ mod tests {
     #[test]
     fn zero_ttl_is_not_cached_and_long_ttls_are_capped() {
         let mut cache = Cache::new(10_000);
+        cache.keep(key(1), kept(100), 0);
         cache.keep(key(1), kept(0), 0);
-        assert_eq!(cache.size().0, 0);
+        assert_eq!(cache.size(), (0, 0));
         cache.keep(key(1), kept(u32::MAX), 0);
         assert_eq!(freshness(&mut cache, FORWARD_TTL_MAX.as_secs()), Some(Freshness::Stale));
     }

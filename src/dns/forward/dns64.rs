@@ -26,7 +26,7 @@ use crate::{
         Answer, Rcode, Resolver, Source, Upstream, Wanted, answer::EDE_NO_REACHABLE_AUTHORITY,
         query_name::QueryName,
     },
-    limits::{DNS64_REFRESH_ABSENT, DNS64_REFRESH_MAX, DNS64_REFRESH_MIN},
+    limits::{DNS64_REFRESH_ABSENT, DNS64_REFRESH_MAX, DNS64_REFRESH_MIN, FORWARD_STALE_AFTER},
     page::record::RecordType,
     time::Tick,
     util::{mutex::lock, plural::texts},
@@ -135,7 +135,12 @@ impl Forward {
             return answer;
         }
 
-        let Ok(nat64) = timeout(time_left(), self.nat64()).await else {
+        // An expired answer shows that the discovery would wait for a silent upstream.
+        let wait = match answer.source {
+            Source::Stale => time_left().min(FORWARD_STALE_AFTER),
+            _ => time_left(),
+        };
+        let Ok(nat64) = timeout(wait, self.nat64()).await else {
             // Without an SOA the client does not cache the denial.
             return Answer { authority: Vec::new(), authentic: false, ..answer };
         };

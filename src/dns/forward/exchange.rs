@@ -1,39 +1,23 @@
-//! Sends one question to one upstream over UDP, and over TCP if necessary.
-//!
-//! A response is accepted only if it comes from the upstream's address to the port of this question, and
-//! repeats the id and the question in the same random letter case (0x20). An attacker has to guess all of
-//! these. Other responses are ignored. After [`FORWARD_MISMATCHES_MAX`] of them, TCP replaces UDP.
-//!
-//! Old routers drop queries with EDNS, or write the question back in lower case and have no TCP. Each is asked once more
-//! in a plain way, which is remembered. Some small resolvers know their names only in lower case: see `LetterCase`.
+//! The messages of one exchange with one server, and its errors. `plain` sends them over UDP and TCP.
 
-use std::{
-    borrow::Cow,
-    io,
-    net::{IpAddr, SocketAddr},
-    pin::pin,
-    sync::atomic::{AtomicBool, AtomicU8, Ordering},
-    time::Duration,
-};
-
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    time::timeout,
-};
+use std::io;
 
 use super::{
     bailiwick::Bailiwick,
-    ports::{DATAGRAM_BYTES, Port, Ports},
     reply::{self, Asked, Fault, Kept, Response},
     secure::Trouble,
 };
 use crate::{
-    dns::{Rcode, special},
-    limits::{FORWARD_MISMATCHES_MAX, SECURE_PADDING_BYTES, UDP_ANSWER_BYTES_MAX},
-    os::{sockets, udp},
-    page::name::Name,
-    time::Clock,
+    dns::Rcode,
+    limits::{SECURE_PADDING_BYTES, UDP_ANSWER_BYTES_MAX, UDP_ANSWER_BYTES_PLAIN},
+    os::sockets,
+    page::record::RecordType,
 };
+
+mod plain;
+
+pub(super) use plain::LetterCase;
+pub use plain::Plain;
 
 /// Why an upstream gave no answer.
 #[derive(Debug, thiserror::Error)]
@@ -60,6 +44,19 @@ impl ExchangeError {
             _ => false,
         }
     }
+
+    /// The error of a delegated server, as a clause whose subject is "it".
+    pub(super) fn describe_delegated(&self) -> String {
+        match self {
+            ExchangeError::Fault(Fault::Referral) => {
+                "its referral leads in a circle, or away from the name".to_owned()
+            }
+            ExchangeError::Fault(Fault::BesideTheQuestion) => {
+                "it answers for other names".to_owned()
+            }
+            _ => self.to_string(),
+        }
+    }
 }
 
 /// Whether the system has run out of file descriptors, memory or ports for a connection.
@@ -67,7 +64,7 @@ pub fn is_own(error: &io::Error) -> bool {
     sockets::is_shortage(error)
 }
 
-/// A question for upstreams. Id and letter case are drawn for each attempt.
+/// A question for upstreams. Id and letter case are drawn for each exchange.
 #[derive(Clone, Debug)]
 pub struct Question {
     /// Lower-case wire form of the name, type and class.
@@ -91,18 +88,9 @@ impl Question {
         (self.message(id, &question, &[]), Asked { id, question })
     }
 
-    /// Builds the message in lower case, for servers that change the letters and have no TCP.
-    fn ask_lowered(&self, id: u16) -> (Vec<u8>, Asked) {
-        let question = self.raw.to_vec();
-        (self.message(id, &question, &[]), Asked { id, question })
-    }
-
-    /// Builds the message without OPT, for servers without EDNS (RFC 6891 section 7).
-    fn ask_bare(&self, random: [u64; 5]) -> (Vec<u8>, Asked) {
-        let (mut message, asked) = self.ask(random);
-        message.truncate(HEADER + asked.question.len());
-        message[ADDITIONAL_COUNT] = 0;
-        (message, asked)
+    pub(super) fn qtype(&self) -> RecordType {
+        let [high, low, _, _] = self.raw.last_chunk().copied().unwrap_or_default();
+        RecordType(u16::from_be_bytes([high, low]))
     }
 
     /// Builds the message for an encrypted connection, padded to a common length (RFC 8467 section 4.1). It
@@ -136,6 +124,21 @@ impl Question {
     }
 }
 
+/// A message of [`Question::ask`] without OPT, for servers without EDNS (RFC 6891 section 7).
+fn without_edns(message: &[u8]) -> Vec<u8> {
+    let mut message = message[..message.len() - OPT].to_vec();
+    message[ADDITIONAL_COUNT] = 0;
+    message
+}
+
+/// A message of [`Question::ask`] that offers only the size of a response without EDNS.
+fn with_small_size(message: &[u8]) -> Vec<u8> {
+    let mut message = message.to_vec();
+    let size = message.len() - OPT + OPT_SIZE;
+    message[size..size + 2].copy_from_slice(&UDP_ANSWER_BYTES_PLAIN.to_be_bytes());
+    message
+}
+
 /// Octets of the header of a message, of an OPT record without options, and of an empty option.
 const HEADER: usize = 12;
 /// Offset of the octet with RD.
@@ -144,6 +147,8 @@ const RD: u8 = 0x01;
 /// Offset of the low octet of ARCOUNT.
 const ADDITIONAL_COUNT: usize = 11;
 const OPT: usize = 11;
+/// Offset of the datagram size in an OPT record.
+const OPT_SIZE: usize = 3;
 const PADDING_HEAD: usize = 4;
 
 /// Reads a response from a connection. The server may change the letter case of the question there, but has
@@ -171,6 +176,9 @@ fn read_from_stream(
     asked: &Asked,
     bailiwick: Option<&Bailiwick>,
 ) -> Result<Kept, Fault> {
+    if let Some(rcode) = bare_refusal(response, asked) {
+        return Ok(Kept { rcode, ..Kept::default() });
+    }
     if let Some(question) = response.get_mut(HEADER..HEADER + asked.question.len())
         && question.eq_ignore_ascii_case(&asked.question)
     {
@@ -183,335 +191,16 @@ fn read_from_stream(
     }
 }
 
-/// The letter case of queries to a server. Resolvers in VPNs, container engines and routers may compare names
-/// exactly, and then deny or forward a name in random case.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum LetterCase {
-    /// Always lower case.
-    Lower,
-    /// Random case. Every denied name is asked again in lower case.
-    RandomThenLower,
-    /// Random case. A name is asked again in lower case if it is denied without a zone's SOA.
-    Random,
-}
-
-impl LetterCase {
-    /// Chooses for an upstream. Random case guards against forged responses from the internet, which cannot come
-    /// from a private address. An upstream of a rule is likely to have names of its own.
-    pub(super) fn for_server(address: IpAddr, is_from_rule: bool) -> LetterCase {
-        if special::is_private(address) {
-            return LetterCase::Lower;
-        }
-        if !is_from_rule {
-            return LetterCase::Random;
-        }
-        if address.to_canonical().is_loopback() {
-            return LetterCase::Lower;
-        }
-        LetterCase::RandomThenLower
-    }
-
-    /// Whether this response to a query in random case may be caused by that case.
-    fn may_have_caused(self, kept: &Kept) -> bool {
-        let is_denial =
-            [Rcode::NOERROR, Rcode::NXDOMAIN].contains(&kept.rcode) && kept.answer.is_empty();
-        match self {
-            LetterCase::Lower => false,
-            LetterCase::RandomThenLower => is_denial || kept.rcode == Rcode::REFUSED,
-            LetterCase::Random => is_denial && kept.authority_records().is_empty(),
-        }
-    }
-}
-
-/// An upstream for plain DNS over UDP and TCP.
-#[derive(Debug)]
-pub struct Plain {
-    server: SocketAddr,
-    /// Whether the server answers only queries without EDNS. Remembering this saves the second query.
-    is_bare: AtomicBool,
-    /// Whether it has answered a query with EDNS.
-    knows_edns: AtomicBool,
-    /// Queries with EDNS that it left unanswered, while it answered the same without.
-    dropped: AtomicU8,
-    /// Whether it changes the letter case and has no TCP.
-    changes_case: AtomicBool,
-    /// Set for a delegated server.
-    pub(super) bailiwick: Option<Bailiwick>,
-    case: LetterCase,
-    ports: Ports,
-}
-
-/// How long a server that has never answered a query with EDNS may take, before it is asked without (choice: clients ask
-/// again after five seconds).
-const EDNS_TIMEOUT: Duration = Duration::from_secs(1);
-/// The same for TCP, after a server has changed the letter case over UDP.
-const TCP_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a denied name waits for the response to its query in lower case.
-const LOWER_CASE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Dropped queries after which a server is asked without EDNS alone (choice: one may have been lost on the way).
-const DROPPED_MAX: u8 = 3;
-
-impl Plain {
-    /// Creates an upstream with unknown EDNS support.
-    pub fn new(server: SocketAddr) -> Plain {
-        Plain {
-            server,
-            is_bare: AtomicBool::new(false),
-            knows_edns: AtomicBool::new(false),
-            dropped: AtomicU8::new(0),
-            changes_case: AtomicBool::new(false),
-            bailiwick: None,
-            case: LetterCase::Random,
-            ports: Ports::default(),
-        }
-    }
-
-    /// Creates an upstream that may get several questions from one port. The clock has milliseconds.
-    pub(super) fn upstream(server: SocketAddr, case: LetterCase, clock: Clock) -> Plain {
-        Plain { case, ports: Ports::new(clock), ..Plain::new(server) }
-    }
-
-    /// Creates a server that is asked without RD, so that one that leads back here cannot make a loop.
-    pub(super) fn authoritative(server: SocketAddr, zone: Name) -> Plain {
-        let case = LetterCase::for_server(server.ip(), false);
-        Plain { bailiwick: Some(Bailiwick::new(zone)), case, ..Plain::new(server) }
-    }
-
-    async fn over_udp(&self, message: &[u8], asked: &Asked) -> Result<UdpOutcome, ExchangeError> {
-        let mut port = self.ports.open(self.server).await?;
-        port.socket.send(&self.with_flags(message)).await?;
-
-        let outcome = receive_udp(&mut port, asked, self.bailiwick.as_ref()).await;
-        if let Ok(UdpOutcome::Answer(_)) = &outcome {
-            self.ports.give_back(port);
-        }
-        outcome
-    }
-
-    async fn over_tcp(&self, message: &[u8], asked: &Asked) -> Result<Kept, ExchangeError> {
-        over_tcp(self.server, &self.with_flags(message), asked, self.bailiwick.as_ref()).await
-    }
-
-    fn with_flags<'m>(&self, message: &'m [u8]) -> Cow<'m, [u8]> {
-        let mut message = Cow::Borrowed(message);
-        if self.bailiwick.is_some() {
-            message.to_mut()[FLAGS] &= !RD;
-        }
-        message
-    }
-
-    /// Asks over UDP first. `draw` must return unpredictable bits.
-    ///
-    /// A server that rejects EDNS is asked again without it (RFC 6891 section 7), and then without DO and AD.
-    ///
-    /// # Errors
-    /// [`ExchangeError`].
-    pub async fn ask(&self, question: &Question, draw: Draw<'_>) -> Result<Kept, ExchangeError> {
-        // In lower case, only the id is random.
-        let lower: Draw<'_> = &|| [draw()[0], 0, 0, 0, 0];
-        let is_lower = self.case == LetterCase::Lower || self.changes_case.load(Ordering::Relaxed);
-        let kept = self.ask_in_case(question, if is_lower { lower } else { draw }).await?;
-        if is_lower || !self.case.may_have_caused(&kept) {
-            return Ok(kept);
-        }
-
-        // The outcome is not remembered: one domain could then turn off random case for all names.
-        match Box::pin(timeout(LOWER_CASE_TIMEOUT, self.ask_in_case(question, lower))).await {
-            Ok(Ok(again)) if again.is_answer() => Ok(again),
-            _ => Ok(kept),
-        }
-    }
-
-    /// Asks in the letter case that `draw` gives.
-    async fn ask_in_case(
-        &self,
-        question: &Question,
-        draw: Draw<'_>,
-    ) -> Result<Kept, ExchangeError> {
-        if self.is_bare.load(Ordering::Relaxed) {
-            return self.exchange(|| question.ask_bare(draw())).await;
-        }
-        if !self.knows_edns.load(Ordering::Relaxed) {
-            return Box::pin(self.ask_both_ways(question, draw)).await;
-        }
-
-        self.retry_without_edns(self.ask_with_edns(question, draw).await?, question, draw).await
-    }
-
-    /// Asks again without EDNS if the response rejects it. Returns any other response as it is.
-    async fn retry_without_edns(
-        &self,
-        kept: Kept,
-        question: &Question,
-        draw: Draw<'_>,
-    ) -> Result<Kept, ExchangeError> {
-        if !NO_EDNS.contains(&kept.rcode) {
-            self.knows_edns.store(true, Ordering::Relaxed);
-            return Ok(kept);
-        }
-
-        let bare = self.exchange(|| question.ask_bare(draw())).await?;
-        self.is_bare.fetch_or(bare.is_answer(), Ordering::Relaxed);
-        Ok(bare)
-    }
-
-    /// Asks with EDNS, and without if no answer comes soon.
-    async fn ask_both_ways(
-        &self,
-        question: &Question,
-        draw: Draw<'_>,
-    ) -> Result<Kept, ExchangeError> {
-        let mut with_edns = pin!(self.ask_with_edns(question, draw));
-        if let Ok(kept) = timeout(EDNS_TIMEOUT, &mut with_edns).await {
-            return self.retry_without_edns(kept?, question, draw).await;
-        }
-
-        // The answer may also be late, or lost.
-        tokio::select! {
-            biased;
-            kept = &mut with_edns => self.retry_without_edns(kept?, question, draw).await,
-            bare = self.exchange(|| question.ask_bare(draw())) => {
-                // The answer to the first query may still come.
-                let Ok(bare) = bare else {
-                    return self.retry_without_edns(with_edns.await?, question, draw).await;
-                };
-                if self.dropped.fetch_add(1, Ordering::Relaxed) + 1 >= DROPPED_MAX {
-                    self.is_bare.fetch_or(bare.is_answer(), Ordering::Relaxed);
-                }
-                Ok(bare)
-            }
-        }
-    }
-
-    /// Asks with EDNS, and in random letter case where the server keeps it.
-    async fn ask_with_edns(
-        &self,
-        question: &Question,
-        draw: Draw<'_>,
-    ) -> Result<Kept, ExchangeError> {
-        let lowered = || question.ask_lowered(draw()[0] as u16);
-        if self.changes_case.load(Ordering::Relaxed) {
-            return self.exchange(lowered).await;
-        }
-
-        let (message, asked) = question.ask(draw());
-        match self.over_udp(&message, &asked).await? {
-            UdpOutcome::Answer(kept) => return Ok(kept),
-            UdpOutcome::NeedsTcp => {}
-            UdpOutcome::OtherCase => {
-                let (message, asked) = question.ask(draw());
-                let over_tcp = Box::pin(self.over_tcp(&message, &asked));
-                if let Ok(Ok(kept)) = timeout(TCP_TIMEOUT, over_tcp).await {
-                    return Ok(kept);
-                }
-
-                let kept = self.exchange(lowered).await?;
-                self.changes_case.store(true, Ordering::Relaxed);
-                return Ok(kept);
-            }
-        }
-
-        let (message, asked) = question.ask(draw());
-        Box::pin(self.over_tcp(&message, &asked)).await
-    }
-
-    fn exchange<'a>(
-        &'a self,
-        ask: impl Fn() -> (Vec<u8>, Asked) + Send + 'a,
-    ) -> impl Future<Output = Result<Kept, ExchangeError>> + 'a {
-        Box::pin(async move {
-            let (message, asked) = ask();
-            if let UdpOutcome::Answer(kept) = self.over_udp(&message, &asked).await? {
-                return Ok(kept);
-            }
-            let (message, asked) = ask();
-            self.over_tcp(&message, &asked).await
-        })
-    }
-}
-
-/// Returns unpredictable bits.
-type Draw<'a> = &'a (dyn Fn() -> [u64; 5] + Send + Sync);
-
-/// Response codes of servers that do not support EDNS or its version.
-const NO_EDNS: [Rcode; 3] = [Rcode::FORMERR, Rcode::NOTIMP, Rcode::BADVERS];
-
-/// Reads an error response without a question section, which servers send if they cannot parse the query.
-/// Only its code is used, and only to retry in another way.
-fn bare_refusal(response: &[u8], asked: &Asked) -> Option<Kept> {
+/// The code of an error response without a question section. Servers send one if they refuse the client, or cannot parse the query.
+fn bare_refusal(response: &[u8], asked: &Asked) -> Option<Rcode> {
     let header = response.first_chunk::<HEADER>()?;
     let is_response = header[2] & 0x80 != 0 && header[..2] == asked.id.to_be_bytes();
     let has_no_question = header[4..6] == [0, 0];
     let rcode = Rcode(u16::from(header[3] & 0x0f));
-    if !is_response || !has_no_question || !NO_EDNS.contains(&rcode) {
-        return None;
-    }
+    let is_refusal =
+        [Rcode::FORMERR, Rcode::SERVFAIL, Rcode::NOTIMP, Rcode::REFUSED].contains(&rcode);
 
-    Some(Kept { rcode, ..Kept::default() })
-}
-
-/// The outcome of an exchange over UDP.
-enum UdpOutcome {
-    Answer(Kept),
-    /// TCP is necessary: the answer does not fit, or forged ones arrive.
-    NeedsTcp,
-    /// The answer has the question in another letter case, so it may be forged. TCP does not rely on the case.
-    OtherCase,
-}
-
-/// Waits for the response on a socket that is connected to the server.
-async fn receive_udp(
-    port: &mut Port,
-    asked: &Asked,
-    bailiwick: Option<&Bailiwick>,
-) -> Result<UdpOutcome, ExchangeError> {
-    let Port { socket, buffer, .. } = port;
-    for _ in 0..FORWARD_MISMATCHES_MAX {
-        buffer.clear();
-        let len = match socket.recv_buf(buffer).await {
-            Err(error) if udp::is_too_long(&error) => DATAGRAM_BYTES,
-            len => len?,
-        };
-        if len >= DATAGRAM_BYTES {
-            return Ok(UdpOutcome::NeedsTcp);
-        }
-
-        if let Some(refusal) = bare_refusal(buffer, asked) {
-            return Ok(UdpOutcome::Answer(refusal));
-        }
-        match read(buffer, asked, bailiwick) {
-            Ok(Response::Whole(kept)) => return Ok(UdpOutcome::Answer(kept)),
-            Ok(Response::Truncated) => return Ok(UdpOutcome::NeedsTcp),
-            Err(Fault::OtherCase) => return Ok(UdpOutcome::OtherCase),
-            Err(fault @ Fault::Referral) => return Err(fault.into()),
-            Err(fault @ Fault::BesideTheQuestion) if bailiwick.is_some() => {
-                return Err(fault.into());
-            }
-            // The genuine response may still arrive.
-            Err(_) => {}
-        }
-    }
-    Ok(UdpOutcome::NeedsTcp)
-}
-
-async fn over_tcp(
-    server: SocketAddr,
-    message: &[u8],
-    asked: &Asked,
-    bailiwick: Option<&Bailiwick>,
-) -> Result<Kept, ExchangeError> {
-    let mut stream = sockets::connect(server).await?;
-    let framed = [&(message.len() as u16).to_be_bytes()[..], message].concat();
-    stream.write_all(&framed).await?;
-
-    let len = stream.read_u16().await?;
-    let mut response = vec![0; usize::from(len)];
-    stream.read_exact(&mut response).await?;
-
-    if let Some(refusal) = bare_refusal(&response, asked) {
-        return Ok(refusal);
-    }
-    Ok(read_from_stream(&mut response, asked, bailiwick)?)
+    (is_response && has_no_question && is_refusal).then_some(rcode)
 }
 
 #[cfg(test)]
@@ -531,22 +220,6 @@ mod tests {
         let plain = Question { dnssec_ok: false, checking_disabled: false, ..question };
         let (message, _) = plain.ask([0; 5]);
         assert_eq!((message[3], message[36]), (0x20, 0));
-    }
-
-    #[test]
-    fn private_resolvers_are_asked_in_lower_case() {
-        let check = |address: &str, is_from_rule, expect| {
-            assert_eq!(
-                LetterCase::for_server(address.parse().unwrap(), is_from_rule),
-                expect,
-                "{address}"
-            );
-        };
-        check("100.100.100.100", false, LetterCase::Lower);
-        check("127.0.0.11", true, LetterCase::Lower);
-        check("127.0.0.11", false, LetterCase::Random);
-        check("192.0.2.53", true, LetterCase::RandomThenLower);
-        check("192.0.2.53", false, LetterCase::Random);
     }
 
     #[cfg(unix)]
@@ -572,16 +245,21 @@ mod tests {
     fn query_without_edns_and_its_bare_refusal() {
         let raw = Box::from(*b"\x03www\x07example\0\0\x01\0\x01");
         let question = Question { raw, dnssec_ok: true, checking_disabled: false };
-        let (message, asked) = question.ask_bare([7; 5]);
+        let (message, asked) = question.ask([7; 5]);
+        assert_eq!(with_small_size(&message)[29..], [0, 0, 41, 2, 0, 0, 0, 0x80, 0, 0, 0]);
+
+        let message = without_edns(&message);
         assert_eq!(message[4..12], [0, 1, 0, 0, 0, 0, 0, 0]);
         assert_eq!(message[12..], asked.question);
         let check = |header: [u8; 6], expect: Option<Rcode>| {
             let response = [&header[..], &[0; 6]].concat();
-            assert_eq!(bare_refusal(&response, &asked).map(|kept| kept.rcode), expect);
+            assert_eq!(bare_refusal(&response, &asked), expect);
         };
         check([0, 7, 0x81, 1, 0, 0], Some(Rcode::FORMERR));
         check([0, 7, 0x81, 4, 0, 0], Some(Rcode::NOTIMP));
-        check([0, 7, 0x81, 2, 0, 0], None);
+        check([0, 7, 0x81, 2, 0, 0], Some(Rcode::SERVFAIL));
+        check([0, 7, 0x81, 5, 0, 0], Some(Rcode::REFUSED));
+        check([0, 7, 0x81, 3, 0, 0], None);
         check([0, 8, 0x81, 1, 0, 0], None);
         check([0, 7, 0x01, 1, 0, 0], None);
         check([0, 7, 0x81, 1, 0, 1], None);

@@ -29,11 +29,17 @@ pub type FlightResult = Result<Arc<Kept>, NoAnswer>;
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoAnswer {
-    /// No upstream has an answer.
+    /// The upstreams have responded with errors, or there is none. Unlike the next three, this is cached.
     Upstreams,
+    /// No response has come in time.
+    Timeout,
+    /// No upstream can be reached, as without a route.
+    Unreachable,
+    /// An upstream has refused in a datagram without a question, which is easier to forge. The text names both.
+    BareRefusal(String),
     /// This machine could not send the question. That does not count against the upstreams.
     Machine(String),
-    /// The client's query may send no more questions to delegated servers.
+    /// The client's query may take no more time, or send no more questions to delegated servers.
     OverBudget,
     /// DNSSEC validation has failed, here or at an upstream.
     Bogus(Arc<Rejection>),

@@ -15,10 +15,14 @@ use std::{
 
 use arc_swap::ArcSwap;
 use lru::LruCache;
-use tokio::{sync::oneshot, task::JoinSet, time::timeout};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore, oneshot},
+    task::JoinSet,
+    time::timeout,
+};
 
 use super::{
-    Ambient, Counters, FLIGHT_TIMEOUT, Rules, answer_from_cache,
+    Ambient, Counters, Rules, answer_from_cache,
     cache::{Cache, Freshness, Hit, Key, Rejection},
     dnssec::Validator,
     exchange::{LetterCase, Plain, Question},
@@ -28,7 +32,8 @@ use super::{
     pool::Server,
     reply::Kept,
     secure::{Line, Roots},
-    servers::{Protocol, Servers, attempt},
+    servers::{Protocol, Servers},
+    signals::Signals,
 };
 use crate::{
     dns::{
@@ -41,6 +46,7 @@ use crate::{
     },
     id::Id,
     limits::*,
+    os::open_files,
     page::record::RecordType,
     time::{Clock, Tick},
     util::mutex::lock,
@@ -48,7 +54,6 @@ use crate::{
 
 mod home;
 pub(super) mod portal;
-mod spares;
 pub(super) mod zones;
 
 /// Upstreams, cache and running questions for one set of rules.
@@ -58,7 +63,7 @@ pub struct Network {
     /// May change on their own.
     overrides: ArcSwap<Overrides>,
     /// All upstreams.
-    servers: Servers,
+    servers: Arc<Servers>,
     home: home::Home,
     /// The servers of delegated zones, by [`zones::server_set_id`].
     zone_servers: Mutex<LruCache<Id, Arc<Servers>>>,
@@ -68,19 +73,12 @@ pub struct Network {
     probes: Probes,
     cache: Mutex<Cache>,
     flights: Arc<Flights>,
+    /// Permits for flights that continue without a client.
+    background: Arc<Semaphore>,
     /// Set if answers are validated.
     validator: Option<Validator>,
     /// Set in portal mode.
     portal: Option<portal::Portal>,
-}
-
-/// The role of a question while all of its upstreams are silent.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Outage {
-    /// It finds out whether they are back.
-    Probing,
-    /// The next probe is not due yet.
-    Waiting,
 }
 
 impl Network {
@@ -89,6 +87,12 @@ impl Network {
         let all: Vec<Upstream> = rules.upstreams.all().into_iter().cloned().collect();
         let in_rules: HashSet<&Upstream> = rules.upstreams.of_rules().collect();
         let clock = Clock(ambient.now);
+
+        // A flood for silent upstreams must leave half of the process's files for the rest.
+        let files =
+            usize::try_from(open_files::limit().unwrap_or(OPEN_FILES_MAX)).unwrap_or(usize::MAX);
+        let sockets_max =
+            (files / 2 / all.len().max(1)).clamp(UPSTREAM_SOCKETS_MIN, Semaphore::MAX_PERMITS);
 
         let protocol = |upstream: &Upstream| {
             if let Some(line) = Line::among(upstream, &rules.upstreams, &rules.roots, ambient) {
@@ -99,7 +103,9 @@ impl Network {
             let is_from_rule =
                 in_rules.contains(upstream) && !rules.upstreams.usual().contains(upstream);
             let case = LetterCase::for_server(upstream.address.ip(), is_from_rule);
-            Protocol::Plain(Arc::new(Plain::upstream(upstream.address, case, clock)))
+            Protocol::Plain(Arc::new(
+                Plain::upstream(upstream.address, case, clock).with_sockets_max(sockets_max),
+            ))
         };
 
         let validation = rules.upstreams.validation.clone();
@@ -107,7 +113,7 @@ impl Network {
             ambient,
             validator: validation.map(|settings| Validator::new(settings, all.len(), clock)),
             home: home::Home::new(&rules.upstreams, protocol, ambient),
-            servers: Servers::new(&all, protocol, ambient).configured(&rules.upstreams),
+            servers: Arc::new(Servers::new(&all, protocol, ambient).configured(&rules.upstreams)),
             zone_servers: Mutex::new(LruCache::unbounded()),
             roots: rules.roots,
             trusted: all.iter().map(|upstream| rules.upstreams.trusts(upstream)).collect(),
@@ -116,6 +122,7 @@ impl Network {
             overrides: ArcSwap::from_pointee(rules.overrides),
             cache: Mutex::new(Cache::new(FORWARD_CACHE_BYTES)),
             flights: Arc::new(Flights::new()),
+            background: Arc::new(Semaphore::new(FORWARD_BACKGROUND_MAX)),
             portal: None,
         }
     }
@@ -175,11 +182,11 @@ impl Network {
         (0..self.servers.names.len()).filter(|n| is_default(&pool.servers()[*n])).collect()
     }
 
-    /// Makes one attempt at one upstream, which does not count in its statistics.
+    /// Asks one upstream for a short time, which does not count in its statistics.
     pub async fn ask_one(&self, n: usize, question: Question) -> Option<Kept> {
-        let protocol = self.servers.protocols[n].clone();
-        let (_, result, _) = attempt(n, protocol, question, self.ambient, FORWARD_ATTEMPT).await;
-        result.ok().filter(Kept::is_answer)
+        let exchange = self.servers.exchange(n, &question, Arc::new(Signals::without_driver()));
+        let kept = timeout(FORWARD_ATTEMPT, Box::pin(exchange)).await.ok()?.ok()?;
+        Some(kept).filter(Kept::is_answer)
     }
 
     /// Replaces the overrides.
@@ -205,22 +212,13 @@ impl Network {
     /// Sends each upstream its probe. A probe that arrives in [`Network::answer`] reveals a loop. The results
     /// also show how the upstreams perform. With validation, it then finds out whether they send signatures.
     pub async fn find_loops(&self) {
-        let mut attempts = JoinSet::new();
+        let mut probes = JoinSet::new();
         for (n, name) in self.probes.names().enumerate() {
             let raw = [name, &RecordType::A.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
             let question = Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
-            let protocol = self.servers.protocols[n].clone();
-            attempts.spawn(attempt(n, protocol, question, self.ambient, FORWARD_ATTEMPT));
+            probes.spawn(self.servers.clone().probe(n, question, FORWARD_ATTEMPT));
         }
-
-        while let Some(done) = attempts.join_next().await {
-            match done {
-                Ok((n, Ok(_), elapsed)) => self.servers.note_answer(n, elapsed),
-                Ok((_, Err(error), _)) if error.is_own() => {}
-                Ok((n, Err(error), _)) => self.servers.note_failure(n, &error),
-                Err(_) => {}
-            }
-        }
+        while probes.join_next().await.is_some() {}
 
         if let Some(validator) = &self.validator {
             Box::pin(validator.probe(self)).await;
@@ -264,49 +262,26 @@ impl Network {
             Err(stale) => stale,
         };
         count(&counters.misses);
-        self.probe_replaced(&key);
 
-        // During an outage, an expired answer is given at once. Only a probe still goes upstream.
-        let outage = self.outage(name);
-        if outage == Some(Outage::Waiting) && stale.is_some() {
-            let code = EDE_NO_REACHABLE_AUTHORITY;
-            return Some(self.stale_or_servfail(name, stale.as_ref(), code, counters));
+        let wait = time_left.min(self.client_timeout(name, &key, stale.is_some()));
+        let deadline = self.ambient.tick() + wait;
+        let mut result = self.wait_for_flight(&key, wait, counters).await?;
+
+        // A client that has joined an old flight gets its own whole time.
+        while matches!(result, Err(NoAnswer::Timeout)) {
+            let wait = deadline.since(self.ambient.tick());
+            if wait < RETRY_PAUSE_MAX {
+                break;
+            }
+            result = Box::pin(self.wait_for_flight(&key, wait, counters)).await?;
         }
 
-        let joined = self.flights.join(&key)?;
-        let wait = match (outage, &stale) {
-            (Some(_), Some(_)) => Duration::ZERO,
-            (Some(_), None) => time_left.min(FORWARD_HEDGE_MAX),
-            (None, Some(_)) => time_left.min(FORWARD_STALE_AFTER),
-            (None, None) => time_left,
-        };
-
-        let result = match joined {
-            // The flight ends before this client's timeout, so it needs neither a timer nor a task. Validation may take longer.
-            Joined::First(flight) if wait >= FLIGHT_TIMEOUT && self.validator.is_none() => {
-                self.run_flight(flight).await?
-            }
-            // This flight ends with its client. Only a probe continues, and learns how slow the upstreams are now.
-            Joined::First(flight) if outage == Some(Outage::Waiting) => {
-                match timeout(wait, Box::pin(self.run_flight(flight))).await {
-                    Ok(result) => result?,
-                    Err(_) => Err(NoAnswer::Upstreams),
-                }
-            }
-            joined => {
-                let receiver = match joined {
-                    Joined::First(flight) => self.spawn_flight(flight),
-                    Joined::Other(receiver) => {
-                        count(&counters.coalesced);
-                        receiver
-                    }
-                };
-                match timeout(wait, receiver).await {
-                    Ok(result) => result.ok()?,
-                    Err(_) => Err(NoAnswer::Upstreams),
-                }
-            }
-        };
+        if stale.is_some()
+            && matches!(result, Err(NoAnswer::Timeout | NoAnswer::OverBudget))
+            && wait >= FORWARD_STALE_AFTER
+        {
+            lock(&self.cache).set_overdue(&key, self.ambient.tick());
+        }
 
         Some(match result {
             Ok(kept) => Answer { source: Source::Forwarded, ..kept.answer(name, 0) },
@@ -315,26 +290,69 @@ impl Network {
                 let text = format!("this machine cannot send queries: {why}");
                 failed(EDE_OTHER, text.into(), counters)
             }
+            Err(NoAnswer::BareRefusal(text)) if stale.is_none() => {
+                failed(EDE_NO_REACHABLE_AUTHORITY, text.into(), counters)
+            }
             Err(_) => {
                 self.stale_or_servfail(name, stale.as_ref(), EDE_NO_REACHABLE_AUTHORITY, counters)
             }
         })
     }
 
-    /// Whether all upstreams of a name are silent. If a probe is due, the caller's question becomes that probe.
-    fn outage(&self, name: &QueryName) -> Option<Outage> {
-        let mut pool = lock(&self.servers.pool);
-        let now = self.ambient.tick();
+    /// How long a client waits for the upstreams of a name. Its query is sent in any case, and finds out when an outage ends.
+    fn client_timeout(&self, name: &QueryName, key: &Key, has_stale: bool) -> Duration {
+        if has_stale && lock(&self.cache).is_overdue(key, self.ambient.tick()) {
+            return Duration::ZERO;
+        }
+
+        let candidates = self.upstreams.for_name(name.wire());
+        let pool = lock(&self.servers.pool);
 
         // Upstreams that fail because of a wrong clock still resolve time servers.
-        let candidates = self.upstreams.for_name(name.wire());
-        if !pool.are_silent(candidates)
-            || self.roots.is_time_server(name)
-            || self.is_home_name(name)
-        {
-            return None;
+        let is_outage = pool.are_silent(candidates)
+            && !self.roots.is_time_server(name)
+            && !self.is_home_name(name);
+
+        match (has_stale, is_outage) {
+            (true, true) => Duration::ZERO,
+            (true, false) => FORWARD_STALE_AFTER,
+            (false, true) if pool.has_lasting_outage(candidates, self.ambient.tick()) => {
+                LASTING_OUTAGE_WAIT
+            }
+            (false, _) => Duration::MAX,
         }
-        Some(if pool.may_probe(now) { Outage::Probing } else { Outage::Waiting })
+    }
+
+    /// Starts or joins the flight of a question, and waits at most `wait`. `None`: the flight was cancelled.
+    async fn wait_for_flight(
+        self: &Arc<Self>,
+        key: &Key,
+        wait: Duration,
+        counters: &Counters,
+    ) -> Option<FlightResult> {
+        let receiver = match self.flights.join(key)? {
+            // The flight ends before this client's timeout, so it needs neither a timer nor a task. Validation may take longer.
+            Joined::First(flight) if wait >= QUERY_LIFETIME && self.validator.is_none() => {
+                return self.run_flight(flight).await;
+            }
+            Joined::First(flight) => match self.background.clone().try_acquire_owned() {
+                Ok(permit) => self.spawn_flight(flight, permit),
+                // In a flood, a flight ends with its client. The listeners limit those.
+                Err(_) => {
+                    let result = Box::pin(timeout(wait, self.run_flight(flight))).await;
+                    return result.unwrap_or(Some(Err(NoAnswer::OverBudget)));
+                }
+            },
+            Joined::Other(receiver) => {
+                count(&counters.coalesced);
+                receiver
+            }
+        };
+
+        match timeout(wait, receiver).await {
+            Ok(result) => result.ok(),
+            Err(_) => Some(Err(NoAnswer::OverBudget)),
+        }
     }
 
     /// Answers from probes, overrides and cache.
@@ -362,10 +380,10 @@ impl Network {
                 // A question that has failed recently is not repeated yet (RFC 9520 section 3.2).
                 if hit.freshness == Freshness::Ending
                     && !lock(&self.cache).has_failed(key, now)
+                    && let Ok(permit) = self.background.clone().try_acquire_owned()
                     && let Some(Joined::First(flight)) = self.flights.join(key)
                 {
-                    self.spawn_flight(flight);
-                    self.probe_replaced(key);
+                    self.spawn_flight(flight, permit);
                     count(&counters.prefetched);
                 }
 
@@ -456,7 +474,8 @@ impl Network {
                 Err(NoAnswer::Bogus(rejection)) => {
                     cache.reject(key.clone(), rejection.clone(), Tick(now));
                 }
-                Err(NoAnswer::Machine(_) | NoAnswer::OverBudget) => {}
+                // The link may be back at any moment, and a client without djdns would then get its answer.
+                Err(_) => {}
             }
             result
         });
@@ -465,10 +484,17 @@ impl Network {
     }
 
     /// Runs a flight in a task of its own, so that its answer is cached even if no client waits for it.
-    fn spawn_flight(self: &Arc<Self>, flight: Flight) -> oneshot::Receiver<FlightResult> {
+    fn spawn_flight(
+        self: &Arc<Self>,
+        flight: Flight,
+        permit: OwnedSemaphorePermit,
+    ) -> oneshot::Receiver<FlightResult> {
         let network = self.clone();
         let receiver = flight.subscribe();
-        tokio::spawn(async move { network.run_flight(flight).await });
+        tokio::spawn(async move {
+            network.run_flight(flight).await;
+            drop(permit);
+        });
         receiver
     }
 
@@ -507,12 +533,8 @@ impl Network {
         question: &Question,
         skipped: &[usize],
     ) -> Result<(usize, Kept), NoAnswer> {
-        let mut order =
-            lock(&self.servers.pool).order(self.upstreams.for_name(name), (self.ambient.now)());
-        order.retain(|n| !skipped.contains(n));
-
-        let (n, mut kept) = self.servers.ask(&order, question, None).await?;
-        self.limit_spare_ttls(n, name, &mut kept);
+        let candidates = self.upstreams.for_name(name);
+        let (n, kept) = self.servers.look_up(candidates, skipped, question).await?;
         if let Some(verdict) = kept.verdict() {
             return Err(self.bogus(n, &verdict));
         }

@@ -4,8 +4,12 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use super::policy::Health;
 use crate::{
-    dns::{Rcode, Upstream, Upstreams, upstream::UpstreamOrder},
+    dns::{
+        Rcode, Upstream, Upstreams,
+        upstream::{Transport, UpstreamOrder},
+    },
     limits::*,
     time::Tick,
 };
@@ -13,8 +17,8 @@ use crate::{
 mod domains;
 mod listed;
 
-pub(super) use domains::FailedAttempt;
-use domains::FailedDomains;
+use domains::Domains;
+pub(super) use domains::Failure;
 
 /// An upstream and its statistics.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,11 +51,17 @@ pub struct Server {
 /// The state of an upstream for which the released [`Server`] has no fields.
 #[derive(Clone, Debug, Default)]
 struct ServerState {
-    failed: FailedDomains,
+    health: Health,
+    /// Since its last answer.
+    last_failure: Option<Failure>,
+    /// The domains that have failed since its last answer.
+    failed: Domains,
+    /// The domains that it has refused with a bare header since its last answer.
+    refused: Domains,
+    /// The domains whose lookups have run their whole time since its last response.
+    timed_out: Domains,
     /// Whether it is no default upstream.
     is_only_for_rules: bool,
-    /// Time of its last probe while a spare replaced it.
-    probed_at: Option<Tick>,
 }
 
 /// All upstreams in the order of the configuration.
@@ -61,8 +71,6 @@ pub struct Pool {
     /// One for each server.
     states: Vec<ServerState>,
     order: UpstreamOrder,
-    /// Time of the last question that was sent while all of its upstreams were silent.
-    probed_at: Option<Tick>,
 }
 
 impl Pool {
@@ -83,7 +91,7 @@ impl Pool {
         };
         let servers: Vec<Server> = upstreams.into_iter().map(server).collect();
         let states = vec![ServerState::default(); servers.len()];
-        Pool { servers, states, order: UpstreamOrder::Fastest, probed_at: None }
+        Pool { servers, states, order: UpstreamOrder::Fastest }
     }
 
     /// Takes the order and the roles of the upstreams from their settings.
@@ -135,41 +143,38 @@ impl Pool {
         order
     }
 
-    /// Whether none of the candidates answers any more.
-    pub(super) fn are_silent(&self, candidates: &[Upstream]) -> bool {
-        let mut servers =
-            self.servers.iter().filter(|server| candidates.contains(&server.upstream));
-        let is_silent = |server: &Server| {
-            server.failures >= FORWARD_FAILURES_OUTAGE && server.refusal.is_none()
-        };
-        !candidates.is_empty() && servers.all(is_silent)
+    pub(super) fn health(&self, n: usize) -> &Health {
+        &self.states[n].health
     }
 
-    /// Whether a question may find out if silent upstreams are back: one every [`FORWARD_PROBE_EVERY`].
-    pub(super) fn may_probe(&mut self, now: Tick) -> bool {
-        let is_due = self.probed_at.is_none_or(|last| now >= last + FORWARD_PROBE_EVERY);
-        if is_due {
-            self.probed_at = Some(now);
-        }
-        is_due
+    pub(super) fn health_mut(&mut self, n: usize) -> &mut Health {
+        &mut self.states[n].health
     }
 
-    /// How long to wait before the second upstream is asked as well: twice the round-trip time of the fastest
-    /// one.
+    pub(super) fn is_encrypted(&self, n: usize) -> bool {
+        self.servers[n].upstream.transport != Transport::Plain
+    }
+
+    /// How long a query to this upstream may be unanswered before that counts as a failure. A slow link is no failure.
+    pub(super) fn overdue_after(&self, n: usize) -> Duration {
+        let round_trip = self.servers[n].round_trip.unwrap_or_default();
+        (round_trip * 2).clamp(FORWARD_ATTEMPT, QUERY_LIFETIME / 2)
+    }
+
+    /// How long to wait before the second upstream is asked as well: the shortest pause that the retry policy has for one of them.
     pub fn hedge_after(&self, order: &[usize]) -> Duration {
-        let round_trip =
-            |n: &usize| self.servers.get(*n).filter(|server| server.failures == 0)?.round_trip;
-        order
-            .iter()
-            .filter_map(round_trip)
-            .min()
-            .map_or(FORWARD_HEDGE_MAX, |round_trip| round_trip * 2)
-            .clamp(FORWARD_HEDGE_MIN, FORWARD_HEDGE_MAX)
+        let works = |n: &&usize| self.servers.get(**n).is_some_and(|server| server.failures == 0);
+        let pauses = order.iter().filter(works).map(|n| self.health(*n).pause());
+        pauses.fold(FORWARD_HEDGE_MAX, Duration::min)
     }
 
-    /// Records an answer and its duration. Returns true if the upstream was reported as silent before. An
-    /// answer after [`FORWARD_ATTEMPT`] does not end the failures, since its delay counts as one.
+    /// Records an answer and its duration. Returns true if the upstream was reported as silent before.
     pub fn answered(&mut self, n: usize, took: Duration) -> bool {
+        self.record_answer(n, took, took)
+    }
+
+    /// Does the same as [`Pool::answered`]. `delay` is the part of the time that was not spent on lost sends.
+    pub(super) fn record_answer(&mut self, n: usize, took: Duration, delay: Duration) -> bool {
         for other in &mut self.servers {
             other.unmeasured = other.unmeasured.saturating_add(1);
         }
@@ -181,14 +186,10 @@ impl Pool {
         };
         server.round_trip = Some(smoothed);
         server.measured();
-        if took >= FORWARD_ATTEMPT {
-            return false;
-        }
 
         let was_reported = server.failures >= FORWARD_FAILURES_TOLD && server.refusal.is_none();
-        server.failures = 0;
-        server.refusal = None;
-        self.states[n].failed = FailedDomains::default();
+        self.states[n].health.add_delay(delay);
+        self.clear_failures(n);
         was_reported
     }
 
@@ -264,27 +265,6 @@ mod tests {
 
     fn pool(count: u8) -> Pool {
         Pool::new((1..=count).map(|n| Upstream::plain([127, 0, 0, n].into())))
-    }
-
-    #[test]
-    fn silent_upstreams_get_one_probe_a_second() {
-        let mut pool = pool(2);
-        let all: Vec<Upstream> = pool.servers().iter().map(|one| one.upstream.clone()).collect();
-        for _ in 0..FORWARD_FAILURES_OUTAGE {
-            assert!(!pool.are_silent(&all));
-            pool.failed(0, String::new(), 1000);
-        }
-        assert!(!pool.are_silent(&all) && pool.are_silent(&all[..1]));
-        for _ in 0..FORWARD_FAILURES_OUTAGE {
-            pool.failed(1, String::new(), 1000);
-        }
-        assert!(pool.are_silent(&all) && !pool.are_silent(&[]));
-        assert_eq!([1000, 1999, 2000].map(|now| pool.may_probe(Tick(now))), [true, false, true]);
-        pool.answered(1, Duration::from_millis(10));
-        assert!(!pool.are_silent(&all));
-        // An upstream that refuses is there.
-        pool.refused(0, Rcode::SERVFAIL);
-        assert!(!pool.are_silent(&all[..1]));
     }
 
     fn order(pool: &mut Pool, now: u64) -> Vec<usize> {
@@ -387,10 +367,10 @@ mod tests {
         let reported = [0, 1, 2].map(|now| pool.failed(0, silent(), now));
         assert_eq!(reported, [false, true, false]);
         assert_eq!([pool.answered(0, took), pool.answered(0, took)], [true, false]);
-        // A late answer does not count.
+        // A late answer counts too.
         pool.failed(0, silent(), 0);
-        assert!(!pool.answered(0, FORWARD_ATTEMPT));
-        assert_eq!(pool.servers()[0].trouble(), Some("it is silent"));
+        pool.answered(0, FORWARD_ATTEMPT * 2);
+        assert_eq!(pool.servers()[0].trouble(), None);
         // An error response is not silence.
         pool.failed(0, silent(), 0);
         pool.failed(0, silent(), 0);

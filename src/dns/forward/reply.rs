@@ -217,6 +217,17 @@ impl Sections {
     }
 }
 
+/// Whether a message that [`read`] has matched with `asked` has an OPT record.
+pub(super) fn has_opt(message: &[u8], asked: &Asked) -> bool {
+    let Some(header) = message.first_chunk::<HEADER>() else { return false };
+    let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
+
+    let mut at = HEADER + asked.question.len();
+    let records = count(6) + count(8) + count(10);
+    let found = read_section(message, &mut at, records, |rtype| rtype == RecordType::OPT);
+    found.is_some_and(|found| !found.is_empty())
+}
+
 /// Whether a type is a meta type, which cannot occur in answer or authority (RFC 6895 section 3.1).
 fn is_meta(rtype: RecordType) -> bool {
     rtype == RecordType::OPT || (128..=255).contains(&rtype.0)

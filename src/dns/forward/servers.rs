@@ -1,4 +1,4 @@
-//! Sends a question to a set of servers: the fastest first, and the next one as well if the answer is late.
+//! Sends a query to a set of servers, as the retry policy says.
 //!
 //! The servers are the upstreams, or name servers of a delegated zone.
 
@@ -11,25 +11,25 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::{
-    Ambient, FLIGHT_TIMEOUT,
+    Ambient,
     exchange::{ExchangeError, Plain, Question},
     flights::NoAnswer,
-    pool::{FailedAttempt, Pool},
-    reply::{Fault, Kept},
-    secure::{Line, Trouble},
+    policy::{self, Action, Purpose, Retry, ServerError},
+    pool::Pool,
+    reply::Kept,
+    secure::Line,
+    signals::Signals,
 };
 use crate::{
     dns::{
         query_name::QueryName,
         upstream::{Transport, Upstream, Upstreams},
-        zone_resolver::Budget,
     },
-    limits::*,
+    limits::SPARE_TTL_MAX,
     page::name::Name,
-    time::Tick,
     util::mutex::lock,
 };
 
@@ -127,227 +127,160 @@ impl Servers {
         errors.take(ERRORS_LISTED).collect::<Vec<_>>().join("; ")
     }
 
-    /// Asks the servers in order, without waiting for the first to fail. Returns the answer and the index of its server.
-    ///
-    /// Every answer counts until [`FLIGHT_TIMEOUT`]. A late server is recorded as failing meanwhile.
+    /// Looks up a name at its upstreams, apart from the skipped ones. Returns the answer and the index of its upstream.
+    pub async fn look_up(
+        self: &Arc<Self>,
+        candidates: &[Upstream],
+        skipped: &[usize],
+        question: &Question,
+    ) -> Result<(usize, Kept), NoAnswer> {
+        let mut order = lock(&self.pool).order(candidates, (self.ambient.now)());
+        order.retain(|n| !skipped.contains(n));
+
+        let (n, mut kept) = self.ask(&order, question, Purpose::Lookup).await?;
+
+        let mut pool = lock(&self.pool);
+        let preferred = pool.listed_before(n, candidates);
+        if preferred.is_empty() {
+            return Ok((n, kept));
+        }
+
+        // A spare has answered. The first upstream may be a filter, and should soon decide about the name again.
+        for (other, lifetime) in policy::take_copies(&mut pool, &preferred, n, self.ambient.tick())
+        {
+            tokio::spawn(self.clone().probe(other, question.clone(), lifetime));
+        }
+        for record in kept.answer.iter_mut().chain(&mut kept.authority) {
+            record.ttl = record.ttl.min(SPARE_TTL_MAX);
+        }
+        Ok((n, kept))
+    }
+
+    /// Sends one query, whose only use is to show how an upstream does.
+    pub async fn probe(self: Arc<Self>, n: usize, question: Question, lifetime: Duration) {
+        // The pool has recorded the result.
+        let _ = self.ask(&[n], &question, Purpose::Probe(lifetime)).await;
+    }
+
+    /// Asks these servers until one answers. Returns the answer and the index of its server.
     pub async fn ask(
         &self,
         order: &[usize],
         question: &Question,
-        budget: Option<&Budget>,
+        purpose: Purpose<'_>,
     ) -> Result<(usize, Kept), NoAnswer> {
-        let now = || self.ambient.tick();
-        let deadline = now() + FLIGHT_TIMEOUT;
-        let schedule = lock(&self.pool).schedule(order);
-        let attempts = if self.zone.is_some() { ZONE_ADDRESSES_MAX } else { usize::MAX };
-        let mut untried = schedule.attempts.into_iter().take(attempts);
+        let mut now = self.ambient.tick();
+        let mut retry = Retry::new(question, purpose, order, now);
+        let mut exchanges = Vec::with_capacity(1);
 
-        let mut futures = Vec::with_capacity(1);
-        let mut running: Vec<Running> = Vec::new();
-        let mut failure = NoAnswer::Upstreams;
         loop {
-            // Each turn starts one more attempt, if any is left.
-            let mut next = untried.next();
-            if next.is_some() && !budget.is_none_or(Budget::spend) {
-                next = None;
-                failure = NoAnswer::OverBudget;
-            }
-            if let Some(n) = next {
-                running.push(Running { n, since: now(), is_late: false });
-                let protocol = self.protocols[n].clone();
-                let future = attempt(n, protocol, question.clone(), self.ambient, FORWARD_DEADLINE);
-                futures.push(Box::pin(future));
-            } else if futures.is_empty() {
-                return Err(failure);
-            }
-
-            // The turn ends at the deadline, when an attempt becomes late, or when the next server is due.
-            let next_late = running
-                .iter()
-                .filter(|attempt| !attempt.is_late)
-                .map(|attempt| attempt.since)
-                .min();
-            let mut pause = deadline.since(now());
-            if pause.is_zero() {
-                return match failure {
-                    NoAnswer::OverBudget => Err(NoAnswer::OverBudget),
-                    _ => Err(NoAnswer::Upstreams),
-                };
-            }
-            if let Some(since) = next_late {
-                pause = pause.min((since + FORWARD_ATTEMPT).since(now()));
-            }
-            if untried.len() > 0 {
-                pause = pause.min(schedule.interval);
-            }
-
-            tokio::select! {
-                biased;
-                (n, result, elapsed) = first_done(&mut futures) => {
-                    match result {
-                        Ok(kept) => {
-                            self.note_answer(n, elapsed);
-                            for other in running.iter().filter(|attempt| attempt.n != n) {
-                                self.note_outrun(other, n, order, question);
-                            }
-                            return Ok((n, Kept { from: Some(self.names[n].clone()), ..kept }));
-                        }
-                        // A zone may have an address family that this machine lacks, which looks like a shortage.
-                        Err(error) if error.is_own() && self.zone.is_none() => {
-                            running.retain(|attempt| attempt.n != n);
-                            tracing::debug!(upstream = %self.names[n], %error, "cannot send a query");
-                            failure = NoAnswer::Machine(error.to_string());
-                            // Other tasks may release the missing resources.
-                            let pause = lock(&self.pool).hedge_after(order);
-                            sleep(pause).await;
-                        }
-                        Err(error) => {
-                            running.retain(|attempt| attempt.n != n);
-                            self.note_failed_query(n, &error, Some(question));
-                        }
-                    }
+            let action = retry.poll(&mut lock(&self.pool), now);
+            let pause = match action {
+                Action::Start(n, transmit) => {
+                    let signals = Arc::new(Signals::new(transmit));
+                    let future = Box::pin(self.exchange(n, question, signals.clone()));
+                    exchanges.push(Exchange { n, signals, future });
+                    continue;
                 }
-                () = sleep(pause) => {
-                    let is_due = |attempt: &&mut Running| !attempt.is_late && attempt.age(now()) >= FORWARD_ATTEMPT;
-                    for attempt in running.iter_mut().filter(is_due) {
-                        attempt.is_late = true;
-                        self.note_failed_query(attempt.n, &ExchangeError::Timeout, Some(question));
+                Action::Resend(n, transmit) => {
+                    if let Some(exchange) = exchanges.iter().find(|exchange| exchange.n == n) {
+                        exchange.signals.resend(transmit);
                     }
+                    continue;
+                }
+                Action::Overdue(n) => {
+                    let cause = self.protocols[n].cause_of_silence();
+                    retry.record_silence(&mut lock(&self.pool), n, &cause, now);
+                    continue;
+                }
+                Action::Wait(pause) => pause,
+                Action::GiveUp(failure) => return Err(failure),
+            };
+
+            let event = timeout(pause, next_event(&mut exchanges)).await;
+            now = self.ambient.tick();
+            let Ok((n, event)) = event else { continue };
+
+            let mut pool = lock(&self.pool);
+            match event {
+                Event::Response => pool.record_response(n, now),
+                Event::End(Err(error)) => retry.on_error(&mut pool, n, &error, now),
+                Event::End(Ok(kept)) => {
+                    retry.on_answer(&mut pool, n, now);
+                    return Ok((n, Kept { from: Some(self.names[n].clone()), ..kept }));
                 }
             }
         }
     }
 
-    pub fn note_answer(&self, n: usize, elapsed: Duration) {
-        if lock(&self.pool).answered(n, elapsed) && self.zone.is_none() {
-            tracing::info!("the upstream {} responds again", self.names[n]);
-        }
-    }
-
-    /// Records that server `winner` has answered first. An upstream that a spare had to replace has failed.
-    fn note_outrun(&self, attempt: &Running, winner: usize, order: &[usize], question: &Question) {
-        let mut pool = lock(&self.pool);
-        pool.outrun(attempt.n, attempt.age(self.ambient.tick()));
-        let is_replaced = pool.preferred_to(winner, order).contains(&attempt.n);
-        drop(pool);
-
-        if is_replaced && !attempt.is_late {
-            self.note_failed_query(attempt.n, &ExchangeError::Timeout, Some(question));
-        }
-    }
-
-    /// Records the failure of a probe.
-    pub fn note_failure(&self, n: usize, error: &ExchangeError) {
-        self.note_failed_query(n, error, None);
-    }
-
-    fn note_failed_query(&self, n: usize, error: &ExchangeError, question: Option<&Question>) {
-        if let Some(zone) = &self.zone {
-            let why = delegated_error(error);
-            tracing::debug!(%zone, server = %self.names[n], why, "a delegated server failed");
-            lock(&self.pool).failed(n, why, (self.ambient.now)());
-            return;
-        }
-
-        let upstream = &self.names[n];
-        tracing::debug!(%upstream, %error, "an upstream failed");
-
-        let name = match question {
-            _ if is_unreachable(error) => None,
-            Some(question) => QueryName::read(&question.raw),
-            // All probes count as one domain.
-            None => Some(QueryName::ROOT),
+    /// Runs one exchange, outside the retry policy and the statistics if `signals` has no driver.
+    ///
+    /// Rare paths are boxed to keep the future small, because allocations of a kilobyte or more are much slower.
+    pub async fn exchange(
+        &self,
+        n: usize,
+        question: &Question,
+        signals: Arc<Signals>,
+    ) -> Result<Kept, ServerError> {
+        let result = match &self.protocols[n] {
+            Protocol::Plain(plain) => {
+                plain.exchange(question, &self.ambient.random, &signals).await
+            }
+            Protocol::Secure(line) => {
+                Box::pin(line.exchange(question, &signals)).await.map_err(ExchangeError::from)
+            }
         };
-        let refusal = match error {
-            ExchangeError::Refusal(rcode) => Some(*rcode),
-            _ => None,
-        };
-        let attempt = FailedAttempt { name: name.as_ref(), refusal, why: error.to_string() };
+        let kept = result.map_err(|cause| ServerError {
+            has_question: !matches!(cause, ExchangeError::Refusal(_)),
+            cause,
+        })?;
 
-        let is_news = lock(&self.pool).attempt_failed(n, attempt, (self.ambient.now)());
-        if is_news && refusal.is_none() {
-            tracing::warn!("the upstream {upstream} does not respond: {error}");
+        // CD asks for the unchecked records, so a verdict must not keep them from coming from another upstream.
+        let is_verdict = || !question.checking_disabled && kept.verdict().is_some();
+        // A block counts with any response code, or the next upstream would resolve the name.
+        if kept.is_answer() || is_verdict() || kept.block().is_some() {
+            return Ok(kept);
+        }
+        Err(ServerError { cause: ExchangeError::Refusal(kept.rcode), has_question: true })
+    }
+}
+
+impl Protocol {
+    fn cause_of_silence(&self) -> ExchangeError {
+        match self {
+            Protocol::Plain(_) => ExchangeError::Timeout,
+            Protocol::Secure(line) => line.cause_of_silence().into(),
         }
     }
 }
 
-/// Whether the query has not reached the upstream, so that any other name would have failed too.
-fn is_unreachable(error: &ExchangeError) -> bool {
-    matches!(error, ExchangeError::Io(_) | ExchangeError::Secure(Trouble::Connect(_)))
-}
-
-/// The error of a delegated server, as a clause whose subject is "it".
-fn delegated_error(error: &ExchangeError) -> String {
-    match error {
-        ExchangeError::Fault(Fault::Referral) => {
-            "its referral leads in a circle, or away from the name".to_owned()
-        }
-        ExchangeError::Fault(Fault::BesideTheQuestion) => "it answers for other names".to_owned(),
-        _ => error.to_string(),
-    }
-}
-
-/// A running attempt.
-struct Running {
+/// An exchange that waits for its server.
+struct Exchange<F> {
     n: usize,
-    since: Tick,
-    /// Whether it was recorded as unanswered after [`FORWARD_ATTEMPT`].
-    is_late: bool,
+    signals: Arc<Signals>,
+    future: Pin<Box<F>>,
 }
 
-impl Running {
-    fn age(&self, now: Tick) -> Duration {
-        now.since(self.since)
-    }
+enum Event<T> {
+    /// The server has responded, but the exchange continues, as after a truncated response.
+    Response,
+    End(T),
 }
 
-/// Waits for the first of some attempts, and takes it out. They are few, so that all can be polled.
-async fn first_done<T>(attempts: &mut Vec<Pin<Box<impl Future<Output = T>>>>) -> T {
+/// Waits for the next event of some exchanges, and returns it with the server. They are few, so that all can be polled.
+async fn next_event<F: Future>(exchanges: &mut Vec<Exchange<F>>) -> (usize, Event<F::Output>) {
     poll_fn(|context| {
-        for n in 0..attempts.len() {
-            if let Poll::Ready(done) = attempts[n].as_mut().poll(context) {
-                drop(attempts.swap_remove(n));
-                return Poll::Ready(done);
+        // The order stays, so that the preferred server wins a tie.
+        for index in 0..exchanges.len() {
+            let Exchange { n, signals, future } = &mut exchanges[index];
+            if let Poll::Ready(output) = future.as_mut().poll(context) {
+                return Poll::Ready((exchanges.remove(index).n, Event::End(output)));
+            }
+            if signals.take_response() {
+                return Poll::Ready((*n, Event::Response));
             }
         }
         Poll::Pending
     })
     .await
-}
-
-/// Makes one attempt, and returns its result and duration. Rare paths are boxed to keep the future small, because
-/// allocations of a kilobyte or more are much slower.
-pub(super) async fn attempt(
-    n: usize,
-    protocol: Protocol,
-    question: Question,
-    ambient: Ambient,
-    time_limit: Duration,
-) -> (usize, Result<Kept, ExchangeError>, Duration) {
-    let started = ambient.tick();
-    let result = match protocol {
-        // The caller has a deadline that comes first.
-        Protocol::Plain(plain) if time_limit >= FORWARD_DEADLINE => {
-            plain.ask(&question, &ambient.random).await
-        }
-        Protocol::Plain(plain) => {
-            timeout(time_limit, Box::pin(plain.ask(&question, &ambient.random)))
-                .await
-                .unwrap_or(Err(ExchangeError::Timeout))
-        }
-        Protocol::Secure(line) => {
-            Box::pin(line.ask(&question, time_limit)).await.map_err(ExchangeError::from)
-        }
-    };
-    let elapsed = ambient.tick().since(started);
-    // CD asks for the unchecked records, so a verdict must not keep them from coming from another upstream.
-    let is_verdict = |kept: &Kept| !question.checking_disabled && kept.verdict().is_some();
-    let result = match result {
-        // A block counts with any response code, or the next upstream would resolve the name.
-        Ok(kept) if !kept.is_answer() && !is_verdict(&kept) && kept.block().is_none() => {
-            Err(ExchangeError::Refusal(kept.rcode))
-        }
-        result => result,
-    };
-    (n, result, elapsed)
 }

@@ -206,7 +206,7 @@ class Hierarchy:
         query = dns.message.make_query(name, rtype, use_edns=0, want_dnssec=signatures)
         query.flags = dns.flags.from_text(flags)
         with self.home.network():
-            return Response(dns.query.udp_with_fallback(query, server, 10)[0])
+            return Response(dns.query.udp_with_fallback(query, server, 11)[0])
 
 
 class Response:

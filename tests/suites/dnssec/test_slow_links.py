@@ -89,7 +89,7 @@ class RoundTrips(lab.Test):
         self.assertEqual(set(relay.rounds), {("a.b.wild.unsigned.org.", "A"), ("unsigned.org.", "DS")})
 
     def test_timeout_of_the_client_is_not_cached(self):
-        relay = SlowRelay("127.0.0.22", 2.2).use()
+        relay = SlowRelay("127.0.0.22", 5.2).use()
         self.assertEqual(internet.ask(NAME).rcode, "SERVFAIL")
         relay.wait_for_keys()
 
@@ -98,7 +98,7 @@ class RoundTrips(lab.Test):
         self.assertEqual(max(relay.rounds.values()), 2)
 
     def test_forgery_is_refused_in_the_background_too(self):
-        relay = SlowRelay("127.0.0.23", 2.2, forge).use()
+        relay = SlowRelay("127.0.0.23", 5.2, forge).use()
         self.assertEqual(internet.ask(NAME).rcode, "SERVFAIL")
         relay.wait_for_keys()
 

@@ -145,7 +145,7 @@ def shell(machine, script):
     machine.execute("sh", "-ec", script)
 
 
-def ask(machine, name, rtype="A", server=DJDNS, timeout=5):
+def ask(machine, name, rtype="A", server=DJDNS, timeout=11):
     """The response, or None after the timeout."""
     query = dns.message.make_query(name, rtype, use_edns=0)
     query.flags |= dns.flags.AD

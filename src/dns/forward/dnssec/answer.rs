@@ -21,7 +21,7 @@ use crate::{
     dns::{
         Rcode,
         forward::{
-            CLIENT_TIMEOUT, FLIGHT_TIMEOUT,
+            CLIENT_TIMEOUT,
             cache::{Key, Rejection},
             flights::NoAnswer,
             network::Network,
@@ -30,7 +30,7 @@ use crate::{
         },
         query_name::QueryName,
     },
-    limits::{DNSSEC_BACKGROUND_TIMEOUT, DNSSEC_CHAINS_AT_ONCE},
+    limits::{DNSSEC_BACKGROUND_TIMEOUT, DNSSEC_CHAINS_AT_ONCE, FORWARD_CHECK_TIMEOUT},
     page::record::RecordType,
     util::mutex::lock,
 };
@@ -83,8 +83,9 @@ impl Validator {
         match result {
             Ok(kept) if key.dnssec_ok || kept.referred_zone().is_some() => Ok(kept),
             Ok(kept) => Ok(without_proofs(kept, qtype)),
+            // The validator itself remembers for a moment which keys are missing.
             Err(Invalid::Bogus(bogus)) if bogus.fault == Fault::Unanswered => {
-                Err(NoAnswer::Upstreams)
+                Err(NoAnswer::Unreachable)
             }
             Err(Invalid::Bogus(bogus)) => Err(NoAnswer::Bogus(Arc::new(Rejection {
                 error: bogus.extended_error(),
@@ -119,7 +120,8 @@ impl Validator {
             return Chain { links, verdict: Verdict::Ruled };
         }
 
-        let result = timeout(CLIENT_TIMEOUT, self.validated(route, name, RecordType::A)).await;
+        let result =
+            timeout(FORWARD_CHECK_TIMEOUT, self.validated(route, name, RecordType::A)).await;
         let verdict = match result {
             Ok(Ok(kept)) if kept.authentic => Verdict::Secure,
             Ok(Ok(_)) if self.anchor(route, name).is_none() => Verdict::Exempt,
@@ -131,7 +133,7 @@ impl Validator {
 
         if !matches!(verdict, Verdict::Private | Verdict::Unanswered) {
             let walk = self.zone_of(route, name, Goal::AnyName, Some(&mut links));
-            let _ = timeout(FLIGHT_TIMEOUT, walk).await;
+            let _ = timeout(FORWARD_CHECK_TIMEOUT, walk).await;
         }
         Chain { links, verdict }
     }
@@ -154,7 +156,7 @@ impl Validator {
         qtype: RecordType,
         rejected: &mut Rejected,
     ) -> Result<Kept, NoAnswer> {
-        let deadline = self.ticks.now() + FLIGHT_TIMEOUT;
+        let deadline = self.ticks.now() + route.query_lifetime();
         loop {
             let asking = route.ask(name, qtype, &rejected.servers);
             let (server, mut kept) = if rejected.servers.is_empty() {

@@ -1,15 +1,19 @@
 //! Where the queries of one validation go: to the upstreams, or to the servers of a zone below a page.
 
+use std::time::Duration;
+
 use super::budget::WorkBudget;
 use crate::{
     dns::{
         answer::CLASS_IN,
         forward::{
-            exchange::Question, flights::NoAnswer, network::Network, reply::Kept, servers::Servers,
+            exchange::Question, flights::NoAnswer, network::Network, policy::Purpose, reply::Kept,
+            servers::Servers,
         },
         query_name::QueryName,
         zone_resolver::{Budget, Zone},
     },
+    limits::{DELEGATED_QUERY_LIFETIME, QUERY_LIFETIME},
     page::record::RecordType,
 };
 
@@ -41,6 +45,11 @@ impl<'a> Route<'a> {
         self.delegated.is_none()
     }
 
+    /// How long one query may take.
+    pub fn query_lifetime(self) -> Duration {
+        if self.is_upstreams() { QUERY_LIFETIME } else { DELEGATED_QUERY_LIFETIME }
+    }
+
     /// Asks for records with their signatures. `skipped` has the indexes of servers that are not asked.
     pub async fn ask(self, name: &QueryName, qtype: RecordType, skipped: &[usize]) -> Response {
         let question = question(name, qtype);
@@ -50,7 +59,7 @@ impl<'a> Route<'a> {
 
         let mut order = servers.order();
         order.retain(|n| !skipped.contains(n));
-        Box::pin(servers.ask(&order, &question, Some(queries))).await
+        Box::pin(servers.ask(&order, &question, Purpose::Delegation(queries))).await
     }
 
     /// Whether the servers can answer for a name.

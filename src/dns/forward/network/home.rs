@@ -17,6 +17,7 @@ use crate::{
             exchange::Question,
             flights::NoAnswer,
             home::{HomeResolvers, HomeZones},
+            policy::Purpose,
             reply::Kept,
             servers::{Protocol, Servers},
         },
@@ -89,15 +90,18 @@ impl Home {
 impl Group {
     async fn ask(&self, question: &Question) -> Option<Kept> {
         let order = self.servers.order();
-        let response = timeout(HOME_TIMEOUT, self.servers.ask(&order, question, None)).await;
-        let kept = response.ok().and_then(Result::ok).map(|(_, kept)| kept);
+        let response =
+            timeout(HOME_TIMEOUT, self.servers.ask(&order, question, Purpose::Lookup)).await;
+        let response = response.unwrap_or(Err(NoAnswer::Timeout));
 
-        if kept.is_some() || self.has_refused() {
+        if matches!(response, Ok(_) | Err(NoAnswer::BareRefusal(_))) || self.has_refused() {
             self.failures.store(0, Ordering::Relaxed);
         } else {
             self.failures.fetch_add(1, Ordering::Relaxed);
         }
-        kept.filter(Kept::is_answer).map(|kept| Kept { authentic: false, ..kept })
+
+        let (_, kept) = response.ok()?;
+        kept.is_answer().then_some(Kept { authentic: false, ..kept })
     }
 
     fn has_refused(&self) -> bool {

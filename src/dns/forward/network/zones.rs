@@ -12,6 +12,7 @@ use crate::{
             cache::{Freshness, Hit, Key, Rejection},
             dnssec::{Delegated, Route, WorkBudget},
             flights::{FlightResult, Joined, NoAnswer},
+            policy::Purpose,
             servers::Servers,
         },
         query_name::QueryName,
@@ -122,7 +123,8 @@ impl Network {
                 Box::pin(validator.resolve_by(route, &key)).await
             }
             _ => {
-                let response = servers.ask(&servers.order(), &question(&key), Some(&queries)).await;
+                let purpose = Purpose::Delegation(&queries);
+                let response = servers.ask(&servers.order(), &question(&key), purpose).await;
                 response.map(|(_, kept)| kept)
             }
         };

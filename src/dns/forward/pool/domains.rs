@@ -3,72 +3,172 @@
 //! A healthy upstream stays silent about a domain whose own servers are gone, and a browser asks for three types at once. So
 //! failures add up to an outage only if they concern different domains, or if the upstream cannot be reached at all.
 
-use super::Pool;
+use super::{Pool, Server};
 use crate::{
-    dns::{Rcode, query_name::QueryName},
-    limits::{FORWARD_FAILURES_OUTAGE, OUTAGE_DOMAINS_MIN},
+    dns::{Rcode, Upstream, forward::exchange::Question, query_name::QueryName},
+    limits::{FORWARD_FAILURES_OUTAGE, LASTING_OUTAGE_AFTER, OUTAGE_DOMAINS_MIN},
+    time::Tick,
 };
 
-/// What has failed at one upstream since its last answer.
-#[derive(Clone, Debug, Default)]
-pub(super) struct FailedDomains {
-    /// At most [`OUTAGE_DOMAINS_MIN`], in wire form.
-    domains: Vec<Box<[u8]>>,
-    /// Whether a failure did not depend on the name.
-    is_unreachable: bool,
+/// How a query has failed at an upstream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::dns::forward) enum Failure {
+    Silence,
+    /// The query has not reached it, so any other name would have failed too.
+    Unreachable,
+    /// An error response with its code, or an invalid response.
+    Response(Option<Rcode>),
+    /// An error response that may be forged. It is shown to the user, but adds nothing to an outage.
+    BareRefusal(Rcode),
 }
 
-impl FailedDomains {
+/// The domains that have failed at one upstream.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Domains {
+    /// At most [`OUTAGE_DOMAINS_MIN`], in wire form.
+    known: Vec<Box<[u8]>>,
+    /// Whether a failure did not depend on the name.
+    has_all: bool,
+}
+
+impl Domains {
     fn add(&mut self, domain: &[u8]) {
-        if !self.show_outage() && !self.domains.iter().any(|known| **known == *domain) {
-            self.domains.push(domain.into());
+        if !self.show_outage() && !self.known.iter().any(|known| **known == *domain) {
+            self.known.push(domain.into());
         }
     }
 
     fn show_outage(&self) -> bool {
-        self.is_unreachable || self.domains.len() >= OUTAGE_DOMAINS_MIN
+        self.has_all || self.known.len() >= OUTAGE_DOMAINS_MIN
     }
-}
-
-/// A failed attempt at an upstream.
-pub(in crate::dns::forward) struct FailedAttempt<'a> {
-    /// The queried name, if the failure may depend on it.
-    pub name: Option<&'a QueryName>,
-    /// The code of an error response.
-    pub refusal: Option<Rcode>,
-    /// A clause whose subject is "it".
-    pub why: String,
 }
 
 impl Pool {
     /// Records a failure, as [`Pool::failed`] does. The count stays below [`FORWARD_FAILURES_OUTAGE`] while only a few domains fail.
-    pub(in crate::dns::forward) fn attempt_failed(
+    /// Without a question it is the failure of a probe.
+    pub(in crate::dns::forward) fn record_failure(
         &mut self,
         n: usize,
-        attempt: FailedAttempt<'_>,
-        now: u64,
+        failure: Failure,
+        question: Option<&Question>,
+        why: String,
+        now: Tick,
     ) -> bool {
-        let Some(state) = self.states.get_mut(n) else { return false };
+        let domain = match question {
+            Some(question) => self.domain(n, question, failure),
+            // All probes count as one domain.
+            None => Some(QueryName::ROOT.wire().into()),
+        };
+        let refusal = match failure {
+            Failure::Silence | Failure::Unreachable => None,
+            Failure::Response(rcode) => rcode,
+            Failure::BareRefusal(rcode) => Some(rcode),
+        };
 
         // Error responses have shown that the upstream is there, so they are no evidence of silence.
-        if self.servers[n].refusal.is_some() && attempt.refusal.is_none() {
-            state.failed = FailedDomains::default();
+        let state = &mut self.states[n];
+        if self.servers[n].refusal.is_some() && refusal.is_none() {
+            state.failed = Domains::default();
         }
-        match attempt.name {
-            // The upstream of a rule may serve only one domain.
-            Some(name) if state.is_only_for_rules => state.failed.add(name.wire()),
-            Some(name) => state.failed.add(name.suffix(name.labels().saturating_sub(2))),
-            None => state.failed.is_unreachable = true,
+        match (failure, domain) {
+            (Failure::Unreachable, _) => state.failed.has_all = true,
+            (Failure::BareRefusal(_), _) | (_, None) => {}
+            (_, Some(domain)) => state.failed.add(&domain),
         }
+        if let Failure::Response(_) = failure {
+            state.timed_out = Domains::default();
+        }
+        state.last_failure = Some(failure);
         let is_outage = state.failed.show_outage();
 
-        let is_news = self.failed(n, attempt.why, now);
+        let is_news = self.failed(n, why, now.0);
         let server = &mut self.servers[n];
-        server.refusal = attempt.refusal;
+        server.refusal = refusal;
         if !is_outage {
             server.failures = server.failures.min(FORWARD_FAILURES_OUTAGE - 1);
         }
         is_news
+    }
+
+    /// Records a lookup that has run its whole time, in which the upstream has sent nothing.
+    pub(in crate::dns::forward) fn record_timeout(&mut self, n: usize, question: &Question) {
+        if let Some(domain) = self.domain(n, question, Failure::Silence) {
+            self.states[n].timed_out.add(&domain);
+        }
+    }
+
+    /// Records a response that is neither an answer nor a failure of the upstream. It ends the upstream's silence.
+    pub(in crate::dns::forward) fn record_response(&mut self, n: usize, now: Tick) {
+        self.states[n].health.on_response(now);
+        self.states[n].timed_out = Domains::default();
+        if let Some(Failure::Silence | Failure::Unreachable) = self.states[n].last_failure {
+            self.clear_failures(n);
+        }
+    }
+
+    /// Records a bare refusal. Returns true if the upstream does nothing else: it has never answered, or not for three domains.
+    pub(in crate::dns::forward) fn refuses_all(&mut self, n: usize, question: &Question) -> bool {
+        if let Some(domain) = self.domain(n, question, Failure::Response(None)) {
+            self.states[n].refused.add(&domain);
+        }
+        self.servers[n].round_trip.is_none() || self.states[n].refused.show_outage()
+    }
+
+    pub(super) fn clear_failures(&mut self, n: usize) {
+        self.servers[n].failures = 0;
+        self.servers[n].refusal = None;
+
+        let state = &mut self.states[n];
+        state.last_failure = None;
+        state.failed = Domains::default();
+        state.refused = Domains::default();
+        state.timed_out = Domains::default();
+    }
+
+    /// The domain that a failure counts for. `None` if the upstream may merely drop queries of this type.
+    fn domain(&self, n: usize, question: &Question, failure: Failure) -> Option<Box<[u8]>> {
+        let state = &self.states[n];
+        if failure == Failure::Silence && state.health.may_drop(question.qtype()) {
+            return None;
+        }
+
+        // The upstream of a rule may serve only one domain.
+        let name = QueryName::read(&question.raw)?;
+        let label = if state.is_only_for_rules { 0 } else { name.labels().saturating_sub(2) };
+        Some(name.suffix(label).into())
+    }
+
+    /// Whether none of the candidates answers any more. Clients then get expired answers at once.
+    pub(in crate::dns::forward) fn are_silent(&self, candidates: &[Upstream]) -> bool {
+        let is_silent = |server: &Server| {
+            server.failures >= FORWARD_FAILURES_OUTAGE && server.refusal.is_none()
+        };
+        let mut servers =
+            self.servers.iter().filter(|server| candidates.contains(&server.upstream));
+        !candidates.is_empty() && servers.all(is_silent)
+    }
+
+    /// Whether the candidates have been gone for so long that clients should not wait for them.
+    pub(in crate::dns::forward) fn has_lasting_outage(
+        &self,
+        candidates: &[Upstream],
+        now: Tick,
+    ) -> bool {
+        let mut has_outage = false;
+        for (server, state) in self.servers.iter().zip(&self.states) {
+            if server.looped || !candidates.contains(&server.upstream) {
+                continue;
+            }
+
+            // A server without a route fails at once, so no client waits for it.
+            let is_gone = state.timed_out.show_outage()
+                && state.health.quiet_for(now) >= LASTING_OUTAGE_AFTER;
+            if !is_gone && state.last_failure != Some(Failure::Unreachable) {
+                return false;
+            }
+            has_outage |= is_gone;
+        }
+        has_outage
     }
 }
 
@@ -77,21 +177,18 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::{
-        dns::{Upstream, Upstreams},
-        page::name::Name,
-    };
+    use crate::{dns::Upstreams, page::name::Name};
 
     fn upstream() -> [Upstream; 1] {
         [Upstream::plain([192, 0, 2, 1].into())]
     }
 
-    /// Fails both attempts for three types of a name, and returns whether the upstream is silent then.
-    fn visit(pool: &mut Pool, name: Option<&str>, refusal: Option<Rcode>) -> bool {
-        let name = name.map(|name| QueryName::from(&Name::parse(name).unwrap()));
+    /// Fails three lookups of a name, and returns whether the upstream is silent then.
+    fn visit(pool: &mut Pool, name: &str, failure: Failure) -> bool {
+        let raw = [Name::parse(name).unwrap().wire(), &[0, 1, 0, 1]].concat().into();
+        let question = Question { raw, dnssec_ok: false, checking_disabled: false };
         for _ in 0..6 {
-            let attempt = FailedAttempt { name: name.as_ref(), refusal, why: String::new() };
-            pool.attempt_failed(0, attempt, 0);
+            pool.record_failure(0, failure, Some(&question), String::new(), Tick(0));
         }
         pool.are_silent(&upstream())
     }
@@ -100,28 +197,29 @@ mod tests {
     fn an_outage_needs_different_domains() {
         let mut pool = Pool::new(upstream());
         for name in ["www.dead.example", "cdn.dead.example", "dead.example", "gone.example"] {
-            assert!(!visit(&mut pool, Some(name), None), "{name}");
+            assert!(!visit(&mut pool, name, Failure::Silence), "{name}");
         }
-        assert!(visit(&mut pool, Some("third.example"), None));
+        assert!(visit(&mut pool, "third.example", Failure::Silence));
+        assert!(!pool.are_silent(&[]));
 
         pool.answered(0, Duration::from_millis(1));
-        assert!(!visit(&mut pool, Some("."), None));
+        assert!(!visit(&mut pool, ".", Failure::Silence));
     }
 
     #[test]
     fn an_unreachable_upstream_is_down_for_any_name() {
         let mut pool = Pool::new(upstream());
-        assert!(visit(&mut pool, None, None));
-        assert!(visit(&mut pool, Some("dead.example"), None));
+        assert!(visit(&mut pool, "dead.example", Failure::Unreachable));
+        assert!(visit(&mut pool, "dead.example", Failure::Silence));
     }
 
     #[test]
     fn error_responses_are_no_evidence_of_silence() {
         let mut pool = Pool::new(upstream());
         for name in ["a.example", "b.example", "c.example"] {
-            assert!(!visit(&mut pool, Some(name), Some(Rcode::SERVFAIL)));
+            assert!(!visit(&mut pool, name, Failure::Response(Some(Rcode::SERVFAIL))));
         }
-        assert!(!visit(&mut pool, Some("dead.example"), None));
+        assert!(!visit(&mut pool, "dead.example", Failure::Silence));
     }
 
     #[test]
@@ -131,6 +229,9 @@ mod tests {
         pool.configure(&Upstreams::new(Vec::new(), vec![rule]));
 
         let names = ["a.corp.example", "b.corp.example", "c.corp.example"];
-        assert_eq!(names.map(|name| visit(&mut pool, Some(name), None)), [false, false, true]);
+        assert_eq!(
+            names.map(|name| visit(&mut pool, name, Failure::Silence)),
+            [false, false, true]
+        );
     }
 }

@@ -25,9 +25,8 @@ use crate::{
         answer::CLASS_IN,
         forward::{
             Ambient,
-            exchange::{LetterCase, Plain, Question},
+            exchange::{ExchangeError, LetterCase, Plain, Question},
             reply::{Kept, Record},
-            servers::{Protocol, attempt},
         },
         upstream::{Transport, is_no_server},
     },
@@ -203,8 +202,12 @@ async fn look_up(
     question: Question,
     ambient: Ambient,
 ) -> Event {
-    let protocol = Protocol::Plain(resolver);
-    let (_, response, _) = attempt(0, protocol, question, ambient, FORWARD_ATTEMPT).await;
+    let asking = Box::pin(resolver.ask(&question, &ambient.random));
+    let response = match timeout(BOOTSTRAP_LOOKUP_TIMEOUT, asking).await {
+        Ok(Ok(kept)) if !kept.is_answer() => Err(ExchangeError::Refusal(kept.rcode)),
+        Ok(response) => response,
+        Err(_) => Err(ExchangeError::Timeout),
+    };
 
     let resolver = Upstream { address, transport: Transport::Plain };
     Event::LookedUp(match response.as_ref().map(addresses) {

@@ -188,9 +188,9 @@ fn frame(waiting: &mut Waiting, jobs: impl Iterator<Item = Job>, activity: &Acti
     waiting.forget(oneshot::Sender::is_closed);
     let mut framed = Vec::new();
     for job in jobs.filter(|job| !job.answered.is_closed()) {
-        match waiting.ask(&job.question, job.answered, activity.random) {
-            Ok(bytes) => framed.extend(bytes),
-            Err(who) => drop(who.send(Err(Trouble::Busy))),
+        // The connection admits no more queries than fit. One that was dropped here would be repeated on another connection.
+        if let Ok(bytes) = waiting.ask(&job.question, job.answered, activity.random) {
+            framed.extend(bytes);
         }
     }
     framed

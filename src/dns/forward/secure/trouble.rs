@@ -21,6 +21,8 @@ pub enum Trouble {
     Unasked,
     #[error("its response is invalid: {0}")]
     Fault(Fault),
+    /// It no longer occurs: a query waits for a free stream.
+    #[doc(hidden)]
     #[error("too many queries are waiting for it")]
     Busy,
     #[error("it responds with HTTP status {0} instead of 200. Check the path of its URL")]

@@ -1,0 +1,481 @@
+//! Exchanges with one server over UDP, and over TCP if necessary.
+//!
+//! A response is accepted only if it comes from the server's address to the port of this query, and repeats the id and the question
+//! in the same random letter case (0x20). An attacker has to guess all of these. A resend keeps them, so it adds no second target.
+//! Other responses are ignored. After [`FORWARD_MISMATCHES_MAX`] of them, TCP replaces UDP.
+//!
+//! Old routers drop queries with EDNS, or write the question back in lower case and have no TCP. Each is asked once more
+//! in a plain way, which is remembered. Some small resolvers know their names only in lower case: see [`LetterCase`].
+
+use std::{
+    future::pending,
+    io,
+    net::{IpAddr, SocketAddr},
+    sync::atomic::{AtomicBool, AtomicU32, Ordering},
+    time::Duration,
+};
+
+use futures_util::future::BoxFuture;
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    sync::Semaphore,
+    time::timeout,
+};
+
+use super::{
+    ExchangeError, FLAGS, HEADER, Question, RD, bare_refusal, read, read_from_stream,
+    with_small_size, without_edns,
+};
+use crate::{
+    dns::{
+        Rcode,
+        forward::{
+            bailiwick::Bailiwick,
+            policy::Transmit,
+            ports::{DATAGRAM_BYTES, Port, Ports},
+            reply::{self, Asked, Fault, Kept, Response},
+            signals::Signals,
+        },
+        special,
+    },
+    limits::FORWARD_MISMATCHES_MAX,
+    os::{sockets, udp},
+    page::name::Name,
+    time::Clock,
+};
+
+/// How long TCP may take, after a server has changed the letter case or sent an invalid response over UDP.
+const TCP_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a denied name waits for the response to its query in lower case.
+const LOWER_CASE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Dropped queries after which a server is asked without EDNS alone (choice: one may have been lost on the way).
+const DROPPED_MAX: u32 = 3;
+/// Response codes of servers that do not support EDNS or its version.
+const NO_EDNS: [Rcode; 3] = [Rcode::FORMERR, Rcode::NOTIMP, Rcode::BADVERS];
+
+/// Returns unpredictable bits.
+type Draw<'a> = &'a (dyn Fn() -> [u64; 5] + Send + Sync);
+
+/// The letter case of queries to a server. Resolvers in VPNs, container engines and routers may compare names
+/// exactly, and then deny or forward a name in random case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::dns::forward) enum LetterCase {
+    /// Always lower case.
+    Lower,
+    /// Random case. Every denied name is asked again in lower case.
+    RandomThenLower,
+    /// Random case. A name is asked again in lower case if it is denied without a zone's SOA.
+    Random,
+}
+
+impl LetterCase {
+    /// Chooses for an upstream. Random case guards against forged responses from the internet, which cannot come
+    /// from a private address. An upstream of a rule is likely to have names of its own.
+    pub(in crate::dns::forward) fn for_server(address: IpAddr, is_from_rule: bool) -> LetterCase {
+        if special::is_private(address) {
+            return LetterCase::Lower;
+        }
+        if !is_from_rule {
+            return LetterCase::Random;
+        }
+        if address.to_canonical().is_loopback() {
+            return LetterCase::Lower;
+        }
+        LetterCase::RandomThenLower
+    }
+
+    /// Whether this response to a query in random case may be caused by that case.
+    fn may_have_caused(self, kept: &Kept) -> bool {
+        let is_denial =
+            [Rcode::NOERROR, Rcode::NXDOMAIN].contains(&kept.rcode) && kept.answer.is_empty();
+        match self {
+            LetterCase::Lower => false,
+            LetterCase::RandomThenLower => is_denial || kept.rcode == Rcode::REFUSED,
+            LetterCase::Random => is_denial && kept.authority_records().is_empty(),
+        }
+    }
+}
+
+/// An upstream for plain DNS over UDP and TCP.
+#[derive(Debug)]
+pub struct Plain {
+    server: SocketAddr,
+    /// Whether the server rejects queries with EDNS. Remembering this saves the second query.
+    rejects_edns: AtomicBool,
+    /// Whether it has answered a query with EDNS.
+    knows_edns: AtomicBool,
+    /// Queries with EDNS that it left unanswered, while it answered the same without.
+    dropped: AtomicU32,
+    /// Whether it changes the letter case and has no TCP.
+    changes_case: AtomicBool,
+    /// Set for a delegated server.
+    pub(in crate::dns::forward) bailiwick: Option<Bailiwick>,
+    case: LetterCase,
+    ports: Ports,
+    /// Permits for queries that have a socket.
+    sockets: Semaphore,
+}
+
+/// A question, and the form in which it is sent.
+#[derive(Clone, Copy)]
+struct Request<'a> {
+    question: &'a Question,
+    draw: Draw<'a>,
+    signals: &'a Signals,
+    is_lower: bool,
+    has_edns: bool,
+}
+
+/// What has been sent from one port.
+#[derive(Default)]
+struct Sends {
+    has_resent: bool,
+    has_omitted_edns: bool,
+    /// Sends that offered only 512 bytes, and may still cause a truncated response.
+    small: u32,
+    is_truncated: bool,
+    /// Whether only TCP can bring the answer.
+    needs_tcp: bool,
+    /// Datagrams that did not match the query.
+    mismatches: usize,
+}
+
+/// A datagram that ends the wait for the server.
+enum Datagram {
+    Answer(Kept),
+    Truncated,
+    /// It matches the query, but has no usable records.
+    Invalid(Fault),
+    /// Too many datagrams do not match, so an attacker is guessing.
+    Forged,
+}
+
+impl Plain {
+    /// Creates an upstream with unknown EDNS support.
+    pub fn new(server: SocketAddr) -> Plain {
+        Plain {
+            server,
+            rejects_edns: AtomicBool::new(false),
+            knows_edns: AtomicBool::new(false),
+            dropped: AtomicU32::new(0),
+            changes_case: AtomicBool::new(false),
+            bailiwick: None,
+            case: LetterCase::Random,
+            ports: Ports::default(),
+            sockets: Semaphore::new(Semaphore::MAX_PERMITS),
+        }
+    }
+
+    /// Creates an upstream that may get several questions from one port. The clock has milliseconds.
+    pub(in crate::dns::forward) fn upstream(
+        server: SocketAddr,
+        case: LetterCase,
+        clock: Clock,
+    ) -> Plain {
+        Plain { case, ports: Ports::new(clock), ..Plain::new(server) }
+    }
+
+    /// Lets further queries wait while so many have a socket.
+    pub(in crate::dns::forward) fn with_sockets_max(self, count: usize) -> Plain {
+        Plain { sockets: Semaphore::new(count), ..self }
+    }
+
+    /// Creates a server that is asked without RD, so that one that leads back here cannot make a loop.
+    pub(in crate::dns::forward) fn authoritative(server: SocketAddr, zone: Name) -> Plain {
+        let case = LetterCase::for_server(server.ip(), false);
+        Plain { bailiwick: Some(Bailiwick::new(zone)), case, ..Plain::new(server) }
+    }
+
+    /// Asks over UDP first, and again each second until a response comes. `draw` must return unpredictable bits.
+    ///
+    /// A server that rejects EDNS is asked again without it (RFC 6891 section 7), and then without DO and AD.
+    ///
+    /// # Errors
+    /// [`ExchangeError`].
+    pub async fn ask(&self, question: &Question, draw: Draw<'_>) -> Result<Kept, ExchangeError> {
+        self.exchange(question, draw, &Signals::without_driver()).await
+    }
+
+    /// Asks, and resends when `signals` says so. [`ExchangeError::Refusal`] is a datagram without a question. Any other error response
+    /// is returned like an answer.
+    pub(in crate::dns::forward) async fn exchange(
+        &self,
+        question: &Question,
+        draw: Draw<'_>,
+        signals: &Signals,
+    ) -> Result<Kept, ExchangeError> {
+        let is_lower = self.case == LetterCase::Lower || self.changes_case.load(Ordering::Relaxed);
+        let request = Request { question, draw, signals, is_lower, has_edns: !self.lacks_edns() };
+        let kept = self.ask_with_fallbacks(request).await?;
+        if is_lower || !self.case.may_have_caused(&kept) {
+            return Ok(kept);
+        }
+
+        // The outcome is not remembered: one domain could then turn off random case for all names.
+        let request = Request { is_lower: true, has_edns: !self.lacks_edns(), ..request };
+        match Box::pin(timeout(LOWER_CASE_TIMEOUT, self.ask_with_fallbacks(request))).await {
+            Ok(Ok(again)) if again.is_answer() => Ok(again),
+            _ => Ok(kept),
+        }
+    }
+
+    fn lacks_edns(&self) -> bool {
+        // A gap in the link can look like dropped queries, so any answer to EDNS overrules them.
+        let drops_edns = !self.knows_edns.load(Ordering::Relaxed)
+            && self.dropped.load(Ordering::Relaxed) >= DROPPED_MAX;
+        drops_edns || self.rejects_edns.load(Ordering::Relaxed)
+    }
+
+    /// Asks again in another form if the server changes the letter case, or rejects EDNS.
+    async fn ask_with_fallbacks(&self, mut request: Request<'_>) -> Result<Kept, ExchangeError> {
+        let had_edns = request.has_edns;
+        loop {
+            let mut result = self.ask_over_udp(request).await;
+            if let Err(ExchangeError::Fault(Fault::OtherCase)) = result {
+                result = Box::pin(self.ask_after_other_case(request)).await;
+            }
+
+            let rcode = match &result {
+                Ok(kept) => kept.rcode,
+                Err(ExchangeError::Refusal(rcode)) => *rcode,
+                Err(_) => return result,
+            };
+            if request.has_edns && NO_EDNS.contains(&rcode) {
+                request.has_edns = false;
+                continue;
+            }
+
+            if had_edns && !request.has_edns && result.as_ref().is_ok_and(Kept::is_answer) {
+                self.rejects_edns.store(true, Ordering::Relaxed);
+            }
+            return result;
+        }
+    }
+
+    /// A response in another letter case may be forged. TCP does not rely on the case, and lower case is the last resort.
+    async fn ask_after_other_case(&self, request: Request<'_>) -> Result<Kept, ExchangeError> {
+        if request.is_lower {
+            return self.ask_over_tcp(request).await;
+        }
+        if let Ok(Ok(kept)) = timeout(TCP_TIMEOUT, self.ask_over_tcp(request)).await {
+            return Ok(kept);
+        }
+
+        let kept = self.ask_over_udp(Request { is_lower: true, ..request }).await?;
+        self.changes_case.store(true, Ordering::Relaxed);
+        Ok(kept)
+    }
+
+    /// Sends the query from one port until its response comes. TCP runs beside that, because a network may block it.
+    async fn ask_over_udp(&self, request: Request<'_>) -> Result<Kept, ExchangeError> {
+        let (message, asked) = self.message(request);
+        let _permit = self.sockets.acquire().await;
+        let mut port = self.ports.open(self.server).await?;
+        port.socket.send(&message).await?;
+
+        let mut sends = Sends::default();
+        let mut tcp: Option<BoxFuture<'_, Result<Kept, ExchangeError>>> = None;
+        loop {
+            let datagram = tokio::select! {
+                biased;
+                datagram = self.receive(&mut port, &asked, &mut sends.mismatches) => datagram?,
+                result = finish(&mut tcp) => match result {
+                    // The full size may still do.
+                    Err(_) if !sends.needs_tcp => continue,
+                    result => return result,
+                },
+                transmit = request.signals.next_resend() => {
+                    self.resend(&port, &message, request, transmit, &mut sends)?;
+                    continue;
+                }
+            };
+
+            let has_edns = request.has_edns
+                && (!sends.has_omitted_edns || reply::has_opt(&port.buffer, &asked));
+            match datagram {
+                Datagram::Answer(kept) => {
+                    if has_edns && !NO_EDNS.contains(&kept.rcode) {
+                        self.knows_edns.store(true, Ordering::Relaxed);
+                    } else if sends.has_omitted_edns && kept.is_answer() {
+                        self.dropped.fetch_add(1, Ordering::Relaxed);
+                    }
+
+                    // The responses to other sends would reach the port's next query.
+                    if !sends.has_resent {
+                        self.ports.give_back(port);
+                    }
+                    return Ok(kept);
+                }
+                Datagram::Truncated => {
+                    request.signals.report_response();
+                    sends.is_truncated = true;
+                    sends.needs_tcp |= sends.small == 0;
+                    sends.small = sends.small.saturating_sub(1);
+                    tcp.get_or_insert_with(|| {
+                        Box::pin(self.ask_over_tcp(Request { has_edns, ..request }))
+                    });
+                }
+                Datagram::Invalid(fault) => {
+                    sends.needs_tcp = true;
+                    tcp.get_or_insert_with(|| Box::pin(self.ask_after_fault(request, fault)));
+                }
+                Datagram::Forged => {
+                    sends.needs_tcp = true;
+                    tcp.get_or_insert_with(|| Box::pin(self.ask_over_tcp(request)));
+                }
+            }
+        }
+    }
+
+    fn resend(
+        &self,
+        port: &Port,
+        message: &[u8],
+        request: Request<'_>,
+        transmit: Transmit,
+        sends: &mut Sends,
+    ) -> io::Result<()> {
+        if sends.needs_tcp {
+            return Ok(());
+        }
+        sends.has_resent = true;
+
+        let send = |message: &[u8]| match port.socket.try_send(message) {
+            // That is the response to an earlier send. Other errors count as a loss, as when the route is gone for a moment.
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
+            _ => Ok(()),
+        };
+        if !request.has_edns || sends.is_truncated {
+            return send(message);
+        }
+        if transmit.is_small {
+            sends.small += 1;
+            return send(&with_small_size(message));
+        }
+        if !transmit.may_omit_edns || self.knows_edns.load(Ordering::Relaxed) {
+            return send(message);
+        }
+
+        // After a gap in the link, the response with signatures then comes first. A delegated server gets no extra datagram.
+        if self.bailiwick.is_none() {
+            send(message)?;
+        }
+        sends.has_omitted_edns = true;
+        send(&without_edns(message))
+    }
+
+    /// Waits for a datagram that matches the query. After [`Datagram::Forged`] it waits for ever.
+    async fn receive(
+        &self,
+        port: &mut Port,
+        asked: &Asked,
+        mismatches: &mut usize,
+    ) -> Result<Datagram, ExchangeError> {
+        if *mismatches >= FORWARD_MISMATCHES_MAX {
+            return pending().await;
+        }
+
+        let Port { socket, buffer, .. } = port;
+        while *mismatches < FORWARD_MISMATCHES_MAX {
+            buffer.clear();
+            let len = match socket.recv_buf(buffer).await {
+                Err(error) if udp::is_too_long(&error) => DATAGRAM_BYTES,
+                len => len?,
+            };
+            if len >= DATAGRAM_BYTES {
+                // Its id may be wrong, so it counts towards the limit.
+                *mismatches += 1;
+                return Ok(Datagram::Truncated);
+            }
+
+            if let Some(rcode) = bare_refusal(buffer, asked) {
+                return Err(ExchangeError::Refusal(rcode));
+            }
+            match read(buffer, asked, self.bailiwick.as_ref()) {
+                Ok(Response::Whole(kept)) => return Ok(Datagram::Answer(kept)),
+                Ok(Response::Truncated) => return Ok(Datagram::Truncated),
+                Err(fault @ (Fault::OtherCase | Fault::Referral)) => return Err(fault.into()),
+                Err(fault @ Fault::BesideTheQuestion) if self.bailiwick.is_some() => {
+                    return Err(fault.into());
+                }
+                Err(fault @ (Fault::BesideTheQuestion | Fault::Malformed)) if len >= HEADER => {
+                    return Ok(Datagram::Invalid(fault));
+                }
+                // The genuine response may still arrive.
+                Err(_) => *mismatches += 1,
+            }
+        }
+        Ok(Datagram::Forged)
+    }
+
+    /// A middlebox may have damaged the datagram. If TCP brings nothing better, the fault is the server's response.
+    async fn ask_after_fault(
+        &self,
+        request: Request<'_>,
+        fault: Fault,
+    ) -> Result<Kept, ExchangeError> {
+        match timeout(TCP_TIMEOUT, self.ask_over_tcp(request)).await {
+            Ok(Ok(kept)) => Ok(kept),
+            _ => Err(fault.into()),
+        }
+    }
+
+    async fn ask_over_tcp(&self, request: Request<'_>) -> Result<Kept, ExchangeError> {
+        let (message, asked) = self.message(request);
+        let mut stream = sockets::connect(self.server).await?;
+        let framed = [&(message.len() as u16).to_be_bytes()[..], &message].concat();
+        stream.write_all(&framed).await?;
+
+        let len = stream.read_u16().await?;
+        let mut response = vec![0; usize::from(len)];
+        stream.read_exact(&mut response).await?;
+
+        Ok(read_from_stream(&mut response, &asked, self.bailiwick.as_ref())?)
+    }
+
+    /// Builds the message with a new id, and what its response has to match.
+    fn message(&self, request: Request<'_>) -> (Vec<u8>, Asked) {
+        let mut random = (request.draw)();
+        if request.is_lower {
+            random[1..].fill(0);
+        }
+
+        let (mut message, asked) = request.question.ask(random);
+        if self.bailiwick.is_some() {
+            message[FLAGS] &= !RD;
+        }
+        if !request.has_edns {
+            message = without_edns(&message);
+        }
+        (message, asked)
+    }
+}
+
+/// Waits for a future and removes it. Without one it waits for ever.
+async fn finish<T>(slot: &mut Option<BoxFuture<'_, T>>) -> T {
+    let Some(future) = slot else { return pending().await };
+    let output = future.await;
+    *slot = None;
+    output
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn private_resolvers_are_asked_in_lower_case() {
+        let check = |address: &str, is_from_rule, expect| {
+            assert_eq!(
+                LetterCase::for_server(address.parse().unwrap(), is_from_rule),
+                expect,
+                "{address}"
+            );
+        };
+        check("100.100.100.100", false, LetterCase::Lower);
+        check("127.0.0.11", true, LetterCase::Lower);
+        check("127.0.0.11", false, LetterCase::Random);
+        check("192.0.2.53", true, LetterCase::RandomThenLower);
+        check("192.0.2.53", false, LetterCase::Random);
+    }
+}

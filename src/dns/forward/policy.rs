@@ -1,0 +1,542 @@
+//! The retry policy: when a query is sent, to which server, and when it has failed.
+//!
+//! One policy serves plain, TLS and HTTPS upstreams, and the servers of delegated zones. It has neither clock nor socket. The driver
+//! in `servers` calls [`Retry::poll`], does what that returns, and reports each response. These are the rules:
+//!
+//! 1. A query is sent again until a response comes, for [`QUERY_LIFETIME`]. Every send stays valid.
+//! 2. The first pause is twice the slowest recent answer, between 50 ms and 1 s. Pauses grow by half, up to 1 s.
+//! 3. A silent server still gets new queries, but only one resend for all of them in each pause.
+//! 4. A query that is unanswered for 1 s also goes to the next listed upstream. The first may be a filter, so it gets two sends in
+//!    that time, and one more beside each send to a spare. If the fastest server is preferred, the next one is asked after one pause.
+//! 5. A listed upstream that is down is skipped while a spare answers, and gets a copy of one query each second.
+//! 6. Silence is not reported before the lifetime ends. An error is: each server gets two tries, without a pause. After an error
+//!    response, the query does not wait long for a server that was silent before.
+//! 7. Every second send offers only 512 bytes, so that lost fragments lead to TCP.
+//! 8. If all encrypted connections are silent, another is opened, and the old ones are kept: see [`connections`].
+//!
+//! RFC 9520 section 3.1 allows three sends to one server. Delegated servers belong to strangers, and get no more. An upstream is the
+//! user's own choice, and three sends cannot both repair a loss within 50 ms and outlast a gap of several seconds.
+
+use std::{mem, time::Duration};
+
+use super::{
+    exchange::{ExchangeError, Question},
+    flights::NoAnswer,
+    pool::{Failure, Pool},
+    secure::Trouble,
+};
+use crate::{dns::zone_resolver::Budget, limits::*, time::Tick};
+
+pub(super) mod connections;
+mod health;
+#[cfg(test)]
+mod tests;
+
+pub(super) use health::Health;
+
+/// Tries of a server that responds with an error (choice: a resolver's SERVFAIL is often gone at the next query).
+const TRIES_MAX: u32 = 2;
+
+/// What a query is for.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose<'a> {
+    /// A lookup at upstreams.
+    Lookup,
+    /// A lookup at the servers of a delegated zone. Each send spends the budget.
+    Delegation(&'a Budget),
+    /// One send that shows whether an upstream responds within this time.
+    Probe(Duration),
+}
+
+/// How to send a query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Transmit {
+    /// The server's pause, from which follows how long an encrypted connection may be silent.
+    pub pause: Duration,
+    /// Whether a datagram offers only 512 bytes for the response.
+    pub is_small: bool,
+    /// Whether a server that has never responded to EDNS is asked without it.
+    pub may_omit_edns: bool,
+}
+
+impl Transmit {
+    pub fn first(pause: Duration) -> Transmit {
+        Transmit { pause, is_small: false, may_omit_edns: false }
+    }
+
+    /// The send that follows `sends` others, `age` after the first.
+    pub fn next(pause: Duration, sends: u32, age: Duration) -> Transmit {
+        let is_small = sends % 2 == 1;
+        Transmit { pause, is_small, may_omit_edns: !is_small && age >= EDNS_TIMEOUT }
+    }
+}
+
+/// The driver's next step. Servers are indexes into the [`Pool`].
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    /// Begin an exchange with this server.
+    Start(usize, Transmit),
+    /// Send the query of the open exchange again.
+    Resend(usize, Transmit),
+    /// This server is silent. Call [`Retry::record_silence`] with what the transport knows about the cause.
+    Overdue(usize),
+    /// Wait for a response, for at most this time.
+    Wait(Duration),
+    GiveUp(NoAnswer),
+}
+
+/// The state of one query.
+pub(super) struct Retry<'a> {
+    question: &'a Question,
+    purpose: Purpose<'a>,
+    /// In the order of preference.
+    targets: Vec<Target>,
+    deadline: Tick,
+    /// When the next server is asked as well.
+    handover_at: Tick,
+    /// The sends to all servers.
+    sends: usize,
+    /// What the query has failed with so far.
+    failure: Option<NoAnswer>,
+}
+
+/// A server that may be asked.
+struct Target {
+    server: usize,
+    sends: u32,
+    errors: u32,
+    exchange: Option<Exchange>,
+}
+
+/// The timers of an exchange that waits for its response.
+struct Exchange {
+    started_at: Tick,
+    sent_at: Tick,
+    sends: u32,
+    pause: Duration,
+    resend_at: Tick,
+    /// Whether the next resend is made even if the server is silent.
+    is_resend_owed: bool,
+    /// [`Tick::NEVER`] once it has passed.
+    overdue_at: Tick,
+    /// The server's count of responses at the start. While that stays, the server is silent about all queries.
+    responses: u64,
+    /// Whether the server had failed before the start.
+    was_failing: bool,
+}
+
+impl<'a> Retry<'a> {
+    pub fn new(
+        question: &'a Question,
+        purpose: Purpose<'a>,
+        order: &[usize],
+        now: Tick,
+    ) -> Retry<'a> {
+        let lifetime = match purpose {
+            Purpose::Lookup => QUERY_LIFETIME,
+            Purpose::Delegation(_) => DELEGATED_QUERY_LIFETIME,
+            Purpose::Probe(lifetime) => lifetime,
+        };
+        let target = |&server: &usize| Target { server, sends: 0, errors: 0, exchange: None };
+
+        Retry {
+            question,
+            purpose,
+            targets: order.iter().map(target).collect(),
+            deadline: now + lifetime,
+            handover_at: now,
+            sends: 0,
+            failure: None,
+        }
+    }
+
+    /// Returns the next step. Call it again after each step, and after each response.
+    pub fn poll(&mut self, pool: &mut Pool, now: Tick) -> Action {
+        if let Some(server) = self.take_overdue(pool, now) {
+            return Action::Overdue(server);
+        }
+        if now >= self.deadline {
+            return Action::GiveUp(self.expire(pool));
+        }
+        if let Some(action) = self.start_next(pool, now).or_else(|| self.resend(pool, now)) {
+            return action;
+        }
+
+        let mut wake_at = self.handover_at;
+        for exchange in self.targets.iter().filter_map(|target| target.exchange.as_ref()) {
+            wake_at = wake_at.min(exchange.resend_at).min(exchange.overdue_at);
+        }
+        let is_waiting = self.targets.iter().any(|target| self.is_awaited(target, pool));
+        if !is_waiting && self.handover_at == Tick::NEVER {
+            return Action::GiveUp(self.failure.take().unwrap_or(NoAnswer::Upstreams));
+        }
+        Action::Wait(wake_at.min(self.deadline).since(now))
+    }
+
+    /// Whether a response of this target is worth waiting for.
+    fn is_awaited(&self, target: &Target, pool: &Pool) -> bool {
+        let Some(exchange) = &target.exchange else { return false };
+
+        // Another server's response shows that the link works.
+        let has_response =
+            matches!(self.failure, Some(NoAnswer::Upstreams | NoAnswer::BareRefusal(_)));
+        let is_gone =
+            exchange.was_failing && exchange.overdue_at == Tick::NEVER && target.is_silent(pool);
+        !(has_response && is_gone)
+    }
+
+    /// Records the answer that ends the query.
+    pub fn on_answer(&mut self, pool: &mut Pool, server: usize, now: Tick) {
+        let Some(place) = self.place(server) else { return };
+        let Some(exchange) = self.targets[place].exchange.take() else { return };
+
+        // A datagram may answer any of the sends. The last one gives a lower bound, so that losses do not lengthen the pauses.
+        let took = now.since(exchange.started_at);
+        let delay = if pool.is_encrypted(server) { took } else { now.since(exchange.sent_at) };
+        pool.health_mut(server).on_answer(self.question.qtype(), now);
+        if pool.record_answer(server, took, delay) && !self.is_delegated() {
+            tracing::info!("the upstream {} responds again", pool.servers()[server].upstream);
+        }
+
+        for (other_place, other) in self.targets.iter().enumerate() {
+            let Some(exchange) = &other.exchange else { continue };
+            let age = now.since(exchange.started_at);
+            pool.outrun(other.server, age);
+
+            // A spare had to replace this upstream. That counts now, since its answer is not awaited any longer.
+            let is_replaced = pool.is_listed() && other_place < place && age >= SPARE_AFTER;
+            let is_recorded = exchange.overdue_at == Tick::NEVER;
+            if is_replaced && !is_recorded && other.is_silent(pool) {
+                self.record_silence(pool, other.server, &ExchangeError::Timeout, now);
+            }
+        }
+    }
+
+    /// Records the error that has ended an exchange.
+    pub fn on_error(&mut self, pool: &mut Pool, server: usize, error: &ServerError, now: Tick) {
+        let Some(place) = self.place(server) else { return };
+        let Some(exchange) = self.targets[place].exchange.take() else { return };
+        self.targets[place].errors += 1;
+        self.handover_at = now;
+
+        let upstream = &pool.servers()[server].upstream;
+        tracing::debug!(%upstream, error = %error.cause, "a query has failed");
+
+        let text = error.cause.to_string();
+        let failure = match &error.cause {
+            // A zone may have an address family that this machine lacks, which looks like a shortage.
+            cause if cause.is_own() && !self.is_delegated() => {
+                // Other tasks may release the missing resources.
+                self.handover_at = now + FORWARD_HEDGE_MIN;
+                NoAnswer::Machine(text)
+            }
+            // It has escaped the check of letter case. A forged one must not demote an upstream that works.
+            ExchangeError::Refusal(rcode) if !error.has_question && !self.is_delegated() => {
+                let failure = NoAnswer::BareRefusal(format!("{upstream}: {text}"));
+                pool.record_response(server, now);
+                if pool.refuses_all(server, self.question) {
+                    self.record(pool, server, Failure::BareRefusal(*rcode), &error.cause, now);
+                }
+                failure
+            }
+            ExchangeError::Io(_)
+            | ExchangeError::Secure(Trouble::Connect(_) | Trouble::Machine(_)) => {
+                self.record(pool, server, Failure::Unreachable, &error.cause, now);
+                // A handshake, or the search for the router, has taken all the time that it may.
+                if now >= exchange.started_at + FORWARD_ATTEMPT {
+                    self.record_timeout(pool, server);
+                }
+                NoAnswer::Unreachable
+            }
+            cause => {
+                let rcode = match cause {
+                    ExchangeError::Refusal(rcode) => Some(*rcode),
+                    _ => None,
+                };
+                pool.health_mut(server).on_response(now);
+                self.record(pool, server, Failure::Response(rcode), cause, now);
+                NoAnswer::Upstreams
+            }
+        };
+        self.fail_with(failure);
+    }
+
+    /// Records that a server has left the query unanswered.
+    pub fn record_silence(&self, pool: &mut Pool, server: usize, cause: &ExchangeError, now: Tick) {
+        // A lookup weighs as much as one that fails with errors.
+        for _ in 0..self.tries_max() {
+            self.record(pool, server, Failure::Silence, cause, now);
+        }
+    }
+
+    fn record(
+        &self,
+        pool: &mut Pool,
+        server: usize,
+        failure: Failure,
+        cause: &ExchangeError,
+        now: Tick,
+    ) {
+        if self.is_delegated() {
+            pool.failed(server, cause.describe_delegated(), now.0);
+            return;
+        }
+
+        // All probes have made-up names, or repeat a query that another upstream answers.
+        let question = Some(self.question).filter(|_| matches!(self.purpose, Purpose::Lookup));
+        let is_news = pool.record_failure(server, failure, question, cause.to_string(), now);
+        let server = &pool.servers()[server];
+        if is_news && server.refusal.is_none() {
+            tracing::warn!("the upstream {} does not respond: {cause}", server.upstream);
+        }
+    }
+
+    /// A server whose exchange has just become overdue, and that has sent nothing else meanwhile.
+    fn take_overdue(&mut self, pool: &Pool, now: Tick) -> Option<usize> {
+        let is_delegated = self.is_delegated();
+        for target in &mut self.targets {
+            let Some(exchange) = &mut target.exchange else { continue };
+            if now < exchange.overdue_at {
+                continue;
+            }
+
+            exchange.overdue_at = Tick::NEVER;
+            if is_delegated || target.is_silent(pool) {
+                return Some(target.server);
+            }
+        }
+        None
+    }
+
+    fn expire(&mut self, pool: &mut Pool) -> NoAnswer {
+        for target in &self.targets {
+            if target.is_silent(pool) {
+                self.record_timeout(pool, target.server);
+            }
+        }
+
+        self.fail_with(NoAnswer::Timeout);
+        self.failure.take().unwrap_or(NoAnswer::Timeout)
+    }
+
+    fn record_timeout(&self, pool: &mut Pool, server: usize) {
+        if matches!(self.purpose, Purpose::Lookup) {
+            pool.record_timeout(server, self.question);
+        }
+    }
+
+    /// Begins the exchange with the next server, if that is due.
+    fn start_next(&mut self, pool: &mut Pool, now: Tick) -> Option<Action> {
+        if now < self.handover_at {
+            return None;
+        }
+        self.handover_at = Tick::NEVER;
+
+        let place = self.next_place(pool)?;
+        if !self.spend_send() {
+            return None;
+        }
+
+        let server = self.targets[place].server;
+        let server_pause = pool.health(server).pause();
+        let may_be_filter = pool.is_listed() && place == 0 && self.targets.len() > 1;
+        let pause = if may_be_filter { server_pause.min(SPARE_AFTER / 2) } else { server_pause };
+        let exchange = Exchange {
+            started_at: now,
+            sent_at: now,
+            sends: 1,
+            pause,
+            resend_at: now + pause,
+            is_resend_owed: may_be_filter,
+            overdue_at: self.deadline.min(now + pool.overdue_after(server)),
+            responses: pool.health(server).responses(),
+            was_failing: pool.servers()[server].failures > 0,
+        };
+        self.targets[place].exchange = Some(exchange);
+        self.targets[place].sends += 1;
+        pool.health_mut(server).on_send(now);
+        self.keep_filter_ahead(pool, place, now);
+
+        if self.next_place(pool).is_some() {
+            self.handover_at = now + self.handover(pool);
+        }
+        Some(Action::Start(server, Transmit::first(server_pause)))
+    }
+
+    /// The target that is asked next. A listed upstream has all of its tries before a spare gets one.
+    fn next_place(&self, pool: &Pool) -> Option<usize> {
+        let mut places = (0..self.targets.len()).filter(|place| {
+            let target = &self.targets[*place];
+            target.exchange.is_none()
+                && target.errors < self.tries_max()
+                && target.sends < self.sends_max()
+        });
+
+        match pool.is_listed() {
+            true => places.next(),
+            false => places.min_by_key(|place| self.targets[*place].errors),
+        }
+    }
+
+    /// The time after which the next server is asked as well.
+    fn handover(&self, pool: &Pool) -> Duration {
+        if pool.is_listed() {
+            return SPARE_AFTER;
+        }
+        let order: Vec<usize> = self.targets.iter().map(|target| target.server).collect();
+        pool.hedge_after(&order)
+    }
+
+    /// Sends the query again in the first exchange in which that is due and allowed.
+    fn resend(&mut self, pool: &mut Pool, now: Tick) -> Option<Action> {
+        let is_delegated = self.is_delegated();
+        let sends_max = self.sends_max();
+        // The sends to a zone are few, so each of its servers gets one before any gets a second.
+        let are_others_first = is_delegated && self.handover_at != Tick::NEVER;
+
+        for place in 0..self.targets.len() {
+            let Target { server, sends, exchange: Some(exchange), .. } = &mut self.targets[place]
+            else {
+                continue;
+            };
+            if now < exchange.resend_at {
+                continue;
+            }
+
+            // The last send to a delegated server comes late enough to outlast a short gap.
+            exchange.pause = match is_delegated {
+                true => RETRY_PAUSE_MAX,
+                false => (exchange.pause * 3 / 2).min(RETRY_PAUSE_MAX),
+            };
+            exchange.resend_at = now + exchange.pause;
+            if *sends >= sends_max || are_others_first {
+                continue;
+            }
+
+            let server = *server;
+            let is_owed = is_delegated || mem::take(&mut exchange.is_resend_owed);
+            if (is_owed || pool.health(server).may_resend(now)) && self.spend_send() {
+                self.keep_filter_ahead(pool, place, now);
+                return self.targets[place].resend(pool, now);
+            }
+        }
+        None
+    }
+
+    /// Sends the query to the first listed upstream whenever a spare gets it. After a gap, the spare would otherwise answer by luck.
+    fn keep_filter_ahead(&mut self, pool: &Pool, sent_place: usize, now: Tick) {
+        if pool.is_listed()
+            && sent_place > 0
+            && let Some(exchange) = &mut self.targets[0].exchange
+            && exchange.sent_at < now
+        {
+            exchange.resend_at = now;
+            exchange.is_resend_owed = true;
+        }
+    }
+
+    /// Counts a send. Returns false if a zone's servers may get no more.
+    fn spend_send(&mut self) -> bool {
+        if let Purpose::Delegation(budget) = self.purpose {
+            if self.sends >= ZONE_ADDRESSES_MAX {
+                return false;
+            }
+            if !budget.spend() {
+                self.fail_with(NoAnswer::OverBudget);
+                return false;
+            }
+        }
+
+        self.sends += 1;
+        true
+    }
+
+    /// Keeps the failure that tells the most. A response says more about the name than silence does.
+    fn fail_with(&mut self, failure: NoAnswer) {
+        let rank = |failure: &NoAnswer| match failure {
+            NoAnswer::Unreachable => 0,
+            NoAnswer::Machine(_) => 1,
+            NoAnswer::Timeout => 2,
+            NoAnswer::BareRefusal(_) => 3,
+            NoAnswer::Upstreams | NoAnswer::Bogus(_) => 4,
+            NoAnswer::OverBudget => 5,
+        };
+        if self.failure.as_ref().is_none_or(|known| rank(known) < rank(&failure)) {
+            self.failure = Some(failure);
+        }
+    }
+
+    fn place(&self, server: usize) -> Option<usize> {
+        self.targets.iter().position(|target| target.server == server)
+    }
+
+    fn is_delegated(&self) -> bool {
+        matches!(self.purpose, Purpose::Delegation(_))
+    }
+
+    fn tries_max(&self) -> u32 {
+        match self.purpose {
+            Purpose::Lookup | Purpose::Delegation(_) => TRIES_MAX,
+            Purpose::Probe(_) => 1,
+        }
+    }
+
+    /// The most sends to one server.
+    fn sends_max(&self) -> u32 {
+        match self.purpose {
+            Purpose::Lookup => u32::MAX,
+            Purpose::Delegation(_) => DELEGATED_SENDS_MAX,
+            Purpose::Probe(_) => 1,
+        }
+    }
+}
+
+impl Target {
+    /// Whether its exchange is open, and the server has sent nothing since the start.
+    fn is_silent(&self, pool: &Pool) -> bool {
+        let responses = pool.health(self.server).responses();
+        self.exchange.as_ref().is_some_and(|exchange| exchange.responses == responses)
+    }
+
+    fn resend(&mut self, pool: &mut Pool, now: Tick) -> Option<Action> {
+        let exchange = self.exchange.as_mut()?;
+        let health = pool.health_mut(self.server);
+        let age = now.since(exchange.started_at);
+        let transmit = Transmit::next(health.pause(), exchange.sends, age);
+
+        health.on_resend(now);
+        exchange.sent_at = now;
+        exchange.sends += 1;
+        self.sends += 1;
+        Some(Action::Resend(self.server, transmit))
+    }
+}
+
+/// Why an exchange has ended without an answer.
+#[derive(Debug)]
+pub(super) struct ServerError {
+    pub cause: ExchangeError,
+    /// False for a refusal that is only a header, in a datagram.
+    pub has_question: bool,
+}
+
+/// The upstreams that get a copy of a query that `spare` has answered, each with the time in which it has to respond. `preferred` has the
+/// upstreams that are listed before the spare.
+pub(super) fn take_copies(
+    pool: &mut Pool,
+    preferred: &[usize],
+    spare: usize,
+    now: Tick,
+) -> Vec<(usize, Duration)> {
+    // An upstream is back once it would answer before the spare.
+    let spare_takes = pool.servers()[spare].round_trip.unwrap_or_default();
+    let lifetime = (SPARE_AFTER + spare_takes).clamp(FORWARD_ATTEMPT, QUERY_LIFETIME);
+
+    let mut copies = Vec::new();
+    for &server in preferred {
+        if pool.is_down(server) && pool.health_mut(server).take_copy(now) {
+            copies.push((server, lifetime));
+        }
+    }
+    copies
+}

@@ -1,0 +1,97 @@
+//! What the retry policy remembers about one server, over all of its queries.
+
+use std::time::Duration;
+
+use crate::{limits::*, page::record::RecordType, time::Tick};
+
+/// The recent sends to a server, and its responses.
+#[derive(Clone, Debug, Default)]
+pub struct Health {
+    /// The delay of the slowest recent answer. Each faster answer lowers it by a sixteenth.
+    slowest: Option<Duration>,
+    responses: u64,
+    /// The time of the last response, or of the first send if there was none.
+    quiet_since: Option<Tick>,
+    /// The first send after the last response.
+    unanswered_since: Option<Tick>,
+    answered_at: Option<Tick>,
+    resent_at: Option<Tick>,
+    copied_at: Option<Tick>,
+    /// One bit for each record type that it has answered. Rare types share their bits.
+    answered_types: u128,
+}
+
+impl Health {
+    /// The time from the first send of a query to the second.
+    pub fn pause(&self) -> Duration {
+        let Some(slowest) = self.slowest else { return FORWARD_HEDGE_MAX };
+        (slowest * 2).clamp(FORWARD_HEDGE_MIN, RETRY_PAUSE_MAX)
+    }
+
+    /// The number of its responses of any kind.
+    pub fn responses(&self) -> u64 {
+        self.responses
+    }
+
+    /// For how long it has sent nothing.
+    pub fn quiet_for(&self, now: Tick) -> Duration {
+        self.quiet_since.map_or(Duration::ZERO, |since| now.since(since))
+    }
+
+    pub fn has_answered_since(&self, time: Tick) -> bool {
+        self.answered_at.is_some_and(|answered_at| answered_at >= time)
+    }
+
+    /// Whether it may be a router that drops all queries of this type: it has answered, but never for the type.
+    pub fn may_drop(&self, qtype: RecordType) -> bool {
+        qtype != RecordType::A && self.answered_types != 0 && self.answered_types & bit(qtype) == 0
+    }
+
+    /// Whether a query may be sent again. While the server is silent, one resend in each pause finds out when that ends.
+    pub(super) fn may_resend(&self, now: Tick) -> bool {
+        let has_paused = |since: Tick| now >= since + self.pause();
+        !self.unanswered_since.is_some_and(has_paused) || self.resent_at.is_none_or(has_paused)
+    }
+
+    /// Whether a copy of a query is due. That counts as sent.
+    pub(super) fn take_copy(&mut self, now: Tick) -> bool {
+        let is_due = self.copied_at.is_none_or(|last| now >= last + FORWARD_PROBE_EVERY);
+        if is_due {
+            self.copied_at = Some(now);
+        }
+        is_due
+    }
+
+    pub(super) fn on_send(&mut self, now: Tick) {
+        self.quiet_since.get_or_insert(now);
+        self.unanswered_since.get_or_insert(now);
+    }
+
+    pub(super) fn on_resend(&mut self, now: Tick) {
+        self.on_send(now);
+        self.resent_at = Some(now);
+    }
+
+    /// Records a response of any kind, however late.
+    pub fn on_response(&mut self, now: Tick) {
+        self.responses += 1;
+        self.quiet_since = Some(now);
+        self.unanswered_since = None;
+    }
+
+    pub(super) fn on_answer(&mut self, qtype: RecordType, now: Tick) {
+        self.on_response(now);
+        self.answered_at = Some(now);
+        self.answered_types |= bit(qtype);
+    }
+
+    /// Records how long an answer took.
+    pub fn add_delay(&mut self, delay: Duration) {
+        let decayed = self.slowest.unwrap_or_default() * 15 / 16;
+        self.slowest = Some(delay.max(decayed).min(RETRY_PAUSE_MAX));
+    }
+}
+
+fn bit(qtype: RecordType) -> u128 {
+    1 << (u32::from(qtype.0) % u128::BITS)
+}

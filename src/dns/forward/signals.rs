@@ -1,0 +1,77 @@
+//! Carries the retry policy's resends into a running exchange, and news of its server back.
+
+use std::{
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, AtomicU32, Ordering},
+    },
+    time::Duration,
+};
+
+use tokio::{sync::Notify, time::sleep};
+
+use super::policy::Transmit;
+use crate::{limits::RETRY_PAUSE_MAX, util::mutex::lock};
+
+/// The link between one exchange and its driver.
+pub(super) struct Signals {
+    transmit: Mutex<Transmit>,
+    source: Source,
+    has_response: AtomicBool,
+}
+
+/// What triggers the resends.
+enum Source {
+    Driver(Notify),
+    /// The longest pause of the policy, for an exchange on its own. It has the number of sends.
+    Timer(AtomicU32),
+}
+
+impl Signals {
+    pub fn new(first: Transmit) -> Signals {
+        let source = Source::Driver(Notify::new());
+        Signals { transmit: Mutex::new(first), source, has_response: AtomicBool::new(false) }
+    }
+
+    /// For an exchange that has no driver, and knows nothing about its server.
+    pub fn without_driver() -> Signals {
+        let source = Source::Timer(AtomicU32::new(1));
+        Signals { source, ..Signals::new(Transmit::first(RETRY_PAUSE_MAX)) }
+    }
+
+    pub fn resend(&self, transmit: Transmit) {
+        *lock(&self.transmit) = transmit;
+        if let Source::Driver(notify) = &self.source {
+            notify.notify_one();
+        }
+    }
+
+    /// Waits until the query has to be sent again.
+    pub async fn next_resend(&self) -> Transmit {
+        match &self.source {
+            Source::Driver(notify) => {
+                notify.notified().await;
+                *lock(&self.transmit)
+            }
+            Source::Timer(sends) => {
+                Box::pin(sleep(RETRY_PAUSE_MAX)).await;
+                let sends = sends.fetch_add(1, Ordering::Relaxed);
+                Transmit::next(RETRY_PAUSE_MAX, sends, RETRY_PAUSE_MAX * sends)
+            }
+        }
+    }
+
+    /// The server's pause at the last send.
+    pub fn pause(&self) -> Duration {
+        lock(&self.transmit).pause
+    }
+
+    /// Reports a response that does not end the exchange. The driver polls the exchange itself, so it needs no wake-up.
+    pub fn report_response(&self) {
+        self.has_response.store(true, Ordering::Relaxed);
+    }
+
+    pub fn take_response(&self) -> bool {
+        self.has_response.swap(false, Ordering::Relaxed)
+    }
+}
