@@ -30,7 +30,10 @@ use super::{
     workers::{self, WorkerContext, Workers},
 };
 use crate::{
-    limits::{DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_TCP_CONNECTIONS_MAX, FORWARD_WAITING_MAX},
+    limits::{
+        DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_TCP_CONNECTIONS_MAX, FORWARD_WAITING_MAX,
+        FORWARD_WAITING_MIN, PAGE_QUERIES_RESERVED,
+    },
     os::{open_files, udp},
 };
 
@@ -116,7 +119,7 @@ impl Listeners {
         let (stop, stopped) = watch::channel(());
         let shutdown = Shutdown::when(stopped);
         let mut tasks = JoinSet::new();
-        let permits = || Arc::new(Semaphore::new(FORWARD_WAITING_MAX));
+        let permits = || Arc::new(Semaphore::new(forwarded_max() + PAGE_QUERIES_RESERVED));
         let udp_permits = permits();
         let tcp_permits = permits();
         let connection_limit = ConnectionLimit::new(connections_max());
@@ -182,6 +185,12 @@ fn spread(udp: Vec<Vec<UdpSocket>>) -> io::Result<Vec<Vec<UdpSocket>>> {
 fn connections_max() -> usize {
     let files = open_files::limit().unwrap_or(u64::MAX);
     DNS_TCP_CONNECTIONS_MAX.min(usize::try_from(files / 2).unwrap_or(usize::MAX))
+}
+
+/// Maximum number of forwarded queries that wait. Each has a socket, and a flood must leave files for the rest of the process.
+fn forwarded_max() -> usize {
+    let files = open_files::limit().unwrap_or(u64::MAX);
+    usize::try_from(files / 4).unwrap_or(usize::MAX).clamp(FORWARD_WAITING_MIN, FORWARD_WAITING_MAX)
 }
 
 /// Sockets that are being served. Dropping this closes them immediately.

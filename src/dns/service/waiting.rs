@@ -13,11 +13,14 @@ use futures_util::future::BoxFuture;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{Exchange, OVERLOADED, STOPPING, Service};
-use crate::dns::{
-    Answer, Client, Query, QueryObserver, Source,
-    answer::{EDE_NOT_READY, EDE_OTHER},
-    shutdown::Shutdown,
-    transfer::{Transfer, tsig::Signing},
+use crate::{
+    dns::{
+        Answer, Client, Query, QueryObserver, Source,
+        answer::{EDE_NOT_READY, EDE_OTHER},
+        shutdown::Shutdown,
+        transfer::{Transfer, tsig::Signing},
+    },
+    limits::PAGE_QUERIES_RESERVED,
 };
 
 /// A message whose response is not known yet.
@@ -96,7 +99,11 @@ impl Waiting {
         permit: Option<OwnedSemaphorePermit>,
         shutdown: &Shutdown,
     ) -> Started {
-        let Some(permit) = permit else {
+        // A flood for a silent upstream must leave places for page names.
+        let is_reserved = |permit: &OwnedSemaphorePermit| {
+            permit.semaphore().available_permits() < PAGE_QUERIES_RESERVED && self.is_forwarded()
+        };
+        let Some(permit) = permit.filter(|permit| !is_reserved(permit)) else {
             self.service.0.observer.iter().for_each(QueryObserver::overloaded);
             let text = match self.work {
                 Work::Query => OVERLOADED,
@@ -121,6 +128,15 @@ impl Waiting {
             Poll::Ready(finished) => Started::Now(finished),
             Poll::Pending => Started::Later(answering),
         }
+    }
+
+    /// Whether it is a query for a name outside the pages.
+    fn is_forwarded(&self) -> bool {
+        let query = self.query.with_raw(&self.question);
+        let (Work::Query, Some(question)) = (&self.work, &query.question) else { return false };
+
+        let view = self.service.0.views.load();
+        Answer::of(&view, &query).outside.is_some_and(|name| name.wire() == question.path.wire())
     }
 
     /// Does the work without a permit or a deadline.
