@@ -38,6 +38,7 @@ pub mod fetch;
 pub(crate) mod follow;
 pub mod forward;
 pub(crate) mod hooks;
+mod layout;
 mod rcode;
 mod wanted;
 pub use crate::page::icann;

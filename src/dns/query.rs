@@ -5,14 +5,14 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use hickory_proto::rr::rdata::opt::EdnsOption;
+use hickory_proto::rr::{DNSClass, rdata::opt::EdnsOption};
 use hickory_server::{net::xfer::Protocol, server::Request};
 
 use super::{
-    answer::{CLASS_IN, Rcode},
+    answer::Rcode,
     cookie::{self, Cookie},
+    layout,
     query_name::QueryName,
-    wire,
 };
 use crate::page::record::RecordType;
 
@@ -89,7 +89,7 @@ impl Question<'_> {
 
     /// Whether the question asks for records of class IN. Class ANY includes them (RFC 1035 section 3.2.5).
     pub(crate) fn includes_class_in(&self) -> bool {
-        [CLASS_IN, CLASS_ANY].contains(&self.class)
+        matches!(DNSClass::from(self.class), DNSClass::IN | DNSClass::ANY)
     }
 }
 
@@ -127,7 +127,6 @@ pub const PADDING_OPTION: u16 = 12;
 const SUBNET_OPTION: u16 = 8;
 /// An option code without a meaning (RFC 6891 section 9).
 const RESERVED_OPTION: u16 = 65_535;
-const CLASS_ANY: u16 = 255;
 const HEADER: usize = 12;
 const OPCODE_QUERY: u8 = 0;
 const OPCODE_UPDATE: u8 = 5;
@@ -260,7 +259,7 @@ pub(super) fn parse_request(
 
 /// A copy of a message in which client subnets are unknown options. `None` if it has none.
 fn hide_client_subnet(message: &[u8]) -> Option<Vec<u8>> {
-    let options = wire::options(message)?;
+    let options = layout::options(message)?;
     let mut copy = message.to_vec();
     let mut at = options.start;
     while let Some(head) = copy.get_mut(at..options.end).and_then(<[u8]>::first_chunk_mut::<4>) {
@@ -280,19 +279,6 @@ fn read_question(bytes: &[u8]) -> Option<(Question<'_>, &[u8])> {
     let number = |bytes: &[u8]| u16::from_be_bytes([bytes[0], bytes[1]]);
     let question = Question { raw, path, qtype: RecordType(number(qtype)), class: number(class) };
     Some((question, rest))
-}
-
-/// Length of a name that may end in a compression pointer. Pointers are not followed, so loops are harmless.
-pub(super) fn skip_name(bytes: &[u8]) -> Option<usize> {
-    let mut at = 0;
-    loop {
-        match usize::from(*bytes.get(at)?) {
-            0 => return Some(at + 1),
-            len if len >= 0xc0 => return (at + 2 <= bytes.len()).then_some(at + 2),
-            len if len > 63 => return None,
-            len => at += 1 + len,
-        }
-    }
 }
 
 /// Reads an OPT, and returns its options. They count as malformed.

@@ -1,9 +1,10 @@
 //! Transports and their limits, and what can be read from a written response.
 
-use std::ops::Range;
-
-use super::query::{Query, skip_name};
 pub use super::response::{write, write_with};
+use super::{
+    layout::{ANCOUNT, ARCOUNT, HEADER, NSCOUNT, count, has_type, question_end, skip_name, ttl_at},
+    query::Query,
+};
 use crate::{
     limits::{UDP_ANSWER_BYTES_MAX, UDP_ANSWER_BYTES_PLAIN},
     page::record::RecordType,
@@ -79,14 +80,7 @@ pub(super) fn truncate(response: &mut Vec<u8>, question: usize) {
     }
 }
 
-const HEADER: usize = 12;
 const FLAGS: usize = 2;
-const QDCOUNT: usize = 4;
-const ANCOUNT: usize = 6;
-const NSCOUNT: usize = 8;
-const ARCOUNT: usize = 10;
-/// Octets of a record without its owner and data.
-const RECORD: usize = 10;
 const TC: u8 = 0x02;
 /// The code of extended errors (RFC 8914 section 2).
 pub(super) const EDE_OPTION: u16 = 15;
@@ -114,25 +108,6 @@ pub fn smallest_ttl(response: &[u8]) -> u32 {
     0
 }
 
-fn has_type(message: &[u8], at: usize, rtype: RecordType) -> bool {
-    let field = message.get(at..).and_then(skip_name).map(|name| at + name);
-    field.and_then(|at| message.get(at..at + 2)) == Some(&rtype.0.to_be_bytes())
-}
-
-/// Offset of the first record.
-fn question_end(response: &[u8]) -> Option<usize> {
-    let mut at = HEADER;
-    for _ in 0..count(response, QDCOUNT) {
-        at += skip_name(response.get(at..)?)? + 4;
-    }
-    Some(at)
-}
-
-/// Reads a record count from the header.
-fn count(response: &[u8], at: usize) -> u16 {
-    response.get(at..at + 2).map_or(0, |two| u16::from_be_bytes([two[0], two[1]]))
-}
-
 /// Offset of the last record.
 pub(super) fn last_record(response: &[u8]) -> Option<usize> {
     let mut at = question_end(response)?;
@@ -142,20 +117,6 @@ pub(super) fn last_record(response: &[u8]) -> Option<usize> {
         (_, at) = ttl_at(response, at)?;
     }
     (records > 0).then_some(at)
-}
-
-/// Position of the options in a message's first OPT. The message may end before them.
-pub(super) fn options(message: &[u8]) -> Option<Range<usize>> {
-    let mut at = question_end(message)?;
-    let counts = [ANCOUNT, NSCOUNT, ARCOUNT].map(|counter| u32::from(count(message, counter)));
-    for _ in 0..counts.iter().sum::<u32>() {
-        let (_, end) = ttl_at(message, at)?;
-        if has_type(message, at, RecordType::OPT) {
-            return Some(at + skip_name(&message[at..])? + RECORD..end);
-        }
-        at = end;
-    }
-    None
 }
 
 /// Offset of the TSIG record, if the message has one. The outer `None`: the records do not fill the message exactly, or
@@ -195,14 +156,6 @@ pub(super) fn ttls(response: &[u8]) -> Option<Box<[u16]>> {
         (_, at) = ttl_at(response, at)?;
     }
     Some(offsets.into())
-}
-
-/// The TTL of the record at `at`, and the offset after the record.
-fn ttl_at(response: &[u8], at: usize) -> Option<(u32, usize)> {
-    let fixed = at + skip_name(response.get(at..)?)?;
-    let head = response.get(fixed..)?.first_chunk::<RECORD>()?;
-    let ttl = u32::from_be_bytes([head[4], head[5], head[6], head[7]]);
-    Some((ttl, fixed + head.len() + usize::from(u16::from_be_bytes([head[8], head[9]]))))
 }
 
 /// Whether a message has the AD flag.

@@ -243,7 +243,7 @@ async fn a_client_that_joins_late_gets_its_whole_time() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 #[ignore = "measures time: tests/run timed"]
-async fn a_flood_is_bounded_and_leaves_places_for_page_names() {
+async fn a_flood_leaves_places_for_page_names() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).unwrap();

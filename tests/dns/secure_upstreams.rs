@@ -611,7 +611,7 @@ async fn a_stalled_handshake_is_replaced() {
 }
 
 #[tokio::test]
-async fn a_burst_waits_for_streams_if_connections_are_limited() {
+async fn a_burst_waits_for_the_streams_of_one_connection() {
     let authority = Authority::new();
     for scheme in SCHEMES {
         let tls = authority.server("dns.example", 2090, alpn(scheme));

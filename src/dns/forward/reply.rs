@@ -10,8 +10,8 @@ use std::sync::Arc;
 use crate::{
     dns::{
         answer::{Answer, Part, Rcode},
+        layout::skip_name,
         packed_name::push_record,
-        query::skip_name,
         query_name::{QueryName, name_len},
         source::Told,
     },

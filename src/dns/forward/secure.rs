@@ -18,6 +18,7 @@ use crate::{
     limits::TIME_SERVER_TTL_MAX,
 };
 
+mod activity;
 mod bootstrap;
 mod channel;
 mod connection;
@@ -28,9 +29,9 @@ mod tls;
 mod trouble;
 mod undated;
 
+pub use activity::Activity;
 use bootstrap::Bootstrap;
 use channel::Channel;
-pub use connection::Activity;
 pub use tls::Roots;
 pub(crate) use tls::{Dates, Meeting};
 pub use trouble::Trouble;

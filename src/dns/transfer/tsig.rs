@@ -16,7 +16,7 @@ use hickory_proto::{
 use zeroize::Zeroizing;
 
 use crate::{
-    dns::{convert, query, wire},
+    dns::{convert, layout, wire},
     limits::{TSIG_FUDGE, TSIG_SECRET_BYTES_MAX, TSIG_SECRET_BYTES_MIN},
     page::name::Name,
 };
@@ -221,7 +221,7 @@ fn split(message: &[u8], start: usize, record: &rr::Record<TSIG>) -> Result<Sign
 #[doc(hidden)]
 #[deprecated(note = "hickory parses signed messages")]
 pub fn skip_name(message: &[u8], at: usize) -> Option<usize> {
-    Some(at + query::skip_name(message.get(at..)?)?)
+    Some(at + layout::skip_name(message.get(at..)?)?)
 }
 
 /// Formats the name of a key or an algorithm without the final dot.

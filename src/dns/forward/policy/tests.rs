@@ -605,7 +605,7 @@ fn servfail_and_bare_refusals_do_not_demote_a_filter() {
 }
 
 #[test]
-fn an_outage_lasts_after_three_domains_and_half_a_minute() {
+fn a_lasting_outage_takes_three_domains_and_30_s() {
     let is_lasting = |times: &[u64], now| {
         let run = simulate(&scenario(ONE, gaps(&[(1000, 40_000)])), &lookups_at(times), 1);
         run.pool.has_lasting_outage(&run.upstreams, Tick(now))
@@ -644,7 +644,7 @@ fn a_delegated_server_gets_three_sends() {
 }
 
 #[test]
-fn dead_connections_and_stalled_handshakes_are_replaced() {
+fn dead_and_stalled_connections_are_replaced() {
     for (round_trip, stalls, limit) in [(20, false, 2500), (20, true, 4000), (600, false, 5500)] {
         for seed in SEEDS {
             let link = Box::new(move |_| answer_after(round_trip));

@@ -116,14 +116,16 @@ impl Channel {
     ) -> Option<Arc<Connection>> {
         let now = self.connector.ambient.tick();
         let mut all = lock(&self.connections);
-        all.retain(|connection| connection.is_alive() && !connection.silence().is_final(now));
+        all.retain(|connection| {
+            connection.is_alive() && !connection.activity.silence().is_final(now)
+        });
 
         let candidate = |connection: &Arc<Connection>| {
             let sent_at =
                 sends.iter().rfind(|(other, _)| *other == connection.number).map(|(_, time)| *time);
             // Each send holds a reference.
             let queries = Arc::strong_count(connection) - 1;
-            Candidate { silence: connection.silence(), queries, sent_at }
+            Candidate { silence: connection.activity.silence(), queries, sent_at }
         };
         let is_older =
             |connection: &&Arc<Connection>| failed.is_none_or(|failed| connection.number < failed);
@@ -132,7 +134,7 @@ impl Channel {
         let index = match connections::choose(&candidates, pause, failed.is_none(), now) {
             Choice::Skip => return None,
             Choice::Keep(index) => {
-                all[index].expect_response(now);
+                all[index].activity.expect_response(now);
                 return None;
             }
             Choice::Send(index) => index,
@@ -147,7 +149,7 @@ impl Channel {
         };
 
         let connection = all[index].clone();
-        connection.expect_response(now);
+        connection.activity.expect_response(now);
         sends.push((connection.number, now));
         Some(connection)
     }

@@ -1,37 +1,32 @@
 //! One connection to an encrypted upstream, from its handshake to its end.
 
-use std::{
-    sync::{
-        Arc, Mutex,
-        atomic::{AtomicBool, AtomicU64, Ordering},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
 };
 
 use tokio::{
     net::TcpStream,
     sync::{Semaphore, mpsc, oneshot, watch},
     task::AbortHandle,
-    time::{sleep, timeout},
+    time::timeout,
 };
 use tokio_rustls::client::TlsStream;
 
-use super::{Connector, HTTP2, Trouble, UNCONNECTED, doh, dot, http1};
+use super::{Activity, Connector, HTTP2, Trouble, UNCONNECTED, doh, dot, http1};
 use crate::{
     dns::{
-        forward::{Ambient, exchange::Question, policy::connections::Silence, reply::Kept},
+        forward::{exchange::Question, reply::Kept},
         upstream::Transport,
     },
-    limits::{SECURE_CONNECT, SECURE_IDLE, SECURE_WAITING_MAX},
-    time::Tick,
-    util::mutex::lock,
+    limits::{SECURE_CONNECT, SECURE_WAITING_MAX},
 };
 
 /// A connection that is open or being opened. It closes with its last reference.
 pub(super) struct Connection {
     /// Later connections have higher numbers.
     pub number: u64,
-    activity: Arc<Activity>,
+    pub activity: Arc<Activity>,
     /// `None` during the handshake.
     session: watch::Receiver<Option<Result<Arc<Session>, Trouble>>>,
     /// Whether a query was lost. The connection then gets no more, even if its task is still running.
@@ -86,16 +81,6 @@ impl Connection {
 
     pub fn is_established(&self) -> bool {
         matches!(*self.session.borrow(), Some(Ok(_)))
-    }
-
-    pub fn silence(&self) -> Silence {
-        *lock(&self.activity.silence)
-    }
-
-    /// Records that a query waits for this connection.
-    pub fn expect_response(&self, now: Tick) {
-        self.activity.asked.store(now.0, Ordering::Relaxed);
-        lock(&self.activity.silence).on_send(now);
     }
 
     /// Returns true for its first query only.
@@ -184,35 +169,4 @@ async fn connect(connector: &Arc<Connector>, activity: Arc<Activity>) -> Result<
 
 fn is_http2(stream: &TlsStream<TcpStream>) -> bool {
     stream.get_ref().1.alpn_protocol() == Some(HTTP2)
-}
-
-/// The times of a connection's queries and responses, with its clock and randomness.
-pub struct Activity {
-    now: fn() -> u64,
-    pub(super) random: fn() -> [u64; 5],
-    /// The time of the last query, in milliseconds.
-    asked: AtomicU64,
-    silence: Mutex<Silence>,
-}
-
-impl Activity {
-    fn new(ambient: Ambient) -> Activity {
-        let Ambient { now, random } = ambient;
-        Activity { now, random, asked: AtomicU64::new(now()), silence: Mutex::default() }
-    }
-
-    pub(super) fn heard(&self) {
-        lock(&self.silence).on_response();
-    }
-
-    /// Returns after [`SECURE_IDLE`] without a question.
-    pub(super) async fn idle(&self) {
-        loop {
-            let since = (self.now)().saturating_sub(self.asked.load(Ordering::Relaxed));
-            match SECURE_IDLE.checked_sub(Duration::from_millis(since)) {
-                Some(left) if !left.is_zero() => sleep(left).await,
-                _ => return,
-            }
-        }
-    }
 }
