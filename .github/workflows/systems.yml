@@ -30,7 +30,8 @@ jobs:
           - { runner: macos-15, target: aarch64-apple-darwin, program: djdns }
           - { runner: macos-15-intel, target: x86_64-apple-darwin, program: djdns }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+    # The most that GitHub allows. The build needs 7 GiB, and the runner for Apple silicon has 7 GB, so it swaps.
+    timeout-minutes: 360
     env:
       TARGET: ${{ matrix.target }}
       PROGRAM: target/release/${{ matrix.program }}
@@ -45,6 +46,9 @@ jobs:
           toolchain=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)-$TARGET
           rustup toolchain install "$toolchain" --profile minimal --no-self-update
           rustup default "$toolchain"
+      - name: Compile one crate at a time where memory is short
+        if: matrix.runner == 'macos-15'
+        run: echo CARGO_BUILD_JOBS=1 >> "$GITHUB_ENV"
       - name: Build
         id: build
         run: cargo build --release --locked

@@ -53,7 +53,7 @@ jobs:
     container:
       image: debian:12
       options: --init
-    timeout-minutes: 90
+    timeout-minutes: 120
     env:
       # Nothing is edited here, so the data for incremental builds would only cost time and disk space.
       CARGO_INCREMENTAL: 0
@@ -75,7 +75,8 @@ jobs:
       - name: Format
         run: cargo fmt --check
       - name: Lints
-        run: cargo clippy --locked --all-targets -- -D warnings
+        # With more jobs, the library and its unit tests are checked at once, and need the memory of both.
+        run: cargo clippy -j 1 --locked --all-targets -- -D warnings
       - name: Documentation
         run: cargo doc --locked --no-deps
         env:
