@@ -57,6 +57,7 @@ pub(crate) mod terminal;
 pub(crate) mod udp;
 pub(crate) mod udp_batch;
 pub(crate) mod users;
+pub(crate) mod volume;
 pub(crate) mod waker;
 #[cfg(windows)]
 pub(crate) mod windows;

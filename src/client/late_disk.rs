@@ -46,7 +46,7 @@ impl Client {
 
         // A node with pages is the user's, also with a new key. A node without them never displaces it.
         let node = key.filter(|_| has_own_pages(dir));
-        if known.is_none() || node.is_some() {
+        if known.is_none_or(|usage| usage.node.is_none()) || node.is_some() {
             marker.write(&Usage { node });
         }
     }

@@ -1,8 +1,8 @@
 //! A marker beside the configuration file, which says that the setting `data-dir` has led to a node.
 //!
 //! A directory on a disk that is not mounted looks like a directory that was never set up. Only a file elsewhere can tell them
-//! apart. Its lines are the configured path, the real path, by which a service may name the directory, the file numbers of
-//! the directories above it on its disk, and the node's key.
+//! apart. Its lines are the configured path, the real path, by which a service may name the directory, the directory's place
+//! on its disk, and the node's key.
 
 use std::{
     fs,
@@ -10,7 +10,10 @@ use std::{
 };
 
 use super::{Environment, data_dir_despite_errors, file, find_file};
-use crate::os::file_system;
+use crate::os::{file_system, volume};
+
+/// The place of a directory whose file system has no identity. No directory is ever found to be there.
+const UNKNOWN_PLACE: &str = "unknown";
 
 /// The marker of a configuration file.
 pub(crate) fn path_of(config_file: &Path) -> PathBuf {
@@ -44,19 +47,49 @@ impl Marker {
         configured.is_some() && configured == dir.canonicalize().ok()
     }
 
-    /// Whether the directory's disk is mounted. If its node is gone then, the user has deleted the node.
+    /// Whether the directory's disk is known to be mounted. If its node is gone then, the user has deleted the node.
     pub(crate) fn is_disk_mounted(&self) -> bool {
         let Ok(text) = file::read_text(&self.path) else { return false };
         let mut lines = text.lines().skip(1);
-        let Some((real, numbers)) = lines.next().zip(lines.next()) else { return false };
+        let Some((real, stored)) = lines.next().zip(lines.next()) else { return false };
+        let real = Path::new(real);
 
-        // Devices get other numbers at a boot, but directories keep their numbers.
-        for (dir, number) in Path::new(real).ancestors().skip(1).zip(numbers.split_whitespace()) {
+        self.place_of(real).is_some_and(|place| place == stored)
+            || self.matches_file_numbers(real, stored)
+    }
+
+    /// The file system that has a directory, or would get it, and the path there. `None` if the file system has no identity.
+    ///
+    /// The path shows a missing bind mount, which leaves the file system the same.
+    fn place_of(&self, real: &Path) -> Option<String> {
+        let nearest = real.ancestors().find(|dir| dir.exists())?;
+        let missing_part = real.strip_prefix(nearest).ok()?;
+        let nearest = nearest.canonicalize().ok()?;
+
+        // The marker's own file system needs no identity: it is mounted whenever the marker can be read.
+        let file_system = match self.shares_file_system(&nearest) {
+            true => "own".to_owned(),
+            false => format!("id:{}", volume::identity(&nearest)?),
+        };
+        let path = line_of(&volume::inner_path(&nearest).join(missing_part))?;
+        Some(format!("{file_system} {path}"))
+    }
+
+    /// Reads a marker of version 0.8, which has the file numbers of the directories above `real` for a place.
+    ///
+    /// Other disks and pools have the same numbers, so these count only on the marker's own file system.
+    fn matches_file_numbers(&self, real: &Path, numbers: &str) -> bool {
+        for (dir, number) in real.ancestors().skip(1).zip(numbers.split_whitespace()) {
             if let Ok(found) = dir.metadata() {
-                return number.parse() == Ok(file_system::file_number(&found));
+                return number.parse() == Ok(file_system::file_number(&found))
+                    && self.shares_file_system(dir);
             }
         }
         false
+    }
+
+    fn shares_file_system(&self, dir: &Path) -> bool {
+        self.path.parent().is_some_and(|own| volume::is_same(own, dir))
     }
 
     /// `None` unless `dir` is the configured directory, and has had a node.
@@ -91,20 +124,10 @@ impl Marker {
             return None;
         }
 
-        let lines = [line_of(&self.configured)?, line_of(&real)?, numbers_above(&real)?];
+        let place = self.place_of(&real).unwrap_or_else(|| UNKNOWN_PLACE.to_owned());
+        let lines = [line_of(&self.configured)?, line_of(&real)?, place];
         Some(lines.iter().chain(&usage.node).flat_map(|line| [line.as_str(), "\n"]).collect())
     }
-}
-
-/// The file numbers of the directories above `dir` that are on its disk, from its parent upwards.
-fn numbers_above(dir: &Path) -> Option<String> {
-    let own = dir.metadata().ok()?;
-    let above = dir.ancestors().skip(1).map_while(|parent| parent.metadata().ok());
-    let on_disk = above.take_while(|parent| file_system::is_same_device(parent, &own));
-
-    let numbers: Vec<String> =
-        on_disk.map(|it| file_system::file_number(&it).to_string()).collect();
-    Some(numbers.join(" "))
 }
 
 /// A path as a line of the marker has it.
@@ -136,5 +159,48 @@ mod tests {
         assert_eq!(marker.read(&data), Some(usage));
         assert_eq!(marker.read(&other), None);
         assert_eq!(marker_with("data-dir = 'other'").read(&data), None);
+    }
+
+    /// A marker in `top` that has recorded the directory `work/node`, and the real path of that directory.
+    fn recorded(top: &Path) -> (Marker, PathBuf) {
+        let configured = top.canonicalize().unwrap().join("work").join("node");
+        fs::create_dir_all(&configured).unwrap();
+
+        let marker = Marker { path: top.join("djdns.toml.in-use"), configured: configured.clone() };
+        marker.write(&Usage { node: None });
+        (marker, configured)
+    }
+
+    #[test]
+    fn a_replaced_parent_is_no_missing_disk() {
+        let top = tempfile::tempdir().unwrap();
+        let (marker, _) = recorded(top.path());
+
+        fs::rename(top.path().join("work"), top.path().join("old")).unwrap();
+        assert!(marker.is_disk_mounted());
+        fs::create_dir(top.path().join("work")).unwrap();
+        assert!(marker.is_disk_mounted());
+    }
+
+    #[test]
+    fn only_the_recorded_place_counts_as_mounted() {
+        let top = tempfile::tempdir().unwrap();
+        let (marker, dir) = recorded(top.path());
+        let is_mounted_with = |place: &str| {
+            fs::write(&marker.path, format!("{0}\n{0}\n{place}\n", dir.display())).unwrap();
+            marker.is_disk_mounted()
+        };
+
+        let place = marker.place_of(&dir).unwrap();
+        assert!(is_mounted_with(&place));
+        assert!(!is_mounted_with(&place.replacen("own", "id:1", 1)));
+        assert!(!is_mounted_with("own /elsewhere"));
+        assert!(!is_mounted_with(UNKNOWN_PLACE));
+
+        // Markers of version 0.8.
+        let number = file_system::file_number(&dir.parent().unwrap().metadata().unwrap());
+        assert!(is_mounted_with(&number.to_string()));
+        assert!(!is_mounted_with(&(number + 1).to_string()));
+        assert!(!is_mounted_with(""));
     }
 }

@@ -32,9 +32,9 @@ use self::portable as system;
 use self::unix as family;
 pub(crate) use self::{
     family::{
-        Version, changed_at, create_link, file_number, free_bytes, has_other_names, is_same_device,
-        is_same_file, modified_at, open_to_sync, open_without_blocking, path_from_bytes, stamp,
-        sync_dir, try_lock, try_lock_dir, write_all_at,
+        Version, changed_at, create_link, file_number, free_bytes, has_other_names, is_same_file,
+        modified_at, open_to_sync, open_without_blocking, path_from_bytes, stamp, sync_dir,
+        try_lock, try_lock_dir, write_all_at,
     },
     system::{allocate, sync_all, sync_data, sync_tree},
 };

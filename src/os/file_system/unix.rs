@@ -112,11 +112,6 @@ pub(crate) fn file_number(file: &Metadata) -> u64 {
     file.ino()
 }
 
-/// Whether two files are on one file system.
-pub(crate) fn is_same_device(left: &Metadata, right: &Metadata) -> bool {
-    left.dev() == right.dev()
-}
-
 /// Whether both are the metadata of one file.
 pub(crate) fn is_same_file(left: &Metadata, right: &Metadata) -> bool {
     (left.dev(), left.ino()) == (right.dev(), right.ino())

@@ -266,11 +266,6 @@ pub(crate) fn is_same_file(_: &Metadata, _: &Metadata) -> bool {
     true
 }
 
-/// Always true, for the same reason. A disk that is not mounted lacks its drive letter there.
-pub(crate) fn is_same_device(_: &Metadata, _: &Metadata) -> bool {
-    true
-}
-
 /// The modification time of a file, in seconds since 1970.
 pub(crate) fn modified_at(file: &Metadata) -> i64 {
     since_1970(file.last_write_time().cast_signed()).0

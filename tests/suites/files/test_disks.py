@@ -210,6 +210,86 @@ class LateDisk(lab.Test):
         self.assertEqual(contents(self.disk), before)
 
 
+class DiskIdentity(lab.Test):
+    """A missing node is set up again only where djdns knows that its disk is there."""
+
+    def setUp(self) -> None:
+        self.ann = lab.Home("ann", serve=None)
+        self.marker = self.ann.folder / ".config/djdns/djdns.toml.in-use"
+        self.sh("mkdir mnt disk first second")
+        self.ann.run("config", "set", "data-dir", self.ann.folder / "mnt/djdns")
+
+    def sh(self, line: str) -> str:
+        return str(self.ann.execute("sh", "-ec", line).stdout)
+
+    def create_page(self) -> None:
+        self.ann.run("page", "create", "trial", "--participant", "demo:alice")
+
+    def assert_refused(self) -> None:
+        done = self.ann.execute("djdns", "page", "create", "other", "--participant", "demo:alice", check=False)
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertIn(f"delete {self.marker}", done.stderr)
+        self.assertEqual(self.sh("ls mnt"), "")
+
+    def write_marker_of_0_8(self) -> None:
+        """That version stored the file numbers of the directories above the data directory."""
+        lines = self.marker.read_text().splitlines()
+        lines[2] = self.sh("stat -c %i mnt").strip()
+        self.marker.write_text("\n".join(lines) + "\n")
+
+    def test_a_replaced_folder_is_set_up_again(self) -> None:
+        self.create_page()
+        # The new folder must not get the number of the old one.
+        self.sh("mv mnt old; mkdir mnt")
+        self.create_page()
+
+    def test_an_emptied_disk_is_set_up_again(self) -> None:
+        self.sh("mount -t tmpfs none mnt")
+        self.create_page()
+        self.sh("rm -r mnt/djdns")
+        self.create_page()
+
+    def test_another_disk_is_refused(self) -> None:
+        self.sh("mount -t tmpfs none mnt")
+        self.create_page()
+        self.sh("umount mnt; mount -t tmpfs none mnt")
+        self.assert_refused()
+
+    def test_another_disk_with_pages_is_used(self) -> None:
+        self.sh("mount -t tmpfs none mnt")
+        self.create_page()
+        self.sh("cp -a mnt/djdns disk; umount mnt; mount -t tmpfs none mnt; cp -a disk/djdns mnt")
+        self.assertIn("trial", self.ann.run("page", "list", "--details"))
+
+    def test_a_pool_without_its_disk_is_refused(self) -> None:
+        pool = "mergerfs -o use_ino,category.create=ff,minfreespace=1M $PWD/first:$PWD/second mnt"
+        self.sh(f"mount --bind disk first; {pool}")
+        self.create_page()
+        self.sh(f"umount mnt first; {pool}")
+        self.assert_refused()
+
+    def test_a_marker_of_0_8_allows_a_deleted_node(self) -> None:
+        self.create_page()
+        self.write_marker_of_0_8()
+        self.sh("rm -r mnt/djdns")
+        self.create_page()
+
+    def test_a_marker_of_0_8_refuses_another_disk(self) -> None:
+        self.sh("mount -t tmpfs none mnt")
+        self.create_page()
+        self.write_marker_of_0_8()
+        self.sh("umount mnt; mount -t tmpfs none mnt")
+        self.assert_refused()
+
+    def test_a_command_updates_a_marker_of_0_8(self) -> None:
+        self.sh("mount -t tmpfs none mnt")
+        self.create_page()
+        self.write_marker_of_0_8()
+        self.ann.run("page", "list")
+        self.sh("rm -r mnt/djdns")
+        self.create_page()
+
+
 class FullDisk(lab.Test):
     """Ben has Ann's club as a snapshot, on a disk with space for its log, but not for the log and its index."""
 
