@@ -45,6 +45,7 @@ pub(crate) mod root_certificates;
 pub(crate) mod root_store;
 pub(crate) mod scheduling;
 pub(crate) mod service_manager;
+pub(crate) mod sessions;
 pub(crate) mod signals;
 mod socket_table;
 pub(crate) mod sockets;

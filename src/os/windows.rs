@@ -1,6 +1,7 @@
-//! Code that the Windows variants of the other modules share: strings, errors, handles, accounts and security descriptors.
+//! Code that the Windows variants of the other modules share: strings, errors, handles, accounts, processes and security descriptors.
 
 pub(crate) mod com;
+pub(crate) mod processes;
 mod security;
 mod sid;
 

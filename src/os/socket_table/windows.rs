@@ -5,7 +5,7 @@ use std::{
     ffi::c_void,
     io,
     net::{IpAddr, SocketAddr},
-    ptr, slice,
+    slice,
 };
 
 use windows_sys::Win32::{
@@ -16,28 +16,13 @@ use windows_sys::Win32::{
         MIB_UDPROW_OWNER_PID, TCP_TABLE_OWNER_MODULE_ALL, UDP_TABLE_OWNER_PID,
     },
     Networking::WinSock::{AF_INET, AF_INET6},
-    Security::LookupAccountNameW,
 };
 
 use super::entry::Entry;
-use crate::os::windows::{Sid, check, check_code, wide};
-
-#[link(name = "ntdll")]
-unsafe extern "system" {
-    fn NtQuerySystemInformation(class: i32, out: *mut c_void, size: u32, needed: *mut u32) -> i32;
-}
-
-#[link(name = "wtsapi32", kind = "raw-dylib")]
-unsafe extern "system" {
-    fn WTSQuerySessionInformationW(
-        server: *mut c_void,
-        session: u32,
-        class: i32,
-        text: *mut *mut u16,
-        bytes: *mut u32,
-    ) -> i32;
-    fn WTSFreeMemory(memory: *mut c_void);
-}
+use crate::os::{
+    sessions,
+    windows::{Sid, check_code, processes},
+};
 
 /// How often a table that grew in the meantime is requested (choice).
 const TRIES: usize = 6;
@@ -130,115 +115,32 @@ const ERROR_NOT_SUPPORTED: i32 = 50;
 
 impl Entry {
     /// The user of the socket's process. A service may not read the tokens of other accounts. For a service, it is therefore
-    /// the user who is signed in to the session of that process.
+    /// the user who is signed in to the session of that process, as the privileged service has listed that user.
     pub(in crate::os) fn user(&self) -> Option<Sid> {
         let id = self.process?;
-        let (user, process) = (Sid::of_process(id), find_process(id)?);
+        let user = Sid::of_process(id);
+        let processes = processes::all().ok()?;
+        let find = |id: u32| processes.iter().find(|process| process.id == id);
+        let process = find(id)?;
+
         // The creator of the socket has ended, and a new process has its id.
         if self.serial != 0 && process.created > self.serial {
             return None;
         }
-        let is_service = || find_process(std::process::id()).is_some_and(|own| own.session == 0);
+
+        let is_service = find(std::process::id()).is_some_and(|own| own.session == 0);
         match user {
             Ok(user) => Some(user),
-            Err(_) if process.session != 0 && is_service() => user_of_session(process.session),
+            Err(_) if process.session != 0 && is_service => {
+                sessions::user_of(process.session, &processes)
+            }
             Err(_) => None,
         }
     }
 }
 
 /// The file name of a process's program.
-pub(in crate::os) fn program_name(process: u32) -> Option<String> {
-    Some(find_process(process)?.name)
-}
-
-struct Process {
-    name: String,
-    session: u32,
-    /// A `FILETIME`.
-    created: u64,
-}
-
-/// The beginning of `SYSTEM_PROCESS_INFORMATION`.
-#[repr(C)]
-struct ProcessRecord {
-    next_offset: u32,
-    _counters: [u32; 7],
-    created: u64,
-    _times: [u64; 2],
-    name_bytes: u16,
-    name: *const u16,
-    _priority: i32,
-    id: usize,
-    _parent: usize,
-    _handles: u32,
-    session: u32,
-}
-
-/// Looks a process up in the list of all processes. Unlike `OpenProcess`, this needs no rights on the process.
-fn find_process(id: u32) -> Option<Process> {
-    const SYSTEM_PROCESS_INFORMATION: i32 = 5;
-    let mut needed = 256 * 1024_u32;
-    let list = (0..TRIES).find_map(|_| {
-        let mut list = vec![0_u64; needed as usize / 4];
-        let (out, size) = (list.as_mut_ptr().cast(), size_of_val(&list[..]) as u32);
-        // SAFETY: the buffer has `size` bytes.
-        let status =
-            unsafe { NtQuerySystemInformation(SYSTEM_PROCESS_INFORMATION, out, size, &mut needed) };
-        (status >= 0).then_some(list)
-    })?;
-    // SAFETY: the list has at least one record. Each record gives the distance to the next, and its name lies in the list.
-    // Wine does not align the records.
-    unsafe {
-        let mut record = list.as_ptr().cast::<ProcessRecord>();
-        while record.read_unaligned().id != id as usize {
-            let distance =
-                Some(record.read_unaligned().next_offset).filter(|distance| *distance > 0)?;
-            record = record.byte_add(distance as usize);
-        }
-        let ProcessRecord { name, name_bytes, session, created, .. } = record.read_unaligned();
-        let name =
-            (!name.is_null()).then(|| slice::from_raw_parts(name, usize::from(name_bytes / 2)))?;
-        Some(Process { name: String::from_utf16_lossy(name), session, created })
-    }
-}
-
-/// The user who is signed in to a session.
-fn user_of_session(session: u32) -> Option<Sid> {
-    const USER_NAME: i32 = 5;
-    const DOMAIN_NAME: i32 = 7;
-    let text = |class: i32| {
-        let (mut units, mut bytes) = (ptr::null_mut(), 0);
-        // SAFETY: a null server is this machine. On success the text has `bytes` bytes, and is freed after the last read.
-        unsafe {
-            check(WTSQuerySessionInformationW(
-                ptr::null_mut(),
-                session,
-                class,
-                &mut units,
-                &mut bytes,
-            ))
-            .ok()?;
-            let text = String::from_utf16_lossy(slice::from_raw_parts(units, bytes as usize / 2));
-            WTSFreeMemory(units.cast());
-            Some(text.trim_end_matches('\0').to_owned()).filter(|text| !text.is_empty())
-        }
-    };
-    let account = wide(format!("{}\\{}", text(DOMAIN_NAME)?, text(USER_NAME)?)).ok()?;
-    let (mut sid, mut domain) = ([0_u32; 17], [0_u16; 257]);
-    let (mut sid_bytes, mut domain_units, mut kind) = (size_of_val(&sid) as u32, 257, 0);
-    let (out, domain) = (sid.as_mut_ptr().cast(), domain.as_mut_ptr());
-    // SAFETY: the name ends with a NUL, and both buffers have the stated sizes. On success the first holds a SID.
-    unsafe {
-        let found = LookupAccountNameW(
-            ptr::null(),
-            account.as_ptr(),
-            out,
-            &mut sid_bytes,
-            domain,
-            &mut domain_units,
-            &mut kind,
-        );
-        check(found).ok().map(|()| Sid::copy(out))
-    }
+pub(in crate::os) fn program_name(id: u32) -> Option<String> {
+    let process = processes::all().ok()?.into_iter().find(|process| process.id == id)?;
+    Some(process.name)
 }

@@ -1,4 +1,4 @@
-"""The guide's story on the system that runs this script: install, found, publish, start at login, `system enable`, https, uninstall.
+"""The guide's story on the system that runs this script: install, found, publish, start at login, `system enable`, a share, https, uninstall.
 
     python tests/suites/platforms/native.py PROGRAM
 
@@ -8,7 +8,9 @@ network and the public DHT. So it runs there only if CI=true. On Linux it needs 
 Ann is this machine's user, and has the default settings. Ben stands for a second computer, and connects to her on loopback.
 """
 
+import functools
 import hashlib
+import http.server
 import json
 import os
 import pathlib
@@ -20,6 +22,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.request
 
 sys.dont_write_bytecode = True
@@ -135,8 +138,8 @@ def address(name):
         return None
 
 
-def site_at_gateway():
-    request = urllib.request.Request("http://127.0.0.1:8055/", headers={"Host": "www.ourclub.localhost:8055"})
+def site_at_gateway(name="www.ourclub"):
+    request = urllib.request.Request("http://127.0.0.1:8055/", headers={"Host": f"{name}.localhost:8055"})
     try:
         return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=10).read().decode()
     except OSError:
@@ -240,6 +243,17 @@ def names_resolve_in_every_program():
     assert status["points_to_djdns"] and not status["advice"], status
 
 
+def a_share_for_members_opens():
+    """On Windows the service has an account of its own, and has to find out that this script is Ann's."""
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=scratch / "public")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        proposal = ben.run("share", str(server.server_port), "--at", "films.ourclub", "-q").split()[0]
+        story.approve("ourclub", ann, proposal)
+        wait_for(lambda: site_at_gateway("films.ourclub") == PAGE, "Ben's share at Ann's")
+        server.shutdown()
+
+
 def the_site_opens_by_https():
     ann.system("https", "ourclub")
     assert has_root() and has_gateway_address()
@@ -307,6 +321,7 @@ with nodes.scratch() as scratch:
         add_a_name_and_a_site,
         start_at_login,
         names_resolve_in_every_program,
+        a_share_for_members_opens,
         the_site_opens_by_https,
         https_off_and_disable_undo_it,
         uninstall_leaves_nothing,

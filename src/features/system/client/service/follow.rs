@@ -1,13 +1,19 @@
 //! The privileged service, which keeps the routes equal to the daemon's list of suffixes.
 //!
-//! It opens no socket, and reads nothing of the user but that list.
+//! It opens no socket, and reads nothing of the user but that list. On Windows it also lists the users of the [`sessions`].
 
-use super::{https, machine::Machine};
+use std::fs;
+
+use super::{apply, https, machine::Machine};
 use crate::{
     client::{ClientError, Result},
     clock,
     features::system::limits::{ROUTES_INTERVAL, ROUTES_REPAIR_INTERVALS},
-    os::signals::{Hangup, Signals},
+    os::{
+        platform::Platform,
+        sessions,
+        signals::{Hangup, Signals},
+    },
 };
 
 /// Runs until it is asked to stop, and then removes the routes. Its first update removes the rules that a crash has left.
@@ -18,7 +24,20 @@ pub fn run(machine: &Machine) -> Result<()> {
     let follow = async {
         let mut signals = Signals::listen(Hangup::listen()?)?;
         let (mut followed, mut last_error) = (None, None);
+        let mut listed_users = Vec::new();
         for turn in (0..ROUTES_REPAIR_INTERVALS).cycle() {
+            if machine.platform() == Platform::Windows {
+                let users = sessions::signed_in();
+                if (turn == 0 || users != listed_users)
+                    && let Err(error) = list_sessions(machine)
+                {
+                    tracing::warn!(
+                        "cannot list the signed-in users, so they are guests: {error:#}"
+                    );
+                }
+                listed_users = users;
+            }
+
             let source = machine.route_source(clock::now()).ok();
             if turn == 0 || source != followed {
                 let error = update(machine).err().map(|error| error.to_string());
@@ -39,6 +58,17 @@ pub fn run(machine: &Machine) -> Result<()> {
     followed
         .map_err(|error| ClientError::refused(format!("cannot listen for signals: {error}")))?;
     machine.remove_routes()
+}
+
+/// Tells the daemon whose programs connect to its gateway.
+fn list_sessions(machine: &Machine) -> anyhow::Result<()> {
+    let path = machine.root.at(&machine.layout.file(sessions::FILE));
+    let list = sessions::list()?;
+
+    if fs::read_to_string(&path).is_ok_and(|stored| stored == list) {
+        return Ok(());
+    }
+    apply::write_public(&path, &list)
 }
 
 fn update(machine: &Machine) -> Result<()> {

@@ -13,7 +13,7 @@ use crate::os::{platform::Platform, windows_services::Access};
 pub enum Service {
     /// Serves the user's pages, without privileges.
     Daemon,
-    /// Keeps the routes equal to the daemon's list of suffixes, with privileges.
+    /// Keeps the routes equal to the daemon's list of suffixes, with privileges. On Windows it also lists the signed-in users.
     Routes,
 }
 
