@@ -14,6 +14,9 @@ const RESOLVERS: &str = "/etc/resolver";
 /// The first line of the files that djdns may change and remove.
 const MARK: &str = "# Written by djdns. `djdns system disable` removes this file.";
 
+/// Without this line, configd lets a route have A or AAAA queries only while the Mac has a default route of that family.
+const FLAGS: &str = "flags a aaaa";
+
 /// The name of the place that holds the routes, for messages.
 pub fn name(platform: Platform) -> &'static str {
     if platform == Platform::Windows { "NRPT rules" } else { RESOLVERS }
@@ -42,7 +45,8 @@ pub fn read(platform: Platform, root: &Root) -> Result<Table> {
         let lines = thing.map_or(Vec::new(), |thing| thing.lines());
         if lines.first().is_some_and(|line| line == MARK) {
             let namespaces = vec![name.clone()];
-            table.own.push(Rule { name, server: server(&lines), namespaces });
+            let is_outdated = lines.last().is_none_or(|line| line != FLAGS);
+            table.own.push(Rule { name, server: server(&lines), namespaces, is_outdated });
         } else {
             // A `domain` line overrides the name of its file, but djdns must not replace that file either.
             let domains = lines.iter().filter_map(|line| domain(line));
@@ -78,12 +82,12 @@ pub fn write(platform: Platform, root: &Root, table: &Table, wanted: &[Rule]) ->
 }
 
 fn text(server: SocketAddr) -> String {
-    format!("{MARK}\nnameserver {}\nport {}\n", server.ip(), server.port())
+    format!("{MARK}\nnameserver {}\nport {}\n{FLAGS}\n", server.ip(), server.port())
 }
 
-/// The server in a file, if the file is as [`text`] writes it.
+/// The server in a file, if the file is as [`text`] writes it. Up to version 0.8, it had no flags.
 fn server(lines: &[String]) -> Option<SocketAddr> {
-    let [_, ip, port] = lines else { return None };
+    let ([_, ip, port] | [_, ip, port, _]) = lines else { return None };
     let (ip, port) = (ip.strip_prefix("nameserver ")?, port.strip_prefix("port ")?);
     Some(SocketAddr::new(ip.parse().ok()?, port.parse().ok()?))
 }
@@ -99,7 +103,7 @@ fn of_nrpt(rules: Vec<nrpt::Rule>) -> Table {
     for nrpt::Rule { key, namespaces, servers } in rules {
         if key.strip_prefix(RULE_PREFIX).is_some_and(|number| number.parse::<u32>().is_ok()) {
             let server = servers.parse().ok().map(|ip| SocketAddr::new(ip, 53));
-            table.own.push(Rule { name: key, server, namespaces });
+            table.own.push(Rule { name: key, server, namespaces, is_outdated: false });
         } else {
             table.foreign.extend(namespaces.iter().map(|name| suffix_of(name)));
         }

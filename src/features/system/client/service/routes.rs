@@ -26,6 +26,8 @@ pub struct Rule {
     pub server: Option<SocketAddr>,
     /// The names that it covers, as the system writes them.
     pub namespaces: Vec<String>,
+    /// Whether it lacks a line that this version writes.
+    pub is_outdated: bool,
 }
 
 /// The rules that a machine has.
@@ -125,7 +127,12 @@ fn is_public(suffix: &str) -> bool {
 fn rules(platform: Platform, address: SocketAddr, suffixes: Vec<String>) -> Vec<Rule> {
     let server = Some(address);
     if platform != Platform::Windows {
-        let file = |name: String| Rule { namespaces: vec![name.clone()], name, server };
+        let file = |name: String| Rule {
+            namespaces: vec![name.clone()],
+            name,
+            server,
+            is_outdated: false,
+        };
         return suffixes.into_iter().map(file).collect();
     }
     // `.a.example` is documented to cover only the names below. A single label without a dot would be a rule for a prefix.
@@ -136,6 +143,7 @@ fn rules(platform: Platform, address: SocketAddr, suffixes: Vec<String>) -> Vec<
         name: format!("{RULE_PREFIX}{number}"),
         server,
         namespaces: part.to_vec(),
+        is_outdated: false,
     };
     namespaces.chunks(NRPT_RULE_NAMESPACES_MAX).zip(1..).map(rule).collect()
 }

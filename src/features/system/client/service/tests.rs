@@ -97,11 +97,25 @@ fn routes_follow_and_foreign_files_stay() {
     apply::run(&mac.client, &mac.machine, &mac.first_steps()).unwrap();
     assert_eq!(mac.publish("127.0.0.1:5300\nct\nvpn\nclub1\n", 0), ["club1", "ct"]);
     assert_eq!(mac.publish("[::1]:53\nct\n", 0), ["ct"]);
-    assert!(mac.text("/etc/resolver/ct").ends_with("\nnameserver ::1\nport 53\n"));
+    assert!(mac.text("/etc/resolver/ct").ends_with("\nnameserver ::1\nport 53\nflags a aaaa\n"));
     assert!(mac.publish("192.0.2.7:53\nct\n", 0).is_empty());
     mac.publish("[::1]:53\nct\n", 0);
     mac.client.system_disable(&mac.options).unwrap();
     assert_eq!(mac.tree(), before);
+}
+
+#[test]
+fn a_route_of_0_8_is_recognised_and_updated() {
+    let (mac, list) = (Mac::installed(), "127.0.0.1:5300\nct\n");
+    mac.publish(list, 0);
+    let current = mac.text("/etc/resolver/ct");
+    let old = current.strip_suffix("flags a aaaa\n").unwrap();
+    fs::write(mac.machine.root.at("/etc/resolver/ct"), old).unwrap();
+    assert_eq!(mac.machine.table().unwrap().servers(), ["127.0.0.1:5300".parse().unwrap()]);
+
+    assert!(mac.machine.update_routes(0).unwrap());
+    assert_eq!(mac.text("/etc/resolver/ct"), current);
+    assert!(!mac.machine.update_routes(0).unwrap());
 }
 
 #[test]
