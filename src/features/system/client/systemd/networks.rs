@@ -28,6 +28,12 @@ use crate::{
 /// Podman has a file for each network of root, except for the default network. Rootless containers cannot join the LAN.
 const PODMAN_NETWORKS: &str = "/etc/containers/networks";
 
+/// From this version on, Docker asks the servers of the host's resolv.conf from the host's network (moby's `TransformForIntNS`).
+const DOCKER_ASKS_FROM_HOST: u32 = 28;
+
+/// The network whose containers ask their nameservers themselves. In a named network, Docker asks for them.
+const DOCKER_DEFAULT_BRIDGE: &str = "bridge";
+
 /// A network as its engine describes it.
 #[derive(Deserialize)]
 struct Network {
@@ -63,8 +69,9 @@ pub fn find(
     let mut found = in_podman_files(root);
 
     if root.is_real() && privileges::is_root() {
-        for Installation { engine, .. } in giving_relay(root, is_listed) {
-            let networks = ask_engine(root, engine).unwrap_or_else(|| recorded(previous, engine));
+        for installation in giving_relay(root, is_listed) {
+            let networks = ask_engine(root, &installation)
+                .unwrap_or_else(|| recorded(previous, installation.engine));
             add_new(&mut found, networks);
         }
     }
@@ -164,7 +171,9 @@ fn in_podman_files(root: &Root) -> Vec<ContainerNetwork> {
     root.names(PODMAN_NETWORKS).iter().filter_map(read).take(ENGINE_NETWORKS_MAX).collect()
 }
 
-fn ask_engine(root: &Root, engine: Engine) -> Option<Vec<ContainerNetwork>> {
+fn ask_engine(root: &Root, installation: &Installation) -> Option<Vec<ContainerNetwork>> {
+    let engine = installation.engine;
+
     // A command would start a stopped Docker with its containers, and would make files for a Podman that root does not use.
     let program: &[&str] = match engine {
         Engine::Docker if !systemd::is_active("docker.service") => return None,
@@ -178,12 +187,7 @@ fn ask_engine(root: &Root, engine: Engine) -> Option<Vec<ContainerNetwork>> {
     // A silent relay is a problem of its own.
     let can_probe = relay::is_running(root) && relay::answers();
 
-    let format = "--format={{.Name}} {{.Driver}} {{.Internal}}";
-    let listing = ask(&["network", "ls", format])?;
-    let networks = listing.lines().filter_map(|line| {
-        let [name, driver, internal] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
-        Some(Network { name: name.into(), driver: driver.into(), internal: internal == "true" })
-    });
+    let networks = exposed_networks(&ask, engine, installation.names_relay(root))?;
 
     // Only a probe takes time, so a macvlan network is found wherever it is in the list.
     let mut bridges = 0;
@@ -191,7 +195,7 @@ fn ask_engine(root: &Root, engine: Engine) -> Option<Vec<ContainerNetwork>> {
         bridges += 1;
         can_probe && bridges <= ENGINE_NETWORKS_MAX && reaches_relay(&ask, network) == Some(false)
     };
-    let found = networks.filter_map(|network| network.cut_off(engine, &mut is_blocked));
+    let found = networks.into_iter().filter_map(|network| network.cut_off(engine, &mut is_blocked));
     let found: Vec<ContainerNetwork> = found.take(ENGINE_NETWORKS_MAX).collect();
 
     if bridges > ENGINE_NETWORKS_MAX || found.len() == ENGINE_NETWORKS_MAX {
@@ -201,6 +205,35 @@ fn ask_engine(root: &Root, engine: Engine) -> Option<Vec<ContainerNetwork>> {
         );
     }
     Some(found)
+}
+
+/// The networks from within which the relay is asked. `names_relay` says whether it comes from the engine's settings.
+fn exposed_networks(
+    ask: &dyn Fn(&[&str]) -> Option<String>,
+    engine: Engine,
+    names_relay: bool,
+) -> Option<Vec<Network>> {
+    let listing = ask(&["network", "ls", "--format={{.Name}} {{.Driver}} {{.Internal}}"])?;
+    let parse = |line: &str| {
+        let [name, driver, internal] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
+        Some(Network { name: name.into(), driver: driver.into(), internal: internal == "true" })
+    };
+    let mut networks: Vec<Network> = listing.lines().filter_map(parse).collect();
+
+    // Every version asks the servers of its own settings from the container's network.
+    let asks_from_host = engine != Engine::Podman
+        && !names_relay
+        && docker_version(ask).is_some_and(|version| version >= DOCKER_ASKS_FROM_HOST);
+    if asks_from_host {
+        networks.retain(|network| network.name == DOCKER_DEFAULT_BRIDGE);
+    }
+    Some(networks)
+}
+
+/// The major version of Docker's daemon, which may differ from that of its client.
+fn docker_version(ask: &dyn Fn(&[&str]) -> Option<String>) -> Option<u32> {
+    let version = ask(&["version", "--format={{.Server.Version}}"])?;
+    version.split('.').next()?.parse().ok()
 }
 
 /// Queries the relay from a container in this network, because a firewall's rules cannot be judged by reading them. `None` if no
@@ -213,4 +246,30 @@ fn reaches_relay(ask: &dyn Fn(&[&str]) -> Option<String>, network: &str) -> Opti
     let program = std::env::current_exe().ok()?;
     let check = ["nsenter", &target, "--net", program.to_str()?, "system", "relay", "--check"];
     output_within(ENGINE_COMMAND_SECONDS, &check)?.trim().parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn exposed(engine: Engine, version: &str, names_relay: bool) -> Vec<String> {
+        let ask = |words: &[&str]| match words[0] {
+            "version" => Some(format!("{version}\n")),
+            _ => Some("bridge bridge false\nlan macvlan false\nweb bridge false\n".to_owned()),
+        };
+        let networks = exposed_networks(&ask, engine, names_relay).unwrap();
+        networks.into_iter().map(|network| network.name).collect()
+    }
+
+    #[test]
+    fn docker_28_asks_for_its_named_networks() {
+        assert_eq!(exposed(Engine::Docker, "28.0.0", false), ["bridge"]);
+        assert_eq!(exposed(Engine::DockerSnap, "29.1.3", false), ["bridge"]);
+
+        let all = ["bridge", "lan", "web"];
+        assert_eq!(exposed(Engine::Docker, "28.0.0", true), all);
+        assert_eq!(exposed(Engine::Docker, "26.1.5+dfsg1", false), all);
+        assert_eq!(exposed(Engine::Docker, "dev", false), all);
+        assert_eq!(exposed(Engine::Podman, "28.0.0", false), all);
+    }
 }
