@@ -24,6 +24,8 @@ pub const PASSWORD_DIALOG_TIMEOUT: Duration = Duration::from_secs(120);
 pub const RESOLVER_CHECK_NAMES_MAX: usize = 4;
 /// Checks of the system's resolver after a change of the routes, a second apart (choice: it reads them within moments).
 pub const RESOLVER_CHECK_TRIES: u32 = 4;
+/// Pause before each query that checks AdGuard Home (choice: it answers 20 a second by default, and other programs need some).
+pub(super) const ADGUARD_QUERY_INTERVAL: Duration = Duration::from_millis(70);
 /// Timeout of the guard's query (choice: far longer than an answer takes).
 pub const GUARD_PROBE_TIMEOUT: Duration = Duration::from_millis(400);
 /// Lost queries in a row after which the daemon counts as silent (choice: names are back within 5 s even if it freezes).

@@ -9,6 +9,10 @@ import pathlib
 import socket
 import socketserver
 import sys
+import time
+
+# The default of its setting `ratelimit`, which also applies to its own machine.
+QUERIES_PER_SECOND = 20
 
 
 def name_of(query):
@@ -44,4 +48,16 @@ class Handler(socketserver.BaseRequestHandler):
             listener.sendto(upstream.recv(4096), self.client_address)
 
 
-socketserver.ThreadingUDPServer(("0.0.0.0", 53), Handler).serve_forever()
+class Server(socketserver.ThreadingUDPServer):
+    answered: dict[str, list[float]] = {}
+
+    def verify_request(self, request, client_address):
+        now = time.monotonic()
+        recent = [at for at in self.answered.get(client_address[0], []) if now - at < 1]
+        if len(recent) >= QUERIES_PER_SECOND:
+            return False
+        self.answered[client_address[0]] = [*recent, now]
+        return True
+
+
+Server(("0.0.0.0", 53), Handler).serve_forever()

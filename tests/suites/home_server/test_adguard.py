@@ -48,6 +48,21 @@ class AdGuardHome(household.Test):
         self.assertEqual(self.server.curl("https://www.ourclub/").text.strip(), "our club")
         self.assertIn("all is well", self.server.run("status"))
 
+    def test_many_domains_and_a_refused_one(self):
+        for name in ["chess_club", *(f"village{number}" for number in range(25))]:
+            page = self.server.run("page", "create", name, "--participant", "demo:alice", "-q")
+            self.server.run("page", "join", name, page)
+
+        # The service lists a new page up to a second later.
+        household.wait_for(lambda: "/village24/" in self.server.run("status"), "the last page in the line")
+        status = self.server.run("status")
+        self.assertIn("The line leaves out chess_club", status)
+        line = re.findall(r"\[/\S+", status)[0]
+        self.assertNotIn("_", line)
+
+        self.server.write(UPSTREAMS, f"{line}\n{ROUTER}:53\n")
+        self.assertNotIn("does not find", self.server.run("status"))
+
     def test_a_stopped_server_is_reported(self):
         self.server.sh("sudo systemctl stop filter")
         self.assertIn("the DNS server that had port 53 does not answer", self.server.run("status"))

@@ -20,6 +20,16 @@ pub(crate) enum ServerProgram {
     },
 }
 
+impl ServerProgram {
+    /// Whether the program's settings can name a domain. AdGuard Home takes only a host name's label as the last label.
+    pub(crate) fn can_forward(&self, domain: &str) -> bool {
+        let top = domain.rsplit('.').next().unwrap_or_default();
+        let is_host_label = !top.contains('_') && !top.starts_with('-') && !top.ends_with('-');
+
+        *self != ServerProgram::AdGuardHome || is_host_label
+    }
+}
+
 /// The settings with which a program forwards page names to djdns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Forwarding {

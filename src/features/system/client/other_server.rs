@@ -15,11 +15,13 @@ use super::{
 };
 use crate::{
     api::report::Status,
+    clock,
     features::{
         gateway::daemon::https::settings::{SETTINGS_FILE, Settings},
         system::{
             api::other_server::{Forwarding, OtherServerProblem, ServerProgram},
             daemon::{COMMON_SUFFIX, is_suffix, local_address},
+            limits::ADGUARD_QUERY_INTERVAL,
         },
     },
     os::{interfaces, port_owner, systemd},
@@ -155,25 +157,41 @@ impl OtherServer {
 
     /// The domains that djdns knows and this server does not. If there is none, a host whose address this server drops.
     fn missed_names(&self, target: &Target<'_>) -> Vec<String> {
+        let mut domains = target.domains.clone();
+        domains.retain(|domain| self.program.can_forward(domain));
+
         let mut missed = Vec::new();
-        for domain in &target.domains {
+        for domain in &domains {
             if !matches!(probe::ask_soa(target.address, domain), Ok(NOERROR)) {
                 continue;
             }
-            match probe::ask_soa(self.address, domain) {
-                Ok(NOERROR) => {}
-                Ok(_) => missed.push(domain.clone()),
+            match self.ask_within_limit(|| probe::ask_soa(self.address, domain).ok()) {
+                Some(NOERROR) => {}
+                Some(_) => missed.push(domain.clone()),
                 // Each further domain could take as long.
-                Err(_) => return [missed, vec![domain.clone()]].concat(),
+                None => return [missed, vec![domain.clone()]].concat(),
             }
         }
 
         if missed.is_empty() {
-            let finds = |name: &str| probe::has_address(self.address, name);
-            let domains = &target.domains;
-            missed.extend(check::missed_by(target.data_dir, target.address, domains, &[], &finds));
+            let finds = |name: &str| {
+                let ask = || probe::has_address(self.address, name).then_some(());
+                self.ask_within_limit(ask).is_some()
+            };
+            missed.extend(check::missed_by(target.data_dir, target.address, &domains, &[], &finds));
         }
         missed
+    }
+
+    /// Sends one of many queries. AdGuard Home drops the queries above its rate limit, also those of its own machine.
+    fn ask_within_limit<T>(&self, ask: impl Fn() -> Option<T>) -> Option<T> {
+        if self.program != ServerProgram::AdGuardHome {
+            return ask();
+        }
+        clock::pause(ADGUARD_QUERY_INTERVAL);
+
+        // Other programs share the limit, and it may be lower. It has passed when a dropped query times out.
+        ask().or_else(ask)
     }
 
     fn forwarding(&self, root: &Root, target: &Target<'_>) -> Forwarding {

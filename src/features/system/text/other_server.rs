@@ -106,13 +106,7 @@ impl Forwarding {
         let lines = match &self.program {
             ServerProgram::PiHole { .. } | ServerProgram::Dnsmasq => self.dnsmasq_lines(),
             ServerProgram::Unbound => self.unbound_lines(),
-            ServerProgram::AdGuardHome => {
-                return format!(
-                    "Add this line to {ADGUARD_UPSTREAMS}, in place of any earlier line for djdns, and apply it:\n    [/{}/]{}",
-                    self.domains.join("/"),
-                    self.to
-                );
-            }
+            ServerProgram::AdGuardHome => return self.adguard_steps(),
             ServerProgram::Unknown { process } => {
                 let hint = match process {
                     Some(_) => "",
@@ -141,6 +135,26 @@ impl Forwarding {
             );
         }
         format!("Add these lines to its settings, and restart it:\n{lines}")
+    }
+
+    /// AdGuard Home refuses the whole line if it refuses one domain.
+    fn adguard_steps(&self) -> String {
+        let domains = self.domains.iter().map(String::as_str);
+        let (accepted, refused): (Vec<&str>, Vec<&str>) =
+            domains.partition(|domain| self.program.can_forward(domain));
+
+        let mut steps = format!(
+            "Add this line to {ADGUARD_UPSTREAMS}, in place of any earlier line for djdns, and apply it:\n    [/{}/]{}",
+            accepted.join("/"),
+            self.to
+        );
+        if !refused.is_empty() {
+            steps += &format!(
+                "\nThe line leaves out {}: AdGuard Home refuses a top-level name with `_`, or with `-` at an end",
+                refused.join(", ")
+            );
+        }
+        steps
     }
 
     /// Only the pages' domains are forwarded, because the program may be the upstream of djdns.
@@ -208,6 +222,19 @@ mod tests {
         for steps in [adguard(None), unknown, steps(ServerProgram::Dnsmasq, None)] {
             assert!(steps.ends_with(IN_A_CONTAINER), "{steps}");
         }
+    }
+
+    #[test]
+    fn adguard_gets_only_domains_that_it_accepts() {
+        let domains = ["a_b", "a_b.club", "club-", "our-club"].map(str::to_owned).to_vec();
+        let to = "127.0.0.1:5300".parse().unwrap();
+        let forwarding =
+            Forwarding { program: ServerProgram::AdGuardHome, file: None, to, domains };
+
+        let steps = forwarding.steps();
+        assert!(steps.contains("[/a_b.club/our-club/]"), "{steps}");
+        assert!(steps.contains("leaves out a_b, club-:"), "{steps}");
+        assert!(ServerProgram::Dnsmasq.can_forward("a_b"));
     }
 
     #[test]
