@@ -283,8 +283,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
         members::finish_admissions(&mut context, true);
     }
     if checks_links {
-        let may_ask = !has_yes && !context.json && !context.quiet;
-        context.keep_links_safe(may_ask);
+        context.keep_links_safe(!has_yes);
     }
     ExitCode::SUCCESS
 }

@@ -106,6 +106,7 @@ mod portal;
 pub(crate) mod presence;
 pub(crate) mod proposal;
 pub(crate) mod propose;
+mod question;
 mod remarks;
 pub(crate) mod repair;
 pub(crate) mod report_fields;
@@ -132,6 +133,7 @@ pub(crate) mod vote_flow;
 #[doc(inline)]
 pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;
+pub(crate) use question::{OutputMode, Question};
 pub use session::Client;
 pub(crate) use ui::Progress;
 pub use ui::{NoteKind, Passphrase, Silent, Ui};

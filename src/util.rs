@@ -16,3 +16,4 @@ pub(crate) mod retries;
 pub(crate) mod sort;
 pub(crate) mod text_file;
 pub(crate) mod turns;
+pub(crate) mod version;

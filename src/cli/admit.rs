@@ -10,13 +10,12 @@ use super::{
     context::Context,
     members,
     output::{self, clean},
-    terminal,
 };
 use crate::{
     api::request::PageSelector,
     client::{
         AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
-        PublicKey, Result, key_prefix, propose::members::BATCH_PEOPLE_MAX, text::short,
+        PublicKey, Question, Result, key_prefix, propose::members::BATCH_PEOPLE_MAX, text::short,
     },
     text::{change::second_member, shell_word::typed_page},
     util::plural::counted,
@@ -100,11 +99,8 @@ impl Admit {
             );
         }
         let applicants = applicants?;
-        let asks = !self.all
-            && !self.done
-            && names.is_empty()
-            && !context.json
-            && terminal::is_interactive();
+        let asks =
+            !self.all && !self.done && names.is_empty() && context.may_ask(Question::Dialogue);
         let mut chosen = if self.all { applicants.clone() } else { select(&applicants, &names)? };
         for applicant in chosen.clone() {
             let Some(warning) = warning(&applicant) else { continue };
@@ -116,7 +112,7 @@ impl Admit {
                     ));
                     false
                 }
-                Some(_) if !self.lost_key && !context.json && terminal::is_interactive() => {
+                Some(_) if !self.lost_key && context.may_ask(Question::Dialogue) => {
                     confirm(context, &applicant)?
                 }
                 Some(_) if !self.lost_key => {
@@ -144,7 +140,9 @@ impl Admit {
         if !left_out.is_empty() {
             context
                 .note(format!("warning: --done does not admit these waiting people: {left_out}"));
-            if context.ui().can_confirm() && !context.confirm("End the founding without them?")? {
+            if context.may_ask(Question::Dialogue)
+                && !context.confirm("End the founding without them?")?
+            {
                 return Err(ClientError::refused("nothing was changed"));
             }
         }

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{context::Context, terminal};
 use crate::client::{
-    ClientError, Result, keys::ring::Keyring, location::Source, presence::person_name,
+    ClientError, Question, Result, keys::ring::Keyring, location::Source, presence::person_name,
 };
 
 /// The options that `found` and `join` share.
@@ -26,7 +26,7 @@ pub struct Beginning {
 impl Beginning {
     /// Whether the command waits because a user is at the terminal.
     pub fn waits_for_user(&self, context: &Context) -> bool {
-        !self.no_wait && !context.json && terminal::is_interactive()
+        !self.no_wait && context.may_ask(Question::Dialogue)
     }
 
     /// Offers to start the daemon and its notices. Returns whether a daemon runs afterwards.
@@ -58,7 +58,7 @@ impl Beginning {
         };
 
         let is_wanted = self.start_daemon
-            || (terminal::is_interactive() && is_yes(terminal::prompt(question)?));
+            || (context.may_ask(Question::Dialogue) && is_yes(terminal::prompt(question)?));
         if !is_wanted {
             return Ok(has_daemon);
         }
@@ -106,7 +106,7 @@ pub fn is_yes(reply: Option<String>) -> bool {
 /// If the reply cannot be read.
 pub fn own_name(context: &Context, given: Option<String>) -> Result<Option<String>> {
     if given.is_some()
-        || !terminal::is_interactive()
+        || !context.may_ask(Question::Dialogue)
         || !Keyring::open(context)?.names()?.is_empty()
     {
         return Ok(given);

@@ -11,7 +11,9 @@ use super::{
     terminal::Terminal,
 };
 use crate::{
-    client::{Client, Options, Proposal, Result, attendance::Listing, signing::Acquaintances},
+    client::{
+        Client, Options, OutputMode, Proposal, Result, attendance::Listing, signing::Acquaintances,
+    },
     daemon::log_buffer::LogBuffer,
 };
 
@@ -36,7 +38,13 @@ impl Context {
             key_dir: None,
             program: Some(command.to_owned()),
         };
-        let client = Client::new(options).with_ui(Terminal::new(global.quiet));
+        let mut client = Client::new(options).with_ui(Terminal::new(global.quiet));
+        client.output_mode = match (global.json, global.quiet) {
+            (true, _) => OutputMode::Json,
+            (false, true) => OutputMode::Quiet,
+            (false, false) => OutputMode::Text,
+        };
+
         let (json, quiet, style) = (global.json, global.quiet, Style::of_stdout());
         Context { json, details: global.details, quiet, style, recent, client }
     }

@@ -15,8 +15,8 @@ use super::{
 use crate::{
     api::links::Parent,
     client::{
-        AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, Result,
-        ZoneFile, founding::Founding, links::LinkRequest, pages::lookup, participant,
+        AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, Question,
+        Result, ZoneFile, founding::Founding, links::LinkRequest, pages::lookup, participant,
         presence::person_name, propose::hosts::Ending,
     },
     clock,
@@ -196,7 +196,7 @@ impl FoundCommand {
             return Ok(());
         }
 
-        if self.yes || !context.ui().can_confirm() {
+        if self.yes || !context.may_ask(Question::Optional) {
             context.warn(warning);
         } else if !context.confirm(&format!("{warning}\nFound the page with this name?"))? {
             return Err(ClientError::refused("nothing was founded"));
@@ -273,10 +273,7 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
 
     let aim = format!("{} resolves for all readers of {}", bare(name), parent_of(name));
     let question = format!("With a link, {aim}. Request the link? [Y/n]");
-    if !context.json
-        && terminal::is_interactive()
-        && beginning::is_yes(terminal::prompt(&question)?)
-    {
+    if context.may_ask(Question::Dialogue) && beginning::is_yes(terminal::prompt(&question)?) {
         return Ok(true);
     }
 

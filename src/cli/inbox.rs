@@ -14,7 +14,7 @@ use super::{
     output::{self, Paint, Style},
     page::successors::{self, SuccessionJson},
     proposals::{self, cards::Cards},
-    requests, retry, terminal,
+    requests, retry,
 };
 use crate::{
     api::{
@@ -23,7 +23,7 @@ use crate::{
         report::{InboxReport, Removed, peers::OfferedPage},
     },
     client::{
-        self, Batch, ClientError, PageInbox, Petition, Proposal, Result,
+        self, Batch, ClientError, PageInbox, Petition, Proposal, Question, Result,
         attendance::Listing,
         inbox::unhosted,
         petition::equal_grants,
@@ -145,7 +145,7 @@ impl Inbox {
             }
         }
 
-        let is_at_terminal = terminal::is_interactive() && io::stdout().is_terminal();
+        let is_at_terminal = context.may_ask(Question::Dialogue) && io::stdout().is_terminal();
         let asked = if is_at_terminal { review::signable(context, &inboxes)? } else { Vec::new() };
 
         let mut text = successors::render_waiting(context, &renewals)?;

@@ -16,8 +16,8 @@ use crate::{
         terminal,
     },
     client::{
-        ClientError, JoinOptions, JoinRequest, JoinedPage, Result, TrustedPage, pages::join,
-        presence::person_name, seats::planned::LoanChoice,
+        ClientError, JoinOptions, JoinRequest, JoinedPage, Question, Result, TrustedPage,
+        pages::join, presence::person_name, seats::planned::LoanChoice,
     },
     text::{bare, shell_word::typed_page},
 };
@@ -90,7 +90,7 @@ struct Joined {
 impl Join {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
         returning::refuse_code_in(&self.line)?;
-        complete_invitation(&mut self.line, self.returning.recover)?;
+        complete_invitation(context, &mut self.line, self.returning.recover)?;
         join::parse(&self.line)?;
         let loan = self.lend_to.as_deref().map(|to| LoanChoice::new(to, self.allow_concentration));
         let loan = loan.transpose()?;
@@ -103,7 +103,7 @@ impl Join {
             key: self.author.key,
             only_follow: self.only_follow,
             replace: self.replace,
-            hosts_member: context.ui().can_confirm() && !context.json && !context.quiet,
+            hosts_member: context.may_ask(Question::Optional),
         };
         // In two steps, so that the new trust is reported even if the request fails.
         let JoinedPage { trusted, is_inviter_reachable, .. } =
@@ -163,10 +163,10 @@ impl Join {
 }
 
 /// Asks a user at a terminal for an invitation that is missing, or for the rest of one that the shell has cut off.
-fn complete_invitation(lines: &mut Vec<String>, recovers: bool) -> Result<()> {
+fn complete_invitation(context: &Context, lines: &mut Vec<String>, recovers: bool) -> Result<()> {
     let is_cut_off = lines.join(" ").parse::<Invitation>() == Err(InvitationRefusal::Damaged);
 
-    if (lines.is_empty() || is_cut_off) && terminal::is_interactive() {
+    if (lines.is_empty() || is_cut_off) && context.may_ask(Question::Consent) {
         let what = if is_cut_off {
             "The invitation is incomplete. Paste its rest"
         } else {

@@ -13,10 +13,9 @@ use super::{
     context::Context,
     output::{self, Paint},
     table::{Table, label, text},
-    terminal,
 };
 use crate::client::{
-    ClientError, Identity, Passphrase, Result,
+    ClientError, Identity, Passphrase, Question, Result,
     keys::{retired::review::TheftAnswers, ring::Keyring},
 };
 
@@ -165,7 +164,7 @@ impl Key {
             Action::List => list(context),
             Action::Code { name, key } => recovery::code(context, name.or(key).as_deref()),
             Action::Replace { name, stolen, keep, resume, yes } => {
-                let asks = !yes && !context.json && terminal::is_interactive();
+                let asks = !yes && context.may_ask(Question::Dialogue);
                 let answers = TheftAnswers { stolen, kept: keep, asks };
                 if resume {
                     return recovery::resume(context, &answers);

@@ -9,13 +9,13 @@ use super::{
     args::{self, Author},
     context::Context,
     key::recovery,
-    output, terminal,
+    output,
 };
 use crate::{
     cli::table::Table,
     client::{
-        AddMachineOptions, ClientError, MemberMachine, MemberMachines, RemoveMachineOptions,
-        Result,
+        AddMachineOptions, ClientError, MemberMachine, MemberMachines, Question,
+        RemoveMachineOptions, Result,
         attendance::Listing,
         keys::retired::review::TheftAnswers,
         machine_states::{MEMBERS_LISTED_MAX, MachineStatus},
@@ -330,8 +330,7 @@ fn remove(
     let command = "`djdns key replace`";
     if !is_lost {
         say(context, &format!("If it is lost or stolen, replace your key: {command}"))?;
-    } else if !context.json
-        && terminal::is_interactive()
+    } else if context.may_ask(Question::Dialogue)
         && context.confirm("Replace your key now? The other members have to vote for that")?
     {
         let own = context

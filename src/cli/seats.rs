@@ -4,7 +4,7 @@ use super::{context::Context, members, output};
 use crate::{
     api::seats::Departure,
     client::{
-        ClientError, DelegateOptions, JoinRequest, ProposeOptions, Result, TrustedPage,
+        ClientError, DelegateOptions, JoinRequest, ProposeOptions, Question, Result, TrustedPage,
         seats::{Leaver, planned::LoanChoice, seat_delegate},
         signing::{self, Acquaintances},
     },
@@ -12,10 +12,6 @@ use crate::{
     text::{seats as text, shell_word::typed_page},
     util::plural::texts,
 };
-
-fn can_ask(context: &Context) -> bool {
-    context.ui().can_confirm() && !context.json
-}
 
 /// Offers a user at a terminal to lend the seat with the vote, and puts the reply into `options`.
 pub(super) fn offer(
@@ -28,7 +24,7 @@ pub(super) fn offer(
     let Some(delegate) = seat_delegate(to).filter(|delegate| *delegate != lender) else {
         return Ok(());
     };
-    if !can_ask(context) || signing::is_demonstration(&lender) {
+    if !context.may_ask(Question::Dialogue) || signing::is_demonstration(&lender) {
         return Ok(());
     }
 
@@ -88,7 +84,7 @@ pub(super) fn before_departure(
     let advice = text::departure(departure, Acquaintances::of(context).people());
     let has_vanished = !departure.vanished.is_empty();
 
-    if !can_ask(context) {
+    if !context.may_ask(Question::Dialogue) {
         let command =
             format!("To propose that: `djdns people {} prune`", typed_page(&departure.page));
         context.advise(advice.then(if has_vanished { &command } else { "" }));
@@ -117,7 +113,7 @@ pub(super) fn before_departure(
 /// `djdns people prune`.
 pub(super) fn prune(context: &mut Context, page: &str, key: Option<&str>) -> Result<()> {
     let vanished = context.vanished_members(page)?;
-    if !vanished.is_empty() && can_ask(context) {
+    if !vanished.is_empty() && context.may_ask(Question::Dialogue) {
         let question = text::removal_question(&vanished, Acquaintances::of(context).people());
         if !context.confirm(&question)? {
             return Err(ClientError::refused("nothing was changed"));

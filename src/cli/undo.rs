@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     api::{request::PageSelector, sentence::Review},
-    client::{ClientError, Id, Result, signing::Acquaintances},
+    client::{ClientError, Id, Question, Result, signing::Acquaintances},
 };
 
 /// Take back your latest proposal, or propose to revert it.
@@ -57,7 +57,7 @@ impl Undo {
         if !self.yes && !self.dry_run {
             // A question needs its subject, also with --quiet.
             output::note(&description);
-            if !context.ui().can_confirm() {
+            if !context.may_ask(Question::Consent) {
                 return Err(ClientError::refused("nothing was undone\nTo do it, add --yes"));
             }
             if !context.confirm(&format!("{action}?"))? {

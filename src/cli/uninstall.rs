@@ -7,7 +7,7 @@ use clap::Args;
 use super::{context::Context, output};
 use crate::{
     api::uninstall::{Deleting, Installation, Item, ItemKind},
-    client::{ClientError, Result, SystemOptions},
+    client::{ClientError, Question, Result, SystemOptions},
     text::{
         shell_word::typed,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
@@ -54,7 +54,7 @@ impl Uninstall {
             return Ok(());
         }
         if !self.yes && !installation.needs_root_first() {
-            if context.json || !context.ui().can_confirm() {
+            if !context.may_ask(Question::Dialogue) {
                 return Err(ClientError::refused(
                     "nothing was removed\nTo remove djdns, add --yes",
                 ));

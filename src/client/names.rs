@@ -1,8 +1,8 @@
 //! Names that this machine keeps current without further votes (U1).
 
 use super::{
-    Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
-    links::LinkRequest, pages::join, participant, propose::entry,
+    Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Question, Result,
+    dht_entry, links::LinkRequest, pages::join, participant, propose::entry,
 };
 use crate::{
     api::{
@@ -230,7 +230,7 @@ impl Client {
             _ => "its name key and its records are deleted",
         };
         let message = format!("if you release {}, {loss}", claimed.name);
-        if !self.ui().can_confirm() {
+        if !self.may_ask(Question::Consent) {
             let message = format!("{message}\nGive --yes to release the name");
             return Err(ClientError::OnlyCopy { message });
         }

@@ -17,7 +17,7 @@ use super::untouched::is_untouched;
 use crate::{
     api::{error::note::ActionNote, files::OldMachine, report::PageSummary, user_files::UserFile},
     client::{
-        BackupContents, Client, ClientError, Progress, Result,
+        BackupContents, Client, ClientError, Progress, Question, Result,
         backup::archive::{self, About, Member},
         keys::{
             copies,
@@ -133,7 +133,7 @@ impl Client {
             client: self,
             file: name,
             same_node: options.same_node,
-            asks: options.asks && !options.same_node && self.ui().can_confirm(),
+            asks: options.asks && !options.same_node && self.may_ask(Question::Dialogue),
             machine: OldMachine::default(),
             settings: None,
             settings_notes: Vec::new(),

@@ -9,6 +9,7 @@ use std::{
 };
 
 use super::{
+    OutputMode, Question,
     error::{ClientError, Result},
     location::{self, Location, Source, service_dir},
     options::Options,
@@ -39,7 +40,7 @@ use crate::{
     store::StoreError,
     text::error::client::OLDER_DAEMON,
     time::Tick,
-    util::mutex::lock,
+    util::{mutex::lock, version::is_older},
 };
 
 /// A handle to the node of one data directory, and to the user's identity keys.
@@ -50,6 +51,8 @@ use crate::{
 pub struct Client {
     options: Options,
     ui: Arc<dyn Ui>,
+    /// Decides which questions are asked.
+    pub(crate) output_mode: OutputMode,
     /// Whether the action may create the data directory.
     may_create: bool,
     /// Whether the client runs inside the daemon, where it has one lasting session and none of a user's files.
@@ -149,6 +152,7 @@ impl Client {
         Client {
             options,
             ui,
+            output_mode: OutputMode::Text,
             may_create: false,
             is_in_daemon: false,
             restart_offer: None,
@@ -314,7 +318,7 @@ impl Client {
             Some(version) => self.connect_to_at_least(version),
             None => self.connect_to_node(),
         };
-        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.ui.can_confirm() {
+        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(Question::Consent) {
             return result;
         }
         let Some(program) = self.restart_offer.take() else { return result };
@@ -542,6 +546,16 @@ impl Client {
         Link::Direct(Box::new(NodeSession::in_process(node)))
     }
 
+    /// Whether the user may be asked a question of this kind. An option that gives the answer, such as `--yes`, is up to the caller.
+    pub(crate) fn may_ask(&self, question: Question) -> bool {
+        let suits_output = match question {
+            Question::Consent => true,
+            Question::Dialogue => self.output_mode != OutputMode::Json,
+            Question::Optional => self.output_mode == OutputMode::Text,
+        };
+        suits_output && self.ui().can_confirm()
+    }
+
     /// Asks the user a yes-or-no question. Disconnects first, because the reply may take long.
     pub(crate) fn confirm(&mut self, question: &str) -> Result<bool> {
         self.disconnect();
@@ -557,14 +571,6 @@ impl Client {
     pub(crate) fn suggest(&self, command: &str) {
         self.ui.suggest(command);
     }
-}
-
-/// Compares two versions by their numbers. A daemon of a later version still serves this client.
-pub(crate) fn is_older(version: &str, than: &str) -> bool {
-    let numbers = |version: &str| -> Vec<u64> {
-        version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
-    };
-    numbers(version) < numbers(than)
 }
 
 /// Reads a variable of the process's environment.
@@ -629,12 +635,6 @@ mod tests {
         for version in ["0.6.0", "0.6.1", env!("CARGO_PKG_VERSION")] {
             assert!(is_sent(InternalRequest::Space(false), version), "{version}");
         }
-    }
-
-    #[test]
-    fn versions_are_compared_by_their_numbers() {
-        assert!(is_older("0.5.0", "0.5.1") && is_older("0.9.0", "0.10.0"));
-        assert!(!is_older("0.5.0", "0.5.0") && !is_older("1.0.0-rc.1", "0.5.0"));
     }
 
     #[test]

@@ -8,8 +8,8 @@ use zeroize::Zeroizing;
 use crate::{
     cli::{context::Context, key::recovery, output::clean, terminal},
     client::{
-        ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, Result, SecretText,
-        TrustedPage, gone_machines,
+        ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, Question, Result,
+        SecretText, TrustedPage, gone_machines,
         keys::{code, file::read_text, retired::review::TheftAnswers},
         pending_join,
         presence::person_name,
@@ -91,7 +91,10 @@ impl Returning {
         if !options.only_follow && trusted.is_here() && context.has_retired_member(trusted.page) {
             context.note(format!("your old key is a member of {}", bare(&trusted.name)));
             context.synced_report(trusted.page)?;
-            let answers = TheftAnswers { asks: can_ask(context), ..TheftAnswers::default() };
+            let answers = TheftAnswers {
+                asks: context.may_ask(Question::Dialogue),
+                ..TheftAnswers::default()
+            };
             let proposals = context.resume_key_replacement(&answers)?;
             if !context.json {
                 recovery::report(context, &proposals)?;
@@ -111,7 +114,7 @@ impl Returning {
         let own = context.machines(Some(&page), options.key.as_deref())?;
         let Some(list) = own.first() else { return self.request(context, trusted, options) };
         let is_new_machine = !list.machines.is_empty() && list.this_machine().is_none();
-        if self.old_machine_gone || (is_new_machine && can_ask(context)) {
+        if self.old_machine_gone || (is_new_machine && context.may_ask(Question::Dialogue)) {
             return self.restore(context, trusted, list.member).map(|()| None);
         }
         context.request_to_join(trusted, options)
@@ -154,13 +157,15 @@ impl Returning {
                     )));
                 }
                 [] => return context.request_to_join(trusted, &options),
-                _ if can_ask(context) => match which_member(context, &taken, &namesakes)? {
-                    Some(member) => member,
-                    None => {
-                        options.name = Some(other_name(context)?);
-                        continue;
+                _ if context.may_ask(Question::Dialogue) => {
+                    match which_member(context, &taken, &namesakes)? {
+                        Some(member) => member,
+                        None => {
+                            options.name = Some(other_name(context)?);
+                            continue;
+                        }
                     }
-                },
+                }
                 _ if self.lost_key => {
                     return Err(ClientError::refused(format!(
                         "several members of {club} are called {name}\nRun this command on a terminal, to choose among them"
@@ -217,7 +222,7 @@ impl Returning {
         let mut lost = Vec::new();
         if is_one_gone && others.len() <= 1 {
             lost.extend(others.iter().map(|machine| machine.node));
-        } else if can_ask(context) {
+        } else if context.may_ask(Question::Dialogue) {
             for machine in &others {
                 let question = format!(
                     "Is your other machine ({}) gone for good? Answer yes only if it will never run djdns again",
@@ -236,15 +241,11 @@ impl Returning {
         context.note(restored(&list));
         if !lost.is_empty() {
             context.note("if the old machine was stolen, its key can still vote as you. Run `djdns key replace`");
-        } else if !others.is_empty() && !is_known && !can_ask(context) {
+        } else if !others.is_empty() && !is_known && !context.may_ask(Question::Dialogue) {
             context.note("if your old machine is gone for good, run this command again with --old-machine-gone");
         }
         Ok(())
     }
-}
-
-fn can_ask(context: &Context) -> bool {
-    !context.json && terminal::is_interactive()
 }
 
 fn not_arrived(trusted: &TrustedPage, remedy: &str) -> ClientError {

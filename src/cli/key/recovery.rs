@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{grants::Right, old_key::OldKeyProblem},
-    cli::{context::Context, output, terminal},
+    cli::{context::Context, output},
     client::{
-        ClientError, KeyProposal, ReplacedKey, Result,
+        ClientError, KeyProposal, Question, ReplacedKey, Result,
         keys::{copies, retired::review::TheftAnswers},
     },
     text::{old_key::OTHER_PAGES, shell_word::typed_page},
@@ -42,7 +42,7 @@ pub(crate) fn replace(
     context.confirm_preview(preview, false)?;
 
     let question = "Replace your key? The other members have to vote for that";
-    if confirms && terminal::is_interactive() && !context.confirm(question)? {
+    if confirms && context.may_ask(Question::Consent) && !context.confirm(question)? {
         return Err(ClientError::refused("nothing was changed"));
     }
 

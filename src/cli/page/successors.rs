@@ -16,7 +16,7 @@ use crate::{
         terminal,
     },
     client::{
-        ClientError, Result,
+        ClientError, Question, Result,
         pages::{reader::check_support, successors::SwitchOptions},
         signing,
     },
@@ -229,7 +229,7 @@ impl Switch {
             context.note(card.trim_end());
             return Err(refusal);
         }
-        if !self.yes && terminal::is_interactive() {
+        if !self.yes && context.may_ask(Question::Consent) {
             return match context.confirm(&format!("{card}Switch to the new page?"))? {
                 true => Ok(()),
                 false => Err(ClientError::refused("nothing was changed")),

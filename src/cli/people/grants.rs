@@ -6,7 +6,7 @@ use crate::{
     api::grants::{Grant, Holder, Holdings},
     cli::{context::Context, members, output, propose, seats},
     client::{
-        ClientError, ProposeOptions, Result, grants::EndedGrant, seats::Leaver,
+        ClientError, ProposeOptions, Question, Result, grants::EndedGrant, seats::Leaver,
         signing::Acquaintances,
     },
     text::{
@@ -141,7 +141,7 @@ pub(super) fn remove(
     let known = context.people();
     let certain = grants.iter().filter(|grant| grant.is_sure);
     let certain: Vec<String> = certain.map(|grant| describe(grant, known.people())).collect();
-    if !ends_grants && !certain.is_empty() && can_ask(context) {
+    if !ends_grants && !certain.is_empty() && context.may_ask(Question::Dialogue) {
         let list: String = certain.iter().map(|line| list_item(line)).collect();
         context.disconnect();
         ends_grants = context.confirm(&format!("{list}End these once the removal is final?"))?;
@@ -205,7 +205,7 @@ pub(super) fn end(
             only.iter().any(|word| is_meant(&grant, word))
         } else if grant.is_sure {
             true
-        } else if can_ask(context) {
+        } else if context.may_ask(Question::Dialogue) {
             context.disconnect();
             context.confirm(&format!("It is unsure whether {what} is {person}'s. End it?"))?
         } else {
@@ -263,8 +263,4 @@ fn line(ended: &EndedGrant, known: &Acquaintances) -> String {
         Ok(Some(proposal)) => format!("proposed to end {what}: {}", proposal.short()),
         Err(error) => format!("could not end {what}: {error}"),
     }
-}
-
-fn can_ask(context: &Context) -> bool {
-    context.ui().can_confirm() && !context.json
 }

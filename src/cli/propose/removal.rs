@@ -4,7 +4,7 @@ use super::{batch, show};
 use crate::{
     cli::context::Context,
     client::{
-        Change, ProposeOptions, Result,
+        Change, ProposeOptions, Question, Result,
         propose::{batch::first_names, entry},
     },
     page::name::Owner,
@@ -27,7 +27,7 @@ pub(in crate::cli) fn run(
         Err(_) => Owner::apex(),
     };
     let below = if with_below { None } else { describe_below(context, page, &owner) };
-    let can_ask = context.ui().can_confirm() && !context.json;
+    let can_ask = context.may_ask(Question::Dialogue);
     let is_accepted = match below.as_ref().filter(|_| can_ask) {
         Some(below) => {
             context.confirm(&format!("{below}\nDelete everything below {owner} too?"))?

@@ -10,7 +10,7 @@ use crate::{
         output::{self, clean},
     },
     client::{
-        ClientError, Id, Petition, Result, SignOptions,
+        ClientError, Id, Petition, Question, Result, SignOptions,
         moderation::{Decided, Filter},
         signing::Acquaintances,
     },
@@ -99,7 +99,7 @@ impl Decision {
     fn confirm(&self, context: &mut Context, chosen: &[Petition]) -> Result<()> {
         let (verb, requests) =
             (if self.is_approval { "Approve" } else { "Refuse" }, counted(chosen.len(), "request"));
-        if context.json || !context.ui().can_confirm() {
+        if !context.may_ask(Question::Dialogue) {
             return Err(ClientError::invalid(format!(
                 "nothing was decided, because no terminal can confirm {requests}\n\
                  Name the requests by their ids, or add --yes to decide all that match"

@@ -7,7 +7,9 @@ use crate::{
         peers::{JoinState, Joining},
         replacement::{Comparison, NameSource},
     },
-    client::{Client, ClientError, Result, dht_entry, participant, signing::Acquaintances},
+    client::{
+        Client, ClientError, Question, Result, dht_entry, participant, signing::Acquaintances,
+    },
     clock,
     control::calls,
     id::Id,
@@ -203,7 +205,7 @@ impl NewAnchor<'_> {
                 CANDIDATE_KEPT.as_secs() / 60
             )));
         }
-        let refusal = if !client.ui().can_confirm() {
+        let refusal = if !client.may_ask(Question::Consent) {
             format!(
                 "{facts}\n\
                  Nothing was changed. Check the new page id with participants you know.\n\

@@ -2,7 +2,7 @@
 
 use crate::{
     api::report::{Forgotten, PageSummary},
-    client::{Client, ClientError, Result, pages::lookup, report_fields as field},
+    client::{Client, ClientError, Question, Result, pages::lookup, report_fields as field},
     control::calls,
     id::Id,
     node::log::replay::Cause,
@@ -73,7 +73,7 @@ impl Client {
 /// Asks the user before the only copy of something may be deleted.
 fn confirm_loss(client: &mut Client, page: &str) -> Result<()> {
     let Some((lost, copy)) = lost(client, page)? else { return Ok(()) };
-    if !client.ui().can_confirm() {
+    if !client.may_ask(Question::Consent) {
         return Err(ClientError::OnlyCopy {
             message: format!("{lost}\n{copy}, or give --yes to delete the page"),
         });

@@ -2,7 +2,7 @@
 
 use crate::{
     api::trust::{Compared, TrustFault, TrustProblem},
-    client::{Client, ClientError, Result},
+    client::{Client, ClientError, Question, Result},
     control::calls::trust,
     governance::known_seal::{Agreement, KnownSeal},
     id::Id,
@@ -53,7 +53,7 @@ fn switch_with_consent(
     let facts = before_switch(copy);
     let unconfirmed = |message| Err(ClientError::WouldReplacePage { current: copy.page, message });
 
-    if !replaces && !client.ui().can_confirm() {
+    if !replaces && !client.may_ask(Question::Consent) {
         let how = client.ui().how_to_replace();
         return unconfirmed(format!("{facts}\nNothing was changed. To replace the history, {how}"));
     }

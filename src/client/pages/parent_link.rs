@@ -7,7 +7,7 @@ use crate::{
         successors::Detail,
     },
     client::{
-        Client, ClientError, Petition, Result,
+        Client, ClientError, Petition, Question, Result,
         keys::ring::Keyring,
         links::LinkRequest,
         participant,
@@ -89,9 +89,9 @@ impl Client {
 
     /// Requests a newer known seal for each link that no longer protects, if a key can sign without a passphrase.
     ///
-    /// A member of the parent would vote by proposing the seal, so she has to agree, and is asked only with `may_ask`. After a
+    /// A member of the parent would vote by proposing the seal, so she has to agree, and is asked only with `asks`. After a
     /// failure, the next call tries again.
-    pub(crate) fn keep_links_safe(&mut self, may_ask: bool) {
+    pub(crate) fn keep_links_safe(&mut self, asks: bool) {
         let keys = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
         if keys.is_empty() || !self.daemon_runs().unwrap_or_default() {
             return;
@@ -99,13 +99,13 @@ impl Client {
 
         for (parent, link) in self.call_if_possible(calls::trust::due_links()).unwrap_or_default() {
             let name = link.name.clone();
-            if let Err(error) = self.keep_link_safe(&parent.to_string(), link, may_ask) {
+            if let Err(error) = self.keep_link_safe(&parent.to_string(), link, asks) {
                 tracing::debug!(%error, %name, "a newer known seal was not requested");
             }
         }
     }
 
-    fn keep_link_safe(&mut self, parent: &str, link: NewLink, may_ask: bool) -> Result<()> {
+    fn keep_link_safe(&mut self, parent: &str, link: NewLink, asks: bool) -> Result<()> {
         let members = participant::members(self, &link.page.to_string())?;
         if members.is_empty() {
             return Ok(());
@@ -120,7 +120,7 @@ impl Client {
             let request = self.request_relink(parent, &name, &link, &key, SEAL_REASON)?;
             self.note_asked(&link);
             self.note(seal_asked(&name, request.id));
-        } else if may_ask && self.ui().can_confirm() {
+        } else if asks && self.may_ask(Question::Optional) {
             if self.confirm(&new_seal_question(&link.name))? {
                 let _ = self.ask_for_known_seal(parent, link, None).inspect_err(|it| self.warn(it));
             } else {

@@ -2,7 +2,7 @@
 
 use crate::{
     client::{
-        Client, ClientError, Result,
+        Client, ClientError, Question, Result,
         pages::{
             anchor::{NewAnchor, check_name},
             create, export,
@@ -64,7 +64,7 @@ impl Client {
             self.note(list);
             return Ok(());
         }
-        if !self.ui().can_confirm() {
+        if !self.may_ask(Question::Consent) {
             return Err(ClientError::refused(format!(
                 "{list}\nNothing was changed. To rename the page anyway, confirm this list. The option for that is --yes"
             )));

@@ -10,7 +10,7 @@ use crate::{
         successors::{Detail, Sample},
     },
     client::{
-        Client, ClientError, Page, Result,
+        Client, ClientError, Page, Question, Result,
         links::LinkRequest,
         pages::{anchor::NewAnchor, create, parent_link::NewPage, renaming::check_new_name, stage},
         report_fields as field,
@@ -198,7 +198,7 @@ impl Client {
                 "{card}\nNothing was changed. Keep these members, or agree to found the page anyway"
             )));
         }
-        if self.ui().can_confirm() && !options.accept_leftovers {
+        if self.may_ask(Question::Consent) && !options.accept_leftovers {
             if !self.confirm(&format!("{card}\nGo on without them?"))? {
                 return Err(ClientError::refused("nothing was changed"));
             }
@@ -216,7 +216,7 @@ impl Client {
         track2_bp: u16,
         options: &RenewOptions,
     ) -> Result<()> {
-        let can_ask = self.ui().can_confirm() && !options.accept_leftovers;
+        let can_ask = self.may_ask(Question::Consent) && !options.accept_leftovers;
         if !can_ask && !options.refuse_few_signers {
             return Ok(());
         }

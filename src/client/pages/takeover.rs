@@ -2,7 +2,7 @@
 
 use crate::{
     api::error::note::ActionNote,
-    client::{Client, ClientError, Result},
+    client::{Client, ClientError, Question, Result},
     control::calls,
     id::Id,
     page::{name::Name, outside_use::OutsideUse},
@@ -26,7 +26,7 @@ impl Client {
             usage.fact(),
             usage.names()
         );
-        let message = if !self.ui().can_confirm() {
+        let message = if !self.may_ask(Question::Consent) {
             format!(
                 "{facts}\n\
                  Nothing was changed. If the page's participants may decide where these names lead, {}",
@@ -47,7 +47,7 @@ impl Client {
             return Ok(());
         }
 
-        if self.ui().can_confirm() {
+        if self.may_ask(Question::Dialogue) {
             let agrees = self.confirm(&root_names::question(&offered))?;
             self.call(calls::tree::root_names(root, Some(agrees)))?;
         } else {

@@ -12,7 +12,7 @@ use crate::{
         seats::{Departure, Loss, NodePower, SeatOverview, SeatPreview, SeatProblem},
     },
     client::{
-        Client, ClientError, Result, Silent, gone_machines,
+        Client, ClientError, Question, Result, Silent, gone_machines,
         keys::ring::Keyring,
         machine_list::{list_this_machine, own_node},
         participant,
@@ -143,7 +143,7 @@ impl Client {
     /// Asks whether to go on after a preview. A script, and a user who has said yes already, get a warning.
     pub(crate) fn confirm_preview(&mut self, preview: Option<String>, asks: bool) -> Result<()> {
         let Some(preview) = preview else { return Ok(()) };
-        if !asks || !self.ui().can_confirm() {
+        if !asks || !self.may_ask(Question::Dialogue) {
             self.warn(preview);
         } else if !self.confirm(&format!("{preview}\nContinue?"))? {
             return Err(ClientError::refused("nothing was changed"));
@@ -226,7 +226,7 @@ impl Client {
 
         if preview.needs_consent && !has_consent {
             let question = text::consent_question(&preview, known.people());
-            if !(self.ui().can_confirm() && self.confirm(&question)?) {
+            if !(self.may_ask(Question::Consent) && self.confirm(&question)?) {
                 return Err(ClientError::refused(text::consent_needed(&preview, known.people())));
             }
         }

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     api::{error::plan::PlanError, timeline::ProposedEntry},
     client::{
-        Client, ClientError, ProposeOptions, Result,
+        Client, ClientError, ProposeOptions, Question, Result,
         pages::{export, zone},
         timeline::OlderCopy,
     },
@@ -83,7 +83,7 @@ impl Import<'_> {
 
         if !options.dry_run
             && !options.yes
-            && client.ui().can_confirm()
+            && client.may_ask(Question::Dialogue)
             && let Some(question) = question(&plan, &difference)
             && !client.confirm(&question)?
         {

@@ -11,7 +11,7 @@ use self::{
 };
 use super::batch::first_names;
 use crate::{
-    client::{Client, ClientError, Result, pages::file_format::ListFormat},
+    client::{Client, ClientError, Question, Result, pages::file_format::ListFormat},
     limits::TTL_SECONDS_MAX,
     page::{
         name::Name,
@@ -69,7 +69,7 @@ pub(crate) fn to_zone(
     } else if !matches!(ending, Ending::LeaveOut)
         && let Some(common) = common_ending(&lines.rows, page)
     {
-        if matches!(ending, Ending::Warn) || !client.ui().can_confirm() {
+        if matches!(ending, Ending::Warn) || !client.may_ask(Question::Dialogue) {
             remedy = format!("\n{}", text::ending_remedy(&common.ending, page, file));
         } else if client.confirm(&question(&common))? {
             endings.chosen = Some(common.ending);

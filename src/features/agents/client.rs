@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     client::{
+        Question,
         error::{ClientError, Result},
         report_fields as field,
         session::Client,
@@ -188,7 +189,7 @@ impl Client {
         let question = format!(
             "Remove the agent {name} with its key, messages and tasks? Its key cannot be recovered"
         );
-        if !(is_confirmed || self.ui().can_confirm() && self.confirm(&question)?) {
+        if !(is_confirmed || self.may_ask(Question::Consent) && self.confirm(&question)?) {
             return Err(ClientError::refused(
                 "nothing was removed. Add --yes to remove the agent without a prompt",
             ));

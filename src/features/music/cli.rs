@@ -23,7 +23,7 @@ use crate::{
         output,
         propose::{Casting, batch},
     },
-    client::{Client, ClientError, Result},
+    client::{Client, ClientError, Question, Result},
     daemon::certificate::machine_addresses,
     features::music::correction::Correction,
     hooks::Features,
@@ -321,7 +321,7 @@ fn keep(
     max_size: Option<u64>,
     yes: bool,
 ) -> Result<()> {
-    let policy = match context.ui().can_confirm() {
+    let policy = match context.may_ask(Question::Consent) {
         _ if yes => LastCopies::Delete,
         true => LastCopies::Stop,
         false => LastCopies::Leave,

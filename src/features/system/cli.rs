@@ -17,7 +17,7 @@ use super::client::{
 };
 use crate::{
     cli::{args, context::Context, output},
-    client::{ClientError, Result, session::environment},
+    client::{ClientError, Question, Result, session::environment},
     clock,
     features::gateway::text::https_command,
     os::platform::Platform,
@@ -454,7 +454,7 @@ fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
         let question = format!(
             "Open sites and services below `{label}` by https? This installs a root certificate for that label only"
         );
-        if context.ui().can_confirm() && context.confirm(&question)? {
+        if context.may_ask(Question::Dialogue) && context.confirm(&question)? {
             let https = HttpsOptions { labels: vec![name], address: None };
             report(context.system_https(&https, options))?;
         } else {

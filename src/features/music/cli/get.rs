@@ -12,7 +12,7 @@ use crate::{
         out::{Out, means_stdout},
         output,
     },
-    client::{ClientError, Result},
+    client::{ClientError, Question, Result},
     features::music::{
         api::Fetched,
         client::{Selection, Track},
@@ -119,7 +119,7 @@ fn named(context: &mut Context, path: &Path, track: &Track, yes: bool) -> Result
     let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
     if has_bytes && !yes && !has_track(path, track) {
         let fact = format!("{} exists, and has other contents", path.display());
-        if !context.ui().can_confirm() {
+        if !context.may_ask(Question::Consent) {
             context.warn(format!("{fact}, which will be replaced"));
         } else if !context.confirm(&format!("{fact}. Replace it?"))? {
             return Err(ClientError::refused("nothing was written"));

@@ -3,7 +3,7 @@
 use super::{Track, TrackState, absent};
 use crate::{
     api::problem::Problem,
-    client::{Client, ClientError, Result, propose::batch::first_names},
+    client::{Client, ClientError, Question, Result, propose::batch::first_names},
     features::music::{
         api::{
             MusicNote, MusicProblem,
@@ -45,7 +45,7 @@ impl Client {
             return self.for_stored_tracks(name, calls::forget);
         }
 
-        let asks = !yes && self.ui().can_confirm();
+        let asks = !yes && self.may_ask(Question::Consent);
         let policy = if asks { LastCopies::Stop } else { LastCopies::Delete };
         let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
 

@@ -29,7 +29,7 @@ use super::{
     systemd::is_service_behind,
 };
 use crate::{
-    client::{Client, ClientError, Result},
+    client::{Client, ClientError, Question, Result},
     clock,
     features::{
         gateway::{
@@ -116,7 +116,7 @@ impl Client {
         let Wanted { settings, takes_ports, .. } = wanted.without_obstacle()?;
         if let Some(cause) = takes_ports {
             let warning = Advice::HttpsTakesPorts(cause);
-            if !asks || !self.ui().can_confirm() {
+            if !asks || !self.may_ask(Question::Dialogue) {
                 self.warn(warning);
             } else if !self.ui().confirm(&format!("{warning}\nTake the ports anyway?"))? {
                 return Err(ClientError::refused("nothing was changed"));

@@ -53,7 +53,7 @@ use super::{
 };
 use crate::{
     api::upstream::ResolverNeeds,
-    client::{Client, ClientError, Result, session::SERVICE},
+    client::{Client, ClientError, Question, Result, session::SERVICE},
     clock,
     features::system::{
         api::{Advice, PauseEnd, RollBack, SystemError},
@@ -431,7 +431,10 @@ fn ask_about_fallback(
     record: &mut ServiceRecord,
     list: &SuffixList,
 ) -> Result<()> {
-    if record.fallback.is_none() && !record.may_fall_back(list) && client.ui().can_confirm() {
+    if record.fallback.is_none()
+        && !record.may_fall_back(list)
+        && client.may_ask(Question::Dialogue)
+    {
         record.fallback = Some(client.ui().confirm(&Advice::FallbackQuestion.to_string())?);
     }
     Ok(())

@@ -7,12 +7,13 @@ use std::path::{Path, PathBuf};
 use crate::{
     client::{
         Client, ClientError, Result,
-        session::{SERVICE, call_daemon_at, is_older},
+        session::{SERVICE, call_daemon_at},
     },
     control::calls::Call,
     features::{gateway::api::https::HttpsReport, system::client::probe},
     node,
     os::permissions,
+    util::version::is_older,
 };
 
 /// A daemon, which need not be running.
