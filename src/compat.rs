@@ -13,3 +13,4 @@ mod secondaries;
 pub(crate) mod serve;
 pub(crate) mod session;
 pub mod status;
+mod versions;

@@ -1,11 +1,11 @@
 //! Serves released clients, by translating their requests and the answers.
 //!
-//! A connection that begins with [`InternalRequest::Hello`] has a client of version 0.5 or later. It passes unchanged, except for
-//! problems that its version does not know.
+//! A connection that begins with [`InternalRequest::Hello`] has a client of version 0.5 or later. Its requests pass unchanged.
+//! Every client gets only the variants that its version knows.
 
 use std::sync::Arc;
 
-use super::{answers, lookup, peers, proposals, review, status};
+use super::{answers, lookup, peers, proposals, review, status, versions};
 use crate::{
     api::{
         decisions::ProposalRequest,
@@ -25,13 +25,13 @@ pub fn session(node: &Arc<Node>) -> Box<dyn Session> {
 
 /// Lets a session that responds with data serve released clients too.
 pub(crate) fn with_released_requests(inner: Box<dyn Session>) -> Box<dyn Session> {
-    Box::new(CompatSession { inner, is_released: true, is_before_0_7: false })
+    Box::new(CompatSession { inner, version: None })
 }
 
 struct CompatSession {
     inner: Box<dyn Session>,
-    is_released: bool,
-    is_before_0_7: bool,
+    /// The client's version, if it has sent one.
+    version: Option<String>,
 }
 
 impl Session for CompatSession {
@@ -45,23 +45,20 @@ impl Session for CompatSession {
 
     fn handle(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
         if let Request::Internal(InternalRequest::Hello { version }) = &request {
-            self.is_before_0_7 = version.starts_with("0.5.") || version.starts_with("0.6.");
-            self.is_released = false;
+            self.version = Some(version.clone());
         }
 
-        match request {
-            request if self.is_before_0_7 => {
-                self.inner.handle(request, progress).map(answers::without_trust_problems)
-            }
-            request if !self.is_released => self.inner.handle(request, progress),
-            Request::AsData(request) => self.translate(*request, progress),
-            request => answers::with_sentences(self.translate(request, progress)?),
-        }
+        let answer = match request {
+            request if self.version.is_some() => self.inner.handle(request, progress)?,
+            Request::AsData(request) => self.translate(*request, progress)?,
+            request => answers::with_sentences(self.translate(request, progress)?)?,
+        };
+        Ok(versions::downgrade(answer, self.version.as_deref().unwrap_or(versions::WITHOUT_HELLO)))
     }
 }
 
 impl CompatSession {
-    /// Handles a released request by the request that has replaced it. The answer has only data that version 0.4 knows.
+    /// Handles a released request by the request that has replaced it.
     fn translate(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
         let convert: fn(Answer) -> Answer = match &request {
             Request::Review(request) if !review::accepts_data(request) => review::with_sentences,
@@ -69,7 +66,7 @@ impl CompatSession {
             | Request::PeerList
             | Request::Lookup { .. }
             | Request::Reasons { .. }
-            | Request::Decisions(_) => answers::downgrade,
+            | Request::Decisions(_) => std::convert::identity,
             _ => released_report,
         };
 

@@ -134,7 +134,7 @@ impl Source {
     }
 
     /// The tokens without what stands behind `#[cfg(test)]`.
-    pub fn tokens_outside_tests(&self) -> Vec<Token<'_>> {
+    pub fn tokens_outside_tests(&self) -> Vec<Token<'static>> {
         self.tokens_outside_tests.clone()
     }
 

@@ -1,6 +1,7 @@
 //! The problems and remedies that are not part of the library's interface.
 //!
-//! Programs see them as [`OtherProblem`] and [`OtherRemedy`], and released clients get their sentences. So a variant here can change.
+//! Programs see them as [`OtherProblem`] and [`OtherRemedy`], so a variant here is no promise to them. It travels to clients,
+//! though, and each new variant needs its version in `compat::versions`.
 
 use serde::{Deserialize, Serialize};
 

@@ -13,9 +13,11 @@ import subprocess
 import time
 
 import lab
+import released_clients
 from laptops import CLUB
 from members import LAGGING, OVERDUE, VERSION_0_7, Members, needs_0_7
 from nodes import poll
+from released_clients import needs_released_clients
 
 THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
 LAG_SECONDS, OVERDUE_SECONDS = 120, 300
@@ -164,6 +166,10 @@ class LargePackets(lab.Test):
         self.assertGreater(warnings(self.dan, "freshness"), 0)
         self.assertEqual(warnings(self.club["ann"], "freshness"), 0)
 
+    @needs_released_clients
+    def test_released_clients_report_it(self):
+        released_clients.check(self.dan, CLUB, LAGGING)
+
     def test_the_other_members_have_no_problem(self):
         for name in THREE:
             self.assertNotRegex(self.club[name].status(), f"{LAGGING}|{OVERDUE}")
@@ -207,6 +213,10 @@ class OverdueSeal(lab.Test):
 
     def test_the_metrics_report_it(self):
         self.assertGreater(warnings(self.renewed.owner, "sealing"), 0)
+
+    @needs_released_clients
+    def test_released_clients_report_it(self):
+        released_clients.check(self.renewed.owner, CLUB, OVERDUE)
 
     def test_the_members_renew_the_page(self):
         club, owner, friends = self.renewed.club, self.renewed.owner, self.renewed.friends

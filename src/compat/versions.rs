@@ -1,0 +1,181 @@
+//! The versions that introduced problems, reasons and news, and their form for an older client.
+//!
+//! A client cannot decode an answer with a variant that it does not know. So each variant that the daemon sends unasked needs an arm
+//! here, newest first. `tests/tidy/answers.txt` lists the variants of all answers, and a test compares it with these arms.
+
+use crate::{
+    api::{
+        lookup::{Reason, Verdict},
+        news::NewsKind,
+        problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy},
+        request::Answer,
+        seats::SeatProblem,
+    },
+    text::{lookup, people::People},
+    util::version::is_older,
+};
+
+/// The version of a client that sends no version. Earlier clients ask for none of this data.
+pub(super) const WITHOUT_HELLO: &str = "0.4.0";
+
+fn problem_since(problem: &Problem) -> &'static str {
+    match (&problem.kind, problem.internal()) {
+        (_, Some(InternalProblem::Stop(_))) => "0.8.0",
+        (_, Some(InternalProblem::Seats(seat)))
+            if matches!(**seat, SeatProblem::OnLaterMachine { .. }) =>
+        {
+            "0.8.0"
+        }
+
+        (_, Some(InternalProblem::Trust(_)))
+        | (ProblemKind::Peers(PeerProblem::PageCutOff { .. }), _)
+        | (ProblemKind::Peers(PeerProblem::HostAddressOutdated { .. }), _) => "0.7.0",
+
+        (_, Some(InternalProblem::ReverseNamesOffered { .. }))
+        | (_, Some(InternalProblem::TreePagesStale(_)))
+        | (_, Some(InternalProblem::AwaitingNews { .. }))
+        | (_, Some(InternalProblem::ContestedKey { .. }))
+        | (ProblemKind::Peers(PeerProblem::CutOff { .. }), _)
+        | (ProblemKind::Peers(PeerProblem::WebListenerUnbound { .. }), _) => "0.6.0",
+
+        (ProblemKind::Other(_), _) => "0.5.0",
+        _ => WITHOUT_HELLO,
+    }
+}
+
+fn remedy_since(remedy: &Remedy) -> &'static str {
+    match remedy {
+        Remedy::Other(_) => "0.5.0",
+        _ => WITHOUT_HELLO,
+    }
+}
+
+fn reason_since(reason: &Reason) -> &'static str {
+    match reason {
+        Reason::Delegated { .. }
+        | Reason::ForeignRecords { .. }
+        | Reason::Dnssec { verdict: Verdict::Exempt, .. } => "0.5.0",
+        _ => WITHOUT_HELLO,
+    }
+}
+
+fn news_since(kind: &NewsKind) -> &'static str {
+    match kind {
+        NewsKind::ContestedKey { .. } => "0.6.0",
+        _ => WITHOUT_HELLO,
+    }
+}
+
+/// Replaces the problems and reasons that a client of this version cannot decode by their sentences, and leaves out such news.
+pub(super) fn downgrade(mut answer: Answer, client: &str) -> Answer {
+    match &mut answer {
+        Answer::Problems(status) => {
+            status.problems.iter_mut().for_each(|problem| downgrade_problem(problem, client));
+        }
+        Answer::PeerList(list) => {
+            list.problems.iter_mut().for_each(|problem| downgrade_problem(problem, client));
+        }
+        Answer::Reasons(explained) => {
+            explained.reasons.iter_mut().for_each(|reason| downgrade_reason(reason, client));
+        }
+        Answer::News(clubs) => {
+            for club in clubs {
+                club.items.retain(|item| !is_older(client, news_since(&item.kind)));
+            }
+        }
+        _ => {}
+    }
+    answer
+}
+
+fn downgrade_problem(problem: &mut Problem, client: &str) {
+    let has_new_kind = is_older(client, problem_since(problem));
+    let has_new_remedy =
+        problem.remedy.as_ref().is_some_and(|remedy| is_older(client, remedy_since(remedy)));
+
+    if has_new_kind || has_new_remedy {
+        problem.kind = ProblemKind::Foreign { area: problem.area(), message: problem.to_string() };
+    }
+    if has_new_remedy {
+        problem.remedy = None;
+    }
+}
+
+fn downgrade_reason(reason: &mut Reason, client: &str) {
+    if let Reason::Problem(problem) = reason {
+        downgrade_problem(problem, client);
+    } else if is_older(client, reason_since(reason)) {
+        let text = lookup::sentence(reason, &[], false, &People::unnamed());
+        *reason = Reason::Extended(text.unwrap_or_default());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        api::{
+            lookup::{AnswerStatus, Explained},
+            problem::stop::PageStop,
+        },
+        id::Id,
+        page::name::Name,
+    };
+
+    #[test]
+    fn only_an_older_client_gets_a_problems_sentence() {
+        let check = |problem: Problem, older: &str, first: &str| {
+            let mut sent = problem.clone();
+            downgrade_problem(&mut sent, first);
+            assert_eq!(sent, problem);
+
+            downgrade_problem(&mut sent, older);
+            let sentence =
+                ProblemKind::Foreign { area: problem.area(), message: problem.to_string() };
+            assert_eq!(sent, Problem { kind: sentence, ..problem });
+        };
+        let page = || Name::parse("ff.ct").unwrap();
+
+        let stop = PageStop::TooManyBallots { page: page(), operation: Id::ZERO };
+        check(InternalProblem::Stop(Box::new(stop)).into(), "0.7.0", "0.8.0");
+        let seat = SeatProblem::OnLaterMachine { page: page(), machine: "laptop".to_owned() };
+        check(InternalProblem::Seats(Box::new(seat)).into(), "0.7.1", "0.8.0");
+        check(PeerProblem::HostAddressOutdated { page: page() }.into(), "0.6.0", "0.7.0");
+        check(InternalProblem::TreePagesStale(2).into(), "0.5.0", "0.6.0");
+    }
+
+    #[test]
+    fn a_released_client_gets_new_reasons_as_sentences() {
+        let name = Name::parse("ff.ct").unwrap();
+        let missing = InternalProblem::LinkedPageMissing {
+            page: Id::ZERO,
+            name: name.clone(),
+            progress: None,
+        };
+        let delegated =
+            Reason::Delegated { zone: name.clone(), servers: vec![name.clone()], response: None };
+        let explained = Explained {
+            name,
+            page: None,
+            owner: None,
+            status: AnswerStatus::NotFound,
+            code: None,
+            reasons: vec![Reason::Problem(missing.into()), delegated],
+            operations: Vec::new(),
+        };
+        let sentences = explained.sentences(&People::unnamed());
+
+        let Answer::Reasons(old) = downgrade(Answer::Reasons(Box::new(explained)), WITHOUT_HELLO)
+        else {
+            panic!("another answer")
+        };
+        assert_eq!(old.sentences(&People::unnamed()), sentences);
+        assert!(matches!(
+            old.reasons[..],
+            [
+                Reason::Problem(Problem { kind: ProblemKind::Foreign { .. }, .. }),
+                Reason::Extended(_)
+            ]
+        ));
+    }
+}
