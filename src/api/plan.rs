@@ -10,6 +10,7 @@ use crate::{
         delta::Delta,
         entry::RecordSet,
         name::{Name, Owner},
+        record::RecordType,
         relations::Reference,
     },
 };
@@ -32,6 +33,8 @@ pub enum PlanRequest {
     OutdatedGrants(Id, PublicKey),
     /// The proposals of other participants that equal the grants of these voters.
     EqualGrants(Vec<PublicKey>),
+    /// The types whose first records this author has added by an operation or a batch, and not set.
+    AddedTypes { page: Id, author: PublicKey, proposal: Id },
     /// What the next seal of a page would do for an author.
     NextSeal(Id, PublicKey),
     /// The served records of a page that point to these names.
@@ -50,6 +53,7 @@ pub enum PlanAnswer {
     References(Vec<Reference>),
     Rest(Vec<KeptPart>),
     EqualGrants(Vec<EqualGrant>),
+    AddedTypes(Vec<RecordType>),
 }
 
 /// Another participant's proposal for a request that a voter has proposed too, with the same changes (G13).
@@ -74,6 +78,9 @@ pub struct KeptPart {
     pub removal: Option<(Owner, Id)>,
     /// Whether it comes from a zone file.
     pub is_imported: bool,
+    /// Whether it is no half of a rename whose other half is replaced. A daemon before 0.9 does not tell.
+    #[serde(default)]
+    pub is_independent: bool,
 }
 
 /// A page that is to be changed.
@@ -108,6 +115,9 @@ pub struct EntryDraft {
     /// Whether one of the included or failed operations comes from a zone file.
     #[serde(default)]
     pub is_imported: bool,
+    /// The types whose first records the included operations add, and do not set.
+    #[serde(default)]
+    pub added_types: Vec<RecordType>,
 }
 
 impl EntryDraft {
@@ -121,6 +131,7 @@ impl EntryDraft {
             complete: None,
             failed: Vec::new(),
             is_imported: false,
+            added_types: Vec::new(),
         }
     }
 

@@ -63,7 +63,7 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Proposal> {
         let plan = Plan::on_page(self, page, options)?;
-        submit(self, &plan, change)
+        submit(self, plan, change)
     }
 
     /// [`Client::propose`] with an unlocked key. It signs no vote, also if an equal proposal is open.
@@ -75,7 +75,7 @@ impl Client {
     ) -> Result<Proposal> {
         let options = ProposeOptions { no_vote: true, ..ProposeOptions::default() };
         let plan = Plan::with_key(self, page, key, &options)?;
-        submit(self, &plan, change)
+        submit(self, plan, change)
     }
 
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
@@ -176,7 +176,12 @@ fn checked_link(
 }
 
 /// Turns a change into an operation, and submits it.
-fn submit(client: &mut Client, plan: &Plan, change: &Change) -> Result<Proposal> {
+fn submit(client: &mut Client, mut plan: Plan, change: &Change) -> Result<Proposal> {
+    if let Change::Add(record) = change {
+        plan.added_types.push(record.rtype);
+    }
+
+    let plan = &plan;
     plan.require_vote(client)?;
     let page = &plan.page.name;
 

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 
-use crate::{id::Id, key::RawKey};
+use crate::{id::Id, key::RawKey, page::record::RecordType};
 
 /// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
 pub(super) const COAUTHORED: &str = " (proposed the same)";
@@ -14,10 +14,27 @@ pub(super) const COAUTHORED: &str = " (proposed the same)";
 /// Follows the reason of an approval by which its voter imports a zone file, before any [`COAUTHORED`].
 pub(super) const IMPORTED: &str = " (from a zone file)";
 
-/// A ballot's reason without the marks of a co-author and of an import.
+/// Begins the mark of an approval by which its voter adds the first records of some types, as in ` (adds A, AAAA)`. The mark
+/// follows the reason, before any [`COAUTHORED`].
+pub(super) const ADDS: &str = " (adds ";
+
+/// A ballot's reason without the marks of a co-author, of an import and of an addition.
 pub(crate) fn unmarked(reason: &str) -> &str {
     let reason = reason.strip_suffix(COAUTHORED).unwrap_or(reason);
-    reason.strip_suffix(IMPORTED).unwrap_or(reason)
+    let reason = reason.strip_suffix(IMPORTED).unwrap_or(reason);
+    split_addition(reason).map_or(reason, |(own, _)| own)
+}
+
+/// The reason before the mark of an addition, and the types in the mark.
+pub(super) fn split_addition(reason: &str) -> Option<(&str, Vec<RecordType>)> {
+    let (own, list) = reason.strip_suffix(')')?.rsplit_once(ADDS)?;
+
+    let mut types = Vec::new();
+    for word in list.split(", ") {
+        // A person's own words, such as "(adds a)", are no mark.
+        types.push(word.parse().ok().filter(|rtype: &RecordType| rtype.to_string() == word)?);
+    }
+    Some((own, types))
 }
 
 /// A voter's choice on one operation.

@@ -3,11 +3,11 @@
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
 use super::{
-    ballot::{Ballot, COAUTHORED, IMPORTED},
+    ballot::{ADDS, Ballot, COAUTHORED, IMPORTED, split_addition},
     petition::citation::Citation,
     *,
 };
-use crate::limits::REASON_BYTES_MAX;
+use crate::{limits::REASON_BYTES_MAX, page::record::RecordType, util::plural::joined};
 
 /// The reason of the ballot by which an author replaces her own operations or batches.
 pub(crate) const REPLACED: &str = "replaced by a later change";
@@ -25,6 +25,22 @@ pub(crate) fn import_reason(own: &str) -> String {
 /// Whether a reason was made by [`import_reason`].
 pub(crate) fn is_import(reason: &str) -> bool {
     reason.strip_suffix(COAUTHORED).unwrap_or(reason).ends_with(IMPORTED)
+}
+
+/// The reason of the approval with which an author adds the first records of these types to a name.
+///
+/// `set` and `add` make the same operation for such records, so only the mark tells a retry to keep the records of other members.
+pub(crate) fn addition_reason(own: &str, types: &[RecordType]) -> String {
+    if types.is_empty() {
+        return own.to_owned();
+    }
+    marked(own, &format!("{ADDS}{})", joined(types, ", ")))
+}
+
+/// The types in a reason that was made by [`addition_reason`].
+pub(crate) fn added_types(reason: &str) -> Vec<RecordType> {
+    let reason = reason.strip_suffix(COAUTHORED).unwrap_or(reason);
+    split_addition(reason).map(|(_, types)| types).unwrap_or_default()
 }
 
 /// The mark is omitted if the reason would exceed its length limit.
@@ -127,9 +143,37 @@ impl Governance {
 
     /// Whether its author has replaced a batch. The operations that she still wants are in a later batch.
     pub(crate) fn is_batch_replaced(&self, batch: &Statement) -> bool {
-        let own = self.rows.get(&batch.id()).and_then(|rows| rows.get(&batch.author()));
-        let Some(own) = own else { return false };
-        is_replacement(own, own.as_ballot().and_then(|ballot| ballot.choice(&batch.id())))
+        self.replacing_ballot(batch).is_some()
+    }
+
+    fn replacing_ballot(&self, batch: &Statement) -> Option<&Ballot> {
+        let own = self.rows.get(&batch.id())?.get(&batch.author())?;
+        let ballot = own.as_ballot()?;
+        is_replacement(own, ballot.choice(&batch.id())).then_some(ballot)
+    }
+
+    /// The operations that its author has put in the place of a replaced batch, also by several corrections in a row.
+    ///
+    /// No statement names a replacement, and it may share no operation with the batch. So it is found by the names.
+    pub(crate) fn replacing_operations(&self, batch: &Statement) -> Vec<&Proposal> {
+        let Some(replacing) = self.replacing_ballot(batch) else { return Vec::new() };
+        let author = batch.author();
+        let is_later = |vote: LastVote| vote.sequence > replacing.sequence && !vote.cites_request;
+
+        let mut found = Vec::new();
+        for id in self.operations_behind(&batch.id()) {
+            let Some(register) = self.proposal(&id).map(Proposal::register) else { continue };
+
+            for operation in self.proposals_on(&register) {
+                if operation.statement.author() == author
+                    && !operation.is_replaced()
+                    && operation.last_vote(&author).is_some_and(is_later)
+                {
+                    found.push(operation);
+                }
+            }
+        }
+        found
     }
 
     /// The rows of the ballot by which an author replaces operations. She approves the operations in `moved` again in a new batch.

@@ -46,13 +46,13 @@ impl Delta {
         before.rdata.iter().all(|record| after.rdata.binary_search(record).is_ok())
     }
 
-    /// Whether the type gets a new record, and does not only add it to its records. The first record of a type counts too,
-    /// because `set` and `add` make the same operation for it.
-    fn replaces(&self, rtype: RecordType) -> bool {
+    /// Whether the type gets a new record, and does not only add it to its records. `set` and `add` make the same operation for
+    /// the first records of a type, so these replace unless the type is in `added`.
+    fn replaces(&self, rtype: RecordType, added: &[RecordType]) -> bool {
         let Some(after) = set_of(&self.after, rtype) else { return false };
-        let before = set_of(&self.before, rtype).map_or(&[][..], |set| &set.rdata);
+        let Some(before) = set_of(&self.before, rtype) else { return !added.contains(&rtype) };
 
-        let has_new = after.rdata.iter().any(|record| before.binary_search(record).is_err());
+        let has_new = after.rdata.iter().any(|record| before.rdata.binary_search(record).is_err());
         has_new && !self.keeps(rtype)
     }
 
@@ -64,8 +64,7 @@ impl Delta {
             later.after.is_empty() && !later.before.is_empty()
                 || set_of(&later.before, rtype).is_some() && !later.keeps(rtype)
                 || self.is_applied(rtype, &later.after)
-                || later.changes(rtype)
-                    && self.merged(rtype, &later.before).as_ref() == set_of(&later.after, rtype)
+                || later.changes(rtype) && self.is_retried(rtype, &later.before, &later.after)
         };
 
         for rtype in self.types() {
@@ -76,6 +75,14 @@ impl Delta {
         }
         // Without its earlier records, a deletion has no known types.
         self.before != self.after || present == self.after
+    }
+
+    /// Whether a retry on the records `before` can lead to the records `after`, as an addition or as a replacement.
+    fn is_retried(&self, rtype: RecordType, before: &[RecordSet], after: &[RecordSet]) -> bool {
+        let leads_there = |added: &[RecordType]| {
+            self.merged(rtype, before, added).as_ref() == set_of(after, rtype)
+        };
+        leads_there(&[]) || leads_there(&[rtype])
     }
 
     /// Applies the change as its author's last word on each changed type. Only a mere addition keeps the present records.
@@ -89,19 +96,26 @@ impl Delta {
     }
 
     /// Makes the change again. A replaced set is replaced again, and an addition or a deletion keeps the records of other changes.
-    pub fn merge(&self, present: &mut Vec<RecordSet>) {
+    ///
+    /// `added` has the types whose first records were an addition.
+    pub fn merge(&self, present: &mut Vec<RecordSet>, added: &[RecordType]) {
         for rtype in self.types() {
-            let merged = self.merged(rtype, present);
+            let merged = self.merged(rtype, present, added);
             present.retain(|set| set.rtype != rtype);
             present.extend(merged);
         }
         present.order_by_key(|set| set.rtype);
     }
 
-    fn merged(&self, rtype: RecordType, present: &[RecordSet]) -> Option<RecordSet> {
+    fn merged(
+        &self,
+        rtype: RecordType,
+        present: &[RecordSet],
+        added: &[RecordType],
+    ) -> Option<RecordSet> {
         let before = set_of(&self.before, rtype);
         let after = set_of(&self.after, rtype);
-        if self.replaces(rtype) {
+        if self.replaces(rtype, added) {
             return after.cloned();
         }
 

@@ -296,6 +296,61 @@ fn a_retry_merges_only_additions_and_deletions() {
     check("delete www.ourclub 192.0.2.1", winner, "www A 192.0.2.4\n");
 }
 
+/// Cleo changes a name, and her change becomes final.
+fn let_cleo_win(club: &mut Club, line: &str) {
+    let winner = club.run(&format!("{line} --as cleo"));
+    club.run(&format!("vote ourclub {winner} --as ben"));
+    club.seal();
+}
+
+#[test]
+fn a_retry_merges_a_first_record_only_after_add() {
+    let check = |lost: &[&str], expect: &[u8]| {
+        let mut club = Club::new(3, "", "");
+        for line in lost {
+            club.run(&format!("{line} --as ann"));
+        }
+        let_cleo_win(&mut club, "add www.ourclub 192.0.2.9");
+
+        club.run("retry --as ann");
+        assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
+        assert_eq!(club.approve_all("host", "ben"), 1);
+        let expect: String = expect.iter().map(|last| format!("www A 192.0.2.{last}\n")).collect();
+        assert_eq!(club.zone(), expect, "{lost:?}");
+    };
+    let (add, set) = ("add www.ourclub 192.0.2.1", "set www.ourclub 192.0.2.2");
+    check(&[add], &[1, 9]);
+    check(&["propose ourclub add www A 192.0.2.1"], &[1, 9]);
+    check(&[add, "add www.ourclub 192.0.2.3"], &[1, 3, 9]);
+    check(&[set], &[2]);
+    check(&[add, set], &[2]);
+    check(&[set, add], &[1, 2]);
+}
+
+#[test]
+fn an_addition_stays_one_if_it_loses_twice() {
+    let mut club = Club::new(3, "", "");
+    club.run("add www.ourclub 192.0.2.1 --as ann");
+    let_cleo_win(&mut club, "set www.ourclub TXT hello");
+    let again = club.run("retry --as ann");
+    let_cleo_win(&mut club, "add www.ourclub 192.0.2.9");
+
+    club.run(&format!("retry {again} --as ann"));
+    club.approve_all("host", "ben");
+    assert_eq!(club.zone(), "www A 192.0.2.1\nwww A 192.0.2.9\nwww TXT \"hello\"\n");
+}
+
+#[test]
+fn voters_do_not_see_the_mark_of_an_addition() {
+    let mut club = Club::new(3, "", "");
+    club.run("propose ourclub add www A 192.0.2.1 --reason spare --as ann");
+
+    for line in ["inbox --as ben", "proposals ourclub --json"] {
+        let shown = club.run(line);
+        assert!(shown.contains("spare") && !shown.contains("(adds"), "{shown}");
+    }
+}
+
 #[test]
 fn a_retry_says_when_it_replaces_the_winner() {
     let mut club = Club::new(3, NAS, "");

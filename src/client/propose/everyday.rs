@@ -143,7 +143,11 @@ impl Client {
         }
 
         let records = parse(&words, &page.name)?;
-        let plan = Plan::on_page(self, &page.selector, options)?;
+        let mut plan = Plan::on_page(self, &page.selector, options)?;
+        if verb == Verb::Add {
+            plan.added_types = records.iter().map(|(rtype, _)| *rtype).collect();
+        }
+
         for (rtype, data) in records.iter().filter(|_| verb != Verb::Delete) {
             typed::check(self, &plan, &owner, *rtype, data, Typist::Person)?;
         }

@@ -3,9 +3,10 @@
 use crate::{
     api::error::note::{ActionNote, Approval},
     client::{Client, Result},
-    governance::corrections::coauthor_reason,
+    governance::corrections::{addition_reason, coauthor_reason},
     id::Id,
     key::SecretKey,
+    page::record::RecordType,
 };
 
 /// Approves an open operation as its co-author, with the reason `approval`, and says that it was proposed already.
@@ -14,6 +15,7 @@ pub(super) fn approve(
     page: &str,
     key: &SecretKey,
     approval: Option<&str>,
+    added_types: &[RecordType],
     id: Id,
 ) -> Result<()> {
     let operation = client.proposal(page, id)?;
@@ -22,7 +24,8 @@ pub(super) fn approve(
         None => Approval::NotCast,
         Some("") if is_approved && operation.author == key.public() => Approval::Earlier,
         Some(reason) => {
-            client.approve(page, &[id], &coauthor_reason(reason), key)?;
+            let marked = coauthor_reason(&addition_reason(reason, added_types));
+            client.approve(page, &[id], &marked, key)?;
             if is_approved && reason.is_empty() { Approval::Earlier } else { Approval::Cast }
         }
     };

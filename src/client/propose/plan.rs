@@ -47,6 +47,8 @@ pub(crate) type EditFn<'e> = &'e dyn Fn(&mut Sets) -> Result<()>;
 pub(crate) struct Plan {
     pub page: Place,
     pub options: ProposeOptions,
+    /// The types to which the change adds records, as `add` does. It replaces the records of any other type.
+    pub added_types: Vec<RecordType>,
     way: Way,
 }
 
@@ -71,6 +73,10 @@ pub enum Submitted {
 }
 
 impl Plan {
+    fn new(page: Place, options: &ProposeOptions, way: Way) -> Plan {
+        Plan { page, options: options.clone(), added_types: Vec::new(), way }
+    }
+
     /// For a whole name, in the page that answers for it.
     pub fn for_name(
         client: &mut Client,
@@ -103,7 +109,7 @@ impl Plan {
         let page = client.call(calls::plan::page(page, Some(key.public())))?;
         let way =
             if page.takes_part { Way::Proposal(key.clone()) } else { Way::Request(key.clone()) };
-        Ok(Plan { page, options: options.clone(), way })
+        Ok(Plan::new(page, options, way))
     }
 
     /// [`Plan::on_page`] for a plan that only compares. No key is unlocked.
@@ -117,12 +123,12 @@ impl Plan {
         };
 
         let page = client.call(calls::plan::page(page, author))?;
-        Ok(Plan { page, options: options.clone(), way: Way::DryRun(author) })
+        Ok(Plan::new(page, options, Way::DryRun(author)))
     }
 
     fn choose_way(client: &mut Client, page: Place, options: &ProposeOptions) -> Result<Plan> {
         if page.is_claimed {
-            return Ok(Plan { page, options: options.clone(), way: Way::NameKey });
+            return Ok(Plan::new(page, options, Way::NameKey));
         }
 
         // Other commands should not wait while the user types a passphrase.

@@ -138,7 +138,8 @@ impl Proposer {
             let change = build(&signing::draft(client, &self.page, &author, owners.to_vec(), 0)?)?;
             let equal = client.call(calls::open_already(&self.page, vec![fingerprint(&change)]))?;
             if let [Some(id)] = equal.operations[..] {
-                open_already::approve(client, &self.page, &self.key, self.approval.as_deref(), id)?;
+                let approval = self.approval.as_deref();
+                open_already::approve(client, &self.page, &self.key, approval, &[], id)?;
                 return client.proposal(&self.page, id);
             }
         }

@@ -18,11 +18,13 @@ use crate::{
         people::{OwnProposal, ProposedChange, Setback},
     },
     client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
-    control::calls::people,
-    governance::{operation::RosterChange, petition::Joining},
+    control::calls::{self, people},
+    governance::{operation::RosterChange, owners::recorded_name, petition::Joining},
+    key::PublicKey,
     page::{
         delta::{Delta, set_of},
         name::Owner,
+        record::RecordType,
     },
     text::{
         change::{diff::data_text, key_text},
@@ -103,7 +105,14 @@ impl Client {
                 let changes = remaining_members(self, &page, &changes)?;
                 return Ok(Retried::Members(proposer.change_members(self, &changes)?));
             }
-            _ => return retry_names(self, &proposer, &changes),
+            _ => {
+                // A daemon before 0.9 knows no additions.
+                let author =
+                    PublicKey::admit(failed.change.author).map_err(ClientError::refused)?;
+                let call = calls::plan::added_types(failed.page, author, failed.change.id);
+                let added_types = self.call_if_possible(call).unwrap_or_default();
+                return retry_names(self, &proposer, &changes, &added_types);
+            }
         };
         Ok(Retried::Operation(Box::new(operation)))
     }
@@ -114,13 +123,15 @@ fn retry_names(
     client: &mut Client,
     proposer: &Proposer,
     changes: &[ProposedChange],
+    added_types: &[RecordType],
 ) -> Result<Retried> {
     // On other records, the same change can have another result than she remembers.
     let mut plan = proposer.plan(client)?;
     plan.options.list_changes = true;
+    plan.added_types = added_types.to_vec();
 
     let undone = RefCell::new(BTreeSet::new());
-    let edits = edits(changes, &undone)?;
+    let edits = edits(changes, added_types, &undone)?;
 
     let retried = if let [only] = &edits[..] {
         match plan.change(client, &only.owner, &only.edit) {
@@ -178,6 +189,7 @@ fn remaining_members(
 /// The edits that make changes again. They note the records of other changes that they replace.
 fn edits<'c>(
     changes: &'c [ProposedChange],
+    added_types: &'c [RecordType],
     undone: &'c RefCell<BTreeSet<String>>,
 ) -> Result<Vec<NameEdit<'c>>> {
     let mut by_owner: BTreeMap<&Owner, Vec<&EntryChange>> = BTreeMap::new();
@@ -190,9 +202,11 @@ fn edits<'c>(
 
     let mut edits = Vec::new();
     for (owner, changes) in by_owner {
+        // The record of an owner only accompanies the addition.
+        let added = if recorded_name(owner).is_none() { added_types } else { &[] };
         edits.push(NameEdit::new(owner.clone(), move |sets| {
             for change in &changes {
-                undone.borrow_mut().extend(redo(change, sets));
+                undone.borrow_mut().extend(redo(change, added, sets));
             }
             Ok(())
         }));
@@ -201,7 +215,7 @@ fn edits<'c>(
 }
 
 /// Applies a change to the present records of its name. Returns the removed records that its author had not seen.
-fn redo(change: &EntryChange, present: &mut Sets) -> Vec<String> {
+fn redo(change: &EntryChange, added: &[RecordType], present: &mut Sets) -> Vec<String> {
     if change.after.is_empty() && change.before.is_none() {
         present.clear();
         return Vec::new();
@@ -209,7 +223,7 @@ fn redo(change: &EntryChange, present: &mut Sets) -> Vec<String> {
 
     let before = change.known_before().as_slice();
     let earlier = present.clone();
-    Delta::new(before, change.after.as_slice()).merge(present);
+    Delta::new(before, change.after.as_slice()).merge(present, added);
 
     let mut undone = Vec::new();
     for set in &earlier {
@@ -227,7 +241,7 @@ fn redo(change: &EntryChange, present: &mut Sets) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::{entry::RecordSets, name::Name, record::RecordType};
+    use crate::page::{entry::RecordSets, name::Name};
 
     #[test]
     fn a_change_is_redone_on_the_present_records() {
@@ -247,7 +261,7 @@ mod tests {
                     after: sets(after, false),
                 };
                 let mut present = sets(present, true).into_vec();
-                assert_eq!(redo(&change, &mut present), undone);
+                assert_eq!(redo(&change, &[], &mut present), undone);
                 assert_eq!(present, sets(expect, true).into_vec());
             };
         check(&[], &[1], &[2], &[1], &["www A 192.0.2.2"]);

@@ -11,6 +11,7 @@ use crate::{
     page::{
         delta::Delta,
         name::{Name, Owner},
+        record::RecordType,
         relations::Reference,
     },
 };
@@ -35,6 +36,9 @@ declare_calls! {
         = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
     equal_grants(voters: Vec<PublicKey>) -> Vec<EqualGrant>
         = InternalRequest::Plan(PlanRequest::EqualGrants(voters)), InternalAnswer::Plan(PlanAnswer::EqualGrants(grants)) => grants;
+    added_types(page: Id, author: PublicKey, proposal: Id) -> Vec<RecordType>
+        = InternalRequest::Plan(PlanRequest::AddedTypes { page, author, proposal }),
+        InternalAnswer::Plan(PlanAnswer::AddedTypes(types)) => types;
     next_seal(page: Id, author: PublicKey) -> NextSeal
         = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
     references(page: Id, targets: Vec<Owner>) -> Vec<Reference>

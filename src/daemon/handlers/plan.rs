@@ -55,6 +55,9 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
         PlanRequest::EqualGrants(voters) => {
             PlanAnswer::EqualGrants(equal_grants::of(node, &voters))
         }
+        PlanRequest::AddedTypes { page, author, proposal } => {
+            PlanAnswer::AddedTypes(entries::added_by(node, &page, &author, proposal))
+        }
         PlanRequest::NextSeal(page, author) => {
             PlanAnswer::NextSeal(next_seal::of(api, &stored(node, &page)?, &author))
         }

@@ -9,7 +9,7 @@ use crate::{
     api::{inbox::Superseded, report::effect::fingerprint},
     governance::{
         Governance, Proposal, State,
-        ballot::Choice,
+        ballot::{Ballot, Choice},
         corrections::LastVote,
         history::{Ended, Outcome},
         operation::Change,
@@ -129,7 +129,19 @@ pub(super) fn last_choices(
     author: &PublicKey,
     operations: &BTreeSet<Id>,
 ) -> BTreeMap<Id, LastVote> {
-    let mut choices: BTreeMap<Id, LastVote> = BTreeMap::new();
+    last_votes(node, page, author, operations, LastVote::new)
+}
+
+/// [`last_choices`] with what `read` takes from each vote.
+pub(super) fn last_votes<T: Clone>(
+    node: &Node,
+    page: &Id,
+    author: &PublicKey,
+    operations: &BTreeSet<Id>,
+    read: fn(&Ballot, Choice) -> T,
+) -> BTreeMap<Id, T> {
+    // Each vote has the sequence of its ballot.
+    let mut choices: BTreeMap<Id, (u64, T)> = BTreeMap::new();
     let mut batches: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
     if operations.is_empty() {
         return BTreeMap::new();
@@ -150,17 +162,15 @@ pub(super) fn last_choices(
         // A reason can name the key too.
         let Some(ballot) = said.as_ballot().filter(|_| said.author() == *author) else { return };
         for (on, choice) in &ballot.rows {
-            let vote = LastVote::new(ballot, *choice);
-            let last = choices.entry(*on).or_insert(vote);
-            if vote.sequence > last.sequence {
-                *last = vote;
+            if choices.get(on).is_none_or(|(sequence, _)| ballot.sequence > *sequence) {
+                choices.insert(*on, (ballot.sequence, read(ballot, *choice)));
             }
         }
     });
     let mut oldest_first = Vec::from_iter(choices);
-    oldest_first.sort_by_key(|(_, vote)| vote.sequence);
-    let listed = oldest_first.iter().flat_map(|(on, choice)| {
-        batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, *choice))
+    oldest_first.sort_by_key(|(_, (sequence, _))| *sequence);
+    let listed = oldest_first.iter().flat_map(|(on, (_, vote))| {
+        batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, vote.clone()))
     });
     listed.filter(|(id, _)| operations.contains(id)).collect_tree()
 }

@@ -120,7 +120,14 @@ mod tests {
             before: sets(before),
             after: sets(after),
         };
-        Step { change, parent: Id::ZERO, group: None, replaces: Vec::new(), kept: None }
+        Step {
+            change,
+            parent: Id::ZERO,
+            group: None,
+            replaces: Vec::new(),
+            kept: None,
+            added_types: Vec::new(),
+        }
     }
 
     #[test]

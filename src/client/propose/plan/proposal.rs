@@ -31,7 +31,7 @@ use crate::{
     demo,
     governance::{
         ballot::Choice,
-        corrections::{REPLACED, coauthor_reason, import_reason, is_import},
+        corrections::{REPLACED, addition_reason, coauthor_reason, import_reason, is_import},
         operation::{Change, SetEntry, Track},
         owners::recorded_name,
         statement::Statement,
@@ -39,6 +39,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::{BATCH_ROWS_MAX, OPEN_OPERATIONS_MAX},
+    page::record::RecordType,
     util::plural::counted,
 };
 
@@ -213,9 +214,10 @@ impl Proposing<'_> {
         let has_moved = !moved.is_empty();
 
         // So does the rest of a batch that she corrects. On its own, the rest of a rename would only delete the name.
-        // The rest also moves if she only drops a change, so that the earlier id does not stand for a part of its batch.
+        // If she only drops a change, the batch keeps the id that she and the voters know, unless that splits a rename.
+        let keeps_batch = targets.is_empty() && work.rest.iter().all(|part| part.is_independent);
         let mut carried = Carried::default();
-        if can_batch {
+        if can_batch && !keeps_batch {
             carried = self.carry(work, taken.len())?;
         }
         let kept = carried.moved.len() + carried.renewed.len();
@@ -238,6 +240,8 @@ impl Proposing<'_> {
             // Her next zone file replaces a corrected import too.
             if kept > 0 && !is_import(&reason) && work.rest.iter().any(|part| part.is_imported) {
                 reason = import_reason(&reason);
+            } else if kept == 0 {
+                reason = addition_reason(&reason, work.added_types());
             }
 
             let mut draft = work.draft.clone();
@@ -326,7 +330,8 @@ impl Proposing<'_> {
 
         match (self.form, work.open.first(), &approval) {
             (Form::Single, Some((_, id)), _) => {
-                open_already::approve(client, page, self.key, approval.as_deref(), *id)
+                let added = work.added_types();
+                open_already::approve(client, page, self.key, approval.as_deref(), added, *id)
             }
             (Form::Batch, _, Some(reason)) if !targets.is_empty() => {
                 client.approve(page, targets, &coauthor_reason(reason), self.key)
@@ -492,6 +497,16 @@ impl Work {
         let new = &self.new[..self.new.len() - left_out];
         let steps = self.open.iter().map(|(step, _)| step).chain(new);
         steps.map(|step| &step.change).collect()
+    }
+
+    /// The types that the approval marks as added. One ballot covers all names, so only the change of one name has a mark.
+    fn added_types(&self) -> &[RecordType] {
+        let steps = self.new.iter().chain(self.open.iter().map(|(step, _)| step));
+        let mut names = steps.filter(|step| recorded_name(&step.change.owner).is_none());
+        match (names.next(), names.next()) {
+            (Some(only), None) => &only.added_types,
+            _ => &[],
+        }
     }
 
     fn list_replaced(&self) -> String {

@@ -58,6 +58,8 @@ pub(super) struct Step {
     pub replaces: Vec<Id>,
     /// The author's open operation that has this result already.
     pub kept: Option<Id>,
+    /// The types whose first records the step adds, and does not set.
+    pub added_types: Vec<RecordType>,
 }
 
 impl Step {
@@ -67,7 +69,7 @@ impl Step {
         replaces.retain(|id| Some(*id) != kept);
 
         let change = Differing { owner: owner.clone(), before: draft.ratified, after };
-        Step { change, parent: draft.version, group: None, replaces, kept }
+        Step { change, parent: draft.version, group: None, replaces, kept, added_types: Vec::new() }
     }
 
     pub fn changes_records(&self) -> bool {
@@ -87,14 +89,41 @@ pub(super) fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>]) -> Re
 
         let after = result(&plan.page.name, &edit.owner, &draft, &edit.edit)?;
         let settled = settled_failures(edit, &draft, &after);
+        let added_types = added_types(plan, &draft, &after);
 
-        let mut step = Step { group: edit.group, ..Step::new(&edit.owner, draft, after) };
+        let mut step =
+            Step { group: edit.group, added_types, ..Step::new(&edit.owner, draft, after) };
         step.replaces.extend(settled);
         if step.changes_records() || !step.replaces.is_empty() {
             steps.push(step);
         }
     }
     Ok(steps)
+}
+
+/// The types that the served entry lacks, and whose records in `after` all come from additions.
+fn added_types(plan: &Plan, draft: &EntryDraft, after: &Sets) -> Vec<RecordType> {
+    let mut types = Vec::new();
+    for set in after {
+        // A retry cannot put such a record beside the winner's record.
+        let is_single = matches!(set.rtype, RecordType::CNAME | RecordType::DNAME);
+        if is_single || set.rtype.is_private() || set_of(&draft.ratified, set.rtype).is_some() {
+            continue;
+        }
+
+        let adds = plan.added_types.contains(&set.rtype);
+        let is_added = match set_of(draft.records(), set.rtype) {
+            None => adds,
+            Some(pending) => {
+                let has_new = set.rdata.iter().any(|record| !pending.rdata.contains(record));
+                draft.added_types.contains(&set.rtype) && (adds || !has_new)
+            }
+        };
+        if is_added {
+            types.push(set.rtype);
+        }
+    }
+    types
 }
 
 /// The author's failed operations that an edit makes pointless. All other failures are still reported to her.
@@ -106,10 +135,12 @@ fn settled_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &Sets) -> Ve
         failed.apply(&mut sets);
         let is_overridden = (edit.edit)(&mut sets).is_ok() && sets == *after;
 
-        // A retry makes the failed change again, on the records of the winner.
-        let mut merged = draft.records().to_vec();
-        failed.merge(&mut merged);
-        let is_retried = merged == *after;
+        // A retry makes the failed change again, on the records of the winner. Its first records may be an addition.
+        let is_retried = [Vec::new(), failed.types()].iter().any(|added| {
+            let mut merged = draft.records().to_vec();
+            failed.merge(&mut merged, added);
+            merged == *after
+        });
 
         let is_restated = edit.is_whole && !failed.types().into_iter().any(RecordType::is_private);
         if is_overridden || is_retried || is_restated || failed.is_settled(after, &[]) {
@@ -164,7 +195,7 @@ pub(super) fn result(
     let delta = Delta::new(&draft.ratified, &alone);
     match has_new_records(&draft.ratified, &alone) {
         true => delta.apply(&mut merged),
-        false => delta.merge(&mut merged),
+        false => delta.merge(&mut merged, &[]),
     }
 
     let is_ambiguous =

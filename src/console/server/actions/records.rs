@@ -227,7 +227,11 @@ fn submit(
     record: Option<&Typed>,
     edit: Edit<'_>,
 ) -> Result<String, Refusal> {
-    let plan = Plan::on_page(client, &target.page, &form.propose_options())?;
+    let mut plan = Plan::on_page(client, &target.page, &form.propose_options())?;
+    if form.get("act") == "add-record" {
+        plan.added_types.extend(record.map(|record| record.rtype));
+    }
+
     let field = record.map_or("owner", |record| record.field);
     if let Some(Typed { rtype, data, .. }) = record {
         typed::check(client, &plan, &target.owner, *rtype, data, Typist::Person).at(field)?;

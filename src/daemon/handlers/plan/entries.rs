@@ -1,23 +1,25 @@
 //! Drafts an entry: its ratified records, with the open changes that their author still approves.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use crate::{
     api::plan::{EntryDraft, KeptPart},
-    daemon::handlers::entry_version::at_version,
+    daemon::handlers::{entry_version::at_version, superseded::last_votes},
     governance::{
         Governance, Proposal, State,
         agenda::{self, AgendaItem},
         ballot::Choice,
-        corrections::is_import,
+        corrections::{added_types, is_import},
         lineage::Hindrance,
         operation::Register,
+        owners::recorded_name,
         petition::citation::Citation,
         statement::Statement,
     },
     id::Id,
     key::PublicKey,
-    page::{delta::Delta, entry::RecordSets, name::Owner},
+    node::Node,
+    page::{codec, delta::Delta, entry::RecordSets, name::Owner, record::RecordType},
     util::sort::Order as _,
 };
 
@@ -58,7 +60,7 @@ pub(super) fn draft(
         let parent = proposal.operation().change.parent();
         let delta = Delta::new(at_version(page, owner, parent).as_slice(), after.as_slice());
 
-        draft.is_imported |= is_imported(proposal, &author);
+        draft.is_imported |= is_import(own_reason(proposal, &author));
 
         if !can_take_effect(page, proposal) || stranded.contains(&id) {
             draft.failed.push((id, delta));
@@ -76,8 +78,25 @@ pub(super) fn draft(
         draft.complete = (is_own && parent == draft.version && merged == *after).then_some(id);
         draft.pending = Some(merged.into_vec());
         draft.included.push(id);
+        draft.added_types.extend(added_types(own_reason(proposal, &author)));
     }
     draft
+}
+
+/// The types that an author's approval of an operation or a batch marks as added. Only the log has the votes on ended proposals.
+pub(super) fn added_by(node: &Node, page: &Id, author: &PublicKey, id: Id) -> Vec<RecordType> {
+    let statement = node.stored_statement(page, &id);
+    let operations = match statement.as_ref().and_then(Statement::as_batch) {
+        Some(batch) => BTreeSet::from_iter(batch.operations.iter().copied()),
+        None => BTreeSet::from([id]),
+    };
+
+    let votes =
+        last_votes(node, page, author, &operations, |ballot, _| added_types(&ballot.reason));
+    let mut types: Vec<RecordType> = votes.into_values().flatten().collect();
+    types.order();
+    types.dedup();
+    types
 }
 
 /// The operations that an author still wants of the batches in which she replaces operations.
@@ -92,6 +111,11 @@ pub(super) fn rest_of_batches(
         batches.extend(batch.map(Statement::id));
     }
 
+    let mut halves = HashSet::new();
+    for operation in replaced.iter().filter_map(|id| page.proposal(id)) {
+        halves.extend(RenameHalf::all_of(page, operation));
+    }
+
     let mut seen = BTreeSet::from_iter(replaced.iter().copied());
     let mut rest = Vec::new();
     for item in batches.iter().filter_map(|batch| AgendaItem::find(page, batch)) {
@@ -102,15 +126,57 @@ pub(super) fn rest_of_batches(
                 && can_take_effect(page, operation)
                 && !item.strands(operation);
             if is_wanted && seen.insert(id) {
+                let mut own_halves = RenameHalf::all_of(page, operation).into_iter();
                 rest.push(KeptPart {
                     id,
                     removal: removal(page, operation),
-                    is_imported: is_imported(operation, author),
+                    is_imported: is_import(own_reason(operation, author)),
+                    is_independent: !own_halves.any(|half| halves.contains(&half.other())),
                 });
             }
         }
     }
     rest
+}
+
+/// Records that leave a name or arrive at a name. The two halves of a rename have the same records.
+#[derive(PartialEq, Eq, Hash)]
+struct RenameHalf {
+    is_removal: bool,
+    records: Vec<u8>,
+}
+
+impl RenameHalf {
+    /// The halves that an operation may be.
+    fn all_of(page: &Governance, operation: &Proposal) -> Vec<RenameHalf> {
+        let register = operation.register();
+        let (Register::Entry(owner), Some(sets)) = (&register, operation.sets()) else {
+            return Vec::new();
+        };
+        // The record of an owner only follows its name.
+        if recorded_name(owner).is_some() {
+            return Vec::new();
+        }
+
+        let is_removal = sets.is_empty();
+        let half = |sets: &RecordSets| RenameHalf { is_removal, records: codec::encode(sets) };
+
+        let mut halves = Vec::new();
+        if is_removal {
+            halves.push(half(&page.ratified(owner).0));
+        }
+
+        // A rename takes her open changes along, and she may have corrected the new name since.
+        let author = operation.statement().author();
+        for own in page.proposals_on(&register).filter(|own| own.statement().author() == author) {
+            halves.extend(own.sets().filter(|sets| !sets.is_empty()).map(half));
+        }
+        halves
+    }
+
+    fn other(self) -> RenameHalf {
+        RenameHalf { is_removal: !self.is_removal, ..self }
+    }
 }
 
 /// The name that an operation removes, with its version. `None` if it has rejections, which a new operation would lose.
@@ -138,9 +204,10 @@ fn approved_at(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Op
     (is_own && page.state(proposal) != State::Ratified).then_some(ballot.sequence)
 }
 
-fn is_imported(proposal: &Proposal, author: &PublicKey) -> bool {
-    let approval = proposal.cast_of(author).and_then(|cast| cast.ballot.as_ballot());
-    approval.is_some_and(|ballot| is_import(&ballot.reason))
+/// The reason of an author's vote, with its marks.
+fn own_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str {
+    let ballot = proposal.cast_of(author).and_then(|cast| cast.ballot.as_ballot());
+    ballot.map_or("", |ballot| &ballot.reason)
 }
 
 fn can_take_effect(page: &Governance, proposal: &Proposal) -> bool {
