@@ -21,6 +21,7 @@ mod changes {
     mod name_lists;
     mod objections;
     mod old_votes;
+    mod questions;
     mod random_stories;
     mod references;
     mod requests;

@@ -78,7 +78,18 @@ pub struct BallotDraft {
     /// The voter's own batches that she has corrected, each with the later batch.
     #[serde(default)]
     pub own_corrections: Vec<(Id, Id)>,
+    /// The proposals in the place of replaced targets that the voter has made or has voted on.
+    #[serde(default)]
+    pub(crate) replacements: Vec<Replacement>,
     pub draft: Draft,
+}
+
+/// A batch, and a batch or operation that its author has put in its place.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Replacement {
+    pub batch: Id,
+    pub later: Id,
+    pub author: PublicKey,
 }
 
 /// What a voter has to know about a target, because of a batch.

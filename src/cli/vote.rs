@@ -24,7 +24,7 @@ use crate::{
     },
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
-    text::shortened,
+    text::{review::standing, shortened},
     util::text_file,
 };
 
@@ -32,10 +32,12 @@ use crate::{
 ///
 /// Your vote approves unless you give --reject or --withdraw. A later vote replaces your earlier vote.
 /// `djdns proposals PAGE` shows the ids of open operations, which are proposed changes. The id of a batch
-/// votes on all operations in it. If a batch has lost one of its changes, an approval counts for the rest, with a warning.
-/// It counts for nothing if the rest removes a name, or may be half of a rename.
+/// votes on all operations in it. If a batch has lost one of its changes, an approval counts for the rest, and the command
+/// exits with 1. It counts for nothing if the rest removes a name, or may be half of a rename. If a correction has replaced
+/// the batch, --withdraw also takes back your vote on the correction.
 ///
-/// If its author has taken a proposal back, a terminal asks before you approve it. A script gets a warning.
+/// If its author has taken a proposal back, a terminal asks before you approve it. With --json or -q, and in a script,
+/// you get a warning instead.
 ///
 /// Rejecting is no veto: a proposal passes if it has enough approving votes, and more of them than rejecting
 /// votes. A rejected proposal stays open until it expires, so that members can change their minds.
@@ -107,9 +109,16 @@ impl Vote {
 
         let voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting)?;
         if context.json {
-            return print_json(&voted.tally);
+            print_json(&voted.tally)?;
+        } else {
+            show(context, &self.page, &voted.tally, voted.overviews)?;
         }
-        show(context, &self.page, &voted.tally, voted.overviews)
+
+        // A script reads no warning, and would take the batch for approved.
+        if !voted.partial.is_empty() {
+            return Err(ClientError::refused(standing::partly_approved(&voted.partial)));
+        }
+        Ok(())
     }
 }
 

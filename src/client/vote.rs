@@ -3,14 +3,18 @@
 use std::collections::HashSet;
 
 use super::{
-    Batch, Client, ClientError, Petition, Proposal, Result, SignOptions, parse, participant,
+    Batch, Client, ClientError, NoteKind, Petition, Proposal, Question, Result, SignOptions, parse,
+    participant,
     signing::{self, Acquaintances},
 };
 use crate::{
     api::{
         draft::Draft,
         error::{action::ActionError, owner::OwnerNote},
-        vote::{BallotDraft, Caution, NameScope, NotVotable, Overview, TallyReport, TallyRequest},
+        vote::{
+            BallotDraft, Caution, NameScope, NotVotable, Overview, Replacement, TallyReport,
+            TallyRequest,
+        },
     },
     control::calls,
     governance::{ballot::Choice, owners::direct::Companion},
@@ -60,6 +64,8 @@ pub(crate) struct Voted {
     pub overviews: Vec<Overview>,
     /// False if no target could get the approval.
     pub is_cast: bool,
+    /// The batches of which the approval covers only a part.
+    pub partial: Vec<Id>,
 }
 
 impl Client {
@@ -141,6 +147,8 @@ impl Client {
         let ballot = self.prepare_ballot(vote, ids)?;
         signing::require_participant(self, vote.page, &vote.key.public(), &ballot.draft)?;
         let covered = self.covered(vote, &ballot)?;
+        let partial =
+            if vote.choice == Choice::Approve { partly_approved(&ballot) } else { Vec::new() };
 
         let mut seen = HashSet::new();
         let mut targets = ballot.targets;
@@ -162,7 +170,7 @@ impl Client {
             tally.batches.extend(list.batches);
             overviews.extend(report.overview);
         }
-        Ok(Voted { tally, overviews, is_cast: !covered.is_empty() })
+        Ok(Voted { tally, overviews, is_cast: !covered.is_empty(), partial })
     }
 
     fn prepare_ballot(&mut self, vote: &Vote<'_>, ids: &[impl AsRef<str>]) -> Result<BallotDraft> {
@@ -202,11 +210,7 @@ impl Client {
             }
         }
         if !is_approval {
-            // Her vote would hit only the operations that the correction shares with the earlier batch.
-            for (target, later) in &ballot.own_corrections {
-                self.warn(standing::withdrawn_already(*target, *later, vote.page));
-                targets.retain(|other| other != target);
-            }
+            self.follow_corrections(vote, ballot, &mut targets);
             return Ok(targets);
         }
 
@@ -228,6 +232,31 @@ impl Client {
         Ok(targets)
     }
 
+    /// Adjusts the targets of a withdrawal or a rejection to the batches that were corrected since.
+    fn follow_corrections(&self, vote: &Vote<'_>, ballot: &BallotDraft, targets: &mut Vec<Id>) {
+        let replacements =
+            if vote.choice == Choice::Withdraw { &ballot.replacements[..] } else { &[] };
+
+        // She may know only the earlier id, and must not stay a supporter of the change.
+        for &Replacement { batch, later, author } in replacements {
+            self.note_of_kind(NoteKind::Result, standing::replacement_withdrawn(batch, later));
+            targets.push(later);
+
+            // Another ballot of the author would erase the mark by which voters know that the batch is replaced.
+            if author == vote.key.public() {
+                targets.retain(|target| *target != batch);
+            }
+        }
+
+        // Her vote would hit only the operations that the correction shares with the earlier batch.
+        for (target, later) in &ballot.own_corrections {
+            if replacements.iter().all(|replacement| replacement.batch != *target) {
+                self.warn(standing::withdrawn_already(*target, *later, vote.page));
+                targets.retain(|other| other != target);
+            }
+        }
+    }
+
     /// Asks or warns before an approval of proposals that their authors have taken back.
     fn confirm_taken_back(&mut self, vote: &Vote<'_>, targets: &[(Id, PublicKey)]) -> Result<()> {
         if targets.is_empty() {
@@ -237,7 +266,7 @@ impl Client {
         let known = Acquaintances::of(self);
         for (id, author) in targets {
             let warning = standing::taken_back(*id, &known.person(author));
-            if !vote.asks || !self.ui().can_confirm() {
+            if !vote.asks || !self.may_ask(Question::Optional) {
                 self.warn(warning);
             } else if !self.confirm(&format!("{warning}\nApprove it anyway?"))? {
                 return Err(ClientError::refused("no vote was cast"));
@@ -288,6 +317,19 @@ impl Client {
         }
         covered
     }
+}
+
+/// The batches of which an approval covers some changes, and lacks others that their authors want.
+fn partly_approved(ballot: &BallotDraft) -> Vec<Id> {
+    let mut partial = ballot.partial.clone();
+    for caution in &ballot.cautions {
+        if let Caution::Corrected { target, .. } = caution
+            && ballot.remainders.iter().any(|(id, rest)| id == target && !rest.is_empty())
+        {
+            partial.push(*target);
+        }
+    }
+    partial
 }
 
 /// The error of a vote on a petition.

@@ -1,5 +1,7 @@
 //! A `vote` command that was printed earlier does no harm.
 
+use serde_json::Value;
+
 use super::club::{Club, text};
 
 const NAS: &str = "nas A 192.0.2.20\n";
@@ -24,7 +26,7 @@ fn the_rest_of_an_import_gets_the_vote() {
             club.seal();
         }
 
-        club.says(&format!("vote ourclub {import} --as ben"), 0, "covers only 2 changes");
+        club.says(&format!("vote ourclub {import} --as ben"), 1, "covers only 2 changes");
         assert_eq!(
             club.zone(),
             format!("{NAS}printer A 192.0.2.9\nradio A 192.0.2.2\ntv A 192.0.2.1\n")
@@ -37,6 +39,80 @@ fn the_rest_of_an_import_gets_the_vote() {
         assert!(history.contains("ann wanted printer.ourclub to point to 192.0.2.3"), "{history}");
         assert!(history.contains("It was replaced by another change"), "{history}");
     }
+}
+
+/// Ann's import adds three names, and removes `nas`.
+fn import_three(club: &mut Club) -> String {
+    club.write("zone", "printer A 192.0.2.3\nradio A 192.0.2.2\ntv A 192.0.2.1\n");
+    club.run("propose ourclub apply zone --as ann")
+}
+
+#[test]
+fn an_import_keeps_its_id_if_a_name_is_dropped() {
+    let mut club = Club::new(3, NAS, "");
+    let import = import_three(&mut club);
+    club.run("delete tv.ourclub --as ann");
+    assert_eq!(club.inbox("host", "ben").0, [import.as_str()]);
+
+    club.run(&format!("vote ourclub {import} --as ben"));
+    assert_eq!(club.zone(), "printer A 192.0.2.3\nradio A 192.0.2.2\n");
+}
+
+#[test]
+fn a_withdrawn_import_does_not_pass() {
+    for corrections in
+        [&["delete tv.ourclub"][..], &["set tv.ourclub 192.0.2.7", "set radio.ourclub 192.0.2.8"]]
+    {
+        let mut club = Club::new(3, NAS, "");
+        let import = import_three(&mut club);
+        for line in corrections {
+            club.run(&format!("{line} --as ann"));
+        }
+
+        // A script may repeat its command.
+        for _ in 0..2 {
+            club.run(&format!("vote ourclub {import} --withdraw --as ann"));
+        }
+        assert_eq!(club.approve_all("host", "ben"), 0);
+        club.run(&format!("vote ourclub {import} --as ben"));
+        assert_eq!(club.zone(), NAS);
+    }
+}
+
+#[test]
+fn a_withdrawal_covers_a_vote_on_the_correction() {
+    let mut club = Club::new(5, NAS, "--param min_voters=3");
+    let rename = club.run(RENAME);
+    club.run("set storage.ourclub 192.0.2.22 --as ann");
+    assert_eq!(club.approve_all("host", "ben"), 1);
+
+    club.says(&format!("vote ourclub {rename} --withdraw --as ben"), 0, "which has replaced");
+    assert_eq!(club.approve_all("host", "cleo"), 1);
+    assert_eq!(club.zone(), NAS);
+}
+
+#[test]
+fn an_approval_of_a_part_exits_with_1() {
+    let mut club = Club::new(3, NAS, "");
+    let import = import_three(&mut club);
+    club.run("set tv.ourclub 192.0.2.7 --as ann");
+
+    let output = club.attempt_on("host", &format!("vote ourclub {import} --json --as ben"));
+    let tally: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!((output.status.code(), text(&tally["id"])), (Some(1), import));
+    assert_eq!(club.zone(), format!("{NAS}printer A 192.0.2.3\nradio A 192.0.2.2\n"));
+}
+
+#[test]
+fn a_corrected_rename_without_its_name_is_replaced() {
+    let mut club = Club::new(3, NAS, "");
+    club.run(RENAME);
+    club.run("set storage.ourclub 192.0.2.22 --as ann");
+    let correction = club.inbox("host", "ben").0.remove(0);
+    club.run("delete storage.ourclub --as ann");
+
+    club.says(&format!("vote ourclub {correction} --as ben"), 0, "got no vote");
+    assert_eq!(club.zone(), NAS);
 }
 
 #[test]
@@ -104,7 +180,7 @@ fn a_rejected_and_corrected_rename_gets_no_vote() {
     club.run("set storage.ourclub 192.0.2.22 --as ann");
 
     club.says(&format!("vote ourclub {rename} --as cleo"), 0, "a later change has replaced it");
-    club.says(&format!("vote ourclub {rename} --withdraw --as ann"), 0, "nothing has changed");
+    club.says(&format!("vote ourclub {rename} --reject --as ann"), 0, "nothing has changed");
     assert_eq!(club.zone(), NAS);
 
     let history = club.run("page history ourclub");

@@ -97,7 +97,8 @@ fn prepare(
     covered.extend(companions.iter().map(|companion| companion.id));
     coverage.note_parts(page, voter, &covered);
 
-    let Coverage { remainders, cautions, partial, taken_back, own_corrections } = coverage;
+    let Coverage { remainders, cautions, partial, taken_back, own_corrections, replacements } =
+        coverage;
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
     Ok(Ok(Box::new(BallotDraft {
         targets,
@@ -107,6 +108,7 @@ fn prepare(
         partial,
         taken_back,
         own_corrections,
+        replacements,
         draft,
     })))
 }

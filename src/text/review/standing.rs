@@ -22,7 +22,7 @@ use crate::{
         shell_word::typed_page,
     },
     time::{Timestamp, lasted, left},
-    util::plural::{agree, counted},
+    util::plural::{agree, counted, joined},
 };
 
 /// The state of a proposal, as the words after its id.
@@ -95,7 +95,18 @@ pub fn partial_vote(batch: Id, changes: usize) -> String {
     )
 }
 
-/// The warning for an author who takes back a batch that she has corrected.
+/// The failure of a command whose approval covers only a part of these batches.
+pub(crate) fn partly_approved(batches: &[Id]) -> String {
+    let batches = joined(batches.iter().map(|batch| batch.short()), ", ");
+    format!("your approval was cast, but for only a part of {batches}")
+}
+
+/// The note for a voter who withdraws from a batch that was replaced.
+pub(crate) fn replacement_withdrawn(batch: Id, later: Id) -> String {
+    format!("your withdrawal covers {}, which has replaced {}", later.short(), batch.short())
+}
+
+/// The warning for an author whose vote on a batch that she has corrected is not cast.
 pub fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
     format!(
         "nothing has changed, because your correction {0} has replaced {1}\n\

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{
     machines::{JOB, ZOE},
     model::{TYPES, Wish},
-    story::{SHOP, Story, TakenBack, diff_lines, name_in},
+    story::{PARTLY_APPROVED, SHOP, Story, TakenBack, diff_lines, name_in},
 };
 use crate::changes::club::{Record, text, zone_text};
 
@@ -323,6 +323,9 @@ impl Story {
         match self.act(member, &format!("vote ourclub {} {choice}", ids.join(" "))) {
             Ok(_) if choice == "--approve" => self.people[member].approved.extend_from_slice(ids),
             Ok(_) => {}
+            Err(said) if said.contains(PARTLY_APPROVED) => {
+                self.people[member].approved.extend_from_slice(ids);
+            }
             Err(said) => {
                 assert!(said.contains("is closed"), "{said}");
                 return false;

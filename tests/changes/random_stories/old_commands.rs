@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::story::Story;
+use super::story::{PARTLY_APPROVED, Story};
 use crate::changes::club::{items, text};
 
 /// A command that a person has read, and may have passed on.
@@ -62,7 +62,8 @@ impl Story {
     pub fn run_old_vote(&mut self, member: usize, id: &str) {
         let before = self.records(member);
         self.model.expose();
-        if self.act(member, &format!("vote ourclub {id}")).is_err() {
+        let result = self.act(member, &format!("vote ourclub {id}"));
+        if result.is_err_and(|said| !said.contains(PARTLY_APPROVED)) {
             return;
         }
 

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    api::{change::EntryChange, vote::Caution},
+    api::{
+        change::EntryChange,
+        vote::{Caution, Replacement},
+    },
     governance::{
         Governance, Proposal,
         agenda::{self, AgendaItem},
@@ -27,6 +30,7 @@ pub(super) struct Coverage {
     pub partial: Vec<Id>,
     pub taken_back: Vec<(Id, PublicKey)>,
     pub own_corrections: Vec<(Id, Id)>,
+    pub replacements: Vec<Replacement>,
 }
 
 impl Coverage {
@@ -36,9 +40,13 @@ impl Coverage {
 
         for target in targets {
             let Some(item) = AgendaItem::find(page, target) else { continue };
+            let author = item.statement.author();
             let correction = item.correction().map(Statement::id);
-            if item.statement.author().raw() == voter {
+            if author.raw() == voter {
                 coverage.own_corrections.extend(correction.map(|later| (*target, later)));
+            }
+            for later in voted_replacements(page, &item, voter) {
+                coverage.replacements.push(Replacement { batch: *target, later, author });
             }
 
             let is_corrected_in_part = correction.is_some() && item.remainder().is_some();
@@ -77,7 +85,7 @@ impl Coverage {
         }
 
         self.remainders.extend(remainder(node, page, item).map(|remainder| (item.id(), remainder)));
-        if let Some(later) = item.correction() {
+        if let Some(later) = item.correction().filter(|later| !has_all_of(page, item, later)) {
             self.cautions.push(Caution::Corrected { target: item.id(), later: later.id() });
         }
     }
@@ -131,6 +139,30 @@ impl Approved {
         }
         None
     }
+}
+
+/// The batches and single operations in the place of a replaced batch that this voter has made or has voted on.
+fn voted_replacements(page: &Governance, item: &AgendaItem<'_>, voter: RawKey) -> BTreeSet<Id> {
+    let mut replacements = BTreeSet::new();
+    if !item.is_batch() {
+        return replacements;
+    }
+
+    let is_author = item.statement.author().raw() == voter;
+    for operation in page.replacing_operations(item.statement) {
+        if is_author || operation.cast().any(|(key, _)| key.raw() == voter) {
+            let batch = agenda::batch_of(page, operation);
+            replacements.insert(batch.unwrap_or(operation.statement()).id());
+        }
+    }
+    replacements
+}
+
+/// Whether a replaced batch has every operation of the later batch, as after an author of version 0.8 has dropped a name.
+fn has_all_of(page: &Governance, item: &AgendaItem<'_>, later: &Statement) -> bool {
+    let shared = BTreeSet::from_iter(item.operations.iter().map(|own| own.statement().id()));
+    let Some(later) = AgendaItem::find(page, &later.id()) else { return false };
+    later.operations.iter().all(|operation| shared.contains(&operation.statement().id()))
 }
 
 /// The operations of a batch that can still take effect, without the grants of replaced requests.
