@@ -5,11 +5,10 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
-    thread,
     time::Duration,
 };
 
-use tokio::runtime::Runtime;
+use tokio::{runtime::Runtime, time::sleep};
 
 use super::{
     fixtures::{name, query},
@@ -97,7 +96,8 @@ fn an_own_name_is_not_denied_for_other_types() {
 
     assert_eq!(ask("brief.example.org."), [no_data]);
     is_down.store(true, Ordering::SeqCst);
-    thread::sleep(Duration::from_millis(1100));
+    // Its denial lasts a second.
+    runtime.block_on(async { sleep(Duration::from_millis(1100)).await });
     let expired = ask("brief.example.org.");
     assert_eq!(expired[0], no_data);
     assert!(expired[1].starts_with("ede 3 "), "{expired:?}");

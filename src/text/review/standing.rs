@@ -97,7 +97,7 @@ pub fn partial_vote(batch: Id, changes: usize) -> String {
 
 /// The failure of a command whose approval covers only a part of these batches.
 pub(crate) fn partly_approved(batches: &[Id]) -> String {
-    let batches = joined(batches.iter().map(|batch| batch.short()), ", ");
+    let batches = joined(batches.iter().map(Id::short), ", ");
     format!("your approval was cast, but for only a part of {batches}")
 }
 
