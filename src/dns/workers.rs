@@ -13,10 +13,10 @@
 
 use std::{
     future::poll_fn,
-    io,
+    io, mem,
     net::UdpSocket,
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::Arc,
+    sync::{Arc, Mutex},
     task::{Context, Poll},
     thread::{self, JoinHandle},
     time::Duration,
@@ -46,6 +46,7 @@ use crate::{
         scheduling,
         waker::{self, Waiter, Waker},
     },
+    util::mutex::lock,
 };
 
 /// Number of workers: one for each processor that this process may use.
@@ -138,7 +139,7 @@ const EVENT_INTERVAL: u32 = 8;
 
 /// A socket of a worker.
 struct Source {
-    socket: Arc<UdpSocket>,
+    outbox: Arc<Outbox>,
     /// Stopped while the socket is too busy for it or the worker has no tasks: for a socket in an epoll, the kernel
     /// takes a lock and calls the epoll after each answer that it has sent, which is a twentieth of the time per answer.
     watch: ReadWatch,
@@ -147,7 +148,7 @@ struct Source {
 impl Source {
     fn new(socket: UdpSocket) -> io::Result<Source> {
         let socket = Arc::new(socket);
-        Ok(Source { watch: ReadWatch::new(&socket)?, socket })
+        Ok(Source { watch: ReadWatch::new(&socket)?, outbox: Arc::new(Outbox::new(socket)) })
     }
 
     /// Hands a busy socket back to the runtime.
@@ -234,7 +235,7 @@ impl Worker {
         buffers: &mut Buffers,
         alive: &Alive,
     ) -> bool {
-        let mut set = waiter.with(&mut sources.iter().map(|source| &*source.socket));
+        let mut set = waiter.with(&mut sources.iter().map(|source| &*source.outbox.socket));
         let mut batch_size = FEW;
         while set.wait() {
             for (n, source) in sources.iter().enumerate() {
@@ -243,7 +244,7 @@ impl Worker {
                 }
                 for _ in 0..TURN {
                     let Ok(received) =
-                        self.answer_batch(&source.socket, batch_size, buffers, alive)
+                        self.answer_batch(&source.outbox, batch_size, buffers, alive)
                     else {
                         break;
                     };
@@ -264,8 +265,8 @@ impl Worker {
 
     /// Answers a limited number of batches from one socket. Returns whether it may have more.
     fn turn(&self, source: &mut Source, buffers: &mut Buffers, alive: &Alive) -> bool {
-        let socket = source.socket.clone();
-        let mut answer_batch = || self.answer_batch(&socket, DNS_UDP_BATCH, buffers, alive);
+        let outbox = source.outbox.clone();
+        let mut answer_batch = || self.answer_batch(&outbox, DNS_UDP_BATCH, buffers, alive);
         let have_tasks = || alive.strong_count() > 1;
 
         if source.watch.is_started() {
@@ -305,14 +306,14 @@ impl Worker {
     /// Receives at most `batch_size` datagrams, answers them, and returns their number.
     fn answer_batch(
         &self,
-        socket: &Arc<UdpSocket>,
+        outbox: &Arc<Outbox>,
         batch_size: usize,
         buffers: &mut Buffers,
         alive: &Alive,
     ) -> io::Result<usize> {
-        let received = receive(socket, &mut buffers.batch, batch_size)?;
+        let received = receive(&outbox.socket, &mut buffers.batch, batch_size)?;
         // A panic in one query must not stop the worker.
-        if catch_unwind(AssertUnwindSafe(|| self.answer_all(socket, buffers, alive))).is_err() {
+        if catch_unwind(AssertUnwindSafe(|| self.answer_all(outbox, buffers, alive))).is_err() {
             tracing::error!("a UDP query was not answered because of a bug in djdns");
             buffers.may_have_task = true;
         }
@@ -321,18 +322,18 @@ impl Worker {
 
     fn answer_all(
         &self,
-        socket: &Arc<UdpSocket>,
+        outbox: &Arc<Outbox>,
         Buffers { batch, paths, replies, may_have_task }: &mut Buffers,
         alive: &Alive,
     ) {
         let WorkerContext { service, waiting, shutdown } = &self.context;
         let mut batch_context = BatchContext::new(service, replies, waiting, shutdown);
         batch_context.answer_all(batch, paths, &mut |answering, path| {
-            answer_later(answering, path, socket.clone(), alive.clone());
+            answer_later(answering, path, outbox.clone(), alive.clone());
         });
         *may_have_task = batch_context.finish();
 
-        let lost = batch.send_on(socket);
+        let lost = batch.send_on(&outbox.socket);
         if lost > 0 {
             tracing::debug!(lost, "could not send some responses");
         }
@@ -340,16 +341,47 @@ impl Worker {
 }
 
 /// Sends the response to a query when it is ready.
-fn answer_later(answering: Answering, mut path: ReturnPath, socket: Arc<UdpSocket>, alive: Alive) {
+fn answer_later(answering: Answering, path: ReturnPath, outbox: Arc<Outbox>, alive: Alive) {
     tokio::spawn(async move {
-        let (mut answer, _) = answering.await.into_response();
-        while let Err(error) = path.send(&socket, &mut answer)
-            && error.kind() == io::ErrorKind::WouldBlock
-        {
-            sleep(RETRY_PAUSE).await;
-        }
+        let (answer, _) = answering.await.into_response();
+        outbox.send(path, answer).await;
         drop(alive);
     });
+}
+
+/// A socket, with the responses to queries that have waited. Responses that are ready together leave with one system call.
+struct Outbox {
+    socket: Arc<UdpSocket>,
+    ready: Mutex<Vec<(ReturnPath, Vec<u8>)>>,
+}
+
+impl Outbox {
+    fn new(socket: Arc<UdpSocket>) -> Outbox {
+        Outbox { socket, ready: Mutex::default() }
+    }
+
+    /// Adds a response. The task with the first one lets the other ready tasks run, and then sends all.
+    async fn send(&self, path: ReturnPath, answer: Vec<u8>) {
+        {
+            let mut ready = lock(&self.ready);
+            ready.push((path, answer));
+            if ready.len() > 1 {
+                return;
+            }
+        }
+        yield_now().await;
+
+        let mut answers = mem::take(&mut *lock(&self.ready));
+        let mut sent = 0;
+        while sent < answers.len() {
+            match ReturnPath::send_some(&self.socket, &mut answers[sent..]) {
+                Ok(count) => sent += count.max(1),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => sleep(RETRY_PAUSE).await,
+                // Its client cannot be reached.
+                Err(_) => sent += 1,
+            }
+        }
+    }
 }
 
 /// The first socket from `next` on that has datagrams.

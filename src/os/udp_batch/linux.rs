@@ -93,6 +93,9 @@ union PacketInfo {
 /// Distance between the buffers of queries. At a power of two all of them would compete for the same cache sets.
 const QUERY_STRIDE: usize = DNS_UDP_QUERY_BYTES_MAX + 64;
 
+/// Answers that have waited, and are sent with one call (choice: more are rarely ready together).
+const LATE_BATCH: usize = 16;
+
 const ADDRESS_BYTES: libc::socklen_t = size_of::<Address>() as libc::socklen_t;
 
 // SAFETY: the pointers in `headers` and `parts` lead into this batch only. Only the system calls follow them,
@@ -259,17 +262,39 @@ impl Datagram<'_> {
 }
 
 impl ReturnPath {
-    /// Sends the answer, and does not block.
+    /// Sends the first answers, at least one, and does not block. Returns their number.
     ///
     /// # Errors
-    /// The errors of sendmsg(2).
-    pub(crate) fn send(&mut self, socket: &UdpSocket, answer: &mut [u8]) -> io::Result<()> {
-        let mut part = part_of(answer);
-        let mut header = message(&mut self.slot.from, self.slot.from_len, &mut part);
-        attach(&mut header, &mut self.control, self.slot.control_len);
-        // SAFETY: the header leads to the address, control and part above, with correct lengths.
-        let sent = unsafe { libc::sendmsg(socket.as_raw_fd(), &header, libc::MSG_DONTWAIT) };
-        if sent < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
+    /// The errors of sendmmsg(2) for the first answer.
+    pub(crate) fn send_some(
+        socket: &UdpSocket,
+        answers: &mut [(ReturnPath, Vec<u8>)],
+    ) -> io::Result<usize> {
+        // SAFETY: all zeros is a value of both types: numbers and null pointers.
+        let (mut parts, mut headers): ([libc::iovec; LATE_BATCH], [libc::mmsghdr; LATE_BATCH]) =
+            unsafe { (zeroed(), zeroed()) };
+
+        let count = answers.len().min(LATE_BATCH);
+        for (((path, answer), part), header) in answers.iter_mut().zip(&mut parts).zip(&mut headers)
+        {
+            *part = part_of(answer);
+            header.msg_hdr = message(&mut path.slot.from, path.slot.from_len, part);
+            attach(&mut header.msg_hdr, &mut path.control, path.slot.control_len);
+        }
+
+        let list = headers.as_mut_ptr();
+        // SAFETY: each of the `count` headers was made above, and leads to the address, control and part of an answer of its own, with
+        // correct lengths. Its padding is zero, as the kernel requires.
+        let sent = unsafe {
+            libc::syscall(
+                libc::SYS_sendmmsg,
+                socket.as_raw_fd(),
+                list,
+                count as libc::c_uint,
+                libc::MSG_DONTWAIT,
+            )
+        };
+        usize::try_from(sent).map_err(|_| io::Error::last_os_error())
     }
 }
 

@@ -147,9 +147,13 @@ impl Datagram<'_> {
 }
 
 impl ReturnPath {
-    /// Sends the answer, and does not block.
-    pub(crate) fn send(&mut self, socket: &UdpSocket, answer: &mut [u8]) -> io::Result<()> {
-        self.reply(&SockRef::from(socket), answer)
+    /// Sends the first answer, and does not block. Returns the number of sent answers.
+    pub(crate) fn send_some(
+        socket: &UdpSocket,
+        answers: &mut [(ReturnPath, Vec<u8>)],
+    ) -> io::Result<usize> {
+        let Some((path, answer)) = answers.first() else { return Ok(0) };
+        path.reply(&SockRef::from(socket), answer).map(|()| 1)
     }
 
     fn reply(&self, socket: &Socket, answer: &[u8]) -> io::Result<()> {
