@@ -19,7 +19,10 @@ use super::{
     shutdown::Shutdown,
     view::{Authority, Group},
 };
-use crate::hooks::Features;
+use crate::{
+    hooks::Features,
+    limits::{DNS_WORKERS_MAX, PAGE_QUERIES_RESERVED},
+};
 
 /// Takes a query that must wait, with the way back to its client.
 type Later<'a> = dyn FnMut(Answering, ReturnPath) + 'a;
@@ -173,7 +176,14 @@ impl<'s> BatchContext<'s> {
             return Ok(written.len);
         }
 
-        let (len, source) = self.begin(message, from, buffer)?;
+        // Without a place to wait, the general way still answers from the cache. Each other worker may take a place meanwhile.
+        let may_wait = is_outside
+            && recursive
+            && self.waiting.available_permits() > PAGE_QUERIES_RESERVED + DNS_WORKERS_MAX;
+        let (len, source) = match may_wait {
+            true => self.begin_outside(simple, from, buffer)?,
+            false => self.begin(message, from, buffer)?,
+        };
         // Without a clock stored responses would never expire.
         if is_outside && source == Source::Cache && service.0.observer.is_some() {
             self.replies.keep(simple, &buffer[..len], self.arrival);
@@ -206,8 +216,26 @@ impl<'s> BatchContext<'s> {
     ) -> Result<(usize, Source), NotNow> {
         self.took_general_way = true;
         let client = Client { address: from.ip(), transport: Transport::Udp };
-        let (answer, source) = match self.service.begin(message, client, Via::Datagram(from.port()))
-        {
+        let begun = self.service.begin(message, client, Via::Datagram(from.port()));
+        self.respond(begun, buffer)
+    }
+
+    /// Does the same as [`BatchContext::begin`] for a common query whose name is in no page.
+    #[inline(never)]
+    fn begin_outside(
+        &mut self,
+        simple: &SimpleQuery<'_>,
+        from: SocketAddr,
+        buffer: &mut Room,
+    ) -> Result<(usize, Source), NotNow> {
+        self.took_general_way = true;
+        let client = Client { address: from.ip(), transport: Transport::Udp };
+        self.respond(Begun::WouldBlock(self.service.begin_outside(simple, client)), buffer)
+    }
+
+    /// Writes the response, unless it has to wait.
+    fn respond(&self, begun: Begun, buffer: &mut Room) -> Result<(usize, Source), NotNow> {
+        let (answer, source) = match begun {
             Begun::Silence(_) | Begun::Transfer(_) => return Err(NotNow::Never),
             Begun::Now(answer, source) => (answer, source),
             Begun::WouldBlock(waiting) => {

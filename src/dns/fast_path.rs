@@ -18,6 +18,7 @@ use super::{
     forward::loops,
     names::Names,
     packed_name::{PackedName, Prebuilt, RECORD_HEAD},
+    query::{Edns, Query, Question},
     query_name::QueryName,
     suffix,
     view::{AuthoritativePage, Authority, PageView, UNTRUSTED_WAY, View},
@@ -350,6 +351,14 @@ impl<'q> SimpleQuery<'q> {
         };
         let query = SimpleQuery { header, path, raw, qtype, opt, is_on_stream: false };
         (query.path.labels() <= LABELS_MAX).then_some(query)
+    }
+
+    /// The same query for the general path, without parsing it again.
+    pub(super) fn to_query(&self) -> Query<'q> {
+        let question =
+            Question { raw: self.raw, path: *self.path, qtype: self.qtype, class: CLASS_IN };
+        let edns = self.opt.map(|opt| Edns::with_cookie(opt.payload, opt.dnssec_ok, opt.cookie));
+        Query::from_parts(self.header, question, edns)
     }
 
     /// Maximum length of the answer in octets.

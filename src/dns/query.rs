@@ -177,6 +177,23 @@ impl<'q> Query<'q> {
         Some(query)
     }
 
+    /// A standard query with one question, which the fast path has parsed.
+    pub(super) fn from_parts(
+        header: &[u8; HEADER],
+        question: Question<'q>,
+        edns: Option<Edns>,
+    ) -> Query<'q> {
+        Query {
+            id: u16::from_be_bytes([header[0], header[1]]),
+            opcode: OPCODE_QUERY,
+            recursion_desired: header[2] & 0x01 != 0,
+            checking_disabled: header[3] & 0x10 != 0,
+            question: Some(question),
+            edns,
+            fault: None,
+        }
+    }
+
     /// Whether this is a standard query (opcode 0).
     pub fn is_question(&self) -> bool {
         self.opcode == OPCODE_QUERY
@@ -306,6 +323,12 @@ fn are_whole(mut options: &[u8]) -> bool {
 }
 
 impl Edns {
+    /// An OPT of version 0 with at most a cookie.
+    pub(super) fn with_cookie(payload: u16, dnssec_ok: bool, cookie: Option<Cookie>) -> Edns {
+        let keepalive = Keepalive::NotAsked;
+        Edns { payload, version: 0, dnssec_ok, cookie, keepalive, padded: false, malformed: false }
+    }
+
     fn of(edns: &hickory_proto::op::Edns) -> Edns {
         let mut read = Edns {
             payload: edns.max_payload(),

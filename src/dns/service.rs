@@ -259,6 +259,12 @@ impl Service {
         }
     }
 
+    /// Takes a common query for a name outside the pages. It is likely to wait, so no answer is looked for first.
+    pub(super) fn begin_outside(&self, simple: &SimpleQuery<'_>, client: Client) -> Box<Waiting> {
+        let exchange = self.exchange(simple.header, client);
+        Waiting::new(self.clone(), &simple.to_query(), exchange, Work::Query)
+    }
+
     /// The exchange of an unsigned message that arrives now.
     fn exchange(&self, message: &[u8], client: Client) -> Exchange {
         let wants_ad = wire::has_ad(message);
