@@ -81,6 +81,9 @@ pub struct BallotDraft {
     /// The proposals in the place of replaced targets that the voter has made or has voted on.
     #[serde(default)]
     pub(crate) replacements: Vec<Replacement>,
+    /// The operations that the voter has dropped from her own batches among the targets.
+    #[serde(default)]
+    pub(crate) dropped: Vec<Id>,
     pub draft: Draft,
 }
 

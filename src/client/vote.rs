@@ -17,7 +17,9 @@ use crate::{
         },
     },
     control::calls,
-    governance::{ballot::Choice, owners::direct::Companion},
+    governance::{
+        ballot::Choice, corrections::REPLACED, owners::direct::Companion, statement::Statement,
+    },
     id::Id,
     key::{PublicKey, SecretKey},
     limits::BALLOT_ROWS_MAX,
@@ -135,7 +137,7 @@ impl Client {
         targets.extend(self.covered_companions(companions, vote.choice));
 
         let report = TallyRequest { page: page.to_owned(), targets: Vec::new(), names: None };
-        self.cast(&vote, &targets, draft, &report).map(drop)
+        self.cast(&vote, &targets, &[], draft, &report).map(drop)
     }
 
     fn cast_by_prefixes(
@@ -147,8 +149,16 @@ impl Client {
         let ballot = self.prepare_ballot(vote, ids)?;
         signing::require_participant(self, vote.page, &vote.key.public(), &ballot.draft)?;
         let covered = self.covered(vote, &ballot)?;
-        let partial =
-            if vote.choice == Choice::Approve { partly_approved(&ballot) } else { Vec::new() };
+        let is_approval = vote.choice == Choice::Approve;
+        let mut partial = if is_approval { ballot.partial.clone() } else { Vec::new() };
+        let corrected = if is_approval { partly_corrected(&ballot) } else { Vec::new() };
+        // An older daemon calls a batch corrected even if its author has only dropped a name.
+        if !corrected.is_empty() && !self.is_daemon_before("0.9.0")? {
+            partial.extend(corrected);
+        }
+
+        // An approval leaves the dropped operations out. Another vote on the whole batch overwrites their marks.
+        let dropped = if is_approval { &[] } else { &ballot.dropped[..] };
 
         let mut seen = HashSet::new();
         let mut targets = ballot.targets;
@@ -161,7 +171,7 @@ impl Client {
             let request =
                 TallyRequest { page: vote.page.to_owned(), targets: part.to_vec(), names };
             let report = match draft.take() {
-                Some(draft) => self.cast(vote, &covered, draft, &request)?,
+                Some(draft) => self.cast(vote, &covered, dropped, draft, &request)?,
                 None => self.call(calls::vote::tally(request))?,
             };
 
@@ -250,9 +260,20 @@ impl Client {
 
         // Her vote would hit only the operations that the correction shares with the earlier batch.
         for (target, later) in &ballot.own_corrections {
-            if replacements.iter().all(|replacement| replacement.batch != *target) {
+            if replacements.iter().any(|replacement| replacement.batch == *target) {
+                continue;
+            }
+            targets.retain(|other| other != target);
+
+            // A daemon before 0.9 names no replacements.
+            if vote.choice == Choice::Withdraw {
+                self.note_of_kind(
+                    NoteKind::Result,
+                    standing::replacement_withdrawn(*target, *later),
+                );
+                targets.push(*later);
+            } else {
                 self.warn(standing::withdrawn_already(*target, *later, vote.page));
-                targets.retain(|other| other != target);
             }
         }
     }
@@ -275,11 +296,12 @@ impl Client {
         Ok(())
     }
 
-    /// Signs and submits a ballot. If another command of the voter was faster, it signs again with a new draft.
+    /// Signs and submits a ballot, and then marks the `dropped` operations as replaced again. If another command of the voter was faster, it signs again with a new draft.
     fn cast(
         &mut self,
         vote: &Vote<'_>,
         targets: &[Id],
+        dropped: &[Id],
         draft: Draft,
         report: &TallyRequest,
     ) -> Result<Box<TallyReport>> {
@@ -287,12 +309,25 @@ impl Client {
 
         let mut first_draft = Some(draft);
         signing::retry_overtaken(|| {
-            let draft = match first_draft.take() {
+            let mut draft = match first_draft.take() {
                 Some(draft) => draft,
                 None => signing::draft(self, page, &key.public(), Vec::new(), 0)?,
             };
 
-            let ballots = signing::ballots(&draft, key, targets.to_vec(), choice, reason)?;
+            let mut ballots = signing::ballots(&draft, key, targets.to_vec(), choice, reason)?;
+            if let Some(last) = ballots.last().and_then(Statement::as_ballot)
+                && !dropped.is_empty()
+            {
+                draft.sequence = last.sequence.saturating_add(1);
+                ballots.extend(signing::ballots(
+                    &draft,
+                    key,
+                    dropped.to_vec(),
+                    Choice::Withdraw,
+                    REPLACED,
+                )?);
+            }
+
             let result = self.call(calls::vote::cast(signing::encode(&ballots), report.clone()))?;
             let cast = result.map_err(|error| signing::explain_refusal(self, &error))?;
             if cast.is_unsent {
@@ -319,9 +354,9 @@ impl Client {
     }
 }
 
-/// The batches of which an approval covers some changes, and lacks others that their authors want.
-fn partly_approved(ballot: &BallotDraft) -> Vec<Id> {
-    let mut partial = ballot.partial.clone();
+/// The corrected batches of which an approval covers only the changes that they share with their corrections.
+fn partly_corrected(ballot: &BallotDraft) -> Vec<Id> {
+    let mut partial = Vec::new();
     for caution in &ballot.cautions {
         if let Caution::Corrected { target, .. } = caution
             && ballot.remainders.iter().any(|(id, rest)| id == target && !rest.is_empty())

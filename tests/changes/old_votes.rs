@@ -80,6 +80,22 @@ fn a_withdrawn_import_does_not_pass() {
 }
 
 #[test]
+fn a_dropped_name_stays_dropped_after_a_withdrawal() {
+    for choice in ["--withdraw", "--reject"] {
+        let mut club = Club::new(3, NAS, "");
+        let import = import_three(&mut club);
+        club.run("delete tv.ourclub --as ann");
+        club.run(&format!("vote ourclub {import} {choice} --as ann"));
+
+        for voter in ["ann", "ben"] {
+            club.run(&format!("vote ourclub {import} --as {voter}"));
+        }
+        let zone = club.zone();
+        assert!(zone != NAS && !zone.contains("tv "), "{choice}: {zone}");
+    }
+}
+
+#[test]
 fn a_withdrawal_covers_a_vote_on_the_correction() {
     let mut club = Club::new(5, NAS, "--param min_voters=3");
     let rename = club.run(RENAME);

@@ -97,8 +97,15 @@ fn prepare(
     covered.extend(companions.iter().map(|companion| companion.id));
     coverage.note_parts(page, voter, &covered);
 
-    let Coverage { remainders, cautions, partial, taken_back, own_corrections, replacements } =
-        coverage;
+    let Coverage {
+        remainders,
+        cautions,
+        partial,
+        taken_back,
+        own_corrections,
+        replacements,
+        dropped,
+    } = coverage;
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
     Ok(Ok(Box::new(BallotDraft {
         targets,
@@ -109,6 +116,7 @@ fn prepare(
         taken_back,
         own_corrections,
         replacements,
+        dropped,
         draft,
     })))
 }

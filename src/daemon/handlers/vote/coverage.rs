@@ -31,6 +31,7 @@ pub(super) struct Coverage {
     pub taken_back: Vec<(Id, PublicKey)>,
     pub own_corrections: Vec<(Id, Id)>,
     pub replacements: Vec<Replacement>,
+    pub dropped: Vec<Id>,
 }
 
 impl Coverage {
@@ -44,6 +45,11 @@ impl Coverage {
             let correction = item.correction().map(Statement::id);
             if author.raw() == voter {
                 coverage.own_corrections.extend(correction.map(|later| (*target, later)));
+                if item.is_batch() && !page.is_batch_replaced(item.statement) {
+                    let dropped =
+                        item.operations.iter().filter(|operation| operation.is_replaced());
+                    coverage.dropped.extend(dropped.map(|operation| operation.statement().id()));
+                }
             }
             for later in voted_replacements(page, &item, voter) {
                 coverage.replacements.push(Replacement { batch: *target, later, author });
