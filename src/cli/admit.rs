@@ -140,7 +140,7 @@ impl Admit {
         if !left_out.is_empty() {
             context
                 .note(format!("warning: --done does not admit these waiting people: {left_out}"));
-            if context.may_ask(Question::Dialogue)
+            if context.may_ask(Question::Consent)
                 && !context.confirm("End the founding without them?")?
             {
                 return Err(ClientError::refused("nothing was changed"));

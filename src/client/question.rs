@@ -5,7 +5,7 @@
 /// The kind of a question. A new question is [`Question::Optional`], so that no released script begins to wait for an answer.
 #[derive(Clone, Copy)]
 pub(crate) enum Question {
-    /// Without an answer the action is refused, or may lose something for good.
+    /// Without an answer the action is refused, may lose something for good, or lacks a decision that is the user's.
     Consent,
     /// A step that the command leaves out with JSON output. Quiet output keeps it.
     Dialogue,

@@ -133,7 +133,7 @@ impl Client {
             client: self,
             file: name,
             same_node: options.same_node,
-            asks: options.asks && !options.same_node && self.may_ask(Question::Dialogue),
+            asks: options.asks && !options.same_node && self.may_ask(Question::Consent),
             machine: OldMachine::default(),
             settings: None,
             settings_notes: Vec::new(),

@@ -22,6 +22,15 @@ fn found_with_json_asks_nothing() {
 }
 
 #[test]
+fn an_import_with_json_asks_before_it_deletes() {
+    let mut club = Club::new(3, "nas A 192.0.2.1\ntv A 192.0.2.2\nwww A 192.0.2.3\n", "");
+    club.write("less.zone", "www A 192.0.2.3\n");
+
+    let (_, shown) = club.replying("names ourclub import less.zone --json --as ann", "n\n");
+    assert!(shown.contains("[y/N]"), "{shown}");
+}
+
+#[test]
 fn consent_is_asked_for_with_any_output() {
     let mut club = Club::new(3, "", "");
     for option in ["--json", "-q"] {

@@ -47,7 +47,7 @@ impl Client {
             return Ok(());
         }
 
-        if self.may_ask(Question::Dialogue) {
+        if self.may_ask(Question::Consent) {
             let agrees = self.confirm(&root_names::question(&offered))?;
             self.call(calls::tree::root_names(root, Some(agrees)))?;
         } else {

@@ -143,7 +143,7 @@ impl Client {
     /// Asks whether to go on after a preview. A script, and a user who has said yes already, get a warning.
     pub(crate) fn confirm_preview(&mut self, preview: Option<String>, asks: bool) -> Result<()> {
         let Some(preview) = preview else { return Ok(()) };
-        if !asks || !self.may_ask(Question::Dialogue) {
+        if !asks || !self.may_ask(Question::Consent) {
             self.warn(preview);
         } else if !self.confirm(&format!("{preview}\nContinue?"))? {
             return Err(ClientError::refused("nothing was changed"));

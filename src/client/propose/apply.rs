@@ -83,7 +83,7 @@ impl Import<'_> {
 
         if !options.dry_run
             && !options.yes
-            && client.may_ask(Question::Dialogue)
+            && client.may_ask(Question::Consent)
             && let Some(question) = question(&plan, &difference)
             && !client.confirm(&question)?
         {

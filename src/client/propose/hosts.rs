@@ -69,7 +69,7 @@ pub(crate) fn to_zone(
     } else if !matches!(ending, Ending::LeaveOut)
         && let Some(common) = common_ending(&lines.rows, page)
     {
-        if matches!(ending, Ending::Warn) || !client.may_ask(Question::Dialogue) {
+        if matches!(ending, Ending::Warn) || !client.may_ask(Question::Consent) {
             remedy = format!("\n{}", text::ending_remedy(&common.ending, page, file));
         } else if client.confirm(&question(&common))? {
             endings.chosen = Some(common.ending);

@@ -454,7 +454,7 @@ fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
         let question = format!(
             "Open sites and services below `{label}` by https? This installs a root certificate for that label only"
         );
-        if context.may_ask(Question::Dialogue) && context.confirm(&question)? {
+        if context.may_ask(Question::Consent) && context.confirm(&question)? {
             let https = HttpsOptions { labels: vec![name], address: None };
             report(context.system_https(&https, options))?;
         } else {

@@ -259,7 +259,7 @@ fn confirm_replacements(
         lines.push(format!("  and {} more; --dry-run shows all", count - NAMED_REPLACEMENTS_MAX));
     }
     let text = format!("{} would be replaced:\n{}", counted(count, "track"), lines.join("\n"));
-    if options.dry_run || options.yes || !client.may_ask(Question::Dialogue) {
+    if options.dry_run || options.yes || !client.may_ask(Question::Consent) {
         client.note_of_kind(NoteKind::Result, text);
     } else if !client.confirm(&format!("{text}\nPropose this?"))? {
         return Err(ClientError::refused("nothing was proposed"));

@@ -431,9 +431,7 @@ fn ask_about_fallback(
     record: &mut ServiceRecord,
     list: &SuffixList,
 ) -> Result<()> {
-    if record.fallback.is_none()
-        && !record.may_fall_back(list)
-        && client.may_ask(Question::Dialogue)
+    if record.fallback.is_none() && !record.may_fall_back(list) && client.may_ask(Question::Consent)
     {
         record.fallback = Some(client.ui().confirm(&Advice::FallbackQuestion.to_string())?);
     }
