@@ -190,9 +190,10 @@ impl<'a> Retry<'a> {
         let Some(place) = self.place(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
 
-        // A datagram may answer any of the sends. The last one gives a lower bound, so that losses do not lengthen the pauses.
+        // The response may belong to any of the sends. The last one gives a lower bound, so that losses and dead connections do not
+        // lengthen the pauses.
         let took = now.since(exchange.started_at);
-        let delay = if pool.is_encrypted(server) { took } else { now.since(exchange.sent_at) };
+        let delay = now.since(exchange.sent_at);
         pool.health_mut(server).on_answer(self.question.qtype(), now);
         if pool.record_answer(server, took, delay) && !self.is_delegated() {
             tracing::info!("the upstream {} responds again", pool.servers()[server].upstream);

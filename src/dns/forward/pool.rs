@@ -6,10 +6,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use super::policy::Health;
 use crate::{
-    dns::{
-        Rcode, Upstream, Upstreams,
-        upstream::{Transport, UpstreamOrder},
-    },
+    dns::{Rcode, Upstream, Upstreams, upstream::UpstreamOrder},
     limits::*,
     time::Tick,
 };
@@ -149,10 +146,6 @@ impl Pool {
 
     pub(super) fn health_mut(&mut self, n: usize) -> &mut Health {
         &mut self.states[n].health
-    }
-
-    pub(super) fn is_encrypted(&self, n: usize) -> bool {
-        self.servers[n].upstream.transport != Transport::Plain
     }
 
     /// How long a query to this upstream may be unanswered before that counts as a failure. A slow link is no failure.
@@ -386,7 +379,7 @@ mod tests {
         assert_eq!(pool.hedge_after(&[0]), Duration::from_millis(160));
         pool.answered(1, Duration::from_millis(300));
         assert_eq!(pool.hedge_after(&[1, 0]), Duration::from_millis(160));
-        for _ in 0..40 {
+        for _ in 0..100 {
             pool.answered(0, Duration::from_millis(1));
         }
         assert_eq!(pool.hedge_after(&[0]), FORWARD_HEDGE_MIN);

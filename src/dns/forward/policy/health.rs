@@ -7,7 +7,8 @@ use crate::{limits::*, page::record::RecordType, time::Tick};
 /// The recent sends to a server, and its responses.
 #[derive(Clone, Debug, Default)]
 pub struct Health {
-    /// The delay of the slowest recent answer. Each faster answer lowers it by a sixteenth.
+    /// The delay of the slowest recent answer. Each faster answer lowers it by a 64th. If it fell sooner, slow names would
+    /// be sent twice, which counts against the rate limit of a Pi-hole.
     slowest: Option<Duration>,
     responses: u64,
     /// The time of the last response, or of the first send if there was none.
@@ -87,7 +88,7 @@ impl Health {
 
     /// Records how long an answer took.
     pub fn add_delay(&mut self, delay: Duration) {
-        let decayed = self.slowest.unwrap_or_default() * 15 / 16;
+        let decayed = self.slowest.unwrap_or_default() * 63 / 64;
         self.slowest = Some(delay.max(decayed).min(RETRY_PAUSE_MAX));
     }
 }

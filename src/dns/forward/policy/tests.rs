@@ -265,7 +265,7 @@ impl<'a> Simulation<'a> {
         let fate = (self.scenario.link)(packet);
         let mut leaves_at = self.now;
         let mut connection = None;
-        if self.run.pool.is_encrypted(packet.server) {
+        if self.scenario.upstreams == ENCRYPTED {
             let round_trip = fate.map_or(0, |(_, delay)| delay);
             let Some(index) = self.choose_connection(query, packet.transmit, round_trip) else {
                 return;
