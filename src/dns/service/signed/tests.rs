@@ -34,6 +34,8 @@ use crate::{
     util::mutex::lock,
 };
 
+const PERMITS: usize = crate::limits::PAGE_QUERIES_RESERVED + 4;
+
 const NOW: u64 = 1_700_000_000;
 const SECRET: [u8; 24] = [3; 24];
 const UDP: Via = Via::Datagram(4000);
@@ -123,7 +125,7 @@ impl Server {
                 times,
                 || NOW,
             ))));
-        let (permits, stop) = (Arc::new(Semaphore::new(4)), watch::channel(()).0);
+        let (permits, stop) = (Arc::new(Semaphore::new(PERMITS)), watch::channel(()).0);
         Server { service, recorder, disk, permits, stop, client: "127.0.0.1" }
     }
 
@@ -340,7 +342,7 @@ async fn every_signed_query_gets_a_signed_response() {
         server.expect(&signed("forwarded.org", 450), UDP, "NOERROR tc signed").await;
         server.expect(&signed("forwarded.org", 900), UDP, "NOERROR tc signed").await;
         server.expect(&signed("forwarded.org", 900), Via::Stream, "NOERROR signed").await;
-        let _all = server.permits.acquire_many(4).await.unwrap();
+        let _all = server.permits.acquire_many(PERMITS as u32).await.unwrap();
         server.expect(&signed("forwarded.org", 301), UDP, "SERVFAIL signed").await;
     }
     server.expect(&sign(query("home.ct", 252), NOW), Via::Request, "REFUSED signed").await;
