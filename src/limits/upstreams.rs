@@ -24,11 +24,10 @@ pub(crate) const FORWARD_BACKGROUND_MAX: usize = 2048;
 /// How long a command that only checks or explains a name waits for upstreams (choice: a person waits for the output).
 pub(crate) const FORWARD_CHECK_TIMEOUT: Duration = Duration::from_millis(3700);
 
-/// Connections to one encrypted upstream (choice: one for each silent handshake within the lifetime of a query, and one more).
+/// Connections to one encrypted upstream (choice: 800 queries at a time, and each silent handshake gets at least 4.8 s).
 pub(crate) const SECURE_CONNECTIONS_MAX: usize = 8;
-/// The shortest silence after which another connection is opened (choice: TCP repairs one loss in less time, and most names that an
-/// upstream has to look up take less).
-pub(crate) const CONNECTION_SILENCE_MIN: Duration = Duration::from_millis(500);
+/// The shortest silence after which another connection is opened (choice: Linux's TCP waits that long before it repairs a loss).
+pub(crate) const CONNECTION_SILENCE_MIN: Duration = Duration::from_millis(200);
 /// How long a query waits on a connection that answers other queries, before it is sent again (choice: longer than most slow names take).
 pub(crate) const CONNECTION_RESEND_AFTER: Duration = Duration::from_secs(3);
 
