@@ -14,21 +14,20 @@ use djdns::{
         forward::{Ambient, Rules},
         query_name::QueryName,
     },
-    limits::{FORWARD_DEADLINE, FORWARD_WAITING_MAX},
+    limits::FORWARD_DEADLINE,
     page::record::RecordType,
     system,
 };
 use futures_util::future::join_all;
-use hickory_proto::op::{Message, ResponseCode};
 use tokio::{
     net::UdpSocket,
     time::{sleep, timeout},
 };
 
 use super::{
-    fixtures::{name, page_id, with_page},
+    fixtures::name,
     forward::{
-        Resolver, Upstream, address, found, nothing, query, question, resolver_beside, resolver_by,
+        Resolver, Upstream, address, found, nothing, question, resolver_beside, resolver_by,
         upstream,
     },
 };
@@ -244,7 +243,15 @@ async fn a_client_that_joins_late_gets_its_whole_time() {
 #[tokio::test]
 #[ignore = "measures time: tests/run timed"]
 async fn a_flood_leaves_places_for_page_names() {
+    use djdns::limits::FORWARD_WAITING_MAX;
+    use hickory_proto::op::{Message, ResponseCode};
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+    use super::{
+        fixtures::{page_id, with_page},
+        forward::query,
+    };
+
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).unwrap();
     let descriptors = || std::fs::read_dir("/proc/self/fd").unwrap().count();
