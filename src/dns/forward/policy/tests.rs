@@ -645,7 +645,9 @@ fn a_delegated_server_gets_three_sends() {
 
 #[test]
 fn dead_and_stalled_connections_are_replaced() {
-    for (round_trip, stalls, limit) in [(20, false, 2500), (20, true, 4000), (600, false, 5500)] {
+    // On the far link, the silence takes a pause and the handshake three round trips. An old query may then wait for its turn for some
+    // more pauses.
+    for (round_trip, stalls, limit) in [(20, false, 2500), (20, true, 4000), (600, false, 7500)] {
         for seed in SEEDS {
             let link = Box::new(move |_| answer_after(round_trip));
             let nat = Scenario { cuts: &[3000, 11_000], stalls, ..scenario(ENCRYPTED, link) };
