@@ -258,7 +258,7 @@ impl Governance {
     }
 
     /// The known operations that a ballot row naming `target` counts on.
-    pub(super) fn operations_behind(&self, target: &Id) -> Vec<Id> {
+    pub(crate) fn operations_behind(&self, target: &Id) -> Vec<Id> {
         match self.batches.get(target).and_then(|batch| batch.as_batch()) {
             Some(batch) => batch.operations.clone(),
             None => vec![*target],

@@ -45,11 +45,7 @@ impl Coverage {
             let correction = item.correction().map(Statement::id);
             if author.raw() == voter {
                 coverage.own_corrections.extend(correction.map(|later| (*target, later)));
-                if item.is_batch() && !page.is_batch_replaced(item.statement) {
-                    let dropped =
-                        item.operations.iter().filter(|operation| operation.is_replaced());
-                    coverage.dropped.extend(dropped.map(|operation| operation.statement().id()));
-                }
+                coverage.dropped.extend(split_dropped(page, &item).0);
             }
             for later in voted_replacements(page, &item, voter) {
                 coverage.replacements.push(Replacement { batch: *target, later, author });
@@ -90,7 +86,12 @@ impl Coverage {
             return;
         }
 
-        self.remainders.extend(remainder(node, page, item).map(|remainder| (item.id(), remainder)));
+        // An approval reopens a batch that is withdrawn as a whole, but not the names that its author had dropped before.
+        let remainder = remainder(node, page, item).or_else(|| {
+            let (dropped, rest) = split_dropped(page, item);
+            (!dropped.is_empty() && !rest.is_empty()).then_some(rest)
+        });
+        self.remainders.extend(remainder.map(|remainder| (item.id(), remainder)));
         if let Some(later) = item.correction().filter(|later| !has_all_of(page, item, later)) {
             self.cautions.push(Caution::Corrected { target: item.id(), later: later.id() });
         }
@@ -145,6 +146,26 @@ impl Approved {
         }
         None
     }
+}
+
+/// The operations that its author has dropped from a batch that she has kept, and the other open operations of that batch.
+fn split_dropped(page: &Governance, item: &AgendaItem<'_>) -> (Vec<Id>, Vec<Id>) {
+    let mut dropped = Vec::new();
+    let mut rest = Vec::new();
+    if !item.is_batch() || page.is_batch_replaced(item.statement) {
+        return (dropped, rest);
+    }
+
+    for id in page.operations_behind(&item.id()) {
+        match page.proposal(&id) {
+            Some(operation) if operation.is_replaced() && page.is_abandoned(operation) => {
+                dropped.push(id);
+            }
+            Some(_) => rest.push(id),
+            None => {}
+        }
+    }
+    (dropped, rest)
 }
 
 /// The batches and single operations in the place of a replaced batch that this voter has made or has voted on.
