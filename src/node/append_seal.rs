@@ -3,7 +3,7 @@
 //! Seals that this node decides, seals of peers and seals from a damaged log all take this way. A
 //! log that lacks a listed statement cannot be replayed.
 
-use std::{cell::OnceCell, collections::HashMap};
+use std::{cell::OnceCell, collections::HashMap, sync::Arc};
 
 use super::{
     State, flow,
@@ -13,13 +13,14 @@ use super::{
 use crate::{
     governance::{
         Governance,
-        seal::SealRecord,
+        seal::{Certificate, Seal, SealRecord},
         sealing::{SealProposal, SealRefusal},
         statement::Statement,
     },
     id::Id,
     limits::{LOG_FOUNDING_FRAME_BYTES, SEAL_BYTES_MAX},
     node::Node,
+    page::{Page, name::Owner},
     store::Record,
 };
 
@@ -129,6 +130,28 @@ impl Node {
         Ok(())
     }
 
+    /// Shows a page under a new seal.
+    pub(crate) fn show_seal(
+        &self,
+        state: &mut State,
+        page: Governance,
+        (seal, certificate): (&Seal, &Certificate),
+        owners: &[Owner],
+    ) {
+        let id = page.page().id();
+        let held = state.of(&id);
+        held.below = held.governance.as_ref().map(|before| before.page().clone());
+        held.sealing.note_sealed_above(held.below.as_ref().map(Page::height));
+        held.attestations.sealed(&page, seal, certificate);
+
+        if state.is_shown {
+            let serial = page.page().height() as u32;
+            let absence_ttl = page.page().parameters().soft_ttl_max;
+            self.view.store(Arc::new(self.view.load().with_seal(&id, serial, absence_ttl)));
+        }
+        self.replace(state, page, owners);
+    }
+
     /// Finds statements in the log of a page. Open statements are there, and are taken from memory.
     pub(super) fn logged_statements(
         &self,
@@ -176,7 +199,7 @@ impl State {
     /// damaged log, one that became evidence while a seal was applied (G11), or one that arrived late (G10).
     pub(super) fn unlogged(&self, page: &Id, id: &Id) -> Option<Statement> {
         let held = self.pages.get(page)?;
-        let proposed = held.height.as_ref().and_then(|height| height.listed(id));
+        let proposed = held.sealing.open_height().and_then(|height| height.listed(id));
         let pairs = held.governance.iter().flat_map(Governance::evidence);
         let mut evidence = pairs.flat_map(|(_, (one, other))| [one, other]);
         let salvaged = || held.repair.as_ref()?.statement(id);

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::{Node, State};
+use super::{Node, State, sealing::Sealer};
 use crate::{
     dns::view::PageKind,
     governance::{
@@ -45,7 +45,7 @@ impl Node {
                 self.attestations_changed(state, &id, now);
             }
             self.keep_fresh(state, &id, now);
-            self.watch_seal(state.of(&id), now);
+            Sealer::new(self, state, id).watch_seal(now);
         }
     }
 

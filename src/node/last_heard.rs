@@ -20,7 +20,7 @@ impl Node {
     /// Whether this node has listened long enough, since it started or woke up, to call other nodes of a page lost.
     pub(crate) fn has_listened(&self, id: &Id) -> bool {
         let (awake, now) = (self.clock_steady_for(), self.timestamp());
-        let connected = self.state().pages.get(id).map(|held| held.peers.connected_for(now));
+        let connected = self.state().pages.get(id).map(|held| held.sealing.connected_for(now));
         awake >= HEARD_LISTENED_MIN
             || awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
     }

@@ -64,7 +64,7 @@ impl Node {
         let held = state.pages.get(&page.page().id());
         let overdue = held.filter(|held| was_due && held.changed_at <= earlier);
         let voters = overdue.map(|held| {
-            let height = held.height.as_ref().filter(|height| height.is_above(page));
+            let height = held.sealing.open_height().filter(|height| height.is_above(page));
             height.map(OpenHeight::newest_voters).unwrap_or_default()
         });
         Liveness {

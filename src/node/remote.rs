@@ -20,6 +20,7 @@ use super::{
         verify_parallel::{Admitted, admit_all_listed, admit_each},
     },
     petitions::inbox,
+    sealing::Sealer,
     sentence,
     verify::check_forks,
 };
@@ -138,7 +139,7 @@ impl Replica for Node {
         self.take_late(&mut state, page, refused.map(|(bytes, _)| &bytes[..]));
         tracing::debug!(page = %page.short(), %from, ?verdicts, "statements of a peer");
 
-        self.seal_in(&mut state, page, Timestamp(now));
+        Sealer::new(self, &mut state, *page).seal_if_due(Timestamp(now));
         verdicts
     }
 
@@ -155,7 +156,7 @@ impl Replica for Node {
         }
 
         self.continue_repair(page);
-        self.seal_in(&mut self.state(), page, self.timestamp());
+        Sealer::new(self, &mut self.state(), *page).seal_if_due(self.timestamp());
         Ok(taken)
     }
 
@@ -209,27 +210,31 @@ impl Replica for Node {
     }
 
     fn run_rounds(&self, page: &Id) -> Option<OpenRounds> {
-        self.run_rounds(page)
+        Sealer::new(self, &mut self.state(), *page).run_rounds()
     }
 
     fn note_page_peers(&self, page: &Id, peers: &[PublicKey]) {
-        self.note_page_peers(page, peers);
+        if !peers.is_empty() {
+            self.note_any_peer();
+        }
+        Sealer::new(self, &mut self.state(), *page).note_peers(peers);
     }
 
     fn note_synced_peers(&self, page: &Id, peers: &[(PublicKey, bool)]) -> bool {
-        self.note_synced_peers(page, peers)
+        let mut state = self.state();
+        state.pages.get_mut(page).is_some_and(|entry| entry.sealing.note_synced_peers(peers))
     }
 
     fn round_news(&self, page: &Id, peer: &PublicKey) -> News {
-        self.round_news(page, peer)
+        self.state().open_height(page).map_or(News::None, |height| height.news_for(peer))
     }
 
     fn round_request(&self, page: &Id, peer: &PublicKey) -> Option<RoundMessages> {
-        self.round_request(page, peer)
+        self.state().pages.get_mut(page)?.sealing.request_for(peer)
     }
 
     fn rounds_untold(&self, page: &Id, peer: &PublicKey) {
-        self.unsent_round_news(page, peer);
+        self.state().update(page, |entry| entry.sealing.note_failed_request(peer));
     }
 
     fn take_round_messages(
@@ -241,11 +246,11 @@ impl Replica for Node {
     ) -> Result<Option<RoundMessages>, String> {
         // Requests have this span already.
         let _peer = is_answer.then(|| flow::peer_span(peer).entered());
-        self.take_round_messages(page, peer, messages, is_answer)
+        Sealer::new(self, &mut self.state(), *page).take_round_messages(peer, messages, is_answer)
     }
 
     fn round_lacking(&self, page: &Id) -> Vec<Id> {
-        self.round_lacking(page)
+        Sealer::new(self, &mut self.state(), *page).next_lacking()
     }
 
     fn missing_statements(&self, page: &Id) -> Vec<Id> {

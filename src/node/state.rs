@@ -6,16 +6,8 @@ use std::{
 };
 
 use super::{
-    NodeNotice,
-    anchors::Anchors,
-    consensus::{decision::SealWait, watch::SealWatch},
-    damage::Damage,
-    directory::Directory,
-    doubts::Doubts,
-    light::state::LightState,
-    log::repair::Repair,
-    page_peers::PagePeers,
-    partial_state::PartialState,
+    NodeNotice, anchors::Anchors, damage::Damage, directory::Directory, doubts::Doubts,
+    light::state::LightState, log::repair::Repair, partial_state::PartialState, sealing::Sealing,
 };
 use crate::{
     api::trust::{FalseSeal, Hole, HoleCause},
@@ -25,10 +17,8 @@ use crate::{
         attestations::{Attestations, Count},
         chain::certificate_chain::CertificateChain,
         forks::Forks,
-        height::{Clocks, OpenHeight, OpenRounds, carried::Revision},
+        height::OpenHeight,
         known_seal::KnownSeal,
-        rounds::waiting::Online,
-        sealing::Unready,
         snapshot::Window,
         statement::Statement,
     },
@@ -36,7 +26,7 @@ use crate::{
     key::PublicKey,
     page::{Page, name::Name, trie::Trie},
     sync::last_heard::LastHeard,
-    time::{Tick, Timestamp},
+    time::Timestamp,
 };
 
 #[derive(Default)]
@@ -81,33 +71,11 @@ pub(crate) struct PageState {
     pub count: Count,
     /// Ids of everything open, since a peer asked for them after the last change (N3).
     pub open_set: Option<Arc<Trie>>,
-    /// When to try to seal it. None if this node has no seat there.
-    pub next_seal: Option<Timestamp>,
-    /// Why this node did nothing for its next seal at the last step.
-    pub seal_wait: Option<SealWait>,
-    /// For how long its next seal has been due with a quorum online (S8).
-    pub seal_watch: SealWatch,
-    /// The state of its next seal that was last logged.
-    pub logged_step: String,
-    /// The votes of the nodes of its seats on its next seal (S3).
-    pub height: Option<OpenHeight>,
-    /// The stored part of `height` (S9).
-    pub carried: CarriedFile,
-    /// When `height` may be stored again.
-    pub carried_pause: Tick,
-    /// The connected peers that hold it.
-    pub peers: PagePeers,
-    /// The peers whose open statements its next seal waits for (S4).
-    pub sync_wait: super::sync_wait::SyncWait,
-    /// The nodes that were online at the last step of the height.
-    pub online: Online,
+    /// This node's part in its next seal (S3, S5).
+    pub sealing: Sealing,
     /// When its nodes were last online (S8). None until it is needed.
     pub heard: Option<LastHeard>,
     pub is_heard_unsaved: bool,
-    /// Whether this node was allowed to vote on it since it started (S5).
-    pub has_recalled: bool,
-    /// The highest seal that the vote journal knew of when the page first named this node (S5).
-    pub voted: Option<u64>,
     /// Operations that arrived after they had ended, oldest first (G10).
     pub late: std::collections::VecDeque<Statement>,
     /// The unknown parents of open operations, since sync asked for them after the last change.
@@ -116,10 +84,6 @@ pub(crate) struct PageState {
     pub shortened_bytes: u64,
     /// The names of removed participants, and the version of the roster for which they were read.
     pub former_members: Option<(Id, Vec<FormerMember>)>,
-    /// Nodes that voted for two seals, with the last height of that.
-    pub contradicting: BTreeMap<PublicKey, u64>,
-    /// Whether the page has changed since this flag was last cleared.
-    pub is_changed: bool,
     /// When it was loaded or last changed.
     pub changed_at: Timestamp,
     /// Certificates that lead to its newest seal (T1).
@@ -151,31 +115,6 @@ pub(crate) struct PageState {
 }
 
 impl PageState {
-    /// Sets when to try to seal the page. Nothing that this node knows holds it back until then.
-    pub fn seal_at(&mut self, time: Option<Timestamp>) {
-        self.next_seal = time;
-        self.seal_wait = None;
-    }
-
-    /// The nodes that are online, by the machine's clock.
-    pub fn online_now(&self, now: Clocks) -> Online {
-        self.peers.online(&self.attestations, now)
-    }
-
-    /// Whether a proposal or a prevote has waited for the statements of peers, and need not wait any more.
-    pub fn is_sync_wait_over(&mut self, now: Tick) -> bool {
-        let (Some(page), Some(height)) = (&self.governance, &self.height) else { return false };
-        height.awaits_sync() && !self.sync_wait.applies(page, now)
-    }
-
-    /// The height that is being decided. A node that takes no part yet passes messages on while a seal is wanted (S9).
-    pub fn open_rounds(&self, now: Timestamp) -> Option<OpenRounds> {
-        let (page, height) = (self.governance.as_ref()?, self.height.as_ref()?);
-        let is_wanted = || page.check_ready(now.0) != Err(Unready::Nothing);
-        let carries = || height.has_messages() && height.is_above(page) && is_wanted();
-        height.open_rounds().or_else(|| carries().then(|| height.exchange()))
-    }
-
     /// Whether the log lacks this statement before a seal that lists it.
     pub fn has_gap(&self, statement: &Statement) -> bool {
         self.gaps.contains(&statement.id())
@@ -186,6 +125,16 @@ impl State {
     /// A page that is held and sound.
     pub fn page(&self, id: &Id) -> Option<&Governance> {
         self.pages.get(id)?.governance.as_ref()
+    }
+
+    /// This node's part in the next seal of a page.
+    pub fn sealing(&self, id: &Id) -> Option<&Sealing> {
+        self.pages.get(id).map(|page| &page.sealing)
+    }
+
+    /// See [`Sealing::open_height`].
+    pub fn open_height(&self, id: &Id) -> Option<&OpenHeight> {
+        self.sealing(id)?.open_height()
     }
 
     /// Whether a page is trusted for any name.
@@ -233,12 +182,7 @@ impl State {
     /// Keeps a statement that does not count, if the next seal may apply it all the same (S4). Returns whether it is kept.
     pub fn keep_if_listed(&mut self, id: &Id, statement: &Statement) -> bool {
         let Some(page) = self.pages.get_mut(id) else { return false };
-        let is_listed = page.height.as_mut().is_some_and(|height| height.take_listed(statement));
-        if is_listed {
-            // The proposed seal can be judged now.
-            page.next_seal = page.next_seal.and(Some(Timestamp::EPOCH));
-        }
-        is_listed
+        page.sealing.keep_if_listed(statement)
     }
 
     /// Forgets what is computed from the open statements of a page.
@@ -274,18 +218,6 @@ impl State {
         }
         download
     }
-}
-
-/// The contents of a page's file `carried`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum CarriedFile {
-    /// It has not been read since the start.
-    #[default]
-    Unread,
-    Nothing,
-    /// Messages of a height that is over, or that cannot be read.
-    Outdated,
-    Current(Revision),
 }
 
 /// A participant who was removed from a page.

@@ -7,6 +7,7 @@ use super::{
         append::PendingAppend,
         replay::{Cause, Note},
     },
+    sealing::Sealer,
     sentence,
 };
 use crate::{
@@ -50,7 +51,7 @@ impl Node {
             return Err(Failure::refused(message));
         }
 
-        if self.seal_in(&mut state, &id, self.timestamp()) {
+        if Sealer::new(self, &mut state, id).seal_if_due(self.timestamp()) {
             return Err(overtaken("a new seal arrived meanwhile: try again"));
         }
         let Some(current) = state.page(&id) else {
@@ -88,7 +89,7 @@ impl Node {
 
         state.of(&id).is_used = true;
         self.replace(&mut state, page, &changed);
-        self.seal_in(&mut state, &id, self.timestamp());
+        Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());
         self.save_clock(&state);
         drop(state);
 

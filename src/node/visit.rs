@@ -17,6 +17,7 @@ use super::{
         append::PendingAppend,
         replay::{Cause, Note},
     },
+    sealing::{Sealer, wait_problem},
     sentence,
     submit::check_not_forked,
 };
@@ -283,39 +284,25 @@ impl<'a> Visitor<'a> {
     ) -> Result<usize, Failure> {
         let node = self.node;
         let id = self.id;
-        // An untracked node assumes that all nodes are online, and would time out within seconds (S3).
-        self.state.of(&id).peers.is_tracked = true;
+        let now = self.now;
 
         let mut signatures = 0;
         let mut must_step = true;
         for _ in 0..PASSES_MAX {
             let page = self.page()?;
-            let Some(mut height) = node.take_height(self.state, &page) else { break };
+            let Some(taken) = self.sealer().take_file(&page, file, is_meeting) else { break };
 
-            let mut taken = 0;
-            if let Some((messages, listed)) = file {
-                taken = height.take_file(messages, listed, &node.logged_statements(&page));
-            }
-            // Any old file can be shown to a restored node, so no file ends its wait (S5).
-            if is_meeting && !self.state.doubts.has(&id) {
-                height.note_recalled();
-            }
-
-            let vote_before = height.own_vote();
-            self.state.of(&id).height = Some(height);
+            let vote_before = self.open_height().and_then(OpenHeight::own_vote);
             signatures += taken;
             if taken == 0 && !must_step {
                 break;
             }
 
-            let is_due = page.check_ready(node.seal_time(&page, self.now).0).is_ok();
-            self.state.of(&id).peers.has_file = is_meeting;
-            let is_sealed = node.advance_seal(self.state, &id, is_due, self.now);
-            self.state.of(&id).peers.has_file = false;
+            let is_sealed = self.sealer().advance_by_file(&page, is_meeting, now);
 
             // The seal above a new seal may be due at once.
             must_step = is_sealed;
-            match self.state.of(&id).height.as_ref().map(OpenHeight::own_vote) {
+            match self.open_height().map(OpenHeight::own_vote) {
                 _ if is_sealed => self.signed = None,
                 None => {
                     let is_disk_full = node.store.is_full() || node.store.has_no_free_space();
@@ -331,15 +318,18 @@ impl<'a> Visitor<'a> {
         }
 
         // A command ends before the daemon's next tick would store these.
-        let entry = self.state.of(&id);
-        node.store_carried(&mut entry.carried, &id, entry.height.as_ref());
+        self.sealer().store_carried();
         node.save_clock(self.state);
         node.notify_change(&id);
         Ok(signatures)
     }
 
+    fn sealer(&mut self) -> Sealer<'_> {
+        Sealer::new(self.node, self.state, self.id)
+    }
+
     fn open_height(&self) -> Option<&OpenHeight> {
-        self.state.pages.get(&self.id)?.height.as_ref()
+        self.state.open_height(&self.id)
     }
 
     /// A file with everything but its seals.
@@ -434,7 +424,7 @@ impl<'a> Visitor<'a> {
             return Some(if is_assumed { Silence::MayBeCopy } else { Silence::Restored });
         }
 
-        let problem = self.node.wait_problem(self.state, &self.id)?;
+        let problem = wait_problem(self.node, self.state, &self.id)?;
         Some(Silence::HeldBack(Box::new(problem)))
     }
 }

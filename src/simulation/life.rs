@@ -272,7 +272,7 @@ impl Life<'_> {
         let mut votes = Vec::new();
         for node in self.world.members.iter().filter_map(|member| member.node.as_ref()) {
             let state = node.state();
-            let height = state.pages.get(&self.page).and_then(|page| page.height.as_ref());
+            let height = state.open_height(&self.page);
             votes.push(height.and_then(OpenHeight::own_vote));
         }
         votes

@@ -40,8 +40,7 @@ impl World<'_> {
 }
 
 fn is_deciding(node: &Node, page: &Id) -> bool {
-    let state = node.state();
-    state.pages.get(page).and_then(|page| page.height.as_ref()).is_some_and(OpenHeight::is_open)
+    node.state().open_height(page).is_some_and(OpenHeight::is_open)
 }
 
 /// The unsealed presence of a participant and its ballots on open operations, signed again with a newer sequence.

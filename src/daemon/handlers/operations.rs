@@ -24,7 +24,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::{OPERATION_LIFE, POWER_UNITS},
-    node::consensus::decision::SealWait,
+    node::sealing::decision::SealWait,
     node::{Node, forks},
     page::entry::RecordSets,
     text::change::diff::full,

@@ -31,6 +31,7 @@ use crate::{
         },
         name_keys::{NameKey, named_node},
         name_path::pages_towards,
+        sealing::Sealer,
         sentence,
         state::State,
         submit::check_not_forked,
@@ -272,7 +273,7 @@ impl Node {
         if sealed_at >= now + UPDATE_SEAL_LEAD.as_secs() || self.must_wait_to_seal(&id) {
             return if is_full { Err(WriteError::TooEarly) } else { Ok(()) };
         }
-        match self.seal_early(state, &id, Timestamp(now)) {
+        match Sealer::new(self, state, id).seal_early(Timestamp(now)) {
             Err(why) if is_full => {
                 Err(format!("{} takes no more changes until it is sealed: {why}", key.name())
                     .into())

@@ -13,7 +13,7 @@ use crate::{
     governance::{Governance, height::OpenHeight},
     id::Id,
     key::PublicKey,
-    node::{Node, State, sentence},
+    node::{Node, State, sealing::Sealer, sentence},
     store::{StoreError, Vote, files},
     time::Timestamp,
 };
@@ -46,7 +46,7 @@ impl Node {
     /// Reads the vote journal of a page when the page first names this node.
     pub(in crate::node) fn compare_journal(&self, state: &mut State, page: &Governance) {
         let (id, key, store) = (page.page().id(), self.key(), &self.store);
-        if state.of(&id).voted.is_some() || !page.is_named(&key) {
+        if state.of(&id).sealing.voted_height().is_some() || !page.is_named(&key) {
             return;
         }
         // Sealing reports a damaged journal.
@@ -54,7 +54,7 @@ impl Node {
         let open = store.open_height(&id, &key.raw()).ok().flatten();
         let open = open.as_deref().and_then(OpenHeight::height_in);
         let voted = sealed.max(open.map(|open| open.saturating_sub(1))).unwrap_or(0);
-        state.of(&id).voted = Some(voted);
+        state.of(&id).sealing.note_voted_height(voted);
         if self.lost_seal(state, page).is_some() && state.doubts.doubt_log(id) {
             state.doubts.save_logs(&self.store);
         }
@@ -72,7 +72,7 @@ impl Node {
         let is_short = self.lost_seal(state, page);
         // Enough nodes of the page have answered before a node votes with them.
         let is_uncompared =
-            state.doubts.has_had_peer && state.doubts.has_log(&id) && !held.has_recalled;
+            state.doubts.has_had_peer && state.doubts.has_log(&id) && !held.sealing.has_recalled();
         if is_short.is_none() && !is_uncompared
             || page.page().is_demonstration()
             || !page.is_named(&self.key())
@@ -112,7 +112,7 @@ impl Node {
             && self.update_journal(page).is_ok()
         {
             state.doubts.set_log(*id, None);
-            state.of(id).seal_wait = None;
+            state.of(id).sealing.clear_wait();
             self.notify_secondaries(id);
             state.doubts.save_logs(&self.store);
         }
@@ -141,8 +141,8 @@ impl Node {
                 state.doubts.set_log(id, None);
                 state.doubts.save_logs(&self.store);
                 self.notify_secondaries(&id);
-                state.of(&id).seal_at(Some(Timestamp::EPOCH));
-                self.seal_in(&mut state, &id, self.timestamp());
+                state.of(&id).sealing.seal_at(Some(Timestamp::EPOCH));
+                Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());
             }
             None => {}
         }
@@ -164,7 +164,7 @@ impl Node {
     /// The height of a seal that the vote journal knows of and the log lacks.
     fn lost_seal(&self, state: &State, page: &Governance) -> Option<u64> {
         let (id, height) = (page.page().id(), page.page().height());
-        let voted = state.pages.get(&id)?.voted.filter(|voted| *voted > height)?;
+        let voted = state.sealing(&id)?.voted_height().filter(|voted| *voted > height)?;
         // The vote may belong to a history that the user has rejected (T4). Then other nodes seal the page.
         let forks = state.forks_of(&id);
         let is_rejected = forks.decisions().any(|decision| decision.height <= voted)

@@ -12,7 +12,7 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use super::VoteDoubt;
+use super::{Doubts, VoteDoubt};
 use crate::{
     governance::{Governance, height::OpenHeight},
     id::Id,
@@ -61,17 +61,14 @@ impl Node {
     /// the answers that it has after a restore.
     pub(in crate::node) fn recall_votes(
         &self,
-        state: &mut State,
+        doubts: &mut Doubts,
         page: &Governance,
         open: &mut OpenHeight,
     ) {
         let id = page.page().id();
         let head = page.page().head();
-        if state.of(&id).has_recalled {
-            open.note_recalled();
-        }
 
-        let Some(doubt) = state.doubts.votes(&id) else { return open.note_waited() };
+        let Some(doubt) = doubts.votes(&id) else { return open.note_waited() };
         if doubt.is_over(&head) || doubt.trusts_one_peer(self.uptime()) {
             open.note_waited();
         }
@@ -87,8 +84,8 @@ impl Node {
 
         // The votes that these peers showed have to survive a restart with their names.
         if self.store_journal(&id, open).is_ok() {
-            state.doubts.set_votes(id, Some(updated).filter(|_| !open.may_vote()));
-            state.doubts.save_votes(&self.store);
+            doubts.set_votes(id, Some(updated).filter(|_| !open.may_vote()));
+            doubts.save_votes(&self.store);
         }
     }
 

@@ -15,7 +15,7 @@ use crate::{
         statement::Body,
     },
     key::SecretKey,
-    node::{Opening, env::Environment, log::replay::PageLog},
+    node::{Opening, env::Environment, log::replay::PageLog, sealing::decision::SealWait},
     page::{
         Page, RawPage,
         entry::{Rdata, RecordSet},
@@ -330,6 +330,8 @@ fn evidence_of_a_fork_is_checked_and_kept() {
         assert_eq!(held.forks.records(), std::slice::from_ref(&evidence));
         assert_eq!(home.node.stored(&id, &evidence.seal.id()), Some(evidence.encode()));
         assert!(held.open.get(&evidence.seal.id()).is_some());
+        assert!(home.node.seal_progress(&id).is_none());
+        assert_eq!((home.node.seal_wait(&id), home.node.held()), (Some(SealWait::Forked), vec![]));
         clock.fetch_add(1, Ordering::Relaxed);
         let said = a.pass(&id, home.number + u8::from(Arc::ptr_eq(&home.node, &b.node)), &[1]);
         let verdicts = home.node.admit(&id, &from, bytes(&said));

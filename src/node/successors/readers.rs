@@ -57,7 +57,7 @@ impl Node {
         let id = page.page().id();
         let now = self.timestamp();
         let awake = self.clock_steady_for();
-        let connected = self.state().pages.get(&id).map(|held| held.peers.connected_for(now));
+        let connected = self.state().pages.get(&id).map(|held| held.sealing.connected_for(now));
 
         // By a clock that is ahead, all other nodes seem silent.
         let has_contact = awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN

@@ -165,7 +165,7 @@ impl Life<'_> {
             let height = page.page().height();
             lines.push(format!("{} ({}) is at height {height}", member.name, member.key.stub()));
 
-            let state = node.state().of(&self.page).describe_next_seal();
+            let state = node.state().of(&self.page).sealing.describe_next_seal();
             lines.extend(state.map(|state| format!("  {state}")));
             lines.extend(problems::of_sealing(node).iter().map(|problem| format!("  {problem}")));
         }

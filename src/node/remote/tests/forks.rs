@@ -241,6 +241,8 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let home = home.again();
     home.node.seal_due();
     assert_eq!(home.page(&id).page().height(), 2);
+    assert_eq!(home.node.seal_wait(&id), Some(SealWait::AwaitsChosenSeal));
+    assert_eq!(home.node.held_back(&id), None, "the missing seal has a report of its own");
     let waits = Api::offline(&home.node).status().unsealed;
     assert!(waits.iter().any(|line| line.contains("waits for the seal")), "{waits:?}");
     home.pass(&id, 60, &[1, 2, 3]);
@@ -272,6 +274,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     for home in [home, again] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
         assert_eq!(Api::offline(&home.node).page_row(&home.page(&id)).condition.awaited_seal, None);
+        assert_ne!(home.node.seal_wait(&id), Some(SealWait::AwaitsChosenSeal));
     }
     assert_ne!(ours, theirs);
 }

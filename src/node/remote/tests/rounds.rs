@@ -56,6 +56,21 @@ fn a_node_that_awaits_a_proposal_wakes_its_engine() {
     assert_eq!(changes.load(Ordering::Relaxed), 1);
 }
 
+/// S5 refuses: to show a peer a vote that the journal lacks.
+#[test]
+fn a_vote_that_cannot_be_stored_is_not_sent() {
+    let (mut network, id, clock) = sealing_pair();
+    let proposer = make_due(&mut network, &id, &clock, 7);
+    let home = &network.members[proposer].home;
+    let peer = network.members[1 - proposer].home.node.key();
+
+    home.disk.crash_at(0, 0);
+    home.node.seal_due();
+
+    assert!(home.disk.has_crashed());
+    assert!(home.node.round_request(&id, &peer).is_none());
+}
+
 /// Three nodes, of which the last is needed for a seal. While it is away, the others pass a change and prevote its seal.
 /// Also returns the page and the change.
 fn prevoted_while_one_is_away() -> (TestNetwork, Id, Id, Arc<AtomicU64>) {
@@ -91,7 +106,7 @@ fn prevoted_while_one_is_away() -> (TestNetwork, Id, Id, Arc<AtomicU64>) {
     pass_time(&mut network, &clock, 70);
 
     let first = &network.members[0].home;
-    assert!(first.node.state().of(&id).height.as_ref().is_some_and(OpenHeight::has_messages));
+    assert!(first.node.state().open_height(&id).is_some_and(OpenHeight::has_messages));
     (network, id, change, clock)
 }
 
@@ -129,7 +144,7 @@ fn a_returning_node_awaits_the_ballots_of_its_peer() {
     network.connect(2, 0);
     pass_time(&mut network, &clock, 2);
     let returned = &network.members[2].home.node;
-    assert!(returned.state().of(&id).height.as_ref().is_some_and(OpenHeight::awaits_sync));
+    assert!(returned.state().open_height(&id).is_some_and(OpenHeight::awaits_sync));
 
     network.release_open_sets();
     pass_time(&mut network, &clock, 50);

@@ -77,8 +77,7 @@ impl Friends {
             }
             self.wait(pause);
         }
-        let open =
-            |home: &Home| home.node.state().of(&self.id).height.as_ref().map(ToString::to_string);
+        let open = |home: &Home| home.node.state().open_height(&self.id).map(ToString::to_string);
         let open: Vec<Option<String>> = self.homes.iter().map(open).collect();
         panic!("not final after three tours from laptop {first}: {open:#?}");
     }

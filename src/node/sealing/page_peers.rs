@@ -15,7 +15,7 @@ use crate::{
 
 /// The connected peers that hold a page.
 #[derive(Debug, Default)]
-pub(crate) struct PagePeers {
+pub(super) struct PagePeers {
     nodes: BTreeSet<PublicKey>,
     /// Whether the sync engine reports them. A wrapper of the node that was written for an older version does not.
     pub is_tracked: bool,

@@ -23,7 +23,7 @@ enum PeerSync {
 
 /// The wait of one page.
 #[derive(Debug, Default)]
-pub(crate) struct SyncWait {
+pub(super) struct SyncWait {
     /// The connected peers. None until the sync engine reports them, which a wrapper of the node from an older version never does.
     peers: Option<BTreeMap<PublicKey, PeerSync>>,
     /// The newest seal. The fields below are about the seal above it.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::watch::Chance;
+use super::{sealer::Sealer, watch::Chance};
 use crate::{
     governance::{Governance, height::Clocks},
     id::Id,
@@ -12,25 +12,32 @@ use crate::{
 };
 
 impl Node {
-    /// Updates the watch on a page's next seal.
-    pub(in crate::node) fn watch_seal(&self, entry: &mut PageState, now: Timestamp) {
-        let Some(page) = &entry.governance else { return };
-        let clocks = Clocks { unix: now.0, ticks: self.tick().0 };
-
-        let chance = self.chance_of_seal(page, entry, clocks);
-        entry.seal_watch.observe(page.page().seal(), chance, Tick(clocks.ticks));
-    }
-
     /// For how long the next seal of a page has been due with a quorum online, if that is far longer than a seal takes.
     pub(crate) fn seal_overdue(&self, id: &Id) -> Option<Duration> {
-        let mut state = self.state();
-        let entry = state.pages.get_mut(id)?;
-        let previous = entry.governance.as_ref()?.page().seal();
-        entry.seal_watch.overdue(previous, self.tick())?;
+        Sealer::new(self, &mut self.state(), *id).overdue_for()
+    }
+}
+
+impl Sealer<'_> {
+    /// Updates the watch on the next seal.
+    pub(in crate::node) fn watch_seal(&mut self, now: Timestamp) {
+        let Some(entry) = self.state.pages.get(&self.id) else { return };
+        let Some(page) = &entry.governance else { return };
+        let clocks = Clocks { unix: now.0, ticks: self.node.tick().0 };
+
+        let previous = page.page().seal();
+        let chance = self.chance_of_seal(page, entry, clocks);
+        self.sealing().watch.observe(previous, chance, Tick(clocks.ticks));
+    }
+
+    fn overdue_for(&mut self) -> Option<Duration> {
+        let node = self.node;
+        let previous = self.state.page(&self.id)?.page().seal();
+        self.sealing().watch.overdue(previous, node.tick())?;
 
         // The last check may be a minute old.
-        self.watch_seal(entry, self.timestamp());
-        entry.seal_watch.overdue(previous, self.tick())
+        self.watch_seal(node.timestamp());
+        self.sealing().watch.overdue(previous, node.tick())
     }
 
     fn chance_of_seal(&self, page: &Governance, entry: &PageState, now: Clocks) -> Chance {
@@ -43,13 +50,13 @@ impl Node {
         }
 
         // The interval between seals is measured by the seal clock, which can lag behind the machine's clock.
-        if page.check_ready(self.seal_time(page, Timestamp(now.unix)).0).is_err() {
+        if page.check_ready(self.node.seal_time(page, Timestamp(now.unix)).0).is_err() {
             return Chance::None;
         }
 
-        let own = self.key();
-        let online = entry.online_now(now);
-        let is_connected = |node: &PublicKey| *node == own || entry.peers.has(node);
+        let own = self.node.key();
+        let online = entry.sealing.peers.online(&entry.attestations, now);
+        let is_connected = |node: &PublicKey| *node == own || entry.sealing.peers.has(node);
 
         let mut connected = 0;
         let mut heard = 0;

@@ -21,7 +21,7 @@ pub(super) enum Chance {
 
 /// The watch on the seal above `previous`. Callers pass the time.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct SealWatch {
+pub(super) struct SealWatch {
     previous: Option<Id>,
     heard_since: Option<Tick>,
     connected_since: Option<Tick>,

@@ -6,8 +6,7 @@
 
 use std::{collections::BTreeSet, sync::MutexGuard};
 
-use super::Node;
-use crate::{id::Id, limits::SEAL_HEARING, time::Tick, util::mutex::lock};
+use crate::{id::Id, limits::SEAL_HEARING, node::Node, time::Tick, util::mutex::lock};
 
 /// The delay of each page since the start.
 #[derive(Debug, Default)]

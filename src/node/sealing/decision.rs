@@ -10,9 +10,10 @@ use crate::{
 };
 
 /// The part that a node has in the next seal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Role {
     /// No seat votes through it. It passes on the votes of other nodes (S9).
+    #[default]
     Follower,
     /// It seals together with other nodes.
     Voter,
@@ -21,8 +22,21 @@ pub(super) enum Role {
 }
 
 /// What a node knows about the next seal, and about itself.
-#[derive(Clone, Copy, Debug)]
+///
+/// A node learns these facts in their order: about the page, about its journal, at the open height, and from the rounds. The
+/// default of a fact is no reason to wait, so a node that cannot open the height leaves the later facts out.
+#[derive(Clone, Debug, Default)]
 pub(super) struct Situation {
+    /// Whether its seats have moved to a successor of the page (G16).
+    pub is_renewed: bool,
+    /// Whether two seals contradict each other, and the operator has not decided (T4).
+    pub is_forked: bool,
+    /// Whether the operator has chosen the next seal (T4).
+    pub awaits_chosen_seal: bool,
+    /// Whether the page has yet to regain the height of its damaged log (T3).
+    pub is_in_repair: bool,
+    /// Why the height cannot be opened from the vote journal (S5).
+    pub journal_fault: Option<HeldBack>,
     pub role: Role,
     /// Whether the caller has found a seal due, by this node's own state and clock.
     pub is_due: bool,
@@ -40,6 +54,8 @@ pub(super) struct Situation {
     pub is_restored: bool,
     /// Whether its key has voted twice in one step, and has the power to fork the page.
     pub may_fork: bool,
+    /// Why it has not signed the seal that it was to propose.
+    pub refused_proposal: Option<HeldBack>,
 }
 
 /// What happens to the rounds of the next seal.
@@ -64,6 +80,12 @@ pub(super) struct Decision {
 pub(crate) enum SealWait {
     /// Its members have moved to a successor of the page (G16).
     Renewed,
+    /// Two seals of the page contradict each other (T4).
+    Forked,
+    /// The seal that the operator has chosen is not here yet (T4).
+    AwaitsChosenSeal,
+    /// The page has not regained the height of its damaged log (T3).
+    InRepair,
     /// It seals alone, and a peer may have later seals (S5).
     Behind,
     /// It seals alone, and waits for a peer that is in sync, for a short time after its start (S5).
@@ -72,6 +94,13 @@ pub(crate) enum SealWait {
     AwaitsResponses,
     /// The reason needs the user's attention.
     HeldBack(HeldBack),
+}
+
+impl SealWait {
+    /// Whether the page itself has to recover first.
+    pub(super) fn is_for_recovery(&self) -> bool {
+        matches!(self, SealWait::Forked | SealWait::AwaitsChosenSeal | SealWait::InRepair)
+    }
 }
 
 impl Role {
@@ -86,6 +115,9 @@ impl Role {
 
 /// Decides what a node does now.
 pub(super) fn decide(situation: &Situation) -> Decision {
+    if let Some(reason) = reason_to_stay_out(situation) {
+        return Decision { rounds: RoundsChange::Keep, wait: Some(reason) };
+    }
     let wait = reason_to_wait(situation);
 
     // A voter opens the rounds even if it waits, so that it asks its peers and passes on their votes.
@@ -106,7 +138,24 @@ pub(super) fn decide(situation: &Situation) -> Decision {
         RoundsChange::Keep
     };
 
-    Decision { rounds, wait }
+    // A refused proposal stops no rounds: they go on, and the proposal is tried again.
+    let refusal = situation.refused_proposal.clone().map(SealWait::HeldBack);
+    Decision { rounds, wait: wait.or(refusal) }
+}
+
+/// Why a node has no part in the next seal, whatever its role.
+fn reason_to_stay_out(situation: &Situation) -> Option<SealWait> {
+    if situation.is_renewed {
+        Some(SealWait::Renewed)
+    } else if situation.is_forked {
+        Some(SealWait::Forked)
+    } else if situation.awaits_chosen_seal {
+        Some(SealWait::AwaitsChosenSeal)
+    } else if situation.is_in_repair {
+        Some(SealWait::InRepair)
+    } else {
+        situation.journal_fault.clone().map(SealWait::HeldBack)
+    }
 }
 
 fn reason_to_wait(situation: &Situation) -> Option<SealWait> {
@@ -126,6 +175,9 @@ impl fmt::Display for SealWait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             SealWait::Renewed => f.write_str("its members have moved to a successor"),
+            SealWait::Forked => f.write_str("the page is forked"),
+            SealWait::AwaitsChosenSeal => f.write_str("the chosen seal is not here yet"),
+            SealWait::InRepair => f.write_str("the page is being repaired"),
             SealWait::Behind => f.write_str("a peer may have later seals"),
             SealWait::Starting => f.write_str("no peer has been in sync since the start"),
             SealWait::AwaitsResponses => f.write_str("peers have not shown its earlier votes yet"),
@@ -139,6 +191,11 @@ mod tests {
     use super::*;
 
     const DUE: Situation = Situation {
+        is_renewed: false,
+        is_forked: false,
+        awaits_chosen_seal: false,
+        is_in_repair: false,
+        journal_fault: None,
         role: Role::Voter,
         is_due: true,
         unready: None,
@@ -148,6 +205,7 @@ mod tests {
         has_responses: true,
         is_restored: false,
         may_fork: false,
+        refused_proposal: None,
     };
 
     #[track_caller]
@@ -161,7 +219,7 @@ mod tests {
         let held_back = |reason| Some(SealWait::HeldBack(reason));
 
         check(DUE, RoundsChange::Start, None);
-        check(unanswered, RoundsChange::Start, Some(SealWait::AwaitsResponses));
+        check(unanswered.clone(), RoundsChange::Start, Some(SealWait::AwaitsResponses));
         let restored = Situation { is_restored: true, ..unanswered };
         check(restored, RoundsChange::Start, held_back(HeldBack::Restored));
         let doubled = Situation { may_fork: true, ..DUE };
@@ -172,10 +230,44 @@ mod tests {
     fn a_sole_sealer_waits_only_for_its_own_page() {
         let alone = Situation { role: Role::Alone, has_responses: false, ..DUE };
 
-        check(alone, RoundsChange::Start, None);
-        check(Situation { is_behind: true, ..alone }, RoundsChange::Keep, Some(SealWait::Behind));
+        check(alone.clone(), RoundsChange::Start, None);
+        let behind = Situation { is_behind: true, ..alone.clone() };
+        check(behind, RoundsChange::Keep, Some(SealWait::Behind));
         let starting = Situation { is_starting: true, ..alone };
         check(starting, RoundsChange::Keep, Some(SealWait::Starting));
+    }
+
+    #[test]
+    fn no_role_takes_part_on_a_stopped_page() {
+        let voted = HeldBack::VotedAlready { voted: 3, height: 1 };
+
+        for role in [Role::Follower, Role::Voter, Role::Alone] {
+            // Each fact outranks those before it.
+            let mut situation = Situation { role, has_responses: false, is_behind: true, ..DUE };
+            situation.journal_fault = Some(voted.clone());
+            check(situation.clone(), RoundsChange::Keep, Some(SealWait::HeldBack(voted.clone())));
+            situation.is_in_repair = true;
+            check(situation.clone(), RoundsChange::Keep, Some(SealWait::InRepair));
+            situation.awaits_chosen_seal = true;
+            check(situation.clone(), RoundsChange::Keep, Some(SealWait::AwaitsChosenSeal));
+            situation.is_forked = true;
+            check(situation.clone(), RoundsChange::Keep, Some(SealWait::Forked));
+            situation.is_renewed = true;
+            check(situation, RoundsChange::Keep, Some(SealWait::Renewed));
+        }
+    }
+
+    #[test]
+    fn unknown_facts_are_no_reason_to_wait() {
+        check(Situation::default(), RoundsChange::Keep, None);
+    }
+
+    #[test]
+    fn a_refused_proposal_stops_no_rounds() {
+        for role in [Role::Voter, Role::Alone] {
+            let refused = Situation { role, refused_proposal: Some(HeldBack::ClockAhead), ..DUE };
+            check(refused, RoundsChange::Start, Some(SealWait::HeldBack(HeldBack::ClockAhead)));
+        }
     }
 
     #[test]

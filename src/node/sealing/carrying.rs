@@ -1,0 +1,117 @@
+//! Stores the proposals and votes of each open height, so that they reach nodes that are met after a restart (S9).
+
+use std::time::Duration;
+
+use super::{Sealing, sealer::Sealer};
+use crate::{
+    governance::height::{OpenHeight, carried::Revision},
+    id::Id,
+    limits::CARRIED_BYTES_PER_SECOND,
+    node::{Node, State, sentence},
+    store::{Store, page_files::PageFile},
+    time::Tick,
+};
+
+/// The contents of a page's file `carried`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum CarriedFile {
+    /// It has not been read since the start.
+    #[default]
+    Unread,
+    Nothing,
+    /// Messages of a height that is over, or that cannot be read.
+    Outdated,
+    Current(Revision),
+}
+
+impl CarriedFile {
+    /// Gives a height that has just been opened its stored messages.
+    pub(super) fn load(&mut self, store: &Store, id: &Id, height: &mut OpenHeight) {
+        if *self == CarriedFile::Nothing {
+            return;
+        }
+        *self = match store.page_file(id, PageFile::Carried) {
+            None => CarriedFile::Nothing,
+            Some(stored) if height.take_carried(&stored) => {
+                height.revision().map_or(CarriedFile::Outdated, CarriedFile::Current)
+            }
+            Some(_) => CarriedFile::Outdated,
+        };
+    }
+
+    /// Stores the messages of a height if they have changed, or removes the messages of a height that is over. Returns the
+    /// number of bytes written.
+    pub(super) fn store(&mut self, store: &Store, id: &Id, height: Option<&OpenHeight>) -> usize {
+        let wanted = height
+            .and_then(OpenHeight::revision)
+            .map_or(CarriedFile::Nothing, CarriedFile::Current);
+        if *self == wanted || *self == CarriedFile::Unread {
+            return 0;
+        }
+        let content = height.filter(|_| wanted != CarriedFile::Nothing).map(OpenHeight::carried);
+        if let Err(error) = store.set_page_file(id, PageFile::Carried, content.as_deref()) {
+            let why = sentence(error).message;
+            tracing::warn!(page = %id, "the votes on the next seal could not be stored: {why}");
+        }
+        // After a failure the next change is stored. The signers still have their votes.
+        *self = wanted;
+        content.map_or(0, |content| content.len())
+    }
+}
+
+impl Sealer<'_> {
+    /// Opens the height if messages about it were stored before the start.
+    pub(super) fn resume_height(&mut self) {
+        let is_unread = |sealing: &Sealing| sealing.carried == CarriedFile::Unread;
+        if !self.state.sealing(&self.id).is_some_and(is_unread) {
+            return;
+        }
+        let Some(page) = self.page() else { return };
+
+        if self.node.store.page_file(&self.id, PageFile::Carried).is_some() {
+            self.open_height(&page);
+        }
+        if is_unread(self.sealing()) {
+            self.sealing().carried = CarriedFile::Nothing;
+        }
+    }
+
+    /// Stores the messages of the open height at once.
+    pub(in crate::node) fn store_carried(&mut self) {
+        let sealing = &mut self.state.of(&self.id).sealing;
+        sealing.carried.store(&self.node.store, &self.id, sealing.height.as_ref());
+    }
+}
+
+/// Stores what has changed on all pages, unless a large file was written just before `now`. Most heights are
+/// sealed between two calls, and are not stored here.
+pub(super) fn store_all_carried(store: &Store, state: &mut State, now: Tick) {
+    for (id, entry) in &mut state.pages {
+        let sealing = &mut entry.sealing;
+        let Some(page) = &entry.governance else { continue };
+        if sealing.carried_pause > now {
+            continue;
+        }
+
+        let height = sealing.height.as_ref().filter(|height| height.is_above(page));
+        // A height is dropped after a failed write, and then opened again from this file.
+        let is_open = match sealing.carried {
+            CarriedFile::Current(revision) => revision.previous == page.page().seal(),
+            _ => false,
+        };
+        if height.is_some() || !is_open {
+            let seconds = sealing.carried.store(store, id, height) / CARRIED_BYTES_PER_SECOND;
+            sealing.carried_pause = now + Duration::from_secs(seconds as u64);
+        }
+    }
+}
+
+impl Node {
+    /// Stores what is otherwise stored within a second. For a daemon that stops.
+    pub(crate) fn store_pending_carried(&self) {
+        let mut state = self.state();
+        state.pages.values_mut().for_each(|entry| entry.sealing.carried_pause = Tick::START);
+        store_all_carried(&self.store, &mut state, self.tick());
+        self.store_all_heard(&mut state);
+    }
+}
