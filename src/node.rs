@@ -31,7 +31,7 @@ use publish::{built, with_entries, with_page};
 use retention::last_queried::LastQueried;
 use seal_time::ClockState;
 use sealing::startup_delay::StartupDelay;
-use state::{PageState, State};
+use state::State;
 
 use self::hooks::NodeHooks;
 use crate::{
@@ -63,7 +63,6 @@ mod append_seal;
 mod changes;
 mod content_store;
 mod copied_home;
-pub(crate) mod damage;
 pub(crate) mod dht_memory;
 pub(crate) mod directory;
 mod doubts;
@@ -73,7 +72,6 @@ pub(crate) mod export_snapshot;
 pub(crate) mod flow;
 pub mod follow_policy;
 pub(crate) mod follower;
-pub(crate) mod forks;
 pub mod freshness;
 pub(crate) mod history;
 pub(crate) mod hooks;
@@ -99,11 +97,10 @@ mod partial_state;
 pub mod petitions;
 pub(crate) mod predecessors;
 pub mod publish;
+pub(crate) mod recovery;
 pub(crate) mod remote;
 pub(crate) mod remove_page;
-mod repair;
 mod reported_parents;
-pub(crate) mod resolve_fork;
 pub(crate) mod retention;
 pub(crate) mod role;
 pub(crate) mod root_names;
@@ -444,8 +441,8 @@ impl Node {
                 copies.fold(anchored, |view, copy| light::with_copy(&view, None, copy, now));
             let view =
                 state.held().fold(anchored, |view, (_, page)| with_page(&view, built(page), page));
-            let is_damaged = |page: &PageState| page.damage.is_some() || page.repair.is_some();
-            let damaged = state.pages.iter().filter(|(_, page)| is_damaged(page));
+            let damaged =
+                state.pages.iter().filter(|(_, page)| page.recovery.is_damaged_or_in_repair());
             let view = damaged.fold(view, |view, (id, _)| view.with_trouble(id, Trouble::Damaged));
             let images = state.pages.values_mut().filter_map(|page| page.image.take());
             let view = images.fold(view, |view, image| view.with_built(image));
@@ -571,7 +568,7 @@ impl Node {
             notice
                 .page
                 .and_then(|page| state.pages.get(&page))
-                .is_some_and(|page| page.damage.is_some())
+                .is_some_and(|page| page.recovery.is_damaged())
         };
         let notices = state.notices.iter().filter(|notice| !is_damage(notice));
         notices.map(|notice| notice.problem.to_string()).collect()

@@ -202,7 +202,7 @@ impl State {
         let proposed = held.sealing.open_height().and_then(|height| height.listed(id));
         let pairs = held.governance.iter().flat_map(Governance::evidence);
         let mut evidence = pairs.flat_map(|(_, (one, other))| [one, other]);
-        let salvaged = || held.repair.as_ref()?.statement(id);
+        let salvaged = || held.recovery.salvaged_statement(id);
         let is_wanted = |found: &&Statement| found.id() == *id;
         let late = || held.late.iter().find(is_wanted);
         proposed.or_else(salvaged).or_else(|| evidence.find(is_wanted)).or_else(late).cloned()

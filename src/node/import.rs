@@ -11,13 +11,13 @@ use std::{
 
 use super::{
     Node, Progress, Reopening, State, check_no_demonstration,
-    forks::{fork_message, keep_evidence},
     history::backfill::Backfill,
     log::{
         append::PendingAppend,
         replay::{self, Cause, Check, Note, PageLog, Step},
         snapshot::SnapshotRecord,
     },
+    recovery::forks::{fork_message, keep_evidence},
     sentence,
 };
 use crate::{

@@ -7,15 +7,14 @@
 use std::{collections::HashMap, mem::take, sync::Arc};
 
 use super::{
-    Node, State,
-    forks::fork_message,
-    known_seals,
+    Node, State, known_seals,
     log::{
         replay::{Cause, Note},
         snapshot,
     },
     memory,
     partial_state::PartialState,
+    recovery::forks::fork_message,
     sentence,
 };
 use crate::{

@@ -45,7 +45,7 @@ pub(crate) fn own(node: &Node, page: &Id) -> Option<KnownSeal> {
 pub(crate) fn required(state: &State, page: &Id, name: &Name) -> Option<KnownSeal> {
     let row = state.known_seals.row(page);
     let stored = state.pages.get(page);
-    let is_damaged = stored.is_some_and(|it| it.damage.is_some() || it.repair.is_some());
+    let is_damaged = stored.is_some_and(|stored| stored.recovery.is_damaged_or_in_repair());
     let given = if is_damaged { row.for_repair() } else { row.required };
     if given.is_some() || state.anchors.get(name) == Some(page) {
         return given;

@@ -11,11 +11,11 @@ use std::{
 use tokio::sync::Notify;
 
 use super::{
-    Node, State,
-    damage::is_prefix,
-    known_seals,
+    Node, State, known_seals,
     name_path::{first_label, link_in},
-    pages_towards, sentence,
+    pages_towards,
+    recovery::damage::is_prefix,
+    sentence,
 };
 use crate::{
     api::{
@@ -500,9 +500,10 @@ fn is_linked(state: &State, copy: &LightCopy) -> bool {
 
 /// Whether a page is stored whole, even if it is damaged or not read yet.
 fn has_whole(state: &State, id: &Id) -> bool {
-    state.pages.get(id).is_some_and(|page| {
-        page.governance.is_some() || page.damage.is_some() || page.repair.is_some()
-    })
+    state
+        .pages
+        .get(id)
+        .is_some_and(|page| page.governance.is_some() || page.recovery.is_damaged_or_in_repair())
 }
 
 /// The owners whose buckets count as used without queries: the wildcard, and the links to stored pages.

@@ -7,12 +7,13 @@
 use std::fmt;
 
 use super::{
-    Node, PageState, State,
+    Node, State,
     log::{
         replay::PageLog,
         snapshot::{Download, leaves_of},
     },
     partial_state::PartialState,
+    state::PageState,
 };
 use crate::{
     api::{

@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     Node, Progress,
-    forks::restore_ignored,
     log::{
         checkpoint::Checkpoint,
         repair::Repair,
@@ -12,7 +11,7 @@ use super::{
     },
     memory::{self, Budget, TooLarge},
     partial_state::PartialState,
-    repair::gaps::GapFinder,
+    recovery::{forks::restore_ignored, repair::gaps::GapFinder},
 };
 use crate::{
     demo,
@@ -140,16 +139,14 @@ impl Node {
         let budget = self.memory_budget(&self.state(), Some(id));
         let (found, defects) = self.reopen_page(id, budget, false, progress)?;
         if !matches!(found, LogContents::TooLarge(_)) {
-            let mut state = self.state();
-            let page = state.of(id);
-            (page.repair, page.gaps) = (defects.repair, defects.gaps.into_gaps());
+            self.state().of(id).recovery.restore_defects(defects.repair, defects.gaps.into_gaps());
         }
         match found {
             LogContents::Page { mut forks, reopened, partial, attestations, origin } => {
                 restore_ignored(self, id, Arc::make_mut(&mut forks));
                 let mut state = self.state();
                 let page = state.of(id);
-                page.forks = (*forks != Forks::default()).then_some(forks);
+                page.recovery.restore_forks(forks);
                 page.attestations = attestations;
                 page.download = partial;
                 page.is_fetched = origin.is_fetched();

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::{
     State,
     alarm::StateGuard,
-    damage::{self, Damage},
     hooks::NodeHooks,
+    recovery::damage::{self, Damage},
 };
 use crate::{
     api::{
@@ -39,7 +39,7 @@ impl Node {
         if !matches!(gone, Ok(()) | Err(StoreError::NoSuchPage(_))) {
             return gone.map(|()| None);
         }
-        let damage = state.remove(id).and_then(|page| page.damage);
+        let damage = state.remove(id).and_then(|page| page.recovery.into_damage());
         self.hide_page(&state, id);
         self.notify_secondaries(id);
         // A thread that holds one of the locks below may wait for the state.
@@ -81,7 +81,7 @@ impl Node {
         };
         let is_stored = |id: &Id| {
             let page = state.pages.get(id);
-            page.is_some_and(|page| page.governance.is_some() || page.damage.is_some())
+            page.is_some_and(|page| page.governance.is_some() || page.recovery.is_damaged())
         };
         let downloads = state.pages.iter().filter(|(_, page)| page.download.is_some());
         match (downloads.map(|(id, _)| id).find(is_meant), trusted) {

@@ -278,7 +278,7 @@ impl Node {
 
     fn is_unused_in(&self, state: &State, id: &Id) -> bool {
         let Some(page) = state.page(id) else {
-            let is_damaged = state.pages.get(id).is_some_and(|page| page.damage.is_some());
+            let is_damaged = state.pages.get(id).is_some_and(|page| page.recovery.is_damaged());
             let is_linked = |name| pages_towards(state, name).contains(id);
             return !is_damaged
                 && !state.anchors.values().any(|anchor| anchor == id)

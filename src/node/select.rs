@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::{
     Node, State,
-    damage::is_prefix,
     name_path::{link_in, pages_towards, responsible_page},
+    recovery::damage::is_prefix,
     retention::choice::Choice,
 };
 use crate::{

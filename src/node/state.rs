@@ -1,13 +1,10 @@
 //! State of a node in memory: one [`PageState`] per page, and common parts.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    NodeNotice, anchors::Anchors, damage::Damage, directory::Directory, doubts::Doubts,
-    light::state::LightState, log::repair::Repair, partial_state::PartialState, sealing::Sealing,
+    NodeNotice, anchors::Anchors, directory::Directory, doubts::Doubts, light::state::LightState,
+    partial_state::PartialState, recovery::Recovery, sealing::Sealing,
 };
 use crate::{
     api::trust::{FalseSeal, Hole, HoleCause},
@@ -16,7 +13,6 @@ use crate::{
         Governance,
         attestations::{Attestations, Count},
         chain::certificate_chain::CertificateChain,
-        forks::Forks,
         height::OpenHeight,
         known_seal::KnownSeal,
         snapshot::Window,
@@ -57,14 +53,8 @@ pub(crate) struct PageState {
     pub governance: Option<Governance>,
     /// The page before the last seals that were applied. It shares all but their changes with the present one.
     pub below: Option<Page>,
-    /// Why its log cannot be read.
-    pub damage: Option<Damage>,
-    /// The data that it has yet to regain after its log was damaged (T3).
-    pub repair: Option<Repair>,
-    /// Ballots and batches that stored seals list and that its log lacks.
-    pub gaps: BTreeSet<Id>,
-    /// Seals that contradict those held, and the operator's decisions between them (T4).
-    pub forks: Option<Arc<Forks>>,
+    /// Its damage, repair and forks (T3, T4).
+    pub recovery: Recovery,
     /// The nodes' attestations of the newest seal (T6).
     pub attestations: Attestations,
     /// The attestations, added up.
@@ -114,17 +104,15 @@ pub(crate) struct PageState {
     pub image: Option<PageView>,
 }
 
-impl PageState {
-    /// Whether the log lacks this statement before a seal that lists it.
-    pub fn has_gap(&self, statement: &Statement) -> bool {
-        self.gaps.contains(&statement.id())
-    }
-}
-
 impl State {
     /// A page that is held and sound.
     pub fn page(&self, id: &Id) -> Option<&Governance> {
         self.pages.get(id)?.governance.as_ref()
+    }
+
+    /// The damage, repair and forks of a page.
+    pub fn recovery(&self, id: &Id) -> Option<&Recovery> {
+        self.pages.get(id).map(|page| &page.recovery)
     }
 
     /// This node's part in the next seal of a page.
@@ -210,8 +198,7 @@ impl State {
         let page = self.pages.get_mut(id)?;
         let download = page.download.take();
         if page.governance.is_none()
-            && page.damage.is_none()
-            && page.repair.is_none()
+            && !page.recovery.is_damaged_or_in_repair()
             && page.image.is_none()
         {
             self.remove(id);

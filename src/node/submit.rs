@@ -2,11 +2,11 @@
 
 use super::{
     Node, State, flow,
-    forks::fork_message,
     log::{
         append::PendingAppend,
         replay::{Cause, Note},
     },
+    recovery::forks::fork_message,
     sealing::Sealer,
     sentence,
 };

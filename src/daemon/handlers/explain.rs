@@ -24,7 +24,7 @@ use crate::{
     },
     governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register},
     hooks::Features,
-    node::{Node, forks, root_names, select::locate},
+    node::{Node, recovery::forks, root_names, select::locate},
     page::{
         name::{Name, Owner},
         origin_version,

@@ -17,7 +17,7 @@ use crate::{
         agenda::{self, AgendaItem},
     },
     hooks::Features,
-    node::{Node, forks, petitions::inbox},
+    node::{Node, petitions::inbox, recovery::forks},
     page::name::Name,
 };
 

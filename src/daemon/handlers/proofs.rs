@@ -19,10 +19,10 @@ use crate::{
     id::Id,
     limits::{ASK_PATIENCE, JOIN_PATIENCE},
     node::{
-        Node, Progress, forks,
+        Node, Progress,
         history::{backfill, holes::Holes},
         known_seals,
-        resolve_fork::resolve_fork,
+        recovery::{forks, resolve_fork::resolve_fork},
         retention::choice::Choice,
         select::stored_name,
         sentence,

@@ -42,7 +42,7 @@ use crate::{
         },
         memory,
         petitions::inbox,
-        resolve_fork::{self, Resolved},
+        recovery::resolve_fork::{self, Resolved},
         root_names, sentence,
         submit::Submitted,
         verify,

@@ -22,7 +22,7 @@ use crate::{
     governance::{Governance, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
     limits::LARGE_PAGE_MEMBERS,
-    node::{damage::Damage, follow_policy},
+    node::{follow_policy, recovery::damage::Damage},
     page::name::Name,
     peers::Peers,
     util::sort::Order as _,

@@ -57,8 +57,8 @@ fn picture(home: &Home, id: &Id) -> impl PartialEq + std::fmt::Debug + use<> {
     let sequences = [1, 2, 5].map(|who| page.next_sequence(&key(who).public()));
     (
         (page.page().head(), page.contents(), page.open_statements(), closed, sequences),
-        (state.certificates(&page).above(0), held.window.clone(), held.forks.clone()),
-        (held.gaps.clone(), held.is_fetched, held.is_used, attested),
+        (state.certificates(&page).above(0), held.window.clone(), state.forks_of(id)),
+        (held.recovery.missing_statements(), held.is_fetched, held.is_used, attested),
     )
 }
 

@@ -13,8 +13,8 @@ use crate::{
         operation::{RosterChange, SetRoster},
     },
     node::{
-        forks::other_history,
         known_seals::{raise_floor, recall, set_required},
+        recovery::forks::other_history,
     },
     page::Roll,
     sync::{

@@ -62,9 +62,9 @@ impl Node {
     /// Moves the statements into their gaps that arrived after their seals.
     pub(crate) fn fill_gaps_from_log(&self, id: &Id) {
         let mut state = self.state();
-        let Some(held) = state.pages.get(id) else { return };
+        let Some(recovery) = state.recovery(id) else { return };
         let stored = |gap: &Id| Statement::reopen(&self.store.find_in(id, gap).ok()??.bytes).ok();
-        let statements = held.gaps.iter().filter_map(stored).collect();
+        let statements = recovery.gaps.iter().filter_map(stored).collect();
         self.fill_gaps(&mut state, id, statements);
     }
 
@@ -106,7 +106,7 @@ impl Node {
         // A ballot may also count on an operation that is still open, so the page is replayed.
         let page = reopened(&records)?.0.page;
         self.store.replace(id, self.nonce(), records)?;
-        state.of(id).gaps.retain(|gap| !filled.contains(gap));
+        state.of(id).recovery.gaps.retain(|gap| !filled.contains(gap));
         if state.is_shown {
             self.view.store(Arc::new(with_page(&self.view.load(), built(&page), &page)));
         }

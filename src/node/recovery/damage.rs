@@ -11,7 +11,7 @@ mod page;
 use std::{collections::BTreeMap, sync::Arc};
 
 pub use self::page::{Damage, is_prefix};
-use super::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::TooLarge};
+use super::Recovery;
 use crate::{
     api::{
         page::PageDamage,
@@ -20,6 +20,7 @@ use crate::{
     },
     dns::{Lacking, Trouble},
     id::Id,
+    node::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::TooLarge},
     page::{genesis::Genesis, name::Name},
     store::{FaultKind, FileHeadFault, StoreError},
     util::collect::CollectTree as _,
@@ -82,7 +83,7 @@ impl Node {
     }
 
     /// Marks a stored page as too large. Its log stays as it is.
-    pub(super) fn keep_too_large(&self, id: &Id, refusal: &TooLarge) {
+    pub(in crate::node) fn keep_too_large(&self, id: &Id, refusal: &TooLarge) {
         let name = self.damaged_name(id, self.stored_genesis(id).as_ref());
         let notice = Problem::new(ProblemKind::PageTooLarge {
             page: *id,
@@ -126,7 +127,7 @@ impl Node {
         let mut state = self.state();
         state.notices.push(NodeNotice { page: Some(*id), problem });
         let page = state.of(id);
-        page.damage = Some(damage);
+        page.recovery.damage = Some(damage);
         page.image = None;
         if state.is_shown {
             let view = self.view.load().without_page(id).with_trouble(id, Trouble::Damaged);
@@ -163,20 +164,18 @@ impl Node {
     }
 
     /// Whether the log of a page is damaged or being repaired, and has records that a repair needs.
-    pub(super) fn has_salvage(&self, id: &Id) -> bool {
-        let state = self.state();
-        let damage = state.pages.get(id).and_then(|page| page.damage.as_ref());
-        state.is_in_repair(id) || damage.is_some_and(|damage| damage.is_repairable)
+    pub(in crate::node) fn has_salvage(&self, id: &Id) -> bool {
+        self.state().recovery(id).is_some_and(Recovery::has_salvage)
     }
 
     /// Whether the log of a stored page is damaged.
     pub(crate) fn is_damaged(&self, page: &Id) -> bool {
-        self.state().pages.get(page).is_some_and(|page| page.damage.is_some())
+        self.state().recovery(page).is_some_and(Recovery::is_damaged)
     }
 
     /// The damaged pages, in the order of their ids.
     pub fn damaged(&self) -> Vec<Damage> {
-        self.state().pages.values().filter_map(|page| page.damage.clone()).collect()
+        self.state().pages.values().filter_map(|page| page.recovery.damage.clone()).collect()
     }
 
     /// The damaged page that a selector names; none if it fits several.

@@ -36,7 +36,7 @@ impl Damage {
     }
 
     /// The fault, if the log may be replaced by a copy of the page from a peer or a bundle.
-    pub(in crate::node) fn repairable_fault(&self) -> Option<String> {
+    pub(in crate::node::recovery) fn repairable_fault(&self) -> Option<String> {
         let PageDamage::Unreadable { fault } = &self.what else { return None };
         self.is_repairable.then(|| fault.clone())
     }

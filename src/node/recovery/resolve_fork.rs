@@ -10,17 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use super::{
-    Node, State, known_seals,
-    log::{
-        append::PendingAppend,
-        replay::{self, Cause, Note, Reopened, WholeRefusal},
-        rewrite::{drop_download, height_of, reopened, seal_of},
-    },
-    publish::{built, with_page},
-    sentence,
-    state::PageState,
-};
+use super::Recovery;
 use crate::{
     api::{
         error::page::PageError,
@@ -36,6 +26,17 @@ use crate::{
         statement::Statement,
     },
     id::{Id, Kind},
+    node::{
+        Node, State, known_seals,
+        log::{
+            append::PendingAppend,
+            replay::{self, Cause, Note, Reopened, WholeRefusal},
+            rewrite::{drop_download, height_of, reopened, seal_of},
+        },
+        publish::{built, with_page},
+        sentence,
+        state::PageState,
+    },
     page::bundle,
     store::{Cursor, Record, page_files::PageFile},
     util::{collect::CollectTree as _, plural::joined},
@@ -184,7 +185,7 @@ fn decide(
     let mut forks = state.forks_of(&id);
     node.store.append(&id, &[note.record(), replay::decision(&decision)]).map_err(sentence)?;
     Arc::make_mut(&mut forks).decide(decision);
-    state.of(&id).forks = Some(forks);
+    state.of(&id).recovery.forks = Some(forks);
     node.show_fork_decision(state, page);
     Ok(())
 }
@@ -326,13 +327,16 @@ impl Node {
         let before = state.pages.remove(id).unwrap_or_default();
         let Reopened { page, ladder, window } = reopened;
         *state.of(id) = PageState {
-            forks: Some(Arc::new(forks)),
+            recovery: Recovery {
+                forks: Some(Arc::new(forks)),
+                gaps: before.recovery.gaps,
+                ..Recovery::default()
+            },
             certificates: Some(ladder),
             window: window.map(Arc::new),
             attestations,
             is_fetched: before.is_fetched,
             is_used: before.is_used,
-            gaps: before.gaps,
             ..PageState::default()
         };
         if state.is_shown {

@@ -2,11 +2,6 @@
 
 use std::sync::Arc;
 
-use super::{
-    Node, State,
-    log::replay::{self, Cause, Note},
-    sentence,
-};
 use crate::{
     api::{
         problem::{Problem, ProblemKind, Remedy},
@@ -21,6 +16,11 @@ use crate::{
         seal::SealRecord,
     },
     id::Id,
+    node::{
+        Node, State,
+        log::replay::{self, Cause, Note},
+        sentence,
+    },
     page::{codec, name::Name},
     store::{Record, page_files::PageFile},
 };
@@ -52,7 +52,7 @@ pub fn keep_evidence(
     let (seal, height) = (fork.seal.id(), fork.seal.height);
     tracing::warn!(page = %id, %seal, height, "two seals contradict each other");
     let page = state.of(id);
-    page.forks = Some(forks);
+    page.recovery.forks = Some(forks);
     page.open_set = None;
     node.show_trouble(state, id);
     node.notify_change(id);
@@ -60,7 +60,7 @@ pub fn keep_evidence(
 }
 
 /// Whether a rival seal would be kept apart, if it is valid.
-pub(super) fn is_ignored(node: &Node, state: &State, id: &Id, rival: &SealRecord) -> bool {
+pub(in crate::node) fn is_ignored(node: &Node, state: &State, id: &Id, rival: &SealRecord) -> bool {
     state.forks_of(id).decided(rival.seal.height).is_none()
         && state.page(id).is_some_and(|page| !freezes(page, rival, node.timestamp()))
 }
@@ -70,12 +70,12 @@ fn save_ignored(node: &Node, state: &mut State, id: &Id, forks: Arc<Forks>) -> R
     let encoded = codec::encode(&forks.ignored());
     node.store.set_page_file(id, PageFile::Rivals, Some(&encoded)).map_err(sentence)?;
 
-    state.of(id).forks = Some(forks);
+    state.of(id).recovery.forks = Some(forks);
     node.notify_change(id);
     Ok(())
 }
 
-pub(super) fn restore_ignored(node: &Node, id: &Id, forks: &mut Forks) {
+pub(in crate::node) fn restore_ignored(node: &Node, id: &Id, forks: &mut Forks) {
     let Some(bytes) = node.store.page_file(id, PageFile::Rivals) else { return };
     let rivals: Vec<(SealRecord, bool)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
 
@@ -127,12 +127,13 @@ fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
 impl State {
     /// Evidence and decisions about forks of a page.
     pub fn forks_of(&self, id: &Id) -> Arc<Forks> {
-        self.pages.get(id).and_then(|page| page.forks.clone()).unwrap_or_default()
+        self.recovery(id).and_then(|recovery| recovery.forks.clone()).unwrap_or_default()
     }
 
     /// Whether two seals of a page contradict each other and the operator has not decided.
     pub fn is_forked(&self, id: &Id) -> bool {
-        self.pages.get(id).and_then(|page| page.forks.as_ref()).is_some_and(|forks| forks.is_open())
+        let forks = self.recovery(id).and_then(|recovery| recovery.forks.as_ref());
+        forks.is_some_and(|forks| forks.is_open())
     }
 }
 

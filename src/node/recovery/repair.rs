@@ -8,16 +8,8 @@
 use std::{collections::HashSet, mem::take, sync::Arc};
 
 use super::{
-    Node, Reopening, State,
-    append_seal::{AppendError, SealOrigin},
+    Recovery,
     damage::{fault_of, is_repairable},
-    import::has_no_effect,
-    log::{
-        append::PendingAppend,
-        repair::Repair,
-        replay::{Cause, Note, REPAIR},
-        rewrite::height_of,
-    },
 };
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy, StorageProblem},
@@ -25,12 +17,23 @@ use crate::{
     id::{Id, Kind},
     key::PublicKey,
     limits::DUE_PER_PEER_MAX,
+    node::{
+        Node, Reopening, State,
+        append_seal::{AppendError, SealOrigin},
+        import::has_no_effect,
+        log::{
+            append::PendingAppend,
+            repair::Repair,
+            replay::{Cause, Note, REPAIR},
+            rewrite::height_of,
+        },
+    },
     page::genesis::Genesis,
     store::{Cursor, Record, StoreError},
     sync::Verdict,
 };
 
-pub(super) mod gaps;
+pub(in crate::node) mod gaps;
 mod split;
 
 use split::{SplitLog, split};
@@ -40,7 +43,7 @@ const READMITTED_AT_ONCE: usize = 256;
 
 impl Node {
     /// Replaces a damaged log by its whole part. Returns whether it did.
-    pub(super) fn begin_repair(&self, id: &Id, error: &Reopening) -> bool {
+    pub(in crate::node) fn begin_repair(&self, id: &Id, error: &Reopening) -> bool {
         if !is_repairable(error, self.stored_genesis(id).as_ref()) {
             return false;
         }
@@ -67,16 +70,16 @@ impl Node {
     ///
     /// # Errors
     /// As [`Store::found`](crate::store::Store::found).
-    pub(super) fn found_log(
+    pub(in crate::node) fn found_log(
         &self,
         id: &Id,
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
         let (fault, begun) = {
             let state = self.state();
-            let page = state.pages.get(id);
-            let fault = page.and_then(|page| page.damage.as_ref()?.repairable_fault());
-            (fault, page.and_then(|page| page.repair.clone()))
+            let recovery = state.recovery(id);
+            let fault = recovery.and_then(|recovery| recovery.damage.as_ref()?.repairable_fault());
+            (fault, recovery.and_then(|recovery| recovery.repair.clone()))
         };
         let records = records.into_iter();
         match (fault, begun) {
@@ -86,8 +89,9 @@ impl Node {
                 self.store.replace_damaged(id, self.nonce(), records)?;
                 let mut state = self.state();
                 state.notices.retain(|notice| notice.page != Some(*id));
-                let page = state.of(id);
-                (page.damage, page.repair) = (None, Some(repair));
+                let recovery = &mut state.of(id).recovery;
+                recovery.damage = None;
+                recovery.repair = Some(repair);
                 Ok(())
             }
             (None, Some(repair)) => {
@@ -130,7 +134,9 @@ impl Node {
     fn apply_salvaged_seal(&self, id: &Id) -> bool {
         let mut state = self.state();
         let Some(held) = state.pages.get(id) else { return false };
-        let (Some(page), Some(repair)) = (&held.governance, &held.repair) else { return false };
+        let (Some(page), Some(repair)) = (&held.governance, &held.recovery.repair) else {
+            return false;
+        };
         let height = page.page().height() + 1;
         let next = repair.seals.range((height, Id::ZERO)..).next();
         let next = next.filter(|((found, _), _)| *found == height);
@@ -187,7 +193,7 @@ impl Node {
         self.store.read(id, Cursor::START, &mut |record| records.push(record))?;
         records.retain(|record| record.kind != REPAIR);
         self.store.replace(id, self.nonce(), records)?;
-        state.of(id).repair = None;
+        state.of(id).recovery.repair = None;
         let Some(page) = state.page(id).cloned() else { return Ok(()) };
         tracing::info!(page = %id, "{} is repaired", page.page().name());
         if state.is_shown {
@@ -200,17 +206,14 @@ impl Node {
 
     /// The statements that stored seals of a page list and that are not here.
     pub(crate) fn missing_for_repair(&self, id: &Id) -> Vec<Id> {
-        let state = self.state();
-        let Some(page) = state.pages.get(id) else { return Vec::new() };
-        let for_repair = page.repair.iter().flat_map(|repair| &repair.missing);
-        for_repair.chain(&page.gaps).copied().collect()
+        self.state().recovery(id).map(Recovery::missing_statements).unwrap_or_default()
     }
 
     /// Takes the [missing statements](Node::missing_for_repair) that a peer or a bundle has. Returns a
     /// verdict for each missing statement, and none for the other statements.
     ///
     /// A seal vouches for them, so their authors need not take part any longer.
-    pub(super) fn take_missing<'b>(
+    pub(in crate::node) fn take_missing<'b>(
         &self,
         id: &Id,
         statements: impl Iterator<Item = &'b [u8]>,
@@ -233,7 +236,9 @@ impl Node {
         };
         let verdicts = statements.map(take).collect();
         let mut state = self.state();
-        let is_gap = |it: &mut Statement| state.pages.get(id).is_some_and(|p| p.has_gap(it));
+        let is_gap = |statement: &mut Statement| {
+            state.recovery(id).is_some_and(|recovery| recovery.gaps.contains(&statement.id()))
+        };
         let for_gaps = found.extract_if(.., is_gap).collect();
         self.fill_gaps(&mut state, id, for_gaps);
         if let Some(repair) = state.repair_mut(id) {
@@ -258,12 +263,12 @@ impl Node {
     /// The fault of a page that is being repaired, and the height that it has to regain.
     pub(crate) fn repair_target(&self, id: &Id) -> Option<(String, u64)> {
         let state = self.state();
-        let Repair { height, fault, .. } = state.pages.get(id)?.repair.as_ref()?;
+        let Repair { height, fault, .. } = state.recovery(id)?.repair.as_ref()?;
         Some((fault.clone(), *height))
     }
 
     /// Continues the repair of a page that was just read, and reports it to the operator.
-    pub(super) fn resume_repairs(&self, id: &Id) {
+    pub(in crate::node) fn resume_repairs(&self, id: &Id) {
         let Some(fault) = self.state().repair_mut(id).map(|repair| repair.fault.clone()) else {
             return;
         };
@@ -286,11 +291,11 @@ impl Node {
 impl State {
     /// Whether a page has yet to regain the height of its damaged log.
     pub(crate) fn is_in_repair(&self, id: &Id) -> bool {
-        self.pages.get(id).is_some_and(|page| page.repair.is_some())
+        self.recovery(id).is_some_and(|recovery| recovery.repair.is_some())
     }
 
     fn repair_mut(&mut self, id: &Id) -> Option<&mut Repair> {
-        self.pages.get_mut(id)?.repair.as_mut()
+        self.pages.get_mut(id)?.recovery.repair.as_mut()
     }
 
     /// Removes the seals of a damaged log at heights that the page has reached through peers.
@@ -314,7 +319,7 @@ impl State {
 
     fn repair_problem(&self, id: &Id) -> Option<Problem> {
         let held = self.pages.get(id)?;
-        let repair = held.repair.as_ref()?;
+        let repair = held.recovery.repair.as_ref()?;
         let (fault, lost_height) = (repair.fault.to_string(), repair.height);
         let Some(page) = held.governance.as_ref().map(Governance::page) else {
             return Some(Problem::new(ProblemKind::PageRefetching { page: *id, fault }));
