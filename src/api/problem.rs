@@ -380,7 +380,9 @@ impl Problem {
                 ProblemArea::Sealing
             }
             Other(OtherProblem(InternalProblem::Stop(ref stop))) => match **stop {
-                stop::PageStop::NotCatchingUp { .. } => ProblemArea::Freshness,
+                stop::PageStop::NotCatchingUp { .. } | stop::PageStop::ChangesClaimed { .. } => {
+                    ProblemArea::Freshness
+                }
                 stop::PageStop::SealOverdue { .. } | stop::PageStop::TooManyBallots { .. } => {
                     ProblemArea::Sealing
                 }

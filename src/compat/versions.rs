@@ -7,7 +7,7 @@ use crate::{
     api::{
         lookup::{Reason, Verdict},
         news::NewsKind,
-        problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy},
+        problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStop},
         request::Answer,
         seats::SeatProblem,
     },
@@ -20,7 +20,7 @@ pub(super) const WITHOUT_HELLO: &str = "0.4.0";
 
 fn problem_since(problem: &Problem) -> &'static str {
     match (&problem.kind, problem.internal()) {
-        (_, Some(InternalProblem::Stop(_))) => "0.8.0",
+        (_, Some(InternalProblem::Stop(stop))) => stop_since(stop).unwrap_or("0.8.0"),
         (_, Some(InternalProblem::Seats(seat)))
             if matches!(**seat, SeatProblem::OnLaterMachine { .. }) =>
         {
@@ -40,6 +40,16 @@ fn problem_since(problem: &Problem) -> &'static str {
 
         (ProblemKind::Other(_), _) => "0.5.0",
         _ => WITHOUT_HELLO,
+    }
+}
+
+/// The version of a stop that is newer than its enum.
+fn stop_since(stop: &PageStop) -> Option<&'static str> {
+    match stop {
+        PageStop::ChangesClaimed { .. } => Some("0.9.0"),
+        PageStop::NotCatchingUp { .. }
+        | PageStop::SealOverdue { .. }
+        | PageStop::TooManyBallots { .. } => None,
     }
 }
 
@@ -112,13 +122,13 @@ fn downgrade_reason(reason: &mut Reason, client: &str) {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::{
-        api::{
-            lookup::{AnswerStatus, Explained},
-            problem::stop::PageStop,
-        },
+        api::lookup::{AnswerStatus, Explained},
         id::Id,
+        key::SecretKey,
         page::name::Name,
     };
 
@@ -136,6 +146,9 @@ mod tests {
         };
         let page = || Name::parse("ff.ct").unwrap();
 
+        let node = SecretKey::from_seed(&[1; 32]).public();
+        let claim = PageStop::ChangesClaimed { page: page(), node, duration: Duration::ZERO };
+        check(InternalProblem::Stop(Box::new(claim)).into(), "0.8.0", "0.9.0");
         let stop = PageStop::TooManyBallots { page: page(), operation: Id::ZERO };
         check(InternalProblem::Stop(Box::new(stop)).into(), "0.7.0", "0.8.0");
         let seat = SeatProblem::OnLaterMachine { page: page(), machine: "laptop".to_owned() };

@@ -115,6 +115,7 @@ fn subject(kind: &ProblemKind) -> String {
         }
         Other(OtherProblem(InternalProblem::Stop(stop))) => match &**stop {
             PageStop::NotCatchingUp { page, .. } => format!("not catching up {page}"),
+            PageStop::ChangesClaimed { page, .. } => format!("changes claimed {page}"),
             PageStop::SealOverdue { page, .. } => format!("overdue {page}"),
             PageStop::TooManyBallots { operation, .. } => format!("too many ballots {operation}"),
         },

@@ -50,7 +50,9 @@ pub struct Page {
     reconciliation: Reconciliation,
     want_list: WantList,
     is_in_step: bool,
-    stall_watch: StallWatch,
+    /// The fetch of what nodes with seats have shown, and of what other peers claim.
+    seat_watch: StallWatch,
+    claim_watch: StallWatch,
     /// The number of responses that have brought new statements.
     admitted: u64,
     /// With [`Pace::Every`]: until when changes are fetched, and when they are the next time.
@@ -86,7 +88,8 @@ impl Page {
             reconciliation: Reconciliation::default(),
             want_list: WantList::default(),
             is_in_step: false,
-            stall_watch: StallWatch::default(),
+            seat_watch: StallWatch::default(),
+            claim_watch: StallWatch::default(),
             admitted: 0,
             pull_until: Tick::START,
             pull_at: Tick::START,

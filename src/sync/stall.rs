@@ -1,4 +1,4 @@
-//! Measures for how long a page has not caught up with a node that has a seat, whatever the cause (N3). Callers pass the time.
+//! Measures for how long a page has not caught up with a peer, whatever the cause (N3). Callers pass the time.
 
 use std::time::Duration;
 
@@ -13,31 +13,36 @@ const SUSPICIOUS_AFTER: Duration = Duration::from_secs(40);
 /// For how long such a stall is remembered without the peer (choice: the peer may be off by now).
 const REMEMBERED_FOR: Duration = Duration::from_secs(3600);
 
-/// What has arrived of a page, while it lacks something.
+/// What has arrived of a page, from any peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Lack {
+pub(super) struct Arrivals {
     pub height: u64,
-    /// Whether a newer seal is missing. Otherwise only open statements are.
-    pub is_seal: bool,
     /// How much has arrived of the next seal, or of a snapshot.
     pub parts: u64,
     /// The number of responses that have brought open statements.
     pub admitted: u64,
 }
 
-impl Lack {
+/// What a peer has shown, and is missing here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Lack {
+    Seal,
+    Statements,
+}
+
+impl Arrivals {
     /// Whether anything that is missing has arrived since. Open statements do not bring a seal nearer.
-    fn is_progress_from(&self, before: &Lack) -> bool {
+    fn is_progress_from(&self, before: &Arrivals, lack: Lack) -> bool {
         self.height != before.height
             || self.parts > before.parts
-            || !self.is_seal && self.admitted != before.admitted
+            || lack == Lack::Statements && self.admitted != before.admitted
     }
 }
 
 /// A fetch that makes no progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stall {
-    /// A node with a seat that has shown what is missing here.
+    /// The node that has shown what is missing here.
     pub peer: PublicKey,
     /// The time since the last progress.
     pub duration: Duration,
@@ -46,8 +51,9 @@ pub(crate) struct Stall {
 #[derive(Clone, Copy, Debug)]
 struct Fetch {
     lack: Lack,
+    arrivals: Arrivals,
     stall: Stall,
-    /// When such a node was last seen, and whether it is still connected.
+    /// When the peer was last seen, and whether it is still connected.
     seen_at: Tick,
     is_connected: bool,
 }
@@ -75,25 +81,32 @@ impl Fetch {
 pub(super) struct StallWatch(Option<Fetch>);
 
 impl StallWatch {
-    /// Notes that a connected node with a seat has something that is missing here.
-    pub(super) fn on_lacking(&mut self, peer: PublicKey, lack: Lack, now: Tick) {
-        let stalled = self.0.filter(|fetch| !lack.is_progress_from(&fetch.lack));
+    /// Notes that a connected node has something that is missing here.
+    pub(super) fn on_lacking(
+        &mut self,
+        peer: PublicKey,
+        lack: Lack,
+        arrivals: Arrivals,
+        now: Tick,
+    ) {
+        let stalled = self.0.filter(|fetch| !arrivals.is_progress_from(&fetch.arrivals, lack));
         let duration = stalled.map_or(Duration::ZERO, |fetch| fetch.duration_at(now));
 
         let stall = Stall { peer, duration };
-        self.0 = Some(Fetch { lack, stall, seen_at: now, is_connected: true });
+        self.0 = Some(Fetch { lack, arrivals, stall, seen_at: now, is_connected: true });
     }
 
     /// Notes that no connected node has anything more. A bad line also breaks connections, so the count continues when a peer that
-    /// has left returns.
+    /// has left returns, unless another peer has delivered meanwhile.
     pub(super) fn on_nothing_shown(
         &mut self,
-        height: u64,
+        arrivals: Arrivals,
         is_connected: impl Fn(&PublicKey) -> bool,
     ) {
         let Some(fetch) = &mut self.0 else { return };
         fetch.is_connected = false;
-        if height != fetch.lack.height || is_connected(&fetch.stall.peer) {
+        if arrivals.is_progress_from(&fetch.arrivals, fetch.lack) || is_connected(&fetch.stall.peer)
+        {
             self.clear();
         }
     }
@@ -117,16 +130,16 @@ mod tests {
     use super::*;
     use crate::key::SecretKey;
 
-    const SEAL: Lack = Lack { height: 4, is_seal: true, parts: 0, admitted: 0 };
+    const BEFORE: Arrivals = Arrivals { height: 4, parts: 0, admitted: 0 };
 
     fn at(second: u64) -> Tick {
         Tick(second * 1000)
     }
 
-    fn lack(watch: &mut StallWatch, lack: Lack, seconds: Range<u64>) -> bool {
+    fn lack(watch: &mut StallWatch, lack: Lack, arrivals: Arrivals, seconds: Range<u64>) -> bool {
         let peer = SecretKey::from_seed(&[1; 32]).public();
         for second in seconds.clone() {
-            watch.on_lacking(peer, lack, at(second));
+            watch.on_lacking(peer, lack, arrivals, at(second));
         }
         watch.stall(at(seconds.end)).is_some()
     }
@@ -134,27 +147,27 @@ mod tests {
     #[test]
     fn any_progress_restarts_the_count() {
         let mut watch = StallWatch::default();
-        assert!(!lack(&mut watch, SEAL, 0..119));
-        assert!(lack(&mut watch, SEAL, 119..121));
-        assert!(lack(&mut watch, Lack { is_seal: false, ..SEAL }, 121..122), "another peer");
-        assert!(!lack(&mut watch, Lack { parts: 1, ..SEAL }, 122..240));
+        assert!(!lack(&mut watch, Lack::Seal, BEFORE, 0..119));
+        assert!(lack(&mut watch, Lack::Seal, BEFORE, 119..121));
+        assert!(lack(&mut watch, Lack::Statements, BEFORE, 121..122), "another peer");
+        assert!(!lack(&mut watch, Lack::Seal, Arrivals { parts: 1, ..BEFORE }, 122..240));
     }
 
     #[test]
     fn a_laptop_that_is_closed_is_no_stall() {
         let mut watch = StallWatch::default();
-        lack(&mut watch, SEAL, 0..30);
-        watch.on_nothing_shown(4, |_| false);
+        lack(&mut watch, Lack::Seal, BEFORE, 0..30);
+        watch.on_nothing_shown(BEFORE, |_| false);
 
         assert_eq!(watch.stall(at(1000)), None);
-        assert!(!lack(&mut watch, SEAL, 1000..1010));
+        assert!(!lack(&mut watch, Lack::Seal, BEFORE, 1000..1010));
     }
 
     #[test]
     fn a_stall_outlasts_the_connection_that_it_ends() {
         let mut watch = StallWatch::default();
-        lack(&mut watch, SEAL, 0..60);
-        watch.on_nothing_shown(4, |_| false);
+        lack(&mut watch, Lack::Seal, BEFORE, 0..60);
+        watch.on_nothing_shown(BEFORE, |_| false);
 
         assert_eq!(watch.stall(at(119)), None);
         assert!(watch.stall(at(120)).is_some());
@@ -165,9 +178,19 @@ mod tests {
     fn a_stall_ends_when_nothing_is_missing() {
         for (height, is_connected) in [(5, false), (4, true)] {
             let mut watch = StallWatch::default();
-            assert!(lack(&mut watch, SEAL, 0..130));
-            watch.on_nothing_shown(height, |_| is_connected);
+            assert!(lack(&mut watch, Lack::Seal, BEFORE, 0..130));
+            watch.on_nothing_shown(Arrivals { height, ..BEFORE }, |_| is_connected);
             assert_eq!(watch.stall(at(130)), None);
+        }
+    }
+
+    #[test]
+    fn statements_from_another_peer_end_their_stall() {
+        for (missing, is_stalled) in [(Lack::Statements, false), (Lack::Seal, true)] {
+            let mut watch = StallWatch::default();
+            assert!(lack(&mut watch, missing, BEFORE, 0..130));
+            watch.on_nothing_shown(Arrivals { admitted: 1, ..BEFORE }, |_| false);
+            assert_eq!(watch.stall(at(130)).is_some(), is_stalled, "{missing:?}");
         }
     }
 }

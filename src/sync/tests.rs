@@ -9,6 +9,7 @@ mod places;
 mod reaching;
 mod readers;
 mod shelf;
+mod stalls;
 mod stories;
 mod town;
 mod turnover;

@@ -9,7 +9,8 @@ use crate::{api::quorum::SealProgress, id::Id, key::PublicKey, page::name::Name}
 /// How a page has stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PageStop {
-    /// A node with a seat has shown a newer seal or statement, and fetching it makes no progress (N3).
+    /// A node with a seat has shown a newer seal or statement, and fetching it makes no progress (N3). `peer` is the key of
+    /// the member whose machine that is.
     NotCatchingUp { page: Name, peer: PublicKey, duration: Duration },
     /// A seal has been due for long, with a quorum online (S8). `selector` names the page in the command that renews it.
     /// It is `None` if members have proposed a successor already.
@@ -21,4 +22,6 @@ pub(crate) enum PageStop {
     },
     /// A change has passed, and the ballots that it needs do not fit into one seal (S4). Other changes go on.
     TooManyBallots { page: Name, operation: Id },
+    /// A node without a seat claims a newer seal or statement, and fetching it makes no progress (N3). Nothing proves the claim.
+    ChangesClaimed { page: Name, node: PublicKey, duration: Duration },
 }

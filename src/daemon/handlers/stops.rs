@@ -37,9 +37,8 @@ pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
         }
 
         // A page that does not catch up cannot seal either.
-        if let Some((_, Stall { peer, duration })) = stalls.iter().copied().find(|it| it.0 == id) {
-            let stop = PageStop::NotCatchingUp { page: name.clone(), peer, duration };
-            problems.push(problem(stop).with(Remedy::ShowPeers));
+        if let Some((_, stall)) = stalls.iter().find(|(stalled, _)| *stalled == id) {
+            problems.push(problem(describe_stall(page, *stall)).with(Remedy::ShowPeers));
         } else if let Some(duration) = survey.node.seal_overdue(&id)
             && !has_cause(stops_sealing)
         {
@@ -61,6 +60,18 @@ pub(super) fn is_seal_overdue(node: &Node, page: &Governance) -> bool {
 
     node.seal_overdue(&page.page().id()).is_some()
         || page.unsealed_since().is_some_and(has_waited_long)
+}
+
+/// Names the member whose node has shown what is missing. What a node without a seat shows is only its claim.
+fn describe_stall(page: &Governance, Stall { peer, duration }: Stall) -> PageStop {
+    let name = page.page().name().clone();
+    if !page.is_named(&peer) {
+        return PageStop::ChangesClaimed { page: name, node: peer, duration };
+    }
+
+    // A node may sign only for seats that were lent to it.
+    let mut members = page.members_with_machine(&peer).into_iter().chain(page.seats_of(&peer));
+    PageStop::NotCatchingUp { page: name, peer: members.next().unwrap_or(peer), duration }
 }
 
 fn overdue(survey: &Survey<'_>, page: &Governance, duration: Duration) -> Problem {

@@ -1,4 +1,4 @@
-//! Finds out whether a page lacks something that a node with a seat has shown (N3).
+//! Finds out whether a page lacks something that a peer has shown (N3).
 
 use super::Page;
 use crate::{
@@ -6,55 +6,65 @@ use crate::{
     sync::{
         Pace,
         peer_manager::PeerManager,
-        stall::{self, Lack, Stall},
+        peer_state::PeerState,
+        stall::{self, Arrivals, Lack, Stall},
     },
     time::Tick,
 };
 
 impl Page {
-    /// Updates the watch on the page's progress.
+    /// Updates the watches on the page's progress.
     pub(in crate::sync) fn watch_progress(&mut self, manager: &PeerManager) {
         // The user's limits and a fork stop a page on purpose, and have reports of their own.
         let is_followed = self.context.policy.pace != Pace::Paused && self.too_large.is_none();
         let local = self.context.local.as_ref().filter(|local| is_followed && !local.is_forked);
         let Some(height) = local.map(|local| local.standing.height) else {
-            return self.stall_watch.clear();
+            self.seat_watch.clear();
+            return self.claim_watch.clear();
+        };
+
+        let bytes = self.snapshot.progress().0 + self.ladder.received_bytes();
+        let parts = bytes + self.catch_up.received_statements() as u64;
+        let arrivals = Arrivals { height, parts, admitted: self.admitted };
+
+        // Anybody can claim changes, so that counts only while no node with a seat can be asked.
+        let has_seat = |peer: &PublicKey| manager.named.has_seat(&self.context.id, peer);
+        let (shown, claimed) = if self.context.peers.keys().any(has_seat) {
+            self.claim_watch.clear();
+            (self.shown_by_seat(manager), None)
+        } else {
+            (None, self.claimed_by_any(height, manager.now.unix))
         };
 
         let now = manager.now.tick();
-        let is_fetching = self.context.policy.pace == Pace::Live || now < self.pull_until;
-        match self.lack(manager) {
-            Some((peer, lack)) if is_fetching => {
-                self.stall_watch.on_lacking(peer, lack, now);
-                self.context.wake(now + stall::LOOK_INTERVAL);
-            }
-            Some(_) => self.stall_watch.on_nothing_shown(height, |_| false),
-            None => {
-                let peers = &self.context.peers;
-                self.stall_watch.on_nothing_shown(height, |peer| peers.contains_key(peer));
+        let page = &mut self.context;
+        let is_fetching = page.policy.pace == Pace::Live || now < self.pull_until;
+        for (watch, missing) in [(&mut self.seat_watch, shown), (&mut self.claim_watch, claimed)] {
+            match missing {
+                Some((peer, lack)) if is_fetching => {
+                    watch.on_lacking(peer, lack, arrivals, now);
+                    page.wake(now + stall::LOOK_INTERVAL);
+                }
+                Some(_) => watch.on_nothing_shown(arrivals, |_| false),
+                None => watch.on_nothing_shown(arrivals, |peer| page.peers.contains_key(peer)),
             }
         }
     }
 
-    /// The fetch that has made no progress for long.
+    /// The fetch that has made no progress for long. The word of a node with a seat comes before a claim.
     pub(in crate::sync) fn stall(&self, now: Tick) -> Option<Stall> {
-        self.stall_watch.stall(now)
+        self.seat_watch.stall(now).or_else(|| self.claim_watch.stall(now))
     }
 
-    /// What a node with a seat has shown, and is missing here. The claim of any other peer proves nothing.
-    fn lack(&self, manager: &PeerManager) -> Option<(PublicKey, Lack)> {
+    /// What a node with a seat has shown, and is missing here.
+    fn shown_by_seat(&self, manager: &PeerManager) -> Option<(PublicKey, Lack)> {
         let page = &self.context;
         let ours = page.standing()?;
-        let height = ours.height;
         let announcers = self.want_list.announcers();
-
-        let bytes = self.snapshot.progress().0 + self.ladder.received_bytes();
-        let parts = bytes + self.catch_up.received_statements() as u64;
-        let lack = Lack { height, is_seal: false, parts, admitted: self.admitted };
 
         let mut statements = None;
         for (peer, state) in &page.peers {
-            let is_ahead = state.standing.height > height && !state.is_early(manager.now.unix);
+            let is_ahead = has_due_seal_above(state, ours.height, manager.now.unix);
             let has_more = state.standing.seal == ours.seal
                 && (!state.has_nothing_beyond(&ours) || announcers.contains(peer));
             if !(is_ahead || has_more) || !manager.named.has_seat(&page.id, peer) {
@@ -62,10 +72,27 @@ impl Page {
             }
 
             if is_ahead {
-                return Some((*peer, Lack { is_seal: true, ..lack }));
+                return Some((*peer, Lack::Seal));
             }
-            statements.get_or_insert((*peer, lack));
+            statements.get_or_insert((*peer, Lack::Statements));
         }
         statements
     }
+
+    /// What any peer claims: a higher seal, or else statements that no peer has delivered. Where a response is stuck, the news of
+    /// a later seal is often stuck behind it.
+    fn claimed_by_any(&self, height: u64, unix: u64) -> Option<(PublicKey, Lack)> {
+        // A peer that has shown another history has nothing for this node.
+        let ahead = self.context.peers.iter().find(|(_, state)| {
+            has_due_seal_above(state, height, unix) && state.avoided_until == Tick::START
+        });
+        match ahead {
+            Some((peer, _)) => Some((*peer, Lack::Seal)),
+            None => Some((*self.want_list.announcers().first()?, Lack::Statements)),
+        }
+    }
+}
+
+fn has_due_seal_above(peer: &PeerState, height: u64, unix: u64) -> bool {
+    peer.standing.height > height && !peer.is_early(unix)
 }

@@ -21,6 +21,12 @@ impl PageStop {
                  Try another network. `djdns peers` shows the connections, and `djdns -v serve` logs each failed request",
                 people.person(peer)
             ),
+            PageStop::ChangesClaimed { page, node, duration } => advice!(
+                "{} may be out of date: a peer claims newer changes, but nothing has arrived for {}", bare(page), lasted(duration.as_secs());
+                "The peer {} signs no seals, so the claim may be false. If it is true, a VPN or a router may drop large packets\n\
+                 Try another network, or be online together with a member's machine. `djdns peers` shows the connections",
+                node.stub()
+            ),
             PageStop::SealOverdue { page, selector, duration, progress } => advice!(
                 "the next seal of {} is overdue: enough machines have been online for {}", bare(page), lasted(duration.as_secs());
                 "{}Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
@@ -42,6 +48,7 @@ impl PageStop {
     pub(super) fn headline(&self) -> &'static str {
         match self {
             PageStop::NotCatchingUp { .. } => "a page does not catch up with its other machines",
+            PageStop::ChangesClaimed { .. } => "a page may be out of date",
             PageStop::SealOverdue { .. } => "changes to a page do not become final",
             PageStop::TooManyBallots { .. } => "a change has too many votes to become final",
         }
