@@ -275,8 +275,8 @@ impl Peers {
         let changed = shared.clone();
         node.on_change(Box::new(move |page| changed.queue.changed(*page)));
         let followed = shared.clone();
-        node.wishes.listen(move |page, policy| {
-            followed.queue.push(Input::Wish { page: *page, wish: policy });
+        node.wishes.listen(move |page, _| {
+            followed.queue.add(queue::Job::PolicyChanged(*page));
             followed.dht.wake();
         });
         lock(&shared.contacts).clone_from(&options.contacts);

@@ -34,8 +34,8 @@ use crate::{
     network::AskError,
     runtime::panic_message,
     sync::{
-        AskFailed, AskId, Book, Event, Input, Output, SMALL_PAGE_RESPONSE_BYTES_MAX, SyncEngine,
-        Terms, small_page_request,
+        AskFailed, AskId, Book, Event, Input, Output, Pace, SMALL_PAGE_RESPONSE_BYTES_MAX,
+        SyncEngine, Terms, Wish, small_page_request,
     },
     time::Tick,
 };
@@ -137,9 +137,14 @@ impl Driver {
                 }
                 self.shared.selection_due.notify_one();
                 self.shared.proof_tasks.on_page_changed();
+                // The page may have begun or ceased to name this node.
+                if self.shared.node.wishes.of(&page).pace != Pace::Live {
+                    self.apply_policy(page);
+                }
                 self.handle(Input::Changed { page });
                 self.find_parent(&page);
             }
+            Some(Job::PolicyChanged(page)) => self.apply_policy(page),
             Some(Job::SmallPage(ask, response)) => {
                 self.engine.set_now(moment());
                 self.engine.on_small_page(ask, &response, &*self.shared.node);
@@ -286,9 +291,13 @@ impl Driver {
 
     /// Passes the sync settings of each page to the engine (N8).
     fn push_policies(&mut self) {
-        for (page, policy) in self.shared.node.wishes.all() {
-            self.shared.queue.push(Input::Wish { page, wish: policy });
+        for (page, _) in self.shared.node.wishes.all() {
+            self.shared.queue.add(Job::PolicyChanged(page));
         }
+    }
+
+    fn apply_policy(&mut self, page: Id) {
+        self.handle(Input::Wish { page, wish: self.shared.policy_in_force(&page) });
     }
 
     fn restart(&mut self) {
@@ -308,6 +317,17 @@ impl Driver {
 }
 
 impl Shared {
+    /// The sync settings of a page. A page that names this node is followed live, because its seals may wait for this node (N8).
+    pub(super) fn policy_in_force(&self, page: &Id) -> Wish {
+        let chosen = self.node.wishes.of(page);
+        let is_named = || self.node.page(page).is_some_and(|page| page.is_named(&self.node.key()));
+
+        if chosen.pace != Pace::Live && is_named() {
+            return Wish { pace: Pace::Live, ..chosen };
+        }
+        chosen
+    }
+
     /// Requests a whole page in place of its genesis (N16). `None` if the peer has to be asked for the genesis.
     async fn request_small_page(
         &self,

@@ -23,6 +23,8 @@ pub enum Job {
     Input(Input),
     /// A page was changed on this node.
     Changed(Id),
+    /// The sync settings of a page were changed, or the engine does not know them yet (N8).
+    PolicyChanged(Id),
     /// A peer has sent a page in response to this request (N16).
     SmallPage(AskId, Vec<u8>),
     /// The report of a peer, with its length (N19).

@@ -14,10 +14,13 @@ use crate::{
 /// The options that apply to one page, and not to a tree.
 const PAGE_OPTIONS: [&str; 5] = ["pace", "max_rate", "announcing", "copy", "history"];
 
+const IGNORED: &str = "ignored: this node signs the page's seals, so it updates live";
+
 /// Set how often this machine updates its copy of a page, or show it.
 ///
 /// Without options the current settings are shown. Settings that you do not give are unchanged. While a page is paused,
-/// its names still resolve, and your own votes and proposals are still sent to other nodes.
+/// its names still resolve, and your own votes and proposals are still sent to other nodes. A page whose seals this
+/// machine signs is always updated live, because the other members wait for its signature.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns page follow music.ct\n  djdns page follow music.ct --every 6h --max-size 500M\n  djdns page follow ct --tree --max-size 2G"
@@ -116,7 +119,13 @@ impl Follow {
             let part = if context.keep_history(&self.page, is_whole)? { "whole" } else { "recent" };
             context.note(format!("this node keeps the page's {part} history"));
         }
+        // A light copy and a page that is not here yet have no report, and no seats.
+        let is_signer = following.pace() != Pace::Live
+            && context.page_report(&following.page_id).is_ok_and(|report| report.own_seats > 0);
         if context.json {
+            if is_signer {
+                context.warn(format!("the pace is {IGNORED}"));
+            }
             copy.into_iter().for_each(|words| context.note(format!("this node keeps {words}")));
             return output::print_json(&following);
         }
@@ -126,17 +135,20 @@ impl Follow {
         if let Some(words) = copy {
             output::print(&format!("{page}: this node keeps {}\n", output::clean(&words)))?;
         }
-        output::print(&format!("{page}: updates {}\n", words(&following)))
+        output::print(&format!("{page}: updates {}\n", words(&following, is_signer)))
     }
 }
 
-/// The settings of [`Follow`] in a few words, after "updates".
-pub fn words(following: &Following) -> String {
+/// The settings of [`Follow`] in a few words, after "updates". `is_signer`: this node signs the page's seals.
+pub fn words(following: &Following, is_signer: bool) -> String {
     let mut words = match following.pace() {
         Pace::Live => "live, as soon as the page changes".to_owned(),
         Pace::Paused => "paused".to_owned(),
         Pace::Every(every) => format!("every {}", args::span_words(every.as_secs())),
     };
+    if is_signer && following.pace() != Pace::Live {
+        words += &format!(" ({IGNORED})");
+    }
     if let Some(limit) = following.bytes_max {
         words += &format!("; up to a size of {}", args::size_words(limit));
     }

@@ -279,7 +279,7 @@ impl Show {
         }
         // A demonstration is never synced (P6).
         if !page.demonstration {
-            row("updates", follow::words(&report.following));
+            row("updates", follow::words(&report.following, report.own_seats > 0));
         }
         if let Some(kept) = page.kept {
             row("kept because", remarks::kept(kept));

@@ -91,7 +91,7 @@ pub fn show(context: &Context, report: &LightReport) -> Result<()> {
     }
     row("state root", light.state_root.clone());
     row("stored", format!("{}, {} KiB", stored(page, light), light.bytes.div_ceil(1024)));
-    row("updates", follow::words(following));
+    row("updates", follow::words(following, false));
     if let Some(kept) = page.kept {
         row("kept because", remarks::kept(kept));
     }

@@ -89,7 +89,7 @@ pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
     recall::run(node, page);
 
     let Some(work) = Work::of(node, page) else { return true };
-    if node.wishes.of(page).pace == Pace::Paused {
+    if shared.policy_in_force(page).pace == Pace::Paused {
         return false;
     }
 

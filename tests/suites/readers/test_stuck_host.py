@@ -74,9 +74,10 @@ class StuckHost(lab.Test):
         time.sleep(40)
         for host in others:
             host.start()
+        # A host ignores --paused. At this rate it fetches nothing before the test ends.
+        stuck.run("page", "follow", LINKED, "--max-rate", "1")
         # The parent's host keeps small subpages, and would pass the change on.
-        for source in [stuck, self.crowd.members[0]]:
-            source.run("page", "follow", LINKED, "--paused")
+        self.crowd.members[0].run("page", "follow", LINKED, "--paused")
         self.set_address("192.0.2.8", others)
         for reader in readers:
             self.assertLessEqual(set(self.hosts_of(reader)), {stuck})
