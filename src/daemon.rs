@@ -51,6 +51,7 @@ use crate::{
     peers::{self, Peers, handle::PeersHandle},
     random,
     runtime::{SharedRuntime, Spawner, spawn_blocking},
+    store::disk::pending::DISK_CALLS,
     sync::Book,
     text::{
         error::daemon::{DEMONSTRATION_ROOT, data_dir_replaced},
@@ -251,6 +252,7 @@ pub(crate) fn serve_with(
         let new_session = move || {
             wrap_session(Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone()))))
         };
+        DISK_CALLS.start_timing(clock::tick);
         server::start(shared, control, new_session).context("serving the control socket")?;
         shared.spawn(follower::run(node.clone(), started_peers.clone(), network));
         let dir_replaced = Arc::new(Notify::new());

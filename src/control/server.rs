@@ -15,13 +15,17 @@ use std::{
 
 use super::{Reply, read_message, socket_path, write_message};
 use crate::{
-    api::request::{Answer, Failure, Request},
+    api::{
+        error::daemon::DaemonError,
+        request::{Answer, Failure, Request},
+    },
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE},
     os::{
         control_socket::{self, AsyncListener, Listener, Stream},
         scheduling,
     },
     runtime::Spawner,
+    store::disk::pending::DISK_CALLS,
     util::mutex::lock,
 };
 
@@ -116,7 +120,8 @@ fn start_session(
 }
 
 fn run_session(mut stream: Stream, permit: Permit, mut session: Box<dyn Session>) {
-    let conversed = converse(&mut stream, &mut *session, CONTROL_ALIVE);
+    let conversed =
+        converse(&mut stream, &mut *session, CONTROL_ALIVE, || DISK_CALLS.longest_wait());
     // Pipes last long, and have a limit of their own.
     drop((permit, session));
     let ended = conversed.and_then(|takeover| match takeover {
@@ -133,6 +138,11 @@ const REJECTION_TIMEOUT: Duration = Duration::from_millis(100);
 /// Pause after a failed accept (choice). Without a free file descriptor the loop would otherwise spin and
 /// fill the log.
 const RETRY: Duration = Duration::from_millis(100);
+
+/// For how long one call to the disk may take before the status reports it (choice: a sleeping disk spins up in half that time).
+const STATUS_DISK_TIMEOUT: Duration = Duration::from_secs(20);
+/// The same for other requests, which fail then (choice: the sync of a large import takes less, also on a memory card).
+const DISK_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[expect(
     clippy::disallowed_methods,
@@ -181,13 +191,15 @@ fn answer_with(out: &mut Stream, answer: Result<Answer, Failure>) -> io::Result<
     }
 }
 
-/// Answers requests until the client disconnects, or a request takes the connection over.
+/// Answers requests until the client disconnects, or a request takes the connection over. `disk_wait` says for how long a call to the
+/// disk has not returned.
 fn converse(
     stream: &mut Stream,
     session: &mut dyn Session,
     alive: Duration,
+    disk_wait: fn() -> Duration,
 ) -> io::Result<Option<Takeover>> {
-    let out = Mutex::new(stream.try_clone()?);
+    let out = Mutex::new(Some(stream.try_clone()?));
     let mut is_first = true;
     while let Some(request) = read_message(stream)? {
         // Windows names the user only after a read. An unknown user gets no response.
@@ -198,12 +210,27 @@ fn converse(
         if matches!(bare, Request::Stage { genesis: Some(_), .. }) {
             step_back();
         }
-        let answer = while_alive(&out, alive, || {
+
+        let is_status = matches!(bare, Request::Status | Request::Problems);
+        let timeout = if is_status { STATUS_DISK_TIMEOUT } else { DISK_TIMEOUT };
+        let check_disk = || match disk_wait() {
+            waited if waited >= timeout => Err(Failure::from(DaemonError::DiskHangs { waited })),
+            _ => Ok(()),
+        };
+
+        let answer = while_alive(&out, alive, &check_disk, || {
+            // The status may not need the disk, and must not say that all is well. Other requests that do not need it still work.
+            if is_status {
+                check_disk()?;
+            }
             session.handle(request, &mut |label, done, total| {
                 send_interim(&out, &Reply::Progress { label: label.to_owned(), done, total });
             })
         });
-        answer_with(&mut lock(&out), answer)?;
+        match lock(&out).as_mut() {
+            Some(out) => answer_with(out, answer)?,
+            None => return Ok(None),
+        }
         if let Some(takeover) = session.takeover() {
             return Ok(Some(takeover));
         }
@@ -213,11 +240,21 @@ fn converse(
 
 /// Runs `work` and sends keep-alive replies meanwhile. Much of the long work has no steps to count, and
 /// clients have to distinguish it from a stopped process.
-fn while_alive<T>(out: &Mutex<Stream>, alive: Duration, work: impl FnOnce() -> T) -> T {
+///
+/// Work that waits for the disk cannot be interrupted. So a failure of `check_disk` is sent in place of its answer, and `out` is taken.
+fn while_alive<T>(
+    out: &Mutex<Option<Stream>>,
+    alive: Duration,
+    check_disk: &(dyn Fn() -> Result<(), Failure> + Sync),
+    work: impl FnOnce() -> T,
+) -> T {
     thread::scope(|scope| {
         let (done, ended) = mpsc::channel::<()>();
         scope.spawn(move || {
             while ended.recv_timeout(alive) == Err(RecvTimeoutError::Timeout) {
+                if let Err(failure) = check_disk() {
+                    return give_up(out, failure);
+                }
                 send_interim(out, &Reply::Alive);
             }
         });
@@ -228,8 +265,17 @@ fn while_alive<T>(out: &Mutex<Stream>, alive: Duration, work: impl FnOnce() -> T
 }
 
 /// Sends an interim reply. A closed connection is noticed when the final response is written.
-fn send_interim(out: &Mutex<Stream>, reply: &Reply) {
-    let _ = write_message(&mut *lock(out), reply);
+fn send_interim(out: &Mutex<Option<Stream>>, reply: &Reply) {
+    if let Some(out) = lock(out).as_mut() {
+        let _ = write_message(out, reply);
+    }
+}
+
+/// Sends the last reply of a connection.
+fn give_up(out: &Mutex<Option<Stream>>, failure: Failure) {
+    if let Some(mut out) = lock(out).take() {
+        let _ = answer_with(&mut out, Err(failure));
+    }
 }
 
 /// Lowers the priority of the calling thread and its future threads, mainly in favour of the thread that
@@ -279,20 +325,67 @@ mod tests {
         assert!(matches!(heard, Some(Reply::Done(answer)) if answer.is_err()));
     }
 
+    /// The client of a [`Slow`] session that has sent a request.
+    struct Conversation {
+        client: Stream,
+        finish_work: mpsc::Sender<()>,
+        server: thread::JoinHandle<io::Result<Option<Takeover>>>,
+    }
+
+    impl Conversation {
+        fn begin(request: &Request, disk_wait: fn() -> Duration) -> Conversation {
+            let (mut client, mut served) = control_socket::pair();
+            let (finish_work, finished) = mpsc::channel();
+            let alive = Duration::from_millis(1);
+            let server =
+                thread::spawn(move || converse(&mut served, &mut Slow(finished), alive, disk_wait));
+
+            write_message(&mut client, request).unwrap();
+            Conversation { client, finish_work, server }
+        }
+
+        fn next_reply(&mut self) -> Reply {
+            read_message(&mut self.client).unwrap().unwrap()
+        }
+    }
+
     #[test]
     fn long_work_sends_keep_alives() {
-        let (mut client, mut served) = control_socket::pair();
-        let (sender, receiver) = mpsc::channel();
-        let alive = Duration::from_millis(1);
-        let node = thread::spawn(move || converse(&mut served, &mut Slow(receiver), alive));
-        write_message(&mut client, &Request::Status).unwrap();
-        let mut next = || read_message::<Reply>(&mut client).unwrap().unwrap();
-        assert!(matches!(next(), Reply::Alive));
-        sender.send(()).unwrap();
-        let end = std::iter::repeat_with(next).find(|reply| !matches!(reply, Reply::Alive));
-        assert!(matches!(end, Some(Reply::Done(answer)) if answer.is_ok()));
-        drop(client);
-        node.join().unwrap().unwrap();
+        let check = |request: Request, disk_wait| {
+            let mut conversation = Conversation::begin(&request, disk_wait);
+            assert!(matches!(conversation.next_reply(), Reply::Alive));
+
+            conversation.finish_work.send(()).unwrap();
+            let mut replies = std::iter::repeat_with(|| conversation.next_reply());
+            let end = replies.find(|reply| !matches!(reply, Reply::Alive));
+            assert!(matches!(end, Some(Reply::Done(answer)) if answer.is_ok()));
+
+            drop(conversation.client);
+            conversation.server.join().unwrap().unwrap();
+        };
+
+        check(Request::Status, || STATUS_DISK_TIMEOUT / 2);
+        check(Request::Pages, || DISK_TIMEOUT / 2);
+    }
+
+    #[test]
+    fn a_hung_disk_ends_a_request() {
+        let check = |request: Request, disk_wait| {
+            let mut conversation = Conversation::begin(&request, disk_wait);
+            let Reply::Done(answer) = conversation.next_reply() else { panic!("it keeps waiting") };
+            assert!(
+                answer.is_err_and(|failure| failure.message.contains("disk has not responded"))
+            );
+            conversation
+        };
+
+        check(Request::Problems, || STATUS_DISK_TIMEOUT);
+        check(Request::AsData(Box::new(Request::Status)), || STATUS_DISK_TIMEOUT);
+
+        // The client would take a late answer for that of its next request.
+        let mut conversation = check(Request::Pages, || DISK_TIMEOUT);
+        conversation.finish_work.send(()).unwrap();
+        assert!(!matches!(read_message::<Reply>(&mut conversation.client), Ok(Some(_))));
     }
 
     #[test]

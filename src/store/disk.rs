@@ -3,10 +3,13 @@
 //! [`RealDisk`] uses the operating system. [`FakeDisk`](super::fake::FakeDisk) loses unsynced data and
 //! crashes on request.
 
+pub(crate) mod pending;
+
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use self::pending::DISK_CALLS;
 use crate::{
     os::{file_system, permissions},
     util::sort::Order as _,
@@ -73,6 +76,7 @@ pub struct RealDisk;
 
 impl Disk for RealDisk {
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
+        let _call = DISK_CALLS.begin();
         let mut options = permissions::private_options();
         options.read(true);
         match access {
@@ -84,6 +88,7 @@ impl Disk for RealDisk {
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
+        let _call = DISK_CALLS.begin();
         permissions::create_private_dir(path)
     }
 
@@ -92,14 +97,17 @@ impl Disk for RealDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let _call = DISK_CALLS.begin();
         file_system::rename(from, to)
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
+        let _call = DISK_CALLS.begin();
         file_system::remove(path)
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
+        let _call = DISK_CALLS.begin();
         let names = fs::read_dir(path)?.map(|entry| Ok(entry?.file_name().into_string().ok()));
         let mut names: Vec<String> =
             names.filter_map(Result::transpose).collect::<io::Result<_>>()?;
@@ -109,10 +117,12 @@ impl Disk for RealDisk {
     }
 
     fn free(&self, path: &Path) -> io::Result<u64> {
+        let _call = DISK_CALLS.begin();
         file_system::free_bytes(path)
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
+        let _call = DISK_CALLS.begin();
         file_system::retry_while_busy(path, || path.try_exists())
     }
 
@@ -123,26 +133,32 @@ impl Disk for RealDisk {
 
 impl DiskFile for File {
     fn length(&self) -> io::Result<u64> {
+        let _call = DISK_CALLS.begin();
         Ok(self.metadata()?.len())
     }
 
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
+        let _call = DISK_CALLS.begin();
         file_system::read_at(self, buffer, offset)
     }
 
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        let _call = DISK_CALLS.begin();
         file_system::write_all_at(self, bytes, offset)
     }
 
     fn truncate(&self, length: u64) -> io::Result<()> {
+        let _call = DISK_CALLS.begin();
         self.set_len(length)
     }
 
     fn sync(&self) -> io::Result<()> {
+        let _call = DISK_CALLS.begin();
         file_system::sync_all(self)
     }
 
     fn begin_sync(&self) {
+        let _call = DISK_CALLS.begin();
         file_system::begin_sync(self);
     }
 }
@@ -153,5 +169,6 @@ impl DiskFile for File {
 /// # Errors
 /// The system's error, unless it says that syncing is not supported.
 pub fn sync_dir(path: &Path) -> io::Result<()> {
+    let _call = DISK_CALLS.begin();
     file_system::sync_dir(path)
 }

@@ -1,5 +1,7 @@
 //! Failures of the daemon and its files.
 
+use std::time::Duration;
+
 use crate::api::request::Failure;
 
 /// Why the daemon cannot handle a request.
@@ -9,6 +11,8 @@ pub(crate) enum DaemonError {
     NotRunning,
     /// The connection ended before the reply.
     ConnectionLost { cause: String },
+    /// A call to the disk has not returned for this long.
+    DiskHangs { waited: Duration },
     /// A file belongs to another user, and root has dropped its privileges.
     DeniedAsRoot,
     /// A file to reset is not lost.
@@ -21,7 +25,7 @@ impl From<DaemonError> for Failure {
         match error {
             DeniedAsRoot => Failure::refused(error),
             FileNotLost { .. } => Failure::not_found(error),
-            NotRunning | ConnectionLost { .. } => Failure::unreachable(error),
+            NotRunning | ConnectionLost { .. } | DiskHangs { .. } => Failure::unreachable(error),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{api::error::daemon::DaemonError, http::HandlerPanicked};
+use crate::{api::error::daemon::DaemonError, http::HandlerPanicked, time::lasted};
 
 impl Display for DaemonError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -13,6 +13,13 @@ impl Display for DaemonError {
                 f,
                 "the daemon stopped responding ({cause})\n\
                  The request may or may not have been executed. Check with `djdns status`"
+            ),
+            DiskHangs { waited } => write!(
+                f,
+                "the daemon's disk has not responded for {}\n\
+                 Until it does, this machine stores and signs nothing. A change that you requested may be made later\n\
+                 Check the disk or network share of the data directory, and look for errors in the system's log",
+                lasted(waited.as_secs())
             ),
             DeniedAsRoot => write!(
                 f,
