@@ -54,20 +54,21 @@ impl Governance {
         self.page.roster().iter().filter_map(|(participant, _)| self.speaker(participant))
     }
 
-    /// The seats that vote through a node that the newest seal does not name.
+    /// The seats that may have voted through a node that the newest seal does not name.
+    ///
+    /// That is every seat with an unsealed presence, also if it names the sealed node or none. It may have replaced a presence that
+    /// named another node, and a replaced presence leaves no trace.
     pub(crate) fn moved_seats(&self) -> Vec<MovedSeat> {
         let mut seats = Vec::new();
         for participant in self.presences.keys() {
-            let Some(speaker) = self.speaker(participant) else { continue };
-            let sealed_node = self.sealed_node(participant);
+            // A member's own key stands in for a missing node. It casts no votes.
+            let node = self.speaker(participant).map_or(*participant, |speaker| speaker.node);
 
-            if sealed_node != Some(speaker.node) {
-                seats.push(MovedSeat {
-                    power: self.page.roster().power(participant).map_or(0, u64::from),
-                    node: speaker.node.raw(),
-                    sealed_node: sealed_node.map(|node| node.raw()),
-                });
-            }
+            seats.push(MovedSeat {
+                power: self.page.roster().power(participant).map_or(0, u64::from),
+                node: node.raw(),
+                sealed_node: self.node_declared_lost(participant).map(|node| node.raw()),
+            });
         }
         seats
     }

@@ -2,13 +2,13 @@
 
 use crate::key::RawKey;
 
-/// A seat that votes through a node that the newest seal does not name.
+/// A seat that may have voted through a node that the newest seal does not name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct MovedSeat {
     pub power: u64,
     /// The node that votes for the seat now.
     pub node: RawKey,
-    /// The node that the newest seal names, if it names any.
+    /// The node that the newest seal names, if that is another node.
     pub sealed_node: Option<RawKey>,
 }
 
