@@ -191,6 +191,8 @@ pub struct Governance {
     apart: Apart,
     /// When this node stored the open operations whose base is old (S6).
     arrivals: OrdMap<Id, u64>,
+    /// When this node first had the newest seal (S6).
+    seal_arrival: Option<seal_date::SealArrival>,
 }
 
 impl Governance {

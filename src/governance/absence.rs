@@ -67,6 +67,7 @@ impl Governance {
         Governance {
             past,
             arrivals: OrdMap::new(),
+            seal_arrival: None,
             operations: OrdMap::new(),
             by_base: OrdSet::new(),
             slots: OrdMap::new(),

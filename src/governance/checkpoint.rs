@@ -75,6 +75,8 @@ impl Governance {
             seat_cache: _,
             // The node reads them from the log.
             arrivals: _,
+            // The node notes it when it opens the page.
+            seal_arrival: _,
             operations,
             by_base,
             slots,

@@ -18,15 +18,45 @@ pub(crate) enum AgeBy {
     Ballots,
 }
 
+/// The earliest reading of this node's clock at which it had a seal.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SealArrival {
+    seal: Id,
+    clock: u64,
+}
+
 impl Governance {
+    /// The earliest date of the next seal that the interval allows.
+    pub(super) fn earliest_date(&self) -> u64 {
+        self.page.head().time.saturating_add(self.page.parameters().seal_interval.into())
+    }
+
+    /// When the interval since the newest seal ends by this node's clock.
+    ///
+    /// A seal cannot be younger than its arrival, whatever date a fast clock gave it. The next seal still gets the
+    /// [earliest date](Governance::earliest_date), so it is no further ahead than the newest seal was.
+    pub(super) fn interval_end(&self) -> u64 {
+        let lead = self.page.head().time.saturating_sub(self.newest_seal_arrival());
+        self.earliest_date().saturating_sub(lead.min(SEAL_AHEAD.as_secs()))
+    }
+
+    /// `u64::MAX` if the arrival was not noted.
+    fn newest_seal_arrival(&self) -> u64 {
+        let arrival = self.seal_arrival.filter(|arrival| arrival.seal == self.page.seal());
+        arrival.map_or(u64::MAX, |arrival| arrival.clock)
+    }
+
     /// The operations and batches that a seal dated `clock` would expire, with the times of their bases.
     pub(super) fn expiring(&self, clock: u64) -> impl Iterator<Item = &(u64, Id)> {
         self.by_base.iter().take_while(move |(base, _)| history::has_expired(*base, clock))
     }
 
-    /// Notes when the open operations have arrived, as far as their base is older than a day at `clock`. `stored_at` is asked once
-    /// for each operation.
+    /// Notes when the newest seal has arrived, and the open operations as far as their base is older than a day at `clock`.
+    /// `stored_at` is asked once for each operation.
     pub(crate) fn note_arrivals(&mut self, clock: u64, stored_at: &dyn Fn(&Id) -> Option<u64>) {
+        let first_seen = self.newest_seal_arrival().min(clock);
+        self.seal_arrival = Some(SealArrival { seal: self.page.seal(), clock: first_seen });
+
         let is_old = |(base, _): &&(u64, Id)| clock.saturating_sub(*base) > BASE_AGE_MAX.as_secs();
 
         let mut arrivals = OrdMap::new();
@@ -76,7 +106,7 @@ impl Governance {
     pub(super) fn seal_date(&self, contents: &Contents, clock: u64, is_slow: bool) -> u64 {
         let newest = self.page.head().time;
         let interval = u64::from(self.page.parameters().seal_interval);
-        let earliest = newest + interval;
+        let earliest = self.earliest_date();
         if contents.is_empty() {
             return self.date_of_ending(earliest, clock).max(newest + 1);
         }

@@ -112,7 +112,11 @@ impl Governance {
         is_slow: bool,
     ) -> Result<SealProposal, Unready> {
         self.check_ready(clock)?;
-        self.propose_now(left_out, clock, is_slow)
+
+        // The interval ends before the earliest date if the newest seal is dated ahead. Voters judge the interval by the dates.
+        let is_measured = self.check_clock(clock).is_ok();
+        let date = if is_measured { clock.max(self.earliest_date()) } else { clock };
+        self.propose_now(left_out, date, is_slow)
     }
 
     /// [`Governance::propose_without`], whether `seal_interval` has passed or not.
@@ -149,8 +153,7 @@ impl Governance {
     /// # Errors
     /// [`Unready`].
     pub fn check_ready(&self, clock: u64) -> Result<(), Unready> {
-        let head = self.page.head();
-        let due = head.time.saturating_add(self.page.parameters().seal_interval.into());
+        let due = self.interval_end();
         if !self.has_something_to_seal(clock) {
             return Err(Unready::Nothing);
         }

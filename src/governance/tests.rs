@@ -5,12 +5,15 @@ use proptest::prelude::*;
 use super::{
     ballot::{Ballot, Batch},
     operation::*,
+    rounds::moved::MovedSeat,
+    sealing::Unready,
+    speakers::OLD_NODE_LOST,
     statement::Body,
     *,
 };
 use crate::{
     id::Kind,
-    key::SecretKey,
+    key::{RawKey, SecretKey},
     page::{
         genesis::{Parameters, RawGenesis},
         name::Name,
@@ -518,6 +521,77 @@ proptest! {
         }
     }
 }
+/// S2 accepts: a seat as moved while any presence of it is unsealed, because that may have replaced one with another node.
+#[test]
+fn a_seat_that_returns_has_still_moved() {
+    let (sealed, _) = sealing::sealed(&sealing::hosted(4, 4), 100);
+    let first = sealing::node().public().raw();
+    let second = key(50).public().raw();
+    let name_node = |page: &mut Governance, node: &[RawKey], is_lost: bool| {
+        let presence = sealing::presence(page, 0, |presence| {
+            presence.node = node.to_vec();
+            presence.beacons.extend(is_lost.then(|| OLD_NODE_LOST.to_owned()));
+        });
+        page.admit(&presence).unwrap();
+    };
+    assert_eq!(sealed.moved_seats(), []);
+
+    let mut moved = sealed;
+    name_node(&mut moved, &[second], true);
+    assert_eq!(
+        moved.moved_seats(),
+        [MovedSeat { power: 1, node: second, sealed_node: Some(first) }]
+    );
+
+    for (node, is_lost) in [(&[first][..], true), (&[first], false), (&[], false)] {
+        let mut returned = moved.clone();
+        name_node(&mut returned, node, is_lost);
+        assert_eq!(
+            returned.moved_seats(),
+            [MovedSeat { power: 1, node: first, sealed_node: None }]
+        );
+    }
+
+    // The same before the first seal, where the seat is left without a node.
+    let mut unsealed = page(4);
+    name_node(&mut unsealed, &[second], false);
+    name_node(&mut unsealed, &[], false);
+    assert_eq!(unsealed.moved_seats().len(), 1);
+}
+
+/// A page with a change to seal, whose newest seal is dated 5000 and has arrived at `clock`.
+fn with_seal_arrived_at(clock: u64) -> Governance {
+    let (mut page, _) = sealing::sealed(&sealing::hosted(5, 4), 5000);
+    page.note_arrivals(clock, &|_| None);
+
+    let change = set(&page, 0, 0, "brick", brick(&page), a(9));
+    sealing::pass(&mut page, &change, &[0, 1]);
+    page
+}
+
+/// S6 accepts: a seal one interval after the arrival of a seal that is dated ahead.
+/// S6 refuses: an earlier seal, and a date within the interval.
+#[test]
+fn a_fast_clock_does_not_delay_the_next_seal() {
+    let arrival = 5000 - 9 * 60;
+    let mut page = with_seal_arrived_at(arrival);
+    page.note_arrivals(arrival + 30, &|_| None);
+    assert_eq!(page.propose(arrival + 59).err(), Some(Unready::TooEarly(arrival + 60)));
+
+    let proposal = page.propose(arrival + 60).unwrap();
+    assert_eq!(proposal.seal.time, 5060);
+    assert!(!page.is_dated_ahead(&proposal.seal, arrival + 60));
+}
+
+/// S6 refuses: a seal that voters would find too far ahead, after this node's clock was corrected.
+#[test]
+fn an_arrival_shortens_the_wait_within_bounds() {
+    let due = 5060 - SEAL_AHEAD.as_secs();
+    assert_eq!(with_seal_arrived_at(0).propose(due - 1).err(), Some(Unready::TooEarly(due)));
+    assert_eq!(with_seal_arrived_at(5030).propose(5059).err(), Some(Unready::TooEarly(5060)));
+    assert!(with_seal_arrived_at(5030).propose(5060).is_ok());
+}
+
 mod certificates;
 mod edges;
 mod evidence;
