@@ -141,12 +141,17 @@ class Transcript:
 
 
 class Members:
-    """A sealed club whose machines are all on. `members["ann"]` is the machine that Ann uses now."""
+    """A sealed club whose machines are all on. `members["ann"]` is the machine that Ann uses now.
 
-    def __init__(self, names, released=(), transcript=None, old_program=RELEASED):
+    `environment` has further variables for the first machines.
+    """
+
+    def __init__(self, names, released=(), transcript=None, old_program=RELEASED, environment=()):
         self.transcript = transcript or Transcript()
         self.machines = {name: Machine(name, self.transcript, old_program if name in released else None) for name in names}
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=os.environ["LAB_SCRATCH"]))
+        for machine in self.machines.values():
+            machine.environment.update(environment)
         self.only(*names)
 
         self.id = lab.Club(CLUB, *self.machines.values()).id

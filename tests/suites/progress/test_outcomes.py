@@ -185,8 +185,12 @@ class LargePackets(lab.Test):
 
     def test_the_problem_ends_when_the_packets_pass(self):
         self.dan.execute("nft", "delete table inet narrow")
-        self.club.wait_until_final("large", "dan", seconds=2 * lab.PATIENCE)
-        self.club.wait_for(lambda: LAGGING not in self.dan.status(), "the problem's end", 10)
+
+        # Requests and calls pause for longer after each failure, and the problem is true until they have brought everything.
+        def has_caught_up():
+            return self.dan.is_final("large") and LAGGING not in self.dan.status()
+
+        self.club.wait_for(has_caught_up, "the seal and the problem's end", 2 * lab.PATIENCE)
 
     def test_the_metrics_are_well_again(self):
         self.assertEqual(warnings(self.dan, "freshness"), 0)
