@@ -63,12 +63,17 @@ fn a_vote_that_cannot_be_stored_is_not_sent() {
     let proposer = make_due(&mut network, &id, &clock, 7);
     let home = &network.members[proposer].home;
     let peer = network.members[1 - proposer].home.node.key();
+    let sent_votes = || home.node.round_request(&id, &peer).map_or(0, |sent| sent.votes.len());
 
-    home.disk.crash_at(0, 0);
+    // The journal stays readable, or the node would not even propose.
+    home.disk.set_space(Some(0));
     home.node.seal_due();
+    assert_eq!((sent_votes(), home.node.seal_wait(&id)), (0, None));
 
-    assert!(home.disk.has_crashed());
-    assert!(home.node.round_request(&id, &peer).is_none());
+    home.disk.set_space(None);
+    clock.fetch_add(61, Ordering::Relaxed);
+    home.node.seal_due();
+    assert_eq!(sent_votes(), 1);
 }
 
 /// Three nodes, of which the last is needed for a seal. While it is away, the others pass a change and prevote its seal.
