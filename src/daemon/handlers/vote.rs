@@ -97,26 +97,17 @@ fn prepare(
     covered.extend(companions.iter().map(|companion| companion.id));
     coverage.note_parts(page, voter, &covered);
 
-    let Coverage {
-        remainders,
-        cautions,
-        partial,
-        taken_back,
-        own_corrections,
-        replacements,
-        dropped,
-    } = coverage;
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
     Ok(Ok(Box::new(BallotDraft {
         targets,
         companions,
-        remainders,
-        cautions,
-        partial,
-        taken_back,
-        own_corrections,
-        replacements,
-        dropped,
+        remainders: coverage.remainders,
+        cautions: coverage.cautions,
+        partial: coverage.partial,
+        taken_back: coverage.taken_back,
+        own_corrections: coverage.own_corrections,
+        replacements: coverage.replacements,
+        dropped: coverage.dropped,
         draft,
     })))
 }

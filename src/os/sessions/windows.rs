@@ -50,7 +50,8 @@ fn start_times(processes: &[Process], session: u32) -> Vec<u64> {
 }
 
 fn session_numbers() -> io::Result<Vec<u32>> {
-    let (mut sessions, mut count) = (ptr::null_mut(), 0);
+    let mut sessions = ptr::null_mut();
+    let mut count = 0;
     // SAFETY: a null server is this machine, and 1 is the only version of the request.
     check(unsafe { WTSEnumerateSessionsW(ptr::null_mut(), 0, 1, &mut sessions, &mut count) })?;
     if sessions.is_null() {

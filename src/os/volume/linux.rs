@@ -70,7 +70,8 @@ pub(super) fn inner_path(dir: &Path) -> Option<PathBuf> {
 fn path_in_mount(table: &str, mount_id: &str, dir: &Path) -> Option<PathBuf> {
     let line = table.lines().find(|line| line.split(' ').next() == Some(mount_id))?;
     let mut paths = line.split(' ').skip(3).map(unescape);
-    let (source, mount_point) = (paths.next()?, paths.next()?);
+    let source = paths.next()?;
+    let mount_point = paths.next()?;
 
     Some(source.join(dir.strip_prefix(mount_point).ok()?))
 }

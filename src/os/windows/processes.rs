@@ -67,7 +67,8 @@ fn request_list() -> io::Result<Vec<u64>> {
 
     for _ in 0..TRIES {
         let mut list = vec![0_u64; needed as usize / 4];
-        let (out, size) = (list.as_mut_ptr().cast(), size_of_val(&list[..]) as u32);
+        let size = size_of_val(&list[..]) as u32;
+        let out = list.as_mut_ptr().cast();
         // SAFETY: the buffer has `size` bytes.
         let status =
             unsafe { NtQuerySystemInformation(SYSTEM_PROCESS_INFORMATION, out, size, &mut needed) };
