@@ -322,7 +322,7 @@ impl Story {
         self.model.expose();
         match self.act(member, &format!("vote ourclub {} {choice}", ids.join(" "))) {
             Ok(_) if choice == "--approve" => self.people[member].approved.extend_from_slice(ids),
-            Ok(_) => {}
+            Ok(_) => self.take_own_parts_back(member, ids),
             Err(said) if said.contains(PARTLY_APPROVED) => {
                 self.people[member].approved.extend_from_slice(ids);
             }
@@ -332,6 +332,18 @@ impl Story {
             }
         }
         true
+    }
+
+    /// A member who rejects a proposal, or withdraws her vote, may have proposed the same herself.
+    fn take_own_parts_back(&mut self, member: usize, ids: &[String]) {
+        for id in ids {
+            if !self.printed.contains_key(id) {
+                continue;
+            }
+            for name in self.parts_of(member, id).into_iter().flat_map(|printed| printed.names) {
+                self.model.withdraw(member, &name);
+            }
+        }
     }
 
     /// Approves so many percent of a member's inbox. Returns whether anything was there.
