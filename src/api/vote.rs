@@ -1,5 +1,7 @@
 //! Requests and responses of a vote. One request prepares the ballot, and a second request casts it.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -84,6 +86,9 @@ pub struct BallotDraft {
     /// The operations that the voter has dropped from her own batches among the targets.
     #[serde(default)]
     pub(crate) dropped: Vec<Id>,
+    /// The marks in the voter's present approvals, each with the covered operations that have it.
+    #[serde(default)]
+    pub(crate) marks: BTreeMap<String, Vec<Id>>,
     pub draft: Draft,
 }
 

@@ -18,7 +18,10 @@ use crate::{
     },
     control::calls,
     governance::{
-        ballot::Choice, corrections::REPLACED, owners::direct::Companion, statement::Statement,
+        ballot::Choice,
+        corrections::{REPLACED, marked},
+        owners::direct::Companion,
+        statement::Statement,
     },
     id::Id,
     key::{PublicKey, SecretKey},
@@ -48,6 +51,13 @@ struct Vote<'a> {
     reason: &'a str,
     /// Whether the user is asked before she approves a proposal that its author has taken back.
     asks: bool,
+}
+
+/// Restores a mark that a vote overwrites, by a further ballot (G5).
+struct Marking {
+    operations: Vec<Id>,
+    choice: Choice,
+    reason: String,
 }
 
 /// How [`Client::vote_and_describe`] treats its user.
@@ -157,8 +167,7 @@ impl Client {
             partial.extend(corrected);
         }
 
-        // An approval leaves the dropped operations out. Another vote on the whole batch overwrites their marks.
-        let dropped = if is_approval { &[] } else { &ballot.dropped[..] };
+        let markings = markings(vote, &ballot);
 
         let mut seen = HashSet::new();
         let mut targets = ballot.targets;
@@ -171,7 +180,7 @@ impl Client {
             let request =
                 TallyRequest { page: vote.page.to_owned(), targets: part.to_vec(), names };
             let report = match draft.take() {
-                Some(draft) => self.cast(vote, &covered, dropped, draft, &request)?,
+                Some(draft) => self.cast(vote, &covered, &markings, draft, &request)?,
                 None => self.call(calls::vote::tally(request))?,
             };
 
@@ -296,12 +305,12 @@ impl Client {
         Ok(())
     }
 
-    /// Signs and submits a ballot, and then marks the `dropped` operations as replaced again. If another command of the voter was faster, it signs again with a new draft.
+    /// Signs and submits a ballot, followed by the `markings`. If another command of the voter was faster, it signs again with a new draft.
     fn cast(
         &mut self,
         vote: &Vote<'_>,
         targets: &[Id],
-        dropped: &[Id],
+        markings: &[Marking],
         draft: Draft,
         report: &TallyRequest,
     ) -> Result<Box<TallyReport>> {
@@ -315,17 +324,17 @@ impl Client {
             };
 
             let mut ballots = signing::ballots(&draft, key, targets.to_vec(), choice, reason)?;
-            if let Some(last) = ballots.last().and_then(Statement::as_ballot)
-                && !dropped.is_empty()
-            {
-                draft.sequence = last.sequence.saturating_add(1);
-                ballots.extend(signing::ballots(
-                    &draft,
-                    key,
-                    dropped.to_vec(),
-                    Choice::Withdraw,
-                    REPLACED,
-                )?);
+            for Marking { operations, choice, reason } in markings {
+                if let Some(last) = ballots.last().and_then(Statement::as_ballot) {
+                    draft.sequence = last.sequence.saturating_add(1);
+                    ballots.extend(signing::ballots(
+                        &draft,
+                        key,
+                        operations.clone(),
+                        *choice,
+                        reason,
+                    )?);
+                }
             }
 
             let result = self.call(calls::vote::cast(signing::encode(&ballots), report.clone()))?;
@@ -352,6 +361,22 @@ impl Client {
         }
         covered
     }
+}
+
+/// The marks that have to outlast a vote.
+fn markings(vote: &Vote<'_>, ballot: &BallotDraft) -> Vec<Marking> {
+    // An approval leaves the dropped operations out. Another vote on the whole batch overwrites their marks.
+    if vote.choice != Choice::Approve {
+        let operations = ballot.dropped.clone();
+        return vec![Marking { operations, choice: Choice::Withdraw, reason: REPLACED.to_owned() }];
+    }
+
+    let mut markings = Vec::new();
+    for (marks, operations) in &ballot.marks {
+        let reason = marked(vote.reason, marks);
+        markings.push(Marking { operations: operations.clone(), choice: vote.choice, reason });
+    }
+    markings
 }
 
 /// The corrected batches of which an approval covers only the changes that they share with their corrections.

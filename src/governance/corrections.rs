@@ -3,7 +3,7 @@
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
 use super::{
-    ballot::{ADDS, Ballot, COAUTHORED, IMPORTED, split_addition},
+    ballot::{ADDS, Ballot, COAUTHORED, IMPORTED, split_addition, unmarked},
     petition::citation::Citation,
     *,
 };
@@ -43,8 +43,14 @@ pub(crate) fn added_types(reason: &str) -> Vec<RecordType> {
     split_addition(reason).map(|(_, types)| types).unwrap_or_default()
 }
 
+/// The marks of a co-author or of an addition, which a later approval of the same voter has to repeat.
+pub(crate) fn lasting_marks(reason: &str) -> Option<&str> {
+    let is_lasting = reason.ends_with(COAUTHORED) || !added_types(reason).is_empty();
+    is_lasting.then(|| &reason[unmarked(reason).len()..])
+}
+
 /// The mark is omitted if the reason would exceed its length limit.
-fn marked(own: &str, mark: &str) -> String {
+pub(crate) fn marked(own: &str, mark: &str) -> String {
     let fits = own.len() + mark.len() <= REASON_BYTES_MAX;
     if fits && Citation::read(own).is_none() { format!("{own}{mark}") } else { own.to_owned() }
 }

@@ -237,6 +237,32 @@ fn two_renames_of_one_name_share_no_removal() {
 }
 
 #[test]
+fn a_coauthor_who_votes_again_is_still_told() {
+    let mut club = Club::new(5, NAS, "--param min_voters=3");
+    let rename = club.run(RENAME);
+    let new_name = part(&mut club, &rename, "storage");
+    club.run("names rename nas.ourclub storage --as ben");
+
+    // The correction shares the removal with the first batch, because a new removal would lose the rejection.
+    club.run(&format!("vote ourclub {rename} --reject --as dan"));
+    club.run("set storage.ourclub 192.0.2.22 --as ann");
+    assert_eq!(club.approve_all("host", "ben"), 1);
+
+    for voter in ["cleo", "eve"] {
+        club.run(&format!("vote ourclub {new_name} --as {voter}"));
+    }
+    club.seal();
+    assert_eq!(club.zone(), format!("{NAS}storage A 192.0.2.20\n"));
+    assert_eq!(club.inbox("host", "ben").1.len(), 1);
+
+    club.run("retry --as ben");
+    for voter in ["cleo", "eve"] {
+        club.approve_all("host", voter);
+    }
+    assert_eq!(club.zone(), "storage A 192.0.2.20\n");
+}
+
+#[test]
 fn a_vote_on_one_half_warns_and_the_author_is_told() {
     let mut club = Club::new(3, NAS, "");
     let rename = club.run(RENAME);
@@ -338,6 +364,18 @@ fn an_addition_stays_one_if_it_loses_twice() {
     club.run(&format!("retry {again} --as ann"));
     club.approve_all("host", "ben");
     assert_eq!(club.zone(), "www A 192.0.2.1\nwww A 192.0.2.9\nwww TXT \"hello\"\n");
+}
+
+#[test]
+fn an_addition_stays_one_if_its_author_votes() {
+    let mut club = Club::new(3, "", "");
+    let addition = club.run("add www.ourclub 192.0.2.1 --as ann");
+    club.run(&format!("vote ourclub {addition} --as ann"));
+    let_cleo_win(&mut club, "add www.ourclub 192.0.2.9");
+
+    club.run("retry --as ann");
+    club.approve_all("host", "ben");
+    assert_eq!(club.zone(), "www A 192.0.2.1\nwww A 192.0.2.9\n");
 }
 
 #[test]

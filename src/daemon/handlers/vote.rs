@@ -96,6 +96,7 @@ fn prepare(
     let mut covered = targets.clone();
     covered.extend(companions.iter().map(|companion| companion.id));
     coverage.note_parts(page, voter, &covered);
+    coverage.note_marks(page, voter, &covered);
 
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
     Ok(Ok(Box::new(BallotDraft {
@@ -108,6 +109,7 @@ fn prepare(
         own_corrections: coverage.own_corrections,
         replacements: coverage.replacements,
         dropped: coverage.dropped,
+        marks: coverage.marks,
         draft,
     })))
 }

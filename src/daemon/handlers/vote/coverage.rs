@@ -10,6 +10,8 @@ use crate::{
     governance::{
         Governance, Proposal,
         agenda::{self, AgendaItem},
+        ballot::Choice,
+        corrections::lasting_marks,
         operation::Change,
         owners::recorded_name,
         statement::Statement,
@@ -32,6 +34,7 @@ pub(super) struct Coverage {
     pub own_corrections: Vec<(Id, Id)>,
     pub replacements: Vec<Replacement>,
     pub dropped: Vec<Id>,
+    pub marks: BTreeMap<String, Vec<Id>>,
 }
 
 impl Coverage {
@@ -117,6 +120,23 @@ impl Coverage {
             }
         }
     }
+
+    /// Notes the marks that an approval would overwrite. Without her mark, a co-author is not told of a failure.
+    pub fn note_marks(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
+        let mut operations = BTreeSet::new();
+        for target in covered {
+            match self.remainders.iter().find(|(id, _)| id == target) {
+                Some((_, remainder)) => operations.extend(remainder.iter().copied()),
+                None => operations.extend(page.operations_behind(target)),
+            }
+        }
+
+        for id in operations {
+            if let Some(marks) = approval_reason(page, &id, voter).and_then(lasting_marks) {
+                self.marks.entry(marks.to_owned()).or_default().push(id);
+            }
+        }
+    }
 }
 
 /// The operations that the earlier targets of a vote cover, each with its target and whether that is a batch of several.
@@ -146,6 +166,13 @@ impl Approved {
         }
         None
     }
+}
+
+/// The reason with which a voter approves an open operation, with its marks.
+fn approval_reason<'p>(page: &'p Governance, operation: &Id, voter: RawKey) -> Option<&'p str> {
+    let (_, cast) = page.proposal(operation)?.cast().find(|(key, _)| key.raw() == voter)?;
+    let ballot = cast.ballot.as_ballot()?;
+    (cast.choice == Choice::Approve).then_some(ballot.reason.as_str())
 }
 
 /// The operations that its author has dropped from a batch that she has kept, and the other open operations of that batch.
