@@ -351,6 +351,9 @@ fn a_retry_merges_a_first_record_only_after_add() {
     check(&[set], &[2]);
     check(&[add, set], &[2]);
     check(&[set, add], &[1, 2]);
+    check(&[add, "set www.ourclub 192.0.2.1"], &[1]);
+    check(&[add, "add www.ourclub 192.0.2.3", "set www.ourclub 192.0.2.3"], &[3]);
+    check(&[add, "add www.ourclub 192.0.2.3", "delete www.ourclub 192.0.2.3"], &[1, 9]);
 }
 
 #[test]

@@ -3,26 +3,39 @@
 use crate::{
     api::error::note::{ActionNote, Approval},
     client::{Client, Result},
-    governance::corrections::{addition_reason, coauthor_reason},
+    governance::{
+        ballot::unmarked,
+        corrections::{addition_reason, coauthor_reason},
+    },
     id::Id,
     key::SecretKey,
     page::record::RecordType,
 };
 
 /// Approves an open operation as its co-author, with the reason `approval`, and says that it was proposed already.
+///
+/// With `has_stale_mark`, her earlier approval marks other types than `added_types`, and is cast again.
 pub(super) fn approve(
     client: &mut Client,
     page: &str,
     key: &SecretKey,
     approval: Option<&str>,
     added_types: &[RecordType],
+    has_stale_mark: bool,
     id: Id,
 ) -> Result<()> {
     let operation = client.proposal(page, id)?;
     let is_approved = operation.is_approved_by(key.public());
     let approval = match approval {
         None => Approval::NotCast,
-        Some("") if is_approved && operation.author == key.public() => Approval::Earlier,
+        Some("") if is_approved && operation.author == key.public() => {
+            if has_stale_mark {
+                let own = operation.votes.iter().find(|vote| vote.voter == key.public());
+                let reason = own.map_or("", |vote| unmarked(&vote.reason));
+                client.approve(page, &[id], &addition_reason(reason, added_types), key)?;
+            }
+            Approval::Earlier
+        }
         Some(reason) => {
             let marked = coauthor_reason(&addition_reason(reason, added_types));
             client.approve(page, &[id], &marked, key)?;

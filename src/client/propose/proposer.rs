@@ -139,7 +139,7 @@ impl Proposer {
             let equal = client.call(calls::open_already(&self.page, vec![fingerprint(&change)]))?;
             if let [Some(id)] = equal.operations[..] {
                 let approval = self.approval.as_deref();
-                open_already::approve(client, &self.page, &self.key, approval, &[], id)?;
+                open_already::approve(client, &self.page, &self.key, approval, &[], false, id)?;
                 return client.proposal(&self.page, id);
             }
         }

@@ -127,6 +127,7 @@ mod tests {
             replaces: Vec::new(),
             kept: None,
             added_types: Vec::new(),
+            has_stale_mark: false,
         }
     }
 

@@ -329,9 +329,17 @@ impl Proposing<'_> {
         let approval = self.plan.options.approval();
 
         match (self.form, work.open.first(), &approval) {
-            (Form::Single, Some((_, id)), _) => {
+            (Form::Single, Some((step, id)), _) => {
                 let added = work.added_types();
-                open_already::approve(client, page, self.key, approval.as_deref(), added, *id)
+                open_already::approve(
+                    client,
+                    page,
+                    self.key,
+                    approval.as_deref(),
+                    added,
+                    step.has_stale_mark,
+                    *id,
+                )
             }
             (Form::Batch, _, Some(reason)) if !targets.is_empty() => {
                 client.approve(page, targets, &coauthor_reason(reason), self.key)

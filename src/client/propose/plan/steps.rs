@@ -60,6 +60,8 @@ pub(super) struct Step {
     pub kept: Option<Id>,
     /// The types whose first records the step adds, and does not set.
     pub added_types: Vec<RecordType>,
+    /// Whether her open operations mark a type as added that is no longer in `added_types`.
+    pub has_stale_mark: bool,
 }
 
 impl Step {
@@ -69,7 +71,15 @@ impl Step {
         replaces.retain(|id| Some(*id) != kept);
 
         let change = Differing { owner: owner.clone(), before: draft.ratified, after };
-        Step { change, parent: draft.version, group: None, replaces, kept, added_types: Vec::new() }
+        Step {
+            change,
+            parent: draft.version,
+            group: None,
+            replaces,
+            kept,
+            added_types: Vec::new(),
+            has_stale_mark: false,
+        }
     }
 
     pub fn changes_records(&self) -> bool {
@@ -89,10 +99,15 @@ pub(super) fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>]) -> Re
 
         let after = result(&plan.page.name, &edit.owner, &draft, &edit.edit)?;
         let settled = settled_failures(edit, &draft, &after);
-        let added_types = added_types(plan, &draft, &after);
+        let added_types = added_types(plan, edit, &draft, &after);
+        let has_stale_mark = draft.added_types.iter().any(|rtype| !added_types.contains(rtype));
 
-        let mut step =
-            Step { group: edit.group, added_types, ..Step::new(&edit.owner, draft, after) };
+        let mut step = Step {
+            group: edit.group,
+            added_types,
+            has_stale_mark,
+            ..Step::new(&edit.owner, draft, after)
+        };
         step.replaces.extend(settled);
         if step.changes_records() || !step.replaces.is_empty() {
             steps.push(step);
@@ -102,7 +117,12 @@ pub(super) fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>]) -> Re
 }
 
 /// The types that the served entry lacks, and whose records in `after` all come from additions.
-fn added_types(plan: &Plan, draft: &EntryDraft, after: &Sets) -> Vec<RecordType> {
+fn added_types(
+    plan: &Plan,
+    edit: &NameEdit<'_>,
+    draft: &EntryDraft,
+    after: &Sets,
+) -> Vec<RecordType> {
     let mut types = Vec::new();
     for set in after {
         // A retry cannot put such a record beside the winner's record.
@@ -116,7 +136,8 @@ fn added_types(plan: &Plan, draft: &EntryDraft, after: &Sets) -> Vec<RecordType>
             None => adds,
             Some(pending) => {
                 let has_new = set.rdata.iter().any(|record| !pending.rdata.contains(record));
-                draft.added_types.contains(&set.rtype) && (adds || !has_new)
+                draft.added_types.contains(&set.rtype)
+                    && (adds || !has_new && !brings_type(edit, draft, set.rtype))
             }
         };
         if is_added {
@@ -124,6 +145,12 @@ fn added_types(plan: &Plan, draft: &EntryDraft, after: &Sets) -> Vec<RecordType>
         }
     }
     types
+}
+
+/// Whether an edit by itself gives the served entry records of a type, as a `set` of the records that she has added does.
+fn brings_type(edit: &NameEdit<'_>, draft: &EntryDraft, rtype: RecordType) -> bool {
+    let mut sets = draft.ratified.clone();
+    (edit.edit)(&mut sets).is_ok() && set_of(&sets, rtype).is_some()
 }
 
 /// The author's failed operations that an edit makes pointless. All other failures are still reported to her.
