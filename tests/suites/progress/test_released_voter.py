@@ -1,4 +1,5 @@
 """Ben votes with the released version, on what Ann corrects, withdraws and retries with the program under test (G5).
+He also runs the program under test against his released daemon.
 
 Needs DJDNS_RELEASED=PROGRAM.
 """
@@ -9,6 +10,7 @@ import unittest
 import lab
 from laptops import CLUB
 from members import RELEASED, Members
+from nodes import DJDNS
 
 
 @unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
@@ -28,8 +30,8 @@ class ReleasedVoter(lab.Test):
         self.club.propose("ann", "ben", label)
         self.club.wait_until_final(label)
 
-    def offered_batches(self):
-        return [batch["id"] for page in self.ben.report("inbox")["pages"] for batch in page.get("batches", [])]
+    def offered_batches(self, voter="ben"):
+        return [batch["id"] for page in self.club[voter].report("inbox")["pages"] for batch in page.get("batches", [])]
 
     def is_served(self, label):
         return self.ben.execute("djdns", "resolve", f"{label}.{CLUB}", check=False).returncode == 0
@@ -56,6 +58,30 @@ class ReleasedVoter(lab.Test):
             self.assertEqual(self.offered_batches(), [])
             self.ben.attempt("vote", CLUB, batch)
             self.assertFalse(self.is_served(label))
+
+    def test_a_new_command_withdraws_a_correction_at_an_old_daemon(self):
+        zone = "lamp A 192.0.2.30\nfan A 192.0.2.31\n"
+        batch = json.loads(self.ben.must("propose", CLUB, "apply", "-", "--json", input=zone))["batches"][0]
+        self.ben.must("set", f"fan.{CLUB}", "192.0.2.99")
+        self.club.wait_for(lambda: self.offered_batches("ann") not in ([], [batch]), "the correction at ann's")
+
+        self.ben.execute(DJDNS, "vote", CLUB, batch, "--withdraw")
+        self.club.propose("ben", "ann", "after-withdrawal")
+        self.club.wait_until_final("after-withdrawal")
+        self.assertEqual(self.offered_batches("ann"), [])
+
+    def test_a_new_command_keeps_the_exit_code_of_an_old_daemon(self):
+        # The file removes no name, so that the rest of the corrected batch can stand alone.
+        served = self.ann.must("page", "export", CLUB)
+        zone = f"{served}\nclock A 192.0.2.40\nbell A 192.0.2.41\n"
+        batch = json.loads(self.ann.must("propose", CLUB, "apply", "-", "--json", input=zone))["batches"][0]
+        self.ann.must("set", f"bell.{CLUB}", "192.0.2.99")
+        self.wait_for_ben("after-correction")
+
+        approval = self.ben.execute(DJDNS, "vote", CLUB, batch, check=False)
+        self.club.wait_until_final("clock")
+        self.ann.must("delete", f"bell.{CLUB}")
+        self.assertEqual(approval.returncode, 0, approval.stderr)
 
     def test_a_retried_addition_keeps_the_other_record(self):
         name = f"mail.{CLUB}"
