@@ -6,7 +6,6 @@ use super::{
     ballot::{Ballot, Batch},
     operation::*,
     rounds::moved::MovedSeat,
-    sealing::Unready,
     speakers::OLD_NODE_LOST,
     statement::Body,
     *,
@@ -573,6 +572,8 @@ fn with_seal_arrived_at(clock: u64) -> Governance {
 /// S6 refuses: an earlier seal, and a date within the interval.
 #[test]
 fn a_fast_clock_does_not_delay_the_next_seal() {
+    use super::sealing::Unready;
+
     let arrival = 5000 - 9 * 60;
     let mut page = with_seal_arrived_at(arrival);
     page.note_arrivals(arrival + 30, &|_| None);
@@ -586,6 +587,8 @@ fn a_fast_clock_does_not_delay_the_next_seal() {
 /// S6 refuses: a seal that voters would find too far ahead, after this node's clock was corrected.
 #[test]
 fn an_arrival_shortens_the_wait_within_bounds() {
+    use super::sealing::Unready;
+
     let due = 5060 - SEAL_AHEAD.as_secs();
     assert_eq!(with_seal_arrived_at(0).propose(due - 1).err(), Some(Unready::TooEarly(due)));
     assert_eq!(with_seal_arrived_at(5030).propose(5059).err(), Some(Unready::TooEarly(5060)));
