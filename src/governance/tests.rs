@@ -602,6 +602,7 @@ mod false_snapshots;
 mod heights;
 mod histories;
 mod invariants;
+mod journal;
 mod judging;
 mod lineage;
 mod memory;

@@ -199,7 +199,6 @@ fn a_restarted_node_contradicts_no_earlier_vote() {
 #[test]
 fn a_dropped_own_vote_completes_an_old_quorum() {
     let mut town = Town::new(&[1; 4]);
-    let prevote = |round, seal| Vote { round, step: Step::Prevote, seal };
     let round = ROUNDS_KEPT + 1;
     let proposer = town.electorate.proposer(round).unwrap();
     let me = (0..4).find(|n| node(*n) != proposer).unwrap();
@@ -314,4 +313,155 @@ fn nodes_reach_a_single_node_that_is_ahead() {
     town.start(&[0, 1, 2]);
     town.settle(&[0, 1, 2]);
     assert_eq!((town.done.len(), town.decided.len()), (3, 1));
+}
+
+/// Node 0 of four, whose peers a test plays.
+struct Voter {
+    rounds: Rounds,
+    electorate: Electorate,
+}
+
+impl Voter {
+    /// A node that takes part from this state on. One node proposes in all rounds, and every seal is fresh.
+    fn new(proposer: u8, memory: Memory) -> Voter {
+        let turns = vec![(1, Some(node(proposer)))];
+        let electorate = Electorate { turns, ..electorate(&[1; 4]) };
+
+        let mut rounds = Rounds::restore(node(0), memory);
+        rounds.judge(seal(1), Judgement::Fresh);
+        rounds.judge(seal(2), Judgement::Fresh);
+        rounds.start(0);
+        Voter { rounds, electorate }
+    }
+
+    fn receive_proposal(&mut self, valid_round: Option<u32>, seal: Id) {
+        let proposed = Proposed { round: self.rounds.round(), valid_round, seal };
+        assert!(self.rounds.proposal(node(1), proposed, &self.electorate));
+    }
+
+    fn receive_votes(&mut self, voters: &[u8], vote: Vote) {
+        for voter in voters {
+            assert!(self.rounds.vote(node(*voter), vote));
+        }
+    }
+
+    fn step(&mut self, now: u64) -> Vec<Action> {
+        self.rounds.step(now, &self.electorate)
+    }
+}
+
+fn prevote(round: u32, seal: Option<Id>) -> Vote {
+    Vote { round, step: Step::Prevote, seal }
+}
+
+fn precommit(round: u32, seal: Option<Id>) -> Vote {
+    Vote { round, step: Step::Precommit, seal }
+}
+
+/// S4 accepts: the seal of the lock, and another seal with a shown quorum of a later round.
+/// S5 refuses: any other seal.
+#[test]
+fn only_a_later_shown_quorum_ends_a_lock() {
+    let (locked, other) = (seal(1), seal(2));
+    let actions = |proposed: Id, cited: Option<u32>, prevoters: &[u8]| {
+        let mut voter = Voter::new(1, Memory { round: 3, locked: Some((1, locked)), valid: None });
+        voter.receive_votes(prevoters, prevote(cited.unwrap_or_default(), Some(proposed)));
+        voter.receive_proposal(cited, proposed);
+        voter.step(0)
+    };
+    let prevotes = |seal| [Action::Vote(prevote(3, seal))];
+
+    assert_eq!(actions(locked, None, &[]), prevotes(Some(locked)));
+    assert_eq!(actions(other, None, &[]), prevotes(None));
+    assert_eq!(actions(other, Some(0), &[1, 2, 3]), prevotes(None));
+    assert_eq!(actions(other, Some(2), &[1, 2]), []);
+    assert_eq!(actions(other, Some(2), &[1, 2, 3]), prevotes(Some(other)));
+}
+
+/// S3 accepts: a precommit, and with it a lock, by a quorum of prevotes.
+/// S3 refuses: both by one prevote less.
+#[test]
+fn a_quorum_of_prevotes_locks() {
+    let mut voter = Voter::new(1, Memory::default());
+    voter.receive_proposal(None, seal(1));
+    voter.receive_votes(&[1], prevote(0, Some(seal(1))));
+    voter.receive_votes(&[2], prevote(0, None));
+    assert_eq!(voter.step(0), [Action::Vote(prevote(0, Some(seal(1))))]);
+
+    voter.receive_votes(&[3], prevote(0, Some(seal(1))));
+    assert_eq!(voter.step(0), [Action::Vote(precommit(0, Some(seal(1))))]);
+    assert_eq!(voter.rounds.memory().locked, Some((0, seal(1))));
+}
+
+/// S3 refuses: a precommit for a seal whose quorum is from an earlier round.
+#[test]
+fn split_prevotes_end_in_a_precommit_for_no_seal() {
+    let mut voter = Voter::new(1, Memory { round: 1, locked: None, valid: Some((0, seal(1))) });
+    voter.receive_proposal(Some(0), seal(1));
+    voter.receive_votes(&[1], prevote(1, Some(seal(1))));
+    voter.receive_votes(&[2], prevote(1, None));
+    voter.step(0);
+
+    assert_eq!(voter.step(60_000), [Action::Vote(precommit(1, None))]);
+}
+
+/// S5 refuses: a second prevote in a round that the node enters again.
+#[test]
+fn a_node_that_has_rested_prevotes_only_once() {
+    let mut voter = Voter::new(1, Memory::default());
+    assert_eq!(voter.step(60_000), [Action::Vote(prevote(0, None))]);
+
+    voter.rounds.rest();
+    voter.receive_proposal(None, seal(1));
+    assert_eq!(voter.step(60_000), []);
+    assert!(voter.rounds.is_open());
+}
+
+/// S3 accepts: a quorum of prevotes that is completed after its round, because another node may be locked by it.
+#[test]
+fn a_proposer_repeats_the_seal_of_a_late_quorum() {
+    let mut voter = Voter::new(0, Memory { round: 1, ..Memory::default() });
+    voter.receive_votes(&[1, 2, 3], prevote(0, Some(seal(1))));
+
+    let again = Proposed { round: 1, valid_round: Some(0), seal: seal(1) };
+    assert_eq!(voter.step(0).first(), Some(&Action::Propose(again)));
+}
+
+/// S3 refuses: a new seal from a proposer that knows of a quorum.
+#[test]
+fn a_proposer_with_a_valid_seal_makes_no_new_one() {
+    for valid in [None, Some((0, seal(1)))] {
+        let voter = Voter::new(0, Memory { round: 1, locked: None, valid });
+        assert_eq!(voter.rounds.is_to_propose(&voter.electorate), valid.is_none());
+    }
+}
+
+/// S3 accepts: a quorum of precommits that is completed after its round.
+#[test]
+fn late_precommits_decide_a_seal() {
+    let mut voter = Voter::new(1, Memory { round: 2, ..Memory::default() });
+    voter.receive_votes(&[1, 2, 3], precommit(0, Some(seal(1))));
+
+    assert_eq!(voter.step(0), [Action::Decide { round: 0, seal: seal(1) }]);
+}
+
+/// S3 accepts: the round of nodes with T - q + 1, from any distance.
+#[test]
+fn a_node_follows_enough_nodes_to_their_round() {
+    let mut voter = Voter::new(1, Memory::default());
+    for (peer, round) in [(1, 0), (2, 9)] {
+        voter.receive_votes(&[peer], prevote(9, Some(seal(1))));
+        voter.step(0);
+        assert_eq!(voter.rounds.round(), round);
+    }
+}
+
+/// S5: a precommit that a peer has shown binds the node as if it had never forgotten it.
+#[test]
+fn a_recalled_precommit_locks() {
+    let mut voter = Voter::new(1, Memory { round: 1, ..Memory::default() });
+    voter.rounds.recall(precommit(0, Some(seal(1))));
+    voter.receive_proposal(None, seal(2));
+
+    assert_eq!(voter.step(0), [Action::Vote(prevote(1, None))]);
 }

@@ -76,6 +76,24 @@ fn a_vote_that_cannot_be_stored_is_not_sent() {
     assert_eq!(sent_votes(), 1);
 }
 
+/// S5: a power cut takes back no vote that was sent.
+#[test]
+fn a_sent_vote_outlasts_a_power_cut() {
+    let (mut network, id, clock) = sealing_pair();
+    let proposer = make_due(&mut network, &id, &clock, 7);
+    let home = &network.members[proposer].home;
+    let peer = network.members[1 - proposer].home.node.key();
+
+    home.node.seal_due();
+    let sent = home.node.round_request(&id, &peer).unwrap().votes;
+    assert_eq!(sent.len(), 1);
+
+    let disk = home.disk.reboot(Survival { bytes: Bytes::Lost, names: Names::Lost });
+    let restarted = Home::on(disk, home.number, &clock);
+    restarted.node.seal_progress(&id);
+    assert_eq!(restarted.node.round_request(&id, &peer).unwrap().votes, sent);
+}
+
 /// Three nodes, of which the last is needed for a seal. While it is away, the others pass a change and prevote its seal.
 /// Also returns the page and the change.
 fn prevoted_while_one_is_away() -> (TestNetwork, Id, Id, Arc<AtomicU64>) {
