@@ -3,7 +3,7 @@
 //! Each test runs a few seeds, and `DJDNS_FULL=1` twenty times as many. The seeds run in the program, so that the large
 //! scenarios can use an optimised program, which `DJDNS_TEST_PROGRAM` names.
 
-use std::process::Command;
+use std::{collections::BTreeMap, process::Command};
 
 use djdns::{
     simulation::{
@@ -24,6 +24,9 @@ struct Outcome {
     taken_over: u64,
     lied: u64,
     again: String,
+    /// At how many heights a life has reached each rare state.
+    #[serde(default)]
+    reached: BTreeMap<String, u64>,
     #[serde(flatten)]
     other_fields: serde_json::Value,
 }
@@ -288,14 +291,31 @@ fn the_same_seed_gives_the_same_run() {
     assert_eq!(outcomes("lossy", 2), outcomes("lossy", 2));
 }
 
-/// S2, S5: no mishap of honest members stops a page that still has a quorum. Each club size has one seed.
+/// Lives test a rule only if they reach the state for which it exists. Any change of the program changes what a seed draws, so more
+/// seeds get a chance before a required state counts as never reached.
+fn check_lives(seeds: u64, is_required: fn(&str) -> bool) {
+    let mut reached: BTreeMap<String, u64> = BTreeMap::new();
+    for seeds in [seeds, 5 * seeds] {
+        for (state, heights) in check("life", seeds).into_iter().flat_map(|life| life.reached) {
+            *reached.entry(state).or_default() += heights;
+        }
+
+        reached.retain(|state, _| is_required(state));
+        if reached.values().min() > Some(&0) {
+            return;
+        }
+    }
+    panic!("a rare state is never reached: {reached:?}");
+}
+
+/// S2, S5: no mishap of honest members stops a page that still has a quorum. Two states are too rare for so few lives.
 #[test]
 fn a_club_goes_on_after_any_mishap() {
-    check("life", 5);
+    check_lives(7, |state| !["late_commit", "lock_ended"].contains(&state));
 }
 
 #[test]
 #[ignore = "needs an optimised program: tests/run heavy"]
 fn many_clubs_go_on_after_any_mishap() {
-    check("life", 100);
+    check_lives(100, |_| true);
 }

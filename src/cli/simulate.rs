@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::{
     context::Context,
     input, output,
-    table::{Table, text},
+    table::{Table, number, text},
 };
 use crate::{
     client::{ClientError, Result, input::Limit, session::environment},
@@ -15,7 +15,7 @@ use crate::{
     simulation::{
         self, Crowd,
         laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
-        life,
+        life::{self, LifeOutcome, Reached},
         scale::{NODES_MAX, NODES_MIN},
         scenario::{EMBEDDED, Scenario},
     },
@@ -36,7 +36,7 @@ mod measure;
 /// to disk or sent over the network.
 ///
 /// In the scenario `life`, the seed draws the events too: a club's machines crash, or are lost, restored or copied.
-/// Then machines with a quorum stay connected, and have to make a new change final.
+/// Then machines with a quorum stay connected, and have to make a new change final. The run counts the rare states that it reaches.
 ///
 /// `--nodes` runs only the sync engines, of up to 20,000 nodes. It measures how fast a change reaches all
 /// of them, what that costs each node, and what attackers with many keys achieve.
@@ -96,32 +96,71 @@ impl Simulate {
             return laptops::run(&self.laptops, self.seed, self.seeds, context);
         }
         match &self.scenario {
-            Some(name) if !self.list => self.simulate(context, name),
-            _ => list(context),
+            Some(name) if name == life::NAME => self.simulate_lives(context),
+            Some(name) => self.simulate(context, name),
+            None => list(context),
         }
     }
 
+    fn seeds(&self) -> impl Iterator<Item = u64> {
+        (self.seed..).take(usize::try_from(self.seeds).unwrap_or(usize::MAX))
+    }
+
     fn simulate(&self, context: &mut Context, name: &str) -> Result<()> {
-        let scenario = (name != life::NAME).then(|| read(name)).transpose()?;
-        let (mut crowd, mut outcomes, mut failed) = (Crowd::default(), Vec::new(), None);
-        for seed in (self.seed..).take(usize::try_from(self.seeds).unwrap_or(usize::MAX)) {
-            let outcome = match &scenario {
-                Some(scenario) => simulation::run(name, scenario, seed, &mut crowd),
-                None => life::run(seed),
-            };
+        let scenario = read(name)?;
+
+        let mut crowd = Crowd::default();
+        let mut outcomes = Vec::new();
+        for seed in self.seeds() {
+            let outcome = simulation::run(name, &scenario, seed, &mut crowd);
             if !context.json {
                 output::print(&line(&outcome))?;
             }
-            if let Some(failure) = &outcome.failure {
-                failed.get_or_insert(format!("{failure}. To repeat it: {}", outcome.again));
-            }
             outcomes.push(outcome);
         }
+
         if context.json {
             output::print_json(&outcomes)?;
         }
-        failed.map_or(Ok(()), |failure| Err(ClientError::refused(failure)))
+        outcomes.iter().try_for_each(check_outcome)
     }
+
+    fn simulate_lives(&self, context: &mut Context) -> Result<()> {
+        let mut lives = Vec::new();
+        for seed in self.seeds() {
+            let life = life::run(seed);
+            if !context.json {
+                output::print(&line(&life.outcome))?;
+            }
+            lives.push(life);
+        }
+
+        if context.json {
+            output::print_json(&lives)?;
+        } else if !lives.is_empty() {
+            output::print(&format!("\n{}", reached_table(&lives).render(context.style)))?;
+        }
+        lives.iter().try_for_each(|life| check_outcome(&life.outcome))
+    }
+}
+
+fn check_outcome(outcome: &simulation::Outcome) -> Result<()> {
+    let Some(failure) = &outcome.failure else { return Ok(()) };
+    Err(ClientError::refused(format!("{failure}. To repeat it: {}", outcome.again)))
+}
+
+/// At how many heights these lives have reached each rare state.
+fn reached_table(lives: &[LifeOutcome]) -> Table {
+    let mut sums = Reached::new();
+    for (state, heights) in lives.iter().flat_map(|life| &life.reached) {
+        *sums.entry(state).or_default() += heights;
+    }
+
+    let mut table = Table::new(["rare state", "heights"]);
+    for (state, heights) in sums {
+        table.row([text(state), number(heights)]);
+    }
+    table
 }
 
 fn read(name: &str) -> Result<Scenario> {

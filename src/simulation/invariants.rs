@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::member::Member;
+use super::member::{Member, invariant_steps_keep_the_rules};
 use crate::{
     dns::{Transport, View, respond},
     governance::{Governance, seal::SealRecord, statement::Statement},
@@ -29,6 +29,7 @@ pub type Seals = BTreeMap<(Id, u64), (Id, String)>;
 pub fn invariants(member: &mut Member, id: &Id, seals: &mut Seals) -> Result<(), String> {
     let Some(node) = member.node.clone() else { return Ok(()) };
     let Some(page) = node.page(id) else { return Ok(()) };
+    invariant_steps_keep_the_rules(member)?;
     invariant_height_never_goes_back(member, &page)?;
     invariant_one_seal_at_each_height(member, &page, seals)?;
     invariant_power_adds_up(&page)?;

@@ -7,14 +7,25 @@
 mod disks;
 mod events;
 mod judge;
+mod late_votes;
 mod members;
 mod mishaps;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use serde::Serialize;
 
 use super::{
     Crowd, Outcome, World,
     actions::kept,
+    member::{
+        invariant_steps_keep_the_rules,
+        watch::{open_height, states::RareState},
+    },
     scenario::{NodePlan, PagePlan, Scenario, Weather},
 };
 use crate::{
@@ -38,6 +49,19 @@ const NAMES: [&str; 8] = ["ann", "ben", "cleo", "dan", "eve", "finn", "gus", "ha
 const FOUNDERS_MIN: usize = 3;
 /// How long the first seal may take (choice: the page's interval, and some rounds).
 const FOUNDING_TIME: Duration = Duration::from_secs(180);
+/// The time in which machines that have just started connect and sync (choice).
+const CONNECT_TIME: Duration = Duration::from_secs(4);
+
+/// At how many heights a run has reached each rare state, by the state's name.
+pub(crate) type Reached = BTreeMap<&'static str, u64>;
+
+/// The result of a life.
+#[derive(Serialize)]
+pub(crate) struct LifeOutcome {
+    #[serde(flatten)]
+    pub outcome: Outcome,
+    pub reached: Reached,
+}
 
 /// Why a run has failed, as [`Outcome::failure`] reports it.
 type Failure = String;
@@ -66,17 +90,26 @@ struct Life<'s> {
     people: Vec<Person>,
     /// What has happened, for the report of a failure.
     story: Vec<String>,
+    /// The rare states that no watch sees, each with the seal below its height.
+    reached: BTreeSet<(RareState, Id)>,
 }
 
 /// Runs the life that a seed draws.
-pub(crate) fn run(seed: u64) -> Outcome {
+pub(crate) fn run(seed: u64) -> LifeOutcome {
     let founders = FOUNDERS_MIN + (seed % (NAMES.len() - FOUNDERS_MIN) as u64) as usize;
     let scenario = empty_world(&NAMES[..founders]);
     let world = World::new(&scenario, seed, Crowd::default());
 
-    let mut life = Life { world, seed, page: Id::ZERO, people: Vec::new(), story: Vec::new() };
+    let mut life = Life {
+        world,
+        seed,
+        page: Id::ZERO,
+        people: Vec::new(),
+        story: Vec::new(),
+        reached: BTreeSet::new(),
+    };
     let result = life.live(founders).map_err(|failure| life.report(&failure));
-    life.world.outcome(NAME, seed, result)
+    LifeOutcome { outcome: life.world.outcome(NAME, seed, result), reached: life.count_reached() }
 }
 
 /// A scenario with the club's page, and neither machines nor events.
@@ -119,6 +152,20 @@ impl Life<'_> {
             self.episode()?;
         }
         self.check_progress()
+    }
+
+    fn count_reached(&self) -> Reached {
+        let mut reached = self.reached.clone();
+        for member in &self.world.members {
+            reached.extend(member.watch.borrow().reached());
+        }
+
+        let mut counts = Reached::new();
+        for state in RareState::ALL {
+            let heights = reached.iter().filter(|(other, _)| *other == state);
+            counts.insert(state.name(), heights.count() as u64);
+        }
+        counts
     }
 
     /// Founds the club, and waits for the seal that names each founder's machine.
@@ -229,6 +276,18 @@ impl Life<'_> {
         Ok(())
     }
 
+    /// Switches on the machines of these people, and switches off all other machines.
+    fn switch_on_only(&mut self, people: &[usize]) -> Result<(), Failure> {
+        for machine in 0..self.world.members.len() {
+            if people.iter().any(|person| self.people[*person].machine == machine) {
+                self.switch_on(machine)?;
+            } else {
+                self.switch_off(machine);
+            }
+        }
+        Ok(())
+    }
+
     /// Stops a machine as its daemon would. That also ends the faults of its disk.
     fn switch_off(&mut self, machine: usize) {
         if let Some(node) = self.world.members[machine].node.clone() {
@@ -245,6 +304,7 @@ impl Life<'_> {
     ) -> Result<bool, Failure> {
         let end = self.world.now() + millis(time);
         while self.world.next_event(end)? {
+            self.world.members.iter().try_for_each(invariant_steps_keep_the_rules)?;
             if is_done(self) {
                 return Ok(true);
             }
@@ -268,13 +328,11 @@ impl Life<'_> {
         Ok(())
     }
 
+    /// The newest vote of each person's machine at its open height.
     fn newest_votes(&self) -> Vec<Option<Vote>> {
-        let mut votes = Vec::new();
-        for node in self.world.members.iter().filter_map(|member| member.node.as_ref()) {
-            let state = node.state();
-            let height = state.open_height(&self.page);
-            votes.push(height.and_then(OpenHeight::own_vote));
-        }
-        votes
+        let newest_vote = |person: usize| {
+            open_height(&*self.node_of(person)?, &self.page, &OpenHeight::own_vote).flatten()
+        };
+        (0..self.people.len()).map(newest_vote).collect()
     }
 }

@@ -1,6 +1,11 @@
 //! A simulated node: a real node on an in-memory disk, with its sync engine.
 
+mod exchange;
+pub mod late;
+pub mod watch;
+
 use std::{
+    cell::RefCell,
     collections::{BTreeMap, BTreeSet},
     net::{Ipv4Addr, SocketAddr},
     path::Path,
@@ -11,10 +16,8 @@ use std::{
     time::Duration,
 };
 
-use super::{
-    byzantine::{Deception, LyingReplica},
-    people::BEGIN,
-};
+use self::{late::LateMessages, watch::VoteWatch};
+use super::{byzantine::Deception, people::BEGIN};
 use crate::{
     api::problem::{ProblemKind, StorageProblem},
     beacon::Beacon,
@@ -25,7 +28,7 @@ use crate::{
         Notice,
         fake::{Bytes, FakeDisk, Names, Survival},
     },
-    sync::{Book, Input, Moment, Output, Replica, SyncEngine, answer},
+    sync::{AskId, Book, Replica, SyncEngine},
     util::mutex::lock,
 };
 
@@ -60,6 +63,10 @@ pub struct Member {
     pub highest: BTreeMap<Id, u64>,
     /// Time of the pending wake-up.
     pub waking: Option<u64>,
+    pub late: LateMessages,
+    pub watch: RefCell<VoteWatch>,
+    /// The peer of each unanswered request about the rounds.
+    asked_for_rounds: BTreeMap<AskId, PublicKey>,
     /// Changed pages that were not processed yet.
     changed: Arc<Mutex<BTreeSet<Id>>>,
     clock: Clock,
@@ -105,6 +112,9 @@ impl Member {
             acknowledged: BTreeMap::new(),
             highest: BTreeMap::new(),
             waking: None,
+            late: LateMessages::default(),
+            watch: RefCell::new(VoteWatch::new(key)),
+            asked_for_rounds: BTreeMap::new(),
             changed: Arc::default(),
             clock: Clock { ticks: ticks.clone(), skew: Arc::new(AtomicI64::new(skew)) },
             seed,
@@ -176,6 +186,8 @@ impl Member {
         node.on_change(Box::new(move |page| {
             lock(&changed).insert(*page);
         }));
+        self.watch.get_mut().note_start(&node, &self.disk);
+        self.asked_for_rounds.clear();
         self.node = Some(node);
         let book = std::mem::replace(&mut self.book, Book::new(self.key, self.seed));
         let chance = self.seed ^ (u64::from(self.life) << 40);
@@ -222,23 +234,6 @@ impl Member {
         Beacon::sign(&key, &[self.address], BEGIN + renewed + BEACON_LIFE.as_secs()).ok()
     }
 
-    /// Passes input to the sync engine.
-    pub fn handle(&mut self, ticks: u64, input: Input) -> Vec<Output> {
-        let Some(node) = &self.node else { return Vec::new() };
-        let lying = LyingReplica { node: &**node, deception: &self.deception, to: None };
-        let ledger: &dyn Replica = if self.is_honest { &**node } else { &lying };
-        let unix = node.now();
-        self.machine.handle(Moment { unix, ticks }, input, ledger)
-    }
-
-    /// Answers a request of another node.
-    pub fn answer(&self, from: &Member, request: &[u8]) -> Option<Vec<u8>> {
-        let node = self.node.as_ref()?;
-        let lying = LyingReplica { node: &**node, deception: &self.deception, to: Some(&from.key) };
-        let ledger: &dyn Replica = if self.is_honest { &**node } else { &lying };
-        answer(&from.key, from.address, request, ledger, &self.machine.handed())
-    }
-
     /// Returns the pages that have changed since the last call.
     pub fn take_changed(&self) -> BTreeSet<Id> {
         std::mem::take(&mut *lock(&self.changed))
@@ -250,6 +245,15 @@ fn first_random(name: &str, seed: u64) -> [u8; 32] {
     // The key does not depend on the seed, so that beacons in pages stay valid.
     let _ = seed;
     *Id::hash(&[b"djdns/world/node/", name.as_bytes()]).as_bytes()
+}
+
+/// Each step of an honest node keeps the rules of the rounds.
+///
+/// # Errors
+/// The first rule that it has broken.
+pub fn invariant_steps_keep_the_rules(member: &Member) -> Result<(), String> {
+    let watch = member.watch.borrow();
+    watch.violation().map_or(Ok(()), |violation| Err(format!("{} {violation}", member.name)))
 }
 
 /// No crash and no peer damages a log. A repair would hide that from the other invariants.

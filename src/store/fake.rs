@@ -135,6 +135,18 @@ impl FakeDisk {
         self.state().file(path).expect("the file exists").live.clone()
     }
 
+    /// The content of a file after a crash that loses all unsynced bytes and names. `None` if the file would be lost.
+    pub(crate) fn durable_bytes(&self, path: &Path) -> Option<Vec<u8>> {
+        let mut state = self.state();
+        let mut node = 0;
+        for part in path.components() {
+            if let Component::Normal(name) = part {
+                node = *state.dir(node).ok()?.synced.get(&*name.to_string_lossy())?;
+            }
+        }
+        Some(state.file_node(node).ok()?.synced.clone())
+    }
+
     /// Replaces the content of a file without the store's knowledge. It counts as synced.
     ///
     /// # Panics
@@ -215,6 +227,10 @@ impl Node {
 
 impl FileNode {
     fn survive(&self, bytes: Bytes) -> Vec<u8> {
+        if self.live == self.synced {
+            return self.live.clone();
+        }
+
         let same = self.live.iter().zip(&self.synced).take_while(|(a, b)| a == b).count();
         let mut found = self.live.clone();
         match bytes {

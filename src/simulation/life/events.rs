@@ -2,20 +2,17 @@
 
 use std::{net::Ipv4Addr, sync::atomic::Ordering, time::Duration};
 
-use super::{FOUNDERS_MIN, Failure, Life, NAMES};
+use super::{CONNECT_TIME, FOUNDERS_MIN, Failure, Life, NAMES};
 use crate::{
     governance::{
         ballot::Choice,
         operation::{self, NewParticipant, RosterChange},
     },
-    node::visit,
     simulation::people,
     time::millis,
 };
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-/// The time in which machines that have just started connect and sync (choice).
-const CONNECT_TIME: Duration = Duration::from_secs(4);
 /// How long a meeting waits for the next vote on a seal (choice: longer than the timers of the first rounds).
 const STEP_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -29,10 +26,10 @@ impl Life<'_> {
         self.pause(pause);
 
         for meeting in 0..self.world.chance.between(1, 4) {
-            if self.happens(12) {
-                self.carry_stick()?;
-            } else {
-                self.meet(meeting == 0)?;
+            match self.pick(8) {
+                0 => self.carry_stick()?,
+                1 => self.meet_with_late_votes()?,
+                _ => self.meet(meeting == 0)?,
             }
             if self.happens(45) {
                 self.mishap()?;
@@ -112,16 +109,19 @@ impl Life<'_> {
                 self.remove(author)
             }
             2 if self.faulty_seats() == 0 => self.lend(author, friend),
-            _ => {
-                // Few names, so that proposals compete.
-                let name = format!("name{}", self.pick(3));
-                let address = Ipv4Addr::new(192, 0, 2, self.pick(250) as u8);
-                if self.set(author, &name, address)? {
-                    self.tell(format!("{} proposes {name}", self.people[author].name));
-                }
-                Ok(())
-            }
+            _ => self.propose_name(author),
         }
+    }
+
+    pub(super) fn propose_name(&mut self, author: usize) -> Result<(), Failure> {
+        // Few names, so that proposals compete.
+        let name = format!("name{}", self.pick(3));
+        let address = Ipv4Addr::new(192, 0, 2, self.pick(250) as u8);
+
+        if self.set(author, &name, address)? {
+            self.tell(format!("{} proposes {name}", self.people[author].name));
+        }
+        Ok(())
     }
 
     /// Proposes a newcomer, whose machine gets the page from her sponsor.
@@ -186,12 +186,12 @@ impl Life<'_> {
         for person in route {
             let machine = self.people[person].machine;
             self.switch_on(machine)?;
-            let Some(node) = self.node_of(person) else { continue };
 
             // A machine that refuses the file, or cannot write it, leaves the stick as it is.
-            let is_read = stick.as_ref().is_none_or(|file| visit::import(&node, file).is_ok());
+            let is_read =
+                stick.as_ref().is_none_or(|file| self.world.members[machine].import(file));
             self.use_machine(person)?;
-            if is_read && let Ok((file, _)) = visit::export(&node, self.page, 1) {
+            if is_read && let Some(file) = self.world.members[machine].export(self.page) {
                 stick = Some(file);
             }
 

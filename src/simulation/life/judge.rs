@@ -18,6 +18,8 @@ const DEADLINE: Duration = Duration::from_secs(3600);
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);
 /// The time in which the machines finish their last seals and syncs (choice: two intervals between seals, and retries).
 const SETTLE_TIME: Duration = Duration::from_secs(150);
+/// How long the lines may be down during a seal (choice: longer than the pause between two requests).
+const OUTAGE_TIME: Duration = Duration::from_secs(5);
 
 const NAME: &str = "last";
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 1);
@@ -26,6 +28,8 @@ impl Life<'_> {
     pub(super) fn check_progress(&mut self) -> Result<(), Failure> {
         let quorum = self.gather_quorum()?;
 
+        let mut has_outage = self.happens(30);
+
         let end = self.world.now() + millis(DEADLINE);
         while !quorum.iter().all(|person| self.is_final_for(*person)) {
             if self.world.now() >= end {
@@ -33,7 +37,12 @@ impl Life<'_> {
                     "a quorum is connected, but a new change is not final after an hour".into()
                 );
             }
-            self.run_for(LOOK_INTERVAL)?;
+
+            let before = self.newest_votes();
+            if self.run_until(LOOK_INTERVAL, &|life| has_outage && life.newest_votes() != before)? {
+                self.cut_lines()?;
+                has_outage = false;
+            }
 
             for person in &quorum {
                 self.follow_advice(*person)?;
@@ -49,6 +58,17 @@ impl Life<'_> {
         self.world.judge()
     }
 
+    /// Loses all messages for a moment. The connections stay, so only repeated requests can make up for that.
+    fn cut_lines(&mut self) -> Result<(), Failure> {
+        self.tell("the lines are down for a moment".to_owned());
+        let machines = self.world.members.len();
+
+        self.world.connectivity.group = (0..machines).collect();
+        self.run_for(OUTAGE_TIME)?;
+        self.world.connectivity.group = vec![0; machines];
+        Ok(())
+    }
+
     /// Switches on the machines of a quorum, often of the smallest quorum, and switches off all other machines.
     fn gather_quorum(&mut self) -> Result<Vec<usize>, Failure> {
         let mut absent: Vec<usize> = Vec::new();
@@ -61,13 +81,7 @@ impl Life<'_> {
         }
         self.tell(format!("{} stay connected", self.names(&quorum)));
 
-        for machine in 0..self.world.members.len() {
-            if quorum.iter().any(|person| self.people[*person].machine == machine) {
-                self.switch_on(machine)?;
-            } else {
-                self.switch_off(machine);
-            }
-        }
+        self.switch_on_only(&quorum)?;
         Ok(quorum)
     }
 

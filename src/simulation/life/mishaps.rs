@@ -21,7 +21,10 @@ impl Life<'_> {
             Some(person) if self.happens(85) => *person,
             _ => self.pick(self.people.len()),
         };
+        self.mishap_of(person)
+    }
 
+    pub(super) fn mishap_of(&mut self, person: usize) -> Result<(), Failure> {
         self.clear_faults();
         match self.pick(10) {
             0 => self.crash(person),
@@ -83,6 +86,7 @@ impl Life<'_> {
 
         let new = self.add_machine(name);
         self.world.members[new].disk = disk;
+        self.world.members[new].watch.get_mut().note_other_disk(None);
         self.people[person].machine = new;
 
         // Her friends may be off while she names the new node.
@@ -104,7 +108,8 @@ impl Life<'_> {
         let disk = disks::restored(&self.people[person].backup, key, true)?;
 
         self.tell(format!("{} restores her backup with --same-node", self.people[person].name));
-        self.change_disk(person, disk).map(drop)
+        let now = people::BEGIN + self.world.now() / 1000;
+        self.change_disk(person, disk, Some(now)).map(drop)
     }
 
     /// Puts an older data directory back, in a way that the node cannot notice.
@@ -112,7 +117,7 @@ impl Life<'_> {
         let disk = self.people[person].backup.reboot(crate::simulation::actions::kept());
 
         self.tell(format!("the machine of {} is rolled back", self.people[person].name));
-        self.change_disk(person, disk).map(drop)
+        self.change_disk(person, disk, None).map(drop)
     }
 
     fn copy_directory(&mut self, person: usize) -> Result<(), Failure> {
@@ -121,7 +126,7 @@ impl Life<'_> {
         let copy = disks::copied(&self.world.members[machine].disk)?;
 
         self.tell(format!("{} works with a copy of her data directory", self.people[person].name));
-        self.people[person].twin = Some(self.change_disk(person, copy)?);
+        self.people[person].twin = Some(self.change_disk(person, copy, None)?);
         Ok(())
     }
 
@@ -129,13 +134,18 @@ impl Life<'_> {
         let Some(twin) = self.people[person].twin.take() else { return Ok(()) };
 
         self.tell(format!("{} works with her other data directory", self.people[person].name));
-        let other = self.change_disk(person, twin)?;
+        let other = self.change_disk(person, twin, None)?;
         self.people[person].twin = Some(other).filter(|_| self.happens(50));
         Ok(())
     }
 
-    /// Starts a person's node from another disk, and returns the previous disk.
-    fn change_disk(&mut self, person: usize, disk: FakeDisk) -> Result<FakeDisk, Failure> {
+    /// Starts a person's node from another disk, and returns the previous disk. `restored_at`: the time of a restore.
+    fn change_disk(
+        &mut self,
+        person: usize,
+        disk: FakeDisk,
+        restored_at: Option<u64>,
+    ) -> Result<FakeDisk, Failure> {
         let machine = self.people[person].machine;
         self.note_faulty(person);
         self.switch_off(machine);
@@ -143,6 +153,8 @@ impl Life<'_> {
         let member = &mut self.world.members[machine];
         member.acknowledged.clear();
         member.highest.clear();
+        member.late.release_all();
+        member.watch.get_mut().note_other_disk(restored_at);
         let previous = std::mem::replace(&mut member.disk, disk);
 
         self.switch_on(machine)?;

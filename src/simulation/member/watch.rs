@@ -1,0 +1,267 @@
+//! Checks each step that an honest node takes in the rounds (S3 to S5).
+//!
+//! A fork needs several coincidences, so a run that waits for a fork misses most broken rules. The watch sees the signed
+//! messages that reach the node, that it holds and that leave it, and the journal that a power cut would leave. The module
+//! `record` has the rules for one height.
+
+mod record;
+pub mod states;
+mod votes;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use self::{
+    record::{HeightRecord, Observation, Violation},
+    states::RareState,
+};
+use crate::{
+    governance::{
+        Governance,
+        height::{OpenHeight, carried::Revision},
+        rounds::{messages::RoundMessages, place::PageHeight},
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    node::Node,
+    store::{atomic_file::HEAD_BYTES, fake::FakeDisk},
+    sync::Replica,
+};
+
+/// How messages have reached a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Source {
+    Request,
+    Response(PublicKey),
+    File,
+}
+
+/// What a node has to hear before its first vote (S5).
+enum Awaited {
+    Nothing,
+    /// The response of any peer, or a file.
+    OnePeer,
+    /// Responses of nodes that hold a quorum together with it, or a seal that is dated after its restore.
+    Quorum {
+        restored_at: u64,
+    },
+}
+
+/// The watch on one node, over all of its starts.
+pub struct VoteWatch {
+    me: PublicKey,
+    /// By the seal below the height, as are the responders.
+    heights: BTreeMap<Id, HeightRecord>,
+    responders: BTreeMap<Id, BTreeSet<RawKey>>,
+    /// The open height of each page at the last look.
+    revisions: BTreeMap<Id, Revision>,
+    awaited: Awaited,
+    /// A restored or copied directory stores its responses, so a later start may need none.
+    has_other_disk: bool,
+    violation: Option<Violation>,
+}
+
+impl VoteWatch {
+    pub fn new(me: PublicKey) -> VoteWatch {
+        VoteWatch {
+            me,
+            heights: BTreeMap::new(),
+            responders: BTreeMap::new(),
+            revisions: BTreeMap::new(),
+            awaited: Awaited::Nothing,
+            has_other_disk: false,
+            violation: None,
+        }
+    }
+
+    /// The first rule that the node has broken.
+    pub fn violation(&self) -> Option<&str> {
+        self.violation.as_deref()
+    }
+
+    /// The rare states that the node has reached, each with the seal below its height.
+    pub fn reached(&self) -> impl Iterator<Item = (RareState, Id)> {
+        let heights = self.heights.iter();
+        heights.flat_map(|(below, record)| record.reached.iter().map(|state| (*state, *below)))
+    }
+
+    /// Notes that the node will start from another disk. `restored_at`: the time of `djdns restore --same-node`.
+    pub fn note_other_disk(&mut self, restored_at: Option<u64>) {
+        self.heights.values_mut().for_each(HeightRecord::forget);
+        self.responders.clear();
+        self.has_other_disk = true;
+        self.awaited =
+            restored_at.map_or(Awaited::Nothing, |restored_at| Awaited::Quorum { restored_at });
+    }
+
+    pub fn note_start(&mut self, node: &Node, disk: &FakeDisk) {
+        self.revisions.clear();
+        self.heights.values_mut().for_each(HeightRecord::note_restart);
+        if !self.has_other_disk {
+            self.awaited = Awaited::OnePeer;
+        }
+
+        for page in Replica::pages(node) {
+            if let Some(journal) = durable_journal(node, disk, &page) {
+                self.record(&journal.place).note_journal(&journal);
+            }
+        }
+    }
+
+    /// Call this before the node acts on messages.
+    pub fn note_arrival(&mut self, messages: &RoundMessages, source: Source) {
+        self.record(&messages.place).note_arrival(messages);
+
+        if let Source::Response(peer) = source {
+            self.responders.entry(messages.place.previous).or_default().insert(peer.raw());
+        }
+        if source != Source::Request {
+            self.note_meeting();
+        }
+    }
+
+    /// Notes that a peer has responded, or that a file stands in for one (S10).
+    pub fn note_meeting(&mut self) {
+        if matches!(self.awaited, Awaited::OnePeer) {
+            self.awaited = Awaited::Nothing;
+        }
+    }
+
+    /// Checks what the node has done since the last look. `taken`: the messages on which it has just acted.
+    pub fn look(&mut self, node: &Node, taken: Option<(&RoundMessages, Source)>) {
+        let is_file = taken.is_some_and(|(_, source)| source == Source::File);
+        if let Some((messages, _)) = taken
+            && is_open_at(node, &messages.place)
+        {
+            self.record(&messages.place).note_shown(messages);
+        }
+
+        let pages: Vec<Id> = node.state().pages.keys().copied().collect();
+        for page in pages {
+            self.end_wait_if_reminded(node, &page);
+
+            let Some(revision) = open_height(node, &page, &OpenHeight::revision).flatten() else {
+                continue;
+            };
+            if self.revisions.insert(page, revision) != Some(revision) {
+                let result = self.check_step(node, &page, is_file);
+                self.note_result(result);
+            }
+        }
+    }
+
+    fn check_step(&mut self, node: &Node, id: &Id, is_file: bool) -> Result<(), Violation> {
+        let Some(height) = open_height(node, id, &OpenHeight::clone) else { return Ok(()) };
+        let Some(page) = node.page(id).filter(|page| height.is_above(page)) else { return Ok(()) };
+
+        let messages = height.all_messages();
+        let can_replay = |seal: &Id| {
+            let value = messages.values.iter().find(|value| value.seal.id() == *seal);
+            let is_here = |listed: &Id| Replica::stored(node, id, listed).is_some();
+            value.is_some_and(|value| value.contents.ids().all(is_here))
+        };
+        let observation = Observation {
+            page: &page,
+            electorate: height.electorate(),
+            messages: &messages,
+            can_replay: &can_replay,
+            // A file is read in several passes, so the node may have acted on a part of it.
+            owes_progress: !is_file,
+            is_active: height.is_open() && height.own_power() > 0 && node.seal_wait(id).is_none(),
+            lacks_timer: height.has_quorum_online() && height.exchange().wake_at == u64::MAX,
+        };
+
+        let at_height = |what: &str| format!("{what}, at height {}", messages.place.height);
+        let has_voted = self.record(&messages.place).check_step(&observation);
+        if has_voted.map_err(|what| at_height(&what))? && !matches!(self.awaited, Awaited::Nothing)
+        {
+            return Err(at_height("votes before enough peers have shown its earlier votes"));
+        }
+        Ok(())
+    }
+
+    fn end_wait_if_reminded(&mut self, node: &Node, id: &Id) {
+        let Awaited::Quorum { restored_at } = self.awaited else { return };
+        let Some(page) = node.page(id) else { return };
+
+        if page.page().head().time > restored_at || self.has_responses_of_quorum(&page) {
+            self.awaited = Awaited::Nothing;
+        }
+    }
+
+    fn has_responses_of_quorum(&self, page: &Governance) -> bool {
+        let electorate = page.electorate();
+        let me = self.me.raw();
+
+        let responders = self.responders.get(&page.page().seal()).into_iter().flatten();
+        let powers = responders.chain([&me]).filter_map(|node| electorate.power.get(node));
+        powers.sum::<u64>() >= electorate.quorum
+    }
+
+    /// Checks messages that leave the node, after a look.
+    pub fn check_sent(&mut self, node: &Node, disk: &FakeDisk, messages: &RoundMessages) {
+        let place = messages.place;
+        if !self.record(&place).has_unsent(messages) || !is_open_at(node, &place) {
+            return;
+        }
+
+        let journal = durable_journal(node, disk, &place.page);
+        let journal = journal.unwrap_or_else(|| RoundMessages::new(place));
+        let result = self.record(&place).check_journal(&journal);
+        self.note_result(result.map_err(|what| format!("{what}, at height {}", place.height)));
+    }
+
+    /// S9: a response has the votes and the wanted seals that the requester lacks. A restored node relies on that (S5).
+    pub fn check_response(
+        &mut self,
+        node: &Node,
+        request: &RoundMessages,
+        response: &RoundMessages,
+    ) {
+        let held = open_height(node, &request.place.page, &OpenHeight::all_messages);
+        let Some(held) = held.filter(|held| held.place == request.place) else { return };
+        let height = held.place.height;
+
+        let known: Vec<u64> = request.marks().collect();
+        let mut left_out = held.votes.iter().filter(|vote| !response.votes.contains(vote));
+        let may_be_full = held.votes.len() > VOTES_CHECKED_MAX;
+        if !may_be_full && left_out.any(|vote| !known.contains(&vote.mark())) {
+            self.note_result(Err(format!("leaves a vote out of a response, at height {height}")));
+        }
+
+        let has_wanted = held.values.iter().any(|value| request.wanted.contains(&value.seal.id()));
+        if has_wanted && response.values.is_empty() {
+            self.note_result(Err(format!("does not send a wanted seal, at height {height}")));
+        }
+    }
+
+    fn record(&mut self, place: &PageHeight) -> &mut HeightRecord {
+        let me = self.me.raw();
+        self.heights.entry(place.previous).or_insert_with(|| HeightRecord::new(me))
+    }
+
+    fn note_result(&mut self, result: Result<(), Violation>) {
+        if let Err(violation) = result {
+            self.violation.get_or_insert(violation);
+        }
+    }
+}
+
+/// So many votes fit into any response (choice).
+const VOTES_CHECKED_MAX: usize = 200;
+
+/// Reads from the open height of a page, without opening it.
+pub fn open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) -> T) -> Option<T> {
+    node.state().open_height(page).map(read)
+}
+
+fn is_open_at(node: &Node, place: &PageHeight) -> bool {
+    let previous = open_height(node, &place.page, &|height| height.exchange().previous);
+    previous == Some(place.previous)
+}
+
+/// The messages that the node would find in the journal of its open height after a power cut.
+fn durable_journal(node: &Node, disk: &FakeDisk, page: &Id) -> Option<RoundMessages> {
+    let file = disk.durable_bytes(&node.store.open_height_path(page, &node.key().raw()))?;
+    let height = OpenHeight::restore(&node.page(page)?, &node.key(), file.get(HEAD_BYTES..)?);
+    Some(height.ok()??.all_messages())
+}
