@@ -192,7 +192,14 @@ pub struct Governance {
     /// When this node stored the open operations whose base is old (S6).
     arrivals: OrdMap<Id, u64>,
     /// When this node first had the newest seal (S6).
-    seal_arrival: Option<seal_date::SealArrival>,
+    seal_arrival: Option<SealArrival>,
+}
+
+/// The earliest reading of this node's clock at which it had a seal.
+#[derive(Clone, Copy, Debug)]
+struct SealArrival {
+    seal: Id,
+    clock: u64,
 }
 
 impl Governance {

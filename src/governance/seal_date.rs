@@ -18,13 +18,6 @@ pub(crate) enum AgeBy {
     Ballots,
 }
 
-/// The earliest reading of this node's clock at which it had a seal.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct SealArrival {
-    seal: Id,
-    clock: u64,
-}
-
 impl Governance {
     /// The earliest date of the next seal that the interval allows.
     pub(super) fn earliest_date(&self) -> u64 {

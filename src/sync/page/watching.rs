@@ -27,7 +27,7 @@ impl Page {
         let parts = bytes + self.catch_up.received_statements() as u64;
         let arrivals = Arrivals { height, parts, admitted: self.admitted };
 
-        // Anybody can claim changes, so that counts only while no node with a seat can be asked.
+        // Any peer can claim changes, so that counts only while no node with a seat can be asked.
         let has_seat = |peer: &PublicKey| manager.named.has_seat(&self.context.id, peer);
         let (shown, claimed) = if self.context.peers.keys().any(has_seat) {
             self.claim_watch.clear();
