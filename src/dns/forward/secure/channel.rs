@@ -11,7 +11,10 @@ use std::{
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::sleep;
 
-use super::{Connector, Trouble, UNCONNECTED, connection::Connection};
+use super::{
+    Connector, Trouble, UNCONNECTED,
+    connection::{Connection, Outcome},
+};
 use crate::{
     dns::forward::{
         exchange::Question,
@@ -67,13 +70,10 @@ impl Channel {
         loop {
             let failed = failed_open.as_ref().map(|(number, _)| *number);
             if let Some(connection) = self.choose(&mut sends, signals.pause(), failed) {
-                let is_first = connection.take_first_place();
-                responses.push(async move {
-                    (connection.number, is_first, connection.ask(question).await)
-                });
+                responses.push(async move { (connection.number, connection.ask(question).await) });
             }
 
-            let (number, is_first, result) = tokio::select! {
+            let (number, Outcome { is_first, result }) = tokio::select! {
                 biased;
                 response = responses.next() => match response {
                     Some(response) => response,

@@ -7,7 +7,7 @@ use std::sync::{
 
 use tokio::{
     net::TcpStream,
-    sync::{Semaphore, mpsc, oneshot, watch},
+    sync::{Semaphore, SemaphorePermit, mpsc, oneshot, watch},
     task::AbortHandle,
     time::timeout,
 };
@@ -33,6 +33,13 @@ pub(super) struct Connection {
     is_lost: AtomicBool,
     has_had_query: AtomicBool,
     streams: Semaphore,
+}
+
+/// What has become of a query on one connection.
+pub(super) struct Outcome {
+    /// Whether it was sent before all other queries of the connection.
+    pub is_first: bool,
+    pub result: Result<Kept, Trouble>,
 }
 
 /// A connection after its handshake.
@@ -83,24 +90,30 @@ impl Connection {
         matches!(*self.session.borrow(), Some(Ok(_)))
     }
 
-    /// Returns true for its first query only.
-    pub fn take_first_place(&self) -> bool {
-        !self.has_had_query.swap(true, Ordering::Relaxed)
-    }
-
     /// Sends a query, as soon as the handshake is done and a stream is free.
-    pub async fn ask(&self, question: &Question) -> Result<Kept, Trouble> {
-        let mut receiver = self.session.clone();
-        let session =
-            receiver.wait_for(Option::is_some).await.map_err(|_| Trouble::Closed)?.clone();
-        let session = session.ok_or(Trouble::Closed)??;
-        let _stream = self.streams.acquire().await.map_err(|_| Trouble::Closed)?;
+    pub async fn ask(&self, question: &Question) -> Outcome {
+        let (session, _stream) = match self.wait_for_stream().await {
+            Ok(ready) => ready,
+            Err(trouble) => return Outcome { is_first: false, result: Err(trouble) },
+        };
 
+        // The end of the handshake wakes the waiting queries in any order, so the first place is taken only now.
+        let is_first = !self.has_had_query.swap(true, Ordering::Relaxed);
         let result = self.exchange(&session, question).await;
         if result.as_ref().is_err_and(Trouble::is_lost) {
             self.is_lost.store(true, Ordering::Relaxed);
         }
-        result
+        Outcome { is_first, result }
+    }
+
+    async fn wait_for_stream(&self) -> Result<(Arc<Session>, SemaphorePermit<'_>), Trouble> {
+        let mut receiver = self.session.clone();
+        let session =
+            receiver.wait_for(Option::is_some).await.map_err(|_| Trouble::Closed)?.clone();
+        let session = session.ok_or(Trouble::Closed)??;
+
+        let stream = self.streams.acquire().await.map_err(|_| Trouble::Closed)?;
+        Ok((session, stream))
     }
 
     async fn exchange(&self, session: &Session, question: &Question) -> Result<Kept, Trouble> {
