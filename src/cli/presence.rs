@@ -28,8 +28,7 @@ use crate::{
 /// participants with 70 % of the power (the weight of their votes); the other nodes may be off. Your identity key
 /// stays with you: the node has its own key.
 ///
-/// On a page of two or three equal participants, every node has to sign. To avoid that, all participants can choose
-/// the same node that is always on, with --node.
+/// On a page of two or three equal participants, every node has to sign. The nodes need not be on together.
 ///
 /// If you move to another node, the previous node has to run until a final change names the new node.
 ///

@@ -3,8 +3,6 @@
 pub(super) mod merge;
 pub(crate) mod seats;
 
-use std::collections::BTreeMap;
-
 use self::seats::{seat_delegate, take_seat_back};
 use super::{
     Client, ClientError, KeyRef, Result, dht_entry, gone_machines,
@@ -19,7 +17,7 @@ use crate::{
             action::ActionError,
             note::{ActionNote, HostingStep},
         },
-        report::{PageReport, Participant},
+        report::PageReport,
         request::Draft,
         shares::Shares,
     },
@@ -244,7 +242,7 @@ impl Client {
             let old = self.name_of_node(report, own, old);
             self.show(&ActionNote::Handover { page: page(), old, new });
         }
-        if let Some(step) = next_step(report, seat) {
+        if let Some(step) = next_step(report) {
             let (shares, quorum) = (shares(report), report.quorum);
             self.show(&ActionNote::Outlook { page: page(), shares, quorum, step });
         }
@@ -503,42 +501,18 @@ fn shares(report: &PageReport) -> Shares {
 }
 
 /// The remedy by which changes of a page become final. `None` if all is well.
-fn next_step(report: &PageReport, own: &Participant) -> Option<HostingStep> {
+fn next_step(report: &PageReport) -> Option<HostingStep> {
     let with_node = report.roster.iter().filter(|seat| seat.node.is_some());
     let power: u64 = with_node.clone().map(|seat| u64::from(seat.power)).sum();
     let (chosen, is_short) = (with_node.count(), report.hosted < report.quorum);
     if report.summary.demonstration {
         return is_short.then_some(HostingStep::HostAsOthers { chosen });
     }
-    if let Some(node) = common_node(report, own) {
-        return Some(HostingStep::ChooseCommonNode(node));
-    }
     is_short.then_some(if power < report.quorum {
         HostingStep::OthersHost { chosen }
     } else {
         HostingStep::Wait
     })
-}
-
-/// The node that all participants should name, if a seal needs all of them and they have not agreed on one.
-///
-/// That is the reachable node with the most power behind it, or the new node after a move.
-fn common_node(report: &PageReport, own: &Participant) -> Option<PublicKey> {
-    let least = report.roster.iter().map(|seat| seat.power).min()?;
-    let is_all_needed = report.total_power - u64::from(least) < report.quorum;
-    if report.roster.len() < 2 || !is_all_needed {
-        return None;
-    }
-    let mut named: BTreeMap<&str, u64> = BTreeMap::new();
-    let is_there = |seat: &&Participant| seat.node == seat.voting_node && seat.there != Some(false);
-    for seat in report.roster.iter().filter(is_there) {
-        if let Some(node) = &seat.node {
-            *named.entry(node).or_default() += u64::from(seat.power);
-        }
-    }
-    let (node, power) = named.into_iter().max_by_key(|(node, power)| (*power, *node))?;
-    let moved = own.node.as_deref().filter(|_| own.node != own.voting_node);
-    PublicKey::parse(moved.unwrap_or(node)).ok().filter(|_| power < report.quorum)
 }
 
 /// Checks that lending ends in the future.
@@ -683,6 +657,7 @@ pub fn person_name(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::report::Participant;
 
     #[test]
     fn delegates_who_left_are_dropped() {
@@ -719,7 +694,7 @@ mod tests {
             let total_power = seats.iter().map(|(_, power, _)| u64::from(*power)).sum();
             let quorum = crate::governance::seal::quorum(7000, total_power);
             let report = PageReport { roster, total_power, quorum, hosted, ..example };
-            assert_eq!(next_step(&report, &report.roster[0]), expect, "{seats:?}");
+            assert_eq!(next_step(&report), expect, "{seats:?}");
         };
         let (a, b, c) = ((Some(1), 1, Some(true)), (Some(2), 1, Some(true)), (None, 1, None));
         let off = (Some(3), 1, Some(false));
@@ -730,11 +705,10 @@ mod tests {
         check(&[a, c, c, c], 1, others(1));
         check(&[a, b, off, off], 2, Some(HostingStep::Wait));
         check(&[(Some(1), 2, None), (None, 5, None)], 2, others(1));
-        // All of two or three are needed, unless they name one node. It is never a node that is missing.
-        let common = |n| Some(HostingStep::ChooseCommonNode(node(n)));
-        check(&[a, c], 1, common(1));
-        check(&[a, off], 1, common(1));
-        check(&[a, b, b], 3, common(2));
+        // One node for all seats is never advised, because nothing could remind it after a restore (S5).
+        check(&[a, c], 1, others(1));
+        check(&[a, off], 1, Some(HostingStep::Wait));
+        check(&[a, b, b], 3, None);
         check(&[a, a, a], 3, None);
         check(&[off, off], 0, Some(HostingStep::Wait));
     }

@@ -41,11 +41,7 @@ pub fn warning(warning: &QuorumWarning, people: &People) -> Advice {
                 "after this change, changes of {page} become final only once the nodes of all {participants} participants have \
                  signed"
             ),
-            format!(
-                "To depend on one node only, choose a node that is always on and have each participant name it: `djdns \
-                 host {} --node KEY`",
-                typed(page)
-            ),
+            "They need not be on together: `djdns status` says whose turn it is".to_owned(),
         ),
     }
 }

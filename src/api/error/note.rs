@@ -97,8 +97,6 @@ pub(crate) enum HostingStep {
     HostAsOthers {
         chosen: usize,
     },
-    /// All participants are needed, so they choose this node.
-    ChooseCommonNode(PublicKey),
     OthersHost {
         chosen: usize,
     },

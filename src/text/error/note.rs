@@ -104,13 +104,6 @@ fn outlook(page: &str, members: &str, step: &HostingStep) -> String {
             "once {members} have chosen this machine; {}\nRun `djdns host {page}` as the other members, too",
             so_far(*chosen)
         ),
-        HostingStep::ChooseCommonNode(node) => {
-            format!(
-                "only {signed}\n\
-                     To depend on only one machine, let each member choose the same machine that is always on: \
-                     `djdns host {page} --node {node}`"
-            )
-        }
         HostingStep::OthersHost { chosen } => format!(
             "{signed}; {}\nThe other members run `djdns host {page}` on their own machines",
             so_far(*chosen)

@@ -196,10 +196,7 @@ pub fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
                 "after this change, the machines of all {participants} members are needed to make changes of {} final",
                 bare(page)
             ),
-            format!(
-                "To depend on only one machine that is always on, each member runs `djdns host {} --node KEY` with its key",
-                typed_page(page)
-            ),
+            "They need not be on together: `djdns status` says whose turn it is".to_owned(),
         ),
     }
 }
