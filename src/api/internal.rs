@@ -96,7 +96,8 @@ impl InternalRequest {
     /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
     pub(crate) fn since(&self) -> &'static str {
         match self {
-            InternalRequest::Plan(super::plan::PlanRequest::AddedTypes { .. }) => "0.9.0",
+            InternalRequest::Plan(super::plan::PlanRequest::AddedTypes { .. })
+            | InternalRequest::Seats(super::seats::SeatRequest::AcceptForkRisk { .. }) => "0.9.0",
             InternalRequest::Successors(SuccessorRequest::IsSealOverdue { .. })
             | InternalRequest::Objections(_)
             | InternalRequest::Trust(TrustRequest::DueLinks | TrustRequest::NoteAsked(..))

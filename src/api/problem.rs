@@ -383,9 +383,9 @@ impl Problem {
                 stop::PageStop::NotCatchingUp { .. } | stop::PageStop::ChangesClaimed { .. } => {
                     ProblemArea::Freshness
                 }
-                stop::PageStop::SealOverdue { .. } | stop::PageStop::TooManyBallots { .. } => {
-                    ProblemArea::Sealing
-                }
+                stop::PageStop::SealOverdue { .. }
+                | stop::PageStop::TooManyBallots { .. }
+                | stop::PageStop::AwaitsWitnesses { .. } => ProblemArea::Sealing,
             },
             PageStale { .. } | LightCopyStale { .. } | LightCopyWithoutPeer { .. } => {
                 ProblemArea::Freshness

@@ -29,6 +29,8 @@ pub enum SeatRequest {
     },
     /// The first members who have vanished.
     Vanished { page: PageSelector },
+    /// Lets the replacement of a lost node sign without the responses that it waits for (S5).
+    AcceptForkRisk { page: PageSelector },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -37,6 +39,8 @@ pub enum SeatAnswer {
     Overview(Box<SeatOverview>),
     Departure(Option<Box<Departure>>),
     Vanished(Vec<PublicKey>),
+    /// Whether the node was waiting.
+    ForkRiskAccepted(bool),
 }
 
 /// The seats that one node signs for.

@@ -221,4 +221,15 @@ impl Client {
     pub fn confirm_page(&mut self, page: &PageSelector) -> Result<bool> {
         self.call(calls::confirm_page(page))
     }
+
+    /// Lets this node sign the seals of a page without the machines that it waits for, after it has replaced a lost machine with
+    /// many seats. Returns whether it had been waiting.
+    ///
+    /// The page forks if the lost machine has signed a seal that this node lacks.
+    ///
+    /// # Errors
+    /// If the page is not here, or the disk fails.
+    pub fn accept_fork_risk(&mut self, page: &PageSelector) -> Result<bool> {
+        self.call(calls::seats::accept_fork_risk(page))
+    }
 }

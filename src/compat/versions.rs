@@ -5,11 +5,14 @@
 
 use crate::{
     api::{
+        increment::Silence,
+        internal::InternalAnswer,
         lookup::{Reason, Verdict},
         news::NewsKind,
         problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStop},
         request::Answer,
         seats::SeatProblem,
+        transfer::TransferAnswer,
     },
     text::{lookup, people::People},
     util::version::is_older,
@@ -46,7 +49,7 @@ fn problem_since(problem: &Problem) -> &'static str {
 /// The version of a stop that is newer than its enum.
 fn stop_since(stop: &PageStop) -> Option<&'static str> {
     match stop {
-        PageStop::ChangesClaimed { .. } => Some("0.9.0"),
+        PageStop::AwaitsWitnesses { .. } | PageStop::ChangesClaimed { .. } => Some("0.9.0"),
         PageStop::NotCatchingUp { .. }
         | PageStop::SealOverdue { .. }
         | PageStop::TooManyBallots { .. } => None,
@@ -87,6 +90,13 @@ pub(super) fn downgrade(mut answer: Answer, client: &str) -> Answer {
         }
         Answer::Reasons(explained) => {
             explained.reasons.iter_mut().for_each(|reason| downgrade_reason(reason, client));
+        }
+        Answer::Internal(InternalAnswer::Transfer(
+            TransferAnswer::Exported(_, report) | TransferAnswer::Imported(report),
+        )) => {
+            if let Some(Silence::HeldBack(problem)) = &mut report.silence {
+                downgrade_problem(problem, client);
+            }
         }
         Answer::News(clubs) => {
             for club in clubs {

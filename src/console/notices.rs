@@ -116,6 +116,7 @@ fn subject(kind: &ProblemKind) -> String {
         Other(OtherProblem(InternalProblem::Stop(stop))) => match &**stop {
             PageStop::NotCatchingUp { page, .. } => format!("not catching up {page}"),
             PageStop::ChangesClaimed { page, .. } => format!("changes claimed {page}"),
+            PageStop::AwaitsWitnesses { page, .. } => format!("awaits witnesses {page}"),
             PageStop::SealOverdue { page, .. } => format!("overdue {page}"),
             PageStop::TooManyBallots { operation, .. } => format!("too many ballots {operation}"),
         },

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) mod carried;
 mod exchange;
 mod lacking;
+mod replacement;
 
 use super::{
     lent_seats::Risk,
@@ -94,6 +95,8 @@ pub struct OpenHeight {
     awaits_sync: bool,
     /// Other nodes that have sent all their messages since this node started.
     answered: BTreeSet<RawKey>,
+    /// Set by [`OpenHeight::update_replacement`].
+    replacement: Option<replacement::Replacement>,
     /// The marks of the messages that each peer has.
     known_by: BTreeMap<PublicKey, BTreeSet<u64>>,
 }
@@ -157,6 +160,7 @@ impl OpenHeight {
             awaits_sync: false,
             version: 0,
             answered: BTreeSet::new(),
+            replacement: None,
             known_by: BTreeMap::new(),
         }
     }
@@ -265,7 +269,7 @@ impl OpenHeight {
 
     /// Whether this node has a seat, and may not vote.
     fn is_silent(&self) -> bool {
-        self.has_seat() && (self.may_fork() || !self.may_vote())
+        self.has_seat() && (self.may_fork() || !self.may_vote() || self.lacks_witnesses())
     }
 
     /// The power of the seats that vote through this node.

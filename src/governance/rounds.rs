@@ -7,7 +7,8 @@
 //! It differs from the paper in four places. A quorum of prevotes needs no proposal, only the seal itself. Votes of
 //! one node for several seals count for each of them, since otherwise the order of arrival would decide which vote of a
 //! dishonest node counts. A round in which no seal can get a quorum any more ends immediately. A seat can change its
-//! node during a height, which the module `cited` allows for. The module `timers` has the timeouts.
+//! node during a height, which the module `cited` allows for. The module `timers` has the timeouts, and `permit` restricts
+//! a node that has forgotten its votes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,14 +19,17 @@ mod cited;
 pub mod messages;
 pub(crate) mod moved;
 pub mod objections;
+mod permit;
 pub mod place;
 pub(crate) mod progress;
 mod timers;
 pub(crate) mod waiting;
+pub(crate) mod witnesses;
 
 use self::{
     moved::{CitedQuorum, MovedSeat},
     waiting::{Online, Wait},
+    witnesses::Permit,
 };
 use super::seal::Step;
 use crate::{
@@ -146,6 +150,10 @@ pub struct Rounds {
     dated_ahead: BTreeSet<Id>,
     /// Set by [`Rounds::note_open_statements`].
     replay_time: Duration,
+    /// Set by [`Rounds::set_permit`].
+    permit: Option<Permit>,
+    /// Whether this permit has kept the node from voting for a proposal.
+    has_refused: bool,
 }
 
 impl Electorate {
@@ -200,6 +208,8 @@ impl Rounds {
             moved_seats: Vec::new(),
             dated_ahead: BTreeSet::new(),
             replay_time: Duration::ZERO,
+            permit: None,
+            has_refused: false,
         }
     }
 
@@ -243,7 +253,7 @@ impl Rounds {
     pub fn keeps(&self, round: u32) -> bool {
         let proposed = self.proposed.get(&self.round).and_then(|proposed| proposed.valid_round);
         round.saturating_add(ROUNDS_KEPT) >= self.round
-            || self.valid.is_some_and(|(valid, _)| valid == round)
+            || [self.locked, self.valid].iter().flatten().any(|(kept, _)| *kept == round)
             || proposed == Some(round)
     }
 
@@ -451,6 +461,7 @@ impl Rounds {
         {
             self.valid = Some((self.round, seal));
             match self.phase {
+                _ if !self.may_sign(seal) => self.has_refused = true,
                 Phase::Propose => {
                     self.cast_vote(Step::Prevote, Some(seal), electorate, actions);
                     return true;
@@ -530,7 +541,13 @@ impl Rounds {
 
         // A node that has rested since its prevote has nothing to choose, and `cast_vote` sends no second prevote.
         let has_prevoted = self.voted >= Some((self.round, Step::Prevote));
-        let seal = match self.choose_prevote(electorate) {
+
+        // A refusal waits for the timeout. Otherwise rounds would follow each other without a pause for as long as it lasts.
+        let proposed = self.proposed.get(&self.round);
+        let is_refused = proposed.is_some_and(|proposed| !self.may_sign(proposed.seal));
+        self.has_refused |= is_refused;
+
+        let seal = match self.choose_prevote(electorate).filter(|_| !is_refused) {
             Some(seal) => seal,
             None if has_prevoted => None,
             None if self.is_late => None,
@@ -556,8 +573,12 @@ impl Rounds {
         let cited = valid_round.map(|round| self.cited_quorum(round, seal, electorate));
         if let Some((locked_round, _)) = self.locked {
             // Only a shown quorum of a later round ends a lock.
+            // One round has two quorums only if seats have voted through two nodes. The quorum of the present nodes then wins.
+            let is_shown_by_replaced_nodes = valid_round == Some(locked_round)
+                && self.with_quorum(locked_round, Step::Prevote, electorate) != Some(Some(seal));
             return match cited {
                 _ if valid_round < Some(locked_round) => Some(None),
+                _ if is_shown_by_replaced_nodes => None,
                 Some(CitedQuorum::Shown) => Some(Some(seal)),
                 _ => None,
             };

@@ -73,6 +73,15 @@ impl Governance {
         seats
     }
 
+    /// Whether a node votes for a seat in place of a lost node.
+    pub(crate) fn takes_over_seat(&self, node: &PublicKey) -> bool {
+        self.presences.iter().any(|(participant, statement)| {
+            let names_node =
+                statement.as_presence().is_some_and(|presence| presence.node == [node.raw()]);
+            names_node && self.node_declared_lost(participant).is_some()
+        })
+    }
+
     /// The sealed node of a participant, if she has said that it is lost.
     pub(crate) fn node_declared_lost(&self, participant: &PublicKey) -> Option<PublicKey> {
         let speaker = self.speaker(participant)?;

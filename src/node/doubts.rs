@@ -95,7 +95,12 @@ impl Doubts {
 
     /// Whether it may lack these votes because of `djdns restore`.
     pub(crate) fn is_restored(&self, page: &Id) -> bool {
-        self.votes(page).is_some_and(|doubt| doubt.is_restored)
+        self.restored_at(page).is_some()
+    }
+
+    /// When that restore was noticed.
+    pub(crate) fn restored_at(&self, page: &Id) -> Option<Timestamp> {
+        self.votes(page).filter(|doubt| doubt.is_restored).map(|doubt| doubt.since)
     }
 
     /// Whether the log of a page has not been compared with a peer since a restore or a loss.

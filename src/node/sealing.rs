@@ -12,6 +12,7 @@ pub(crate) mod decision;
 mod exchange;
 mod overdue;
 mod page_peers;
+mod replacement;
 mod reports;
 mod schedule;
 mod sealer;
@@ -28,6 +29,7 @@ use self::{
     carrying::CarriedFile,
     decision::{SealWait, Situation, decide},
     page_peers::PagePeers,
+    replacement::ReplacementFile,
     sync_wait::SyncWait,
     watch::SealWatch,
 };
@@ -58,6 +60,8 @@ pub(crate) struct Sealing {
     carried: CarriedFile,
     /// When `height` may be stored again.
     carried_pause: Tick,
+    /// The stored state of this node as the replacement of a lost node (S5).
+    replacement: ReplacementFile,
     /// The connected peers that hold the page.
     peers: PagePeers,
     /// The peers whose open statements the seal waits for (S4).

@@ -25,6 +25,7 @@ use crate::{
     api::{
         error::increment::IncrementError,
         increment::{OwnVote, PendingSeal, Received, Silence, VisitReport},
+        problem::Problem,
         request::Failure,
     },
     governance::{
@@ -369,7 +370,9 @@ impl<'a> Visitor<'a> {
     }
 
     /// The report, without the parts that [`complete`] adds.
-    fn report(&self, since: u64, received: Option<Received>) -> Result<VisitReport, Failure> {
+    fn report(&mut self, since: u64, received: Option<Received>) -> Result<VisitReport, Failure> {
+        let witness_problem = self.sealer().witness_problem();
+
         let page = self.page()?;
         let me = self.node.key();
         let lag = self.node.clock_lag(&page);
@@ -410,12 +413,12 @@ impl<'a> Visitor<'a> {
             sealed: None,
             signed: self.signed,
             next_seal,
-            silence: self.silence(height),
+            silence: self.silence(height, witness_problem),
             route,
         })
     }
 
-    fn silence(&self, height: &OpenHeight) -> Option<Silence> {
+    fn silence(&self, height: &OpenHeight, witness_problem: Option<Problem>) -> Option<Silence> {
         let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
         if has_seat && !height.may_vote() && self.state.doubts.has(&self.id) {
             let is_assumed = Platform::CURRENT == Platform::Windows
@@ -424,7 +427,7 @@ impl<'a> Visitor<'a> {
             return Some(if is_assumed { Silence::MayBeCopy } else { Silence::Restored });
         }
 
-        let problem = wait_problem(self.node, self.state, &self.id)?;
+        let problem = wait_problem(self.node, self.state, &self.id).or(witness_problem)?;
         Some(Silence::HeldBack(Box::new(problem)))
     }
 }

@@ -24,6 +24,8 @@ pub(crate) enum PageFile {
     Late,
     /// The last days on which this node listened for the page's nodes.
     Listened,
+    /// What this node has heard from other nodes as the replacement of a lost node (S5).
+    Replacement,
     /// When failed proposals were first reported to their authors.
     Reported,
     /// Rival seals that do not stop the page (T4).
@@ -45,6 +47,7 @@ impl PageFile {
             PageFile::Heard => (HEARD, *b"djdnshd1"),
             PageFile::Late => ("late", *b"djdnsla1"),
             PageFile::Listened => ("listened", *b"djdnsli1"),
+            PageFile::Replacement => ("replacement", *b"djdnsre1"),
             PageFile::Reported => ("reported", *b"djdnsrp1"),
             PageFile::Rivals => ("rivals", *b"djdnsrv1"),
             PageFile::FalseSeal => ("false-seal", *b"djdnsfs1"),

@@ -22,6 +22,9 @@ pub(crate) enum PageStop {
     },
     /// A change has passed, and the ballots that it needs do not fit into one seal (S4). Other changes go on.
     TooManyBallots { page: Name, operation: Id },
+    /// This node replaces a lost node that could complete two seals, and signs only after the machines of more of these members have
+    /// shown their votes (S5). The list is empty if no machine can help.
+    AwaitsWitnesses { page: Name, members: Vec<PublicKey> },
     /// A node without a seat claims a newer seal or statement, and fetching it makes no progress (N3). Nothing proves the claim.
     ChangesClaimed { page: Name, node: PublicKey, duration: Duration },
 }

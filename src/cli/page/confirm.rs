@@ -15,12 +15,18 @@ use crate::{
 /// If this node seals the page alone and no peer will come, this command ends the wait.
 ///
 /// If another node does have later changes, the page forks. So start that node instead, if you can.
+///
+/// A node that replaces a lost node with 40 % of the power or more also waits for the nodes of other members, which
+/// `djdns status` names. Only --accept-fork-risk ends that wait.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page confirm ff.ct")]
 pub struct Confirm {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
+    /// Sign without the other members' nodes. The page forks if the lost node has signed a seal that is missing here
+    #[arg(long)]
+    accept_fork_risk: bool,
 }
 
 /// The JSON output.
@@ -31,13 +37,21 @@ struct Confirmed {
 
 impl Confirm {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let was_waiting = context.confirm_page(&self.page)?;
+        let was_waiting = match self.accept_fork_risk {
+            true => context.accept_fork_risk(&self.page)?,
+            false => context.confirm_page(&self.page)?,
+        };
         if context.json {
             return output::print_json(&Confirmed { was_waiting });
         }
-        output::print(match was_waiting {
-            true => "this node seals the page and takes changes again\n",
-            false => "this node is not waiting for a peer of the page\n",
+
+        output::print(match (self.accept_fork_risk, was_waiting) {
+            (true, true) => {
+                "this node no longer waits for them. The page forks if the lost node has signed a seal that is missing here\n"
+            }
+            (true, false) => "this node is not waiting as the replacement of a lost node\n",
+            (false, true) => "this node seals the page and takes changes again\n",
+            (false, false) => "this node is not waiting for a peer of the page\n",
         })
     }
 }

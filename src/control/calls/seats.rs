@@ -20,6 +20,9 @@ declare_calls! {
     departure(page: &str, members: Vec<PublicKey>, lends_to: Option<Vec<(PublicKey, u16)>>, loss: Loss) -> Option<Box<Departure>>
         = InternalRequest::Seats(SeatRequest::Departure { page: page.to_owned(), members, lends_to, loss }),
         InternalAnswer::Seats(SeatAnswer::Departure(departure)) => departure;
+    accept_fork_risk(page: &str) -> bool
+        = InternalRequest::Seats(SeatRequest::AcceptForkRisk { page: page.to_owned() }),
+        InternalAnswer::Seats(SeatAnswer::ForkRiskAccepted(was_waiting)) => was_waiting;
     vanished(page: &str) -> Vec<PublicKey>
         = InternalRequest::Seats(SeatRequest::Vanished { page: page.to_owned() }),
         InternalAnswer::Seats(SeatAnswer::Vanished(members)) => members;

@@ -55,6 +55,9 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
                 loss,
             ))
         }
+        SeatRequest::AcceptForkRisk { page } => SeatAnswer::ForkRiskAccepted(
+            api.node.accept_fork_risk(&api.select(&page)?.page().id())?,
+        ),
         SeatRequest::Vanished { page } => {
             SeatAnswer::Vanished(departure::vanished(api, &api.select(&page)?))
         }

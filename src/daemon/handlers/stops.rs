@@ -29,6 +29,14 @@ pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
             problems.push(problem(PageStop::TooManyBallots { page: name.clone(), operation }));
         }
 
+        let witness_problem = survey.node.witness_problem(&id);
+        let awaits_witnesses = witness_problem.is_some();
+        if awaits_witnesses {
+            // That report would say that this machine has the turn.
+            problems.retain(|problem| !is_pending_seal(problem, name));
+            problems.extend(witness_problem);
+        }
+
         let has_cause = |is_cause: fn(&ProblemKind, &Name) -> bool| {
             problems.iter().any(|problem| is_cause(&problem.kind, name))
         };
@@ -40,11 +48,11 @@ pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
         if let Some((_, stall)) = stalls.iter().find(|(stalled, _)| *stalled == id) {
             problems.push(problem(describe_stall(page, *stall)).with(Remedy::ShowPeers));
         } else if let Some(duration) = survey.node.seal_overdue(&id)
+            && !awaits_witnesses
             && !has_cause(stops_sealing)
         {
             // The new problem includes the progress.
-            problems
-                .retain(|it| !matches!(&it.kind, ProblemKind::SealPending(it) if it.page == *name));
+            problems.retain(|problem| !is_pending_seal(problem, name));
             problems.push(overdue(survey, page, duration));
         }
     }
@@ -85,6 +93,10 @@ fn overdue(survey: &Survey<'_>, page: &Governance, duration: Duration) -> Proble
 
 fn problem(stop: PageStop) -> Problem {
     InternalProblem::Stop(Box::new(stop)).into()
+}
+
+fn is_pending_seal(problem: &Problem, name: &Name) -> bool {
+    matches!(&problem.kind, ProblemKind::SealPending(progress) if progress.page == *name)
 }
 
 /// Whether a problem explains why a page does not catch up.

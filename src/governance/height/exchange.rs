@@ -38,8 +38,9 @@ impl OpenHeight {
             return Ok(false);
         }
 
-        let is_new = self.record_messages(messages)?;
         let is_complete_answer = is_answer && messages.votes.len() < VOTES_SENT_MAX;
+        let has_witnessed = is_complete_answer && self.record_witness(peer.raw(), messages);
+        let is_new = self.record_messages(messages)?;
         let is_first_answer = is_complete_answer && self.answered.insert(peer.raw());
 
         if self.known_by.len() > PEERS_KNOWN_MAX {
@@ -55,7 +56,7 @@ impl OpenHeight {
         if is_new {
             self.version += 1;
         }
-        Ok(is_new || is_first_answer)
+        Ok(is_new || is_first_answer || has_witnessed)
     }
 
     /// Verifies and records the messages of nodes with a seat. Returns whether any message is new.
@@ -143,7 +144,9 @@ impl OpenHeight {
 
         // This node may need the peer's first response before it can vote (S5).
         let response_counts = peer_has_seat || (self.has_waited && self.has_seat());
-        if response_counts && !self.may_vote() && !self.answered.contains(&peer.raw()) {
+        let needs_response =
+            response_counts && !self.may_vote() && !self.answered.contains(&peer.raw());
+        if needs_response || self.needs_witness(&peer.raw()) {
             return News::Own;
         }
         if !self.missing_seals().is_empty() {

@@ -16,6 +16,10 @@ impl Rounds {
         self.moved_seats = seats;
     }
 
+    pub(crate) fn moved_seats(&self) -> &[MovedSeat] {
+        &self.moved_seats
+    }
+
     /// Notes whether a proposed seal is dated ahead of this node's clock.
     pub(crate) fn note_date(&mut self, seal: Id, is_ahead: bool) {
         if is_ahead {

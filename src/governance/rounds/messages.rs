@@ -137,6 +137,13 @@ impl RoundMessages {
         self.known.0.as_chunks().0.iter().map(|mark| u64::from_be_bytes(*mark))
     }
 
+    /// The marks of the messages that are enclosed.
+    pub(crate) fn marks_of_contents(&self) -> impl Iterator<Item = u64> {
+        let votes = self.votes.iter().map(SignedVote::mark);
+        let proposals = self.proposals.iter().map(SignedProposal::mark);
+        votes.chain(proposals).chain(self.objections.iter().map(SignedObjection::mark))
+    }
+
     /// Sets the marks of all messages that the sender has.
     pub fn set_marks(&mut self, marks: impl Iterator<Item = u64>) {
         self.known = Rdata(marks.flat_map(u64::to_be_bytes).collect());

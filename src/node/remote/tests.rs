@@ -374,6 +374,7 @@ mod memory;
 mod network;
 mod refusals;
 mod repair;
+mod replacements;
 mod rounds;
 mod steps;
 mod tours;

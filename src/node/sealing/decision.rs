@@ -52,6 +52,8 @@ pub(super) struct Situation {
     pub has_responses: bool,
     /// Whether the node was restored from a backup, and has not had these responses since.
     pub is_restored: bool,
+    /// Whether it replaces a lost node with the power to fork the page, and too few other nodes have shown their own votes.
+    pub lacks_witnesses: bool,
     /// Whether its key has voted twice in one step, and has the power to fork the page.
     pub may_fork: bool,
     /// Why it has not signed the seal that it was to propose.
@@ -92,6 +94,8 @@ pub(crate) enum SealWait {
     Starting,
     /// It waits for peers to show which votes of its key they have (S5).
     AwaitsResponses,
+    /// It replaces a lost node with the power to fork the page, and waits for more nodes to show their own votes (S5).
+    AwaitsWitnesses,
     /// The reason needs the user's attention.
     HeldBack(HeldBack),
 }
@@ -163,10 +167,12 @@ fn reason_to_wait(situation: &Situation) -> Option<SealWait> {
         Role::Alone if situation.is_behind => Some(SealWait::Behind),
         Role::Alone if situation.is_starting => Some(SealWait::Starting),
         Role::Voter if situation.may_fork => Some(SealWait::HeldBack(HeldBack::KeyUsedTwice)),
-        Role::Voter if situation.has_responses => None,
-        Role::Voter if situation.is_restored => Some(SealWait::HeldBack(HeldBack::Restored)),
-        Role::Voter => Some(SealWait::AwaitsResponses),
-        Role::Alone | Role::Follower => None,
+        Role::Voter if !situation.has_responses && situation.is_restored => {
+            Some(SealWait::HeldBack(HeldBack::Restored))
+        }
+        Role::Voter if !situation.has_responses => Some(SealWait::AwaitsResponses),
+        Role::Voter | Role::Alone if situation.lacks_witnesses => Some(SealWait::AwaitsWitnesses),
+        Role::Voter | Role::Alone | Role::Follower => None,
     }
 }
 
@@ -181,6 +187,7 @@ impl fmt::Display for SealWait {
             SealWait::Behind => f.write_str("a peer may have later seals"),
             SealWait::Starting => f.write_str("no peer has been in sync since the start"),
             SealWait::AwaitsResponses => f.write_str("peers have not shown its earlier votes yet"),
+            SealWait::AwaitsWitnesses => f.write_str("too few nodes have shown their own votes"),
             SealWait::HeldBack(reason) => write!(f, "it is held back ({reason:?})"),
         }
     }
@@ -204,6 +211,7 @@ mod tests {
         is_starting: false,
         has_responses: true,
         is_restored: false,
+        lacks_witnesses: false,
         may_fork: false,
         refused_proposal: None,
     };
@@ -235,6 +243,15 @@ mod tests {
         check(behind, RoundsChange::Keep, Some(SealWait::Behind));
         let starting = Situation { is_starting: true, ..alone };
         check(starting, RoundsChange::Keep, Some(SealWait::Starting));
+    }
+
+    #[test]
+    fn a_replacement_waits_also_if_it_seals_alone() {
+        let voter = Situation { lacks_witnesses: true, ..DUE };
+        let alone = Situation { role: Role::Alone, ..voter.clone() };
+
+        check(voter, RoundsChange::Start, Some(SealWait::AwaitsWitnesses));
+        check(alone, RoundsChange::Keep, Some(SealWait::AwaitsWitnesses));
     }
 
     #[test]

@@ -37,7 +37,7 @@ impl Sealer<'_> {
         self.resume_height();
 
         // A node that may have forgotten votes asks its peers as soon as they connect, also while no seal is due (S5).
-        let is_asking = self.ask_for_votes(time);
+        let is_asking = self.ask_for_votes(time) || self.asks_for_witnesses();
         let entry = self.state.pages.get_mut(&self.id)?;
         let page = entry.governance.as_ref()?;
         let sealing = &mut entry.sealing;

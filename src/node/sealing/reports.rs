@@ -81,6 +81,7 @@ pub(in crate::node) fn wait_problem(node: &Node, state: &State, id: &Id) -> Opti
         SealWait::Behind => node.behind_problem(state, page),
         SealWait::Renewed | SealWait::Starting | SealWait::AwaitsResponses => None,
         SealWait::Forked | SealWait::AwaitsChosenSeal | SealWait::InRepair => None,
+        SealWait::AwaitsWitnesses => None,
     }
 }
 

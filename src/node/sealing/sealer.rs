@@ -39,6 +39,13 @@ impl<'a> Sealer<'a> {
     /// Why this node cannot seal the page now.
     pub(crate) fn seal_early(&mut self, now: Timestamp) -> Result<(), String> {
         let page = self.page().ok_or("the page is not here")?;
+        if self.open_height_of_replacement().is_some_and(|height| height.is_restricted()) {
+            return Err(
+                "this node has taken over the seats of a lost node, which is not sealed yet"
+                    .to_owned(),
+            );
+        }
+
         let time = self.node.seal_time(&page, now);
         let (record, proposal) =
             page.seal_alone_early(&self.node.key, time.0).map_err(|why| why.to_string())?;
@@ -75,6 +82,7 @@ impl<'a> Sealer<'a> {
     /// must not vote there.
     pub(super) fn open_height(&mut self, page: &Governance) -> Option<&mut OpenHeight> {
         let situation = self.recovery_situation(page);
+        let restored_at = self.state.doubts.restored_at(&self.id);
         let sealing = &mut self.state.of(&self.id).sealing;
         if sealing.must_wait(&situation) {
             sealing.height = None;
@@ -90,13 +98,19 @@ impl<'a> Sealer<'a> {
                 Ok(restored) => {
                     let height = sealing.height.insert(restored);
                     sealing.carried.load(&self.node.store, &self.id, height);
+                    if let Some(stored) = sealing.replacement.content(&self.node.store, &self.id) {
+                        height.resume_replacement(stored);
+                    }
                 }
                 Err(fault) => {
                     sealing.must_wait(&Situation { journal_fault: Some(fault), ..situation });
                 }
             },
         }
-        sealing.height.as_mut()
+
+        let height = sealing.height.as_mut()?;
+        height.update_replacement(&page.page().head(), restored_at);
+        Some(height)
     }
 
     /// Writes a decided seal, and shows the page under it. Returns whether it is written.

@@ -1,7 +1,7 @@
 //! Gathers the facts for a [`Decision`](super::decision::Decision) about the next seal, and carries it out (S3, S5).
 
 use super::{
-    decision::{Role, RoundsChange, Situation, decide},
+    decision::{Role, RoundsChange, SealWait, Situation, decide},
     sealer::{Sealer, may_sign},
 };
 use crate::{
@@ -85,7 +85,11 @@ impl Sealer<'_> {
         if sealing.has_recalled {
             height.note_recalled();
         }
-        node.recall_votes(&mut self.state.doubts, &page, height);
+        // The doubt about a restore may end only once the added wait of a replacement would outlast a restart.
+        match sealing.replacement.store(&node.store, &self.id, height) {
+            Ok(()) => node.recall_votes(&mut self.state.doubts, &page, height),
+            Err(error) => tracing::debug!(page = %self.id, "cannot store the witnesses: {error}"),
+        }
 
         let clocks = Clocks { unix: node.seal_time(&page, now).0, ticks: node.tick().0 };
         sealing.online =
@@ -118,6 +122,7 @@ impl Sealer<'_> {
             is_starting: is_alone && !is_behind && self.node.must_wait_to_seal(&self.id),
             has_responses: height.may_vote(),
             is_restored: self.state.doubts.is_restored(&self.id),
+            lacks_witnesses: height.lacks_witnesses(),
             may_fork: height.may_fork(),
             ..Situation::default()
         })
@@ -129,9 +134,10 @@ impl Sealer<'_> {
             return;
         }
 
-        self.sealing().next_seal = Some(step.now.next());
+        let sealing = self.sealing();
+        sealing.next_seal = Some(step.now.next());
         // The sync engine then asks the other nodes for their votes.
-        if step.role == Role::Voter {
+        if step.role == Role::Voter || sealing.wait == Some(SealWait::AwaitsWitnesses) {
             self.node.notify_change(&self.id);
         }
     }
@@ -162,7 +168,8 @@ impl Sealer<'_> {
             return is_written;
         }
 
-        if has_spoken && step.role != Role::Alone {
+        // Only a restriction keeps a node that seals alone from deciding in the step in which it votes.
+        if has_spoken && (step.role != Role::Alone || height.is_restricted()) {
             // A proposal that no peer has yet would be lost in a crash, and its round could only time out.
             if height.own_proposal() != proposed {
                 sealing.carried.store(&node.store, &id, Some(height));

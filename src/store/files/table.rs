@@ -67,6 +67,7 @@ files! {
     "pages/*/checkpoint" Cache Own, Never, "the result of replaying a long log";
     "pages/*/verified" Cache Own, Never, "how far a long log was verified";
     "pages/*/carried" Cache Own, Never, "other nodes' votes on the next seal";
+    "pages/*/replacement" Cache Own, Never, "the responses that this node has had after a restore or a take-over";
     "pages/*/heard" Cache Own, Always, "when each node of the page was last online";
     "pages/*/late" Cache Own, Never, "proposals that arrived after they had ended";
     "pages/*/listened" Cache Own, Never, "the last days on which this node listened for the page's nodes";

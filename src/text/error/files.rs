@@ -66,6 +66,7 @@ const CONSEQUENCES: Consequences = &[
     (&["light/*"], "They are fetched again"),
     (&["pages/*/image", "pages/*/checkpoint", "pages/*/verified"], "The next start takes longer"),
     (&["pages/*/carried"], "They are collected again"),
+    (&["pages/*/replacement"], "They are collected again. A restored node then waits only as a node with few seats does"),
     (&["pages/*/heard"], "The times are requested from peers, and no node counts as lost for a week"),
     (&["pages/*/listened"], "The advice to remove absent members can come a week later"),
     (&["pages/*/visits"], "A file may be sent to a machine that does not need it"),

@@ -2,15 +2,21 @@
 
 use crate::{
     api::problem::stop::PageStop,
+    key::PublicKey,
+    page::name::Name,
     text::{
         advice::{Advice, advice},
         bare, capitalized,
         people::People,
         quorum,
-        shell_word::typed,
+        shell_word::{typed, typed_page},
     },
     time::lasted,
+    util::plural::{agree, joined},
 };
+
+/// The awaited members that a message names (choice: one line).
+const NAMED_MAX: usize = 6;
 
 impl PageStop {
     pub(crate) fn advice(&self, people: &People) -> Advice {
@@ -37,6 +43,7 @@ impl PageStop {
                     None => "`djdns inbox` shows the successor that members have proposed".to_owned(),
                 }
             ),
+            PageStop::AwaitsWitnesses { page, members } => awaits_witnesses(page, members, people),
             PageStop::TooManyBallots { page, operation } => advice!(
                 "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), bare(page);
                 "One seal cannot hold all the votes that it needs. Other changes still become final\n\
@@ -50,7 +57,36 @@ impl PageStop {
             PageStop::NotCatchingUp { .. } => "a page does not catch up with its other machines",
             PageStop::ChangesClaimed { .. } => "a page may be out of date",
             PageStop::SealOverdue { .. } => "changes to a page do not become final",
+            PageStop::AwaitsWitnesses { .. } => {
+                "this machine waits for other machines before it signs"
+            }
             PageStop::TooManyBallots { .. } => "a change has too many votes to become final",
         }
     }
+}
+
+fn awaits_witnesses(page: &Name, members: &[PublicKey], people: &People) -> Advice {
+    let cause = "This machine replaces a lost one with so many seats that signing again could fork the page";
+    let risk = format!(
+        "run `djdns page confirm {} --accept-fork-risk`. The page forks if the lost machine has signed a seal that is missing here",
+        typed_page(page)
+    );
+    if members.is_empty() {
+        return advice!(
+            "this machine does not sign the next seal of {}: the lost machine may have signed another", bare(page);
+            "{cause}\nIf that lasts although all other machines are connected, {risk}"
+        );
+    }
+
+    let mut names =
+        joined(members.iter().take(NAMED_MAX).map(|member| people.person(member)), ", ");
+    if members.len() > NAMED_MAX {
+        names += &format!(" and {} more", members.len() - NAMED_MAX);
+    }
+    advice!(
+        "{} makes no changes final until this machine has met {} of {names}", bare(page), agree(members.len(), "the machine", "more machines");
+        "{cause}\n\
+         Connect to them, together or one by one, to learn what it has signed. A mailbox or a file is not enough\n\
+         If that is impossible, {risk}"
+    )
 }

@@ -19,7 +19,7 @@ RARE = {"joins", "successors", "requests", "asked", "behind", "old-machine", "re
         "pages/*/checkpoint", "pages/*/verified", "pages/*/late", "pages/*/carried", "pages/*/heard", "pages/*/reported",
         "addresses", "ports", "passes", "serials", "public-names", "link-hosts", "parents", "last-good.toml", "predecessors", "pages/*/listened",
         "port-53-taken", "reverse-names", "web-addresses", "pages/*/rivals", "pages/*/false-seal", "pages/*/visits", "unlisted-copies",
-        "pages/*/asked-seal", "pages/*/in-tree"}
+        "pages/*/asked-seal", "pages/*/in-tree", "pages/*/replacement"}
 DAMAGE = {
     "changed": lambda file, content: file.write_bytes(content[:-30] + bytes([content[-30:][0] ^ 0x80]) + content[-30:][1:]),
     "emptied": lambda file, _: file.write_bytes(b""),
