@@ -7,6 +7,7 @@
 //! A node's options depend on its own history only, so the engine runs once for each history, not for each state.
 //! Three rounds take a minute in an optimised build: `DJDNS_FULL=1 tests/run --release --lib model`.
 
+mod forgotten;
 mod replaced;
 
 use std::{
