@@ -18,7 +18,10 @@ class Story(lab.Test):
     def setUp(self):
         self.club = Members(FOUR)
         self.addCleanup(self.club.only)
-        self.club["dan"].must("delegate", CLUB, "--to", "ann", "--seat", "--allow-concentration")
+
+        # The first seal may lack Dan's own choice of a machine, and he cannot lend his seat before that is final.
+        lend = "delegate", CLUB, "--to", "ann", "--seat", "--allow-concentration"
+        self.club.wait_for(lambda: self.club["dan"].attempt(*lend).returncode == 0, "the loan")
         self.club.wait_for(lambda: len({seat["voting_node"] for seat in self.club["cleo"].page()["roster"]}) == 3, "the seat to move")
         self.club.wait_until_sealed()
         self.backup = self.club.back_up("ann")
@@ -90,5 +93,12 @@ class TakeOver(Story):
         self.assertIn(WAITS_FOR_BEN, self.club["dan"].status())
         for name in "ann", "dan":
             self.assertEqual(self.club[name].report("page", "confirm", CLUB, "--accept-fork-risk"), {"was_waiting": True})
-        self.club.carry("ann", ("cleo", "dan", "ann") * 12)
+
+        # Ben's seat may have the turn to propose, which ends after a week (S3).
+        for days in 0, 8, 8:
+            self.club.pass_days(days)
+            self.club.carry("ann", ("cleo", "dan", "ann") * 5)
         self.assertTrue(all(self.club[name].is_final("wiki") for name in ("ann", "cleo", "dan")), self.club.story())
+
+
+lab.main()
