@@ -7,8 +7,8 @@
 //! It differs from the paper in four places. A quorum of prevotes needs no proposal, only the seal itself. Votes of
 //! one node for several seals count for each of them, since otherwise the order of arrival would decide which vote of a
 //! dishonest node counts. A round in which no seal can get a quorum any more ends immediately. A seat can change its
-//! node during a height, which the module `cited` allows for. The module `timers` has the timeouts, and `permit` restricts
-//! a node that has forgotten its votes.
+//! node during a height, which the module `cited` allows for. The module `timers` has the timeouts, and `restricted`
+//! the rules of a node that has forgotten its votes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,17 +19,18 @@ mod cited;
 pub mod messages;
 pub(crate) mod moved;
 pub mod objections;
-mod permit;
+pub(crate) mod permit;
 pub mod place;
 pub(crate) mod progress;
+mod restricted;
 mod timers;
 pub(crate) mod waiting;
 pub(crate) mod witnesses;
 
 use self::{
     moved::{CitedQuorum, MovedSeat},
+    permit::Permit,
     waiting::{Online, Wait},
-    witnesses::Permit,
 };
 use super::seal::Step;
 use crate::{

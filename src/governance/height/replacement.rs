@@ -14,7 +14,8 @@ use crate::{
         rounds::{
             Electorate, Vote,
             messages::{RoundMessages, SignedVote},
-            witnesses::{Permit, WitnessTable, Witnesses},
+            permit::Permit,
+            witnesses::{WitnessTable, Witnesses},
         },
     },
     key::RawKey,

@@ -1,37 +1,19 @@
-//! Restricts the votes of a node that replaces a lost node with 2q - T (S5). The module `witnesses` decides on the permit.
+//! What the witnesses leave to the replacement of a lost node (S5).
 
-use super::{Rounds, witnesses::Permit};
-use crate::{governance::seal::Step, id::Id};
+use crate::id::Id;
 
-impl Rounds {
-    /// Sets the seals for which this node may vote. `None` ends all restrictions.
-    pub(crate) fn set_permit(&mut self, permit: Option<Permit>) {
-        if permit != self.permit {
-            self.permit = permit;
-            self.has_refused = false;
-        }
-    }
+/// The seals for which the replacement of a lost node may vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Permit {
+    AnySeal,
+    /// The lost node may have completed this seal.
+    Only(Id),
+    /// It is not known which seal the lost node may have completed.
+    NoSeal,
+}
 
-    /// Whether this node may vote for a seal.
-    ///
-    /// A replacement keeps its lock to the end of the height. A quorum of prevotes for another seal would need its own seats, so it
-    /// can only rest on a forgotten prevote that has arrived late.
-    pub(super) fn may_sign(&self, seal: Id) -> bool {
-        let Some(permit) = self.permit else { return true };
-
-        // A recalled precommit can have moved the lock, so the precommits are checked too.
-        let precommits = self.votes.iter().filter(|((_, step), _)| *step == Step::Precommit);
-        let mut signed = precommits.filter_map(|(_, slot)| slot.get(&self.me)).flatten().flatten();
-
-        permit.allows(seal)
-            && self.locked.is_none_or(|(_, locked)| locked == seal)
-            && signed.all(|signed| *signed == seal)
-    }
-
-    /// Whether this node has refused a proposal, and knows no seal that both it and the locked nodes can sign. `newest_lock` is the
-    /// newest precommit for a seal of another node.
-    pub(crate) fn is_blocked(&self, newest_lock: Option<(u32, Id)>) -> bool {
-        let newest = self.valid.max(newest_lock);
-        self.has_refused && newest.is_none_or(|(_, seal)| !self.may_sign(seal))
+impl Permit {
+    pub(crate) fn allows(self, seal: Id) -> bool {
+        self == Permit::AnySeal || self == Permit::Only(seal)
     }
 }

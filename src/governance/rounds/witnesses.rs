@@ -16,18 +16,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Vote;
+use super::{Vote, permit::Permit};
 use crate::{governance::seal::Step, id::Id, key::RawKey, limits::ROUNDS_KEPT};
-
-/// The seals for which the replacement of a lost node may vote.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Permit {
-    AnySeal,
-    /// The lost node may have completed this seal.
-    Only(Id),
-    /// It is not known which seal the lost node may have completed.
-    NoSeal,
-}
 
 /// The nodes that can be witnesses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -53,12 +43,6 @@ struct Witness {
     lock: Vec<(u32, Id)>,
     /// It casts no more precommits in the rounds below this one.
     open_round: u32,
-}
-
-impl Permit {
-    pub(crate) fn allows(self, seal: Id) -> bool {
-        self == Permit::AnySeal || self == Permit::Only(seal)
-    }
 }
 
 impl Witnesses {

@@ -1,0 +1,37 @@
+//! Restricts the votes of a node that replaces a lost node with 2q - T (S5). The module `witnesses` decides on the permit.
+
+use super::{Rounds, permit::Permit};
+use crate::{governance::seal::Step, id::Id};
+
+impl Rounds {
+    /// Sets the seals for which this node may vote. `None` ends all restrictions.
+    pub(crate) fn set_permit(&mut self, permit: Option<Permit>) {
+        if permit != self.permit {
+            self.permit = permit;
+            self.has_refused = false;
+        }
+    }
+
+    /// Whether this node may vote for a seal.
+    ///
+    /// A replacement keeps its lock to the end of the height. A quorum of prevotes for another seal would need its own seats, so it
+    /// can only rest on a forgotten prevote that has arrived late.
+    pub(super) fn may_sign(&self, seal: Id) -> bool {
+        let Some(permit) = self.permit else { return true };
+
+        // A recalled precommit can have moved the lock, so the precommits are checked too.
+        let precommits = self.votes.iter().filter(|((_, step), _)| *step == Step::Precommit);
+        let mut signed = precommits.filter_map(|(_, slot)| slot.get(&self.me)).flatten().flatten();
+
+        permit.allows(seal)
+            && self.locked.is_none_or(|(_, locked)| locked == seal)
+            && signed.all(|signed| *signed == seal)
+    }
+
+    /// Whether this node has refused a proposal, and knows no seal that both it and the locked nodes can sign. `newest_lock` is the
+    /// newest precommit for a seal of another node.
+    pub(crate) fn is_blocked(&self, newest_lock: Option<(u32, Id)>) -> bool {
+        let newest = self.valid.max(newest_lock);
+        self.has_refused && newest.is_none_or(|(_, seal)| !self.may_sign(seal))
+    }
+}
