@@ -7,6 +7,7 @@
 mod disks;
 mod events;
 mod judge;
+mod large_share;
 mod late_votes;
 mod members;
 mod mishaps;
@@ -148,6 +149,9 @@ fn empty_world(founders: &[&str]) -> Scenario {
 impl Life<'_> {
     fn live(&mut self, founders: usize) -> Result<(), Failure> {
         self.found(founders)?;
+        if self.happens(30) {
+            self.lose_large_share()?;
+        }
         for _ in 0..self.world.chance.between(2, 7) {
             self.episode()?;
         }

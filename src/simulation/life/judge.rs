@@ -4,9 +4,11 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use super::{Failure, Life};
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
+    api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStop},
     daemon::handlers::problems,
     governance::{ballot::Choice, seal::quorum},
+    key::PublicKey,
+    node::Node,
     page::genesis::Parameters,
     simulation::people,
     time::millis,
@@ -18,6 +20,8 @@ const DEADLINE: Duration = Duration::from_secs(3600);
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);
 /// The time in which the machines finish their last seals and syncs (choice: two intervals between seals, and retries).
 const SETTLE_TIME: Duration = Duration::from_secs(150);
+/// How long people wait for an absent member before they accept the risk of a fork (choice: machines that are on have synced by then).
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long the lines may be down during a seal (choice: longer than the pause between two requests).
 const OUTAGE_TIME: Duration = Duration::from_secs(5);
 
@@ -30,6 +34,7 @@ impl Life<'_> {
 
         let mut has_outage = self.happens(30);
 
+        let patient_until = self.world.now() + millis(WITNESS_TIMEOUT);
         let end = self.world.now() + millis(DEADLINE);
         while !quorum.iter().all(|person| self.is_final_for(*person)) {
             if self.world.now() >= end {
@@ -46,6 +51,9 @@ impl Life<'_> {
 
             for person in &quorum {
                 self.follow_advice(*person)?;
+                if self.world.now() >= patient_until {
+                    self.end_wait_for_absent(*person, &quorum)?;
+                }
                 self.vote(*person, Choice::Approve)?;
             }
             self.propose_last_change(&quorum)?;
@@ -56,6 +64,27 @@ impl Life<'_> {
             self.check_not_stopped(*person)?;
         }
         self.world.judge()
+    }
+
+    /// Accepts the risk of a fork, if a person's machine says that it waits only for members who never return (S5).
+    fn end_wait_for_absent(&mut self, person: usize, quorum: &[usize]) -> Result<(), Failure> {
+        let Some(node) = self.node_of(person) else { return Ok(()) };
+        let is_present = |member: &PublicKey| {
+            quorum.iter().any(|other| people::key(self.people[*other].name).public() == *member)
+        };
+        if awaited_members(&node).is_none_or(|members| members.iter().any(is_present)) {
+            return Ok(());
+        }
+
+        // Seals that only the absent machines have are what the club has given up.
+        let pages = quorum.iter().filter_map(|other| self.page_of(*other));
+        let kept = pages.map(|page| page.page().height()).max().unwrap_or_default();
+        self.world.seals.retain(|(_, height), _| *height <= kept);
+
+        node.accept_fork_risk(&self.page).map_err(|failure| failure.message)?;
+        self.world.settle(self.people[person].machine);
+        self.tell(format!("{} accepts the risk of a fork", self.people[person].name));
+        Ok(())
     }
 
     /// Loses all messages for a moment. The connections stay, so only repeated requests can make up for that.
@@ -185,4 +214,16 @@ impl Life<'_> {
         }
         lines.join("\n") + "\nThe run has failed"
     }
+}
+
+/// The members whom the replacement of a lost node waits for, as `djdns status` reports them.
+fn awaited_members(node: &Node) -> Option<Vec<PublicKey>> {
+    for problem in problems::of_sealing(node) {
+        if let Some(InternalProblem::Stop(stop)) = problem.internal()
+            && let PageStop::AwaitsWitnesses { members, .. } = &**stop
+        {
+            return Some(members.clone());
+        }
+    }
+    None
 }

@@ -1,5 +1,5 @@
 //! Draws what happens to a member's machine, within the assumption of S2: seats that forget their votes, or vote through two
-//! nodes, hold less than 40 % at any height.
+//! nodes, hold less than 40 % at any height. The module `large_share` goes beyond that.
 
 use std::time::Duration;
 
@@ -31,7 +31,10 @@ impl Life<'_> {
             1 => self.fill_disk(person),
             _ if !self.may_become_faulty(person) => Ok(()),
             _ if self.people[person].twin.is_some() => self.use_twin(person),
-            2..=5 => self.replace_machine(person),
+            2..=5 => {
+                let is_lost = self.happens(80);
+                self.replace_machine(person, is_lost)
+            }
             6 | 7 => self.restore_same_node(person),
             8 => self.roll_back(person),
             _ => self.copy_directory(person),
@@ -66,14 +69,14 @@ impl Life<'_> {
     }
 
     /// Restores a backup on a new machine, with a new node key. The old machine is lost, or runs until the next pause.
-    fn replace_machine(&mut self, person: usize) -> Result<(), Failure> {
+    pub(super) fn replace_machine(&mut self, person: usize, is_lost: bool) -> Result<(), Failure> {
         let name = self.people[person].name;
         let old = self.people[person].machine;
         let disk =
             disks::restored(&self.people[person].backup, self.world.members[old].key, false)?;
         self.note_faulty(person);
 
-        if self.happens(80) {
+        if is_lost {
             self.switch_off(old);
             self.tell(format!(
                 "{name} loses her machine, and restores her backup on a new machine"
@@ -103,7 +106,7 @@ impl Life<'_> {
         Ok(())
     }
 
-    fn restore_same_node(&mut self, person: usize) -> Result<(), Failure> {
+    pub(super) fn restore_same_node(&mut self, person: usize) -> Result<(), Failure> {
         let key = self.world.members[self.people[person].machine].key;
         let disk = disks::restored(&self.people[person].backup, key, true)?;
 

@@ -164,8 +164,9 @@ impl VoteWatch {
             electorate: height.electorate(),
             messages: &messages,
             can_replay: &can_replay,
-            // A file is read in several passes, so the node may have acted on a part of it.
-            owes_progress: !is_file,
+            // A file is read in several passes, so the node may have acted on a part of it. The replacement of a lost node
+            // may have to refuse a seal (S5).
+            owes_progress: !is_file && height.stored_replacement().is_none(),
             is_active: height.is_open() && height.own_power() > 0 && node.seal_wait(id).is_none(),
             lacks_timer: height.has_quorum_online() && height.exchange().wake_at == u64::MAX,
         };

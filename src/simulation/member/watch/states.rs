@@ -19,10 +19,12 @@ pub enum RareState {
     CrashAfterVote,
     /// A peer has shown a node a vote of its own that it had forgotten.
     VoteRecalled,
+    /// A machine that signs for 2q - T or more has been lost.
+    LargeShareLost,
 }
 
 impl RareState {
-    pub const ALL: [RareState; 8] = [
+    pub const ALL: [RareState; 9] = [
         RareState::SplitPrevotes,
         RareState::TwoLocks,
         RareState::LockKept,
@@ -31,6 +33,7 @@ impl RareState {
         RareState::LateCommit,
         RareState::CrashAfterVote,
         RareState::VoteRecalled,
+        RareState::LargeShareLost,
     ];
 
     /// Its name in the output of `djdns simulate`.
@@ -44,6 +47,7 @@ impl RareState {
             RareState::LateCommit => "late_commit",
             RareState::CrashAfterVote => "crash_after_vote",
             RareState::VoteRecalled => "vote_recalled",
+            RareState::LargeShareLost => "large_share_lost",
         }
     }
 }
