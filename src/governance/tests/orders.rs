@@ -238,7 +238,7 @@ fn a_handover_waits_for_the_nodes_of_all_friends() {
     let handover = order(&page, 0, 0, power(0, 1));
     pass(&mut page, &handover, &[0, 1]);
     assert_eq!(state(&page, &handover.id()), State::Passed);
-    assert_eq!(page.check_ready(300), Err(Unready::Nothing));
+    assert_eq!(page.check_ready(300), Err(crate::governance::sealing::Unready::Nothing));
     assert_eq!(
         page.walk_to_replay(&Register::Roster),
         [handover.id()],
