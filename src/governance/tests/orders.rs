@@ -1,7 +1,7 @@
 //! Tests of Track 2: changes of participants, parameters and subpages.
 
 use super::{sealing::*, *};
-use crate::governance::{history::Outcome, sealing::Unready, solo::NotAlone};
+use crate::governance::{history::Outcome, solo::NotAlone};
 
 fn order(page: &Governance, author: u8, slot: u32, change: RosterChange) -> Statement {
     let parent = page.version(&Register::Roster);
