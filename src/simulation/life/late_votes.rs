@@ -159,7 +159,7 @@ impl Life<'_> {
         Ok(())
     }
 
-    /// Returns who has voted next. `None` if nobody has within this time, or a height has ended.
+    /// Returns who has voted next. `None` if no machine has within this time, or a height has ended.
     fn run_to_next_vote(&mut self, timeout: Duration) -> Result<Option<(usize, Vote)>, Failure> {
         let before = self.newest_votes();
         self.run_until(timeout, &|life| life.newest_votes() != before)?;
