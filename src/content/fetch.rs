@@ -12,7 +12,10 @@ use std::{
 use super::pieces::Pieces;
 use crate::{
     key::PublicKey,
-    limits::{CONTENT_ASKED_PER_PEER, CONTENT_FAST, CONTENT_LATE, CONTENT_REST, CONTENT_RUN_MAX},
+    limits::{
+        CONTENT_ASKED_PER_PEER, CONTENT_FAST, CONTENT_LATE, CONTENT_PATIENCE, CONTENT_REST,
+        CONTENT_RUN_MAX,
+    },
     time::{Tick, millis},
     util::collect::CollectTree as _,
 };
@@ -184,7 +187,12 @@ impl Fetch {
                 let pace = self.peers.get(&other).map_or(0, |peer| peer.pace);
                 other != *key && now >= at + CONTENT_LATE.max(Duration::from_millis(pace * 4))
             }
-            _ => false,
+            // Several peers may trickle. Or this node's line is slow, so each further peer is asked much later.
+            [.., (_, at)] => {
+                asked.iter().all(|(other, _)| other != key)
+                    && now >= at + CONTENT_PATIENCE * asked.len() as u32
+            }
+            [] => false,
         };
         let missing = |piece: u32| peer.has.has(piece) && !self.have.has(piece);
         let mut overdue =
@@ -281,6 +289,18 @@ mod tests {
     fn a_silent_peer_delays_its_pieces_only_a_little() {
         let (time, _) = run(50, &[100, 0], |_, _| false);
         assert!(time < 9_000, "{time}");
+    }
+
+    #[test]
+    fn two_trickling_peers_hold_no_piece_up() {
+        let mut fetch = Fetch::new(Pieces::none(1));
+        let mut requests_at = |peer: u8, now: u64| {
+            fetch.peer_has(key(peer), Pieces::all(1));
+            fetch.next(now).len()
+        };
+
+        assert_eq!([requests_at(1, 0), requests_at(2, 3_000)], [1, 1]);
+        assert_eq!([requests_at(3, 122_000), requests_at(3, 123_000)], [0, 1]);
     }
 
     /// C3 refuses: a false piece, which another peer sends again.

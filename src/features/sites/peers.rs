@@ -6,7 +6,10 @@ use std::{
     time::Duration,
 };
 
-use futures_util::{StreamExt, stream};
+use futures_util::{
+    StreamExt,
+    stream::{self, FuturesUnordered},
+};
 use tokio::time::{sleep, timeout};
 
 use super::{
@@ -59,11 +62,31 @@ impl Shared {
         if !wait.is_zero() {
             sleep(wait).await;
         }
+
+        // A response may trickle for long, so a further attempt joins it from time to time.
+        let excluded = Mutex::default();
+        let mut attempts = FuturesUnordered::new();
+        attempts.push(self.attempt_part(site, part, &excluded));
+        loop {
+            match timeout(CONTENT_PATIENCE, attempts.next()).await {
+                Ok(Some(result)) if result.is_ok() || attempts.is_empty() => return result,
+                Ok(_) => {}
+                Err(_) => attempts.push(self.attempt_part(site, part, &excluded)),
+            }
+        }
+    }
+
+    /// Fetches a part from one peer after the other. `excluded` has the peers that are sending it, or have sent false bytes.
+    async fn attempt_part(
+        self: &Arc<Self>,
+        site: Id,
+        part: Part,
+        excluded: &Mutex<BTreeSet<PublicKey>>,
+    ) -> Result<Vec<u8>, MissingPart> {
         let last = lock(&self.features.get::<PartSources>().last)
             .filter(|(_, at)| clock::tick().since(*at) < SITE_SOURCE_FRESH);
-        let mut faulty = BTreeSet::new();
         if let Some((peer, _)) = last
-            && let Some(bytes) = self.part_from(peer, part, &mut faulty).await
+            && let Some(bytes) = self.part_from(peer, part, excluded).await
         {
             return Ok(bytes);
         }
@@ -71,8 +94,8 @@ impl Shared {
         loop {
             let mut peers = self.able_peers(Family::Content);
             let connected = peers.len();
-            peers.retain(|peer| !faulty.contains(peer));
-            if let Some(bytes) = self.part_from_any(peers, part, &mut faulty).await {
+            peers.retain(|peer| !lock(excluded).contains(peer));
+            if let Some(bytes) = self.part_from_any(peers, part, excluded).await {
                 return Ok(bytes);
             }
             if clock::tick().since(begun) >= SITE_SOURCE_PATIENCE {
@@ -89,7 +112,7 @@ impl Shared {
         self: &Arc<Self>,
         peers: Vec<PublicKey>,
         part: Part,
-        faulty: &mut BTreeSet<PublicKey>,
+        excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Option<Vec<u8>> {
         // Each request has a task, so that a peer can say that it does not understand it.
         let ask = |peer: PublicKey| {
@@ -107,7 +130,7 @@ impl Shared {
             timeout(CONTENT_LATE.saturating_sub(clock::tick().since(begun)), responses.next()).await
         {
             if let Ok(Some(peer)) = response
-                && let Some(bytes) = self.part_from(peer, part, faulty).await
+                && let Some(bytes) = self.part_from(peer, part, excluded).await
             {
                 return Some(bytes);
             }
@@ -115,34 +138,45 @@ impl Shared {
         None
     }
 
-    /// Requests a part from one peer. A peer that sends false bytes is added to `faulty`.
+    /// Requests a part from one peer, which is excluded meanwhile. A peer that sends false bytes stays excluded.
     async fn part_from(
         &self,
         peer: PublicKey,
         part: Part,
-        faulty: &mut BTreeSet<PublicKey>,
+        excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Option<Vec<u8>> {
-        let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
-        let begun = clock::tick();
-        let bytes = loop {
-            match PieceAnswer::decode(self.ask_content(&peer, &request).await?)? {
-                PieceAnswer::Bytes(bytes) => break bytes,
-                PieceAnswer::Later(wait) if clock::tick().since(begun) < CONTENT_PATIENCE => {
-                    sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
-                        .await;
-                }
-                _ => return None,
-            }
+        if !lock(excluded).insert(peer) {
+            return None;
+        }
+        let Some(bytes) = self.request_part(&peer, part).await else {
+            lock(excluded).remove(&peer);
+            return None;
         };
+
         self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         let verified = spawn_blocking(move || part.proves(&bytes).then_some(bytes)).await.ok()?;
         *lock(&self.features.get::<PartSources>().last) =
             verified.is_some().then(|| (peer, clock::tick()));
         if verified.is_none() {
             tracing::warn!(%peer, part = %part.root.short(), "a peer sent an invalid part of a site");
-            faulty.insert(peer);
         }
         verified
+    }
+
+    /// The unverified bytes of a part. A busy peer is asked again.
+    async fn request_part(&self, peer: &PublicKey, part: Part) -> Option<Vec<u8>> {
+        let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
+        let begun = clock::tick();
+        loop {
+            match PieceAnswer::decode(self.ask_content(peer, &request).await?)? {
+                PieceAnswer::Bytes(bytes) => return Some(bytes),
+                PieceAnswer::Later(wait) if clock::tick().since(begun) < CONTENT_PATIENCE => {
+                    sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
+                        .await;
+                }
+                _ => return None,
+            }
+        }
     }
 
     /// Connects to nodes that may have a site for a while, unless that is being done.
