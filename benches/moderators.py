@@ -71,7 +71,7 @@ def host_cost(what: str, town: Town) -> Iterator[None]:
 
 def new_reader(name: str, host: Node, parent: History, settings: str = "") -> tuple[Node, int]:
     """A reader who has her first name, and her bytes for it."""
-    reader = Node(name, settings=settings, log="info,djdns::peers::driver=trace")
+    reader = Node(name, settings=settings, log="info,djdns::peers::engine_request=trace")
     reader.meet(host)
     reader.run("page", "join", PARENT, parent.id.hex())
     before = reader.interface_bytes()

@@ -13,6 +13,7 @@
 use std::{
     collections::BTreeSet,
     net::{IpAddr, SocketAddr, UdpSocket},
+    pin::pin,
     sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
@@ -36,14 +37,15 @@ use crate::{
     hooks::{Extensions, Features},
     key::{PublicKey, SecretKey},
     limits::{
-        INTRODUCTION_PORT_MIN, NETWORK_FAREWELL, NETWORK_HEARD_EVERY, NETWORK_KEEP_ALIVE,
-        NETWORK_LONG_ANSWERS_MAX, NETWORK_RELAXED_EXTRA, NETWORK_STREAM_WINDOW_BYTES,
-        NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES, NETWORK_WAITING_BYTES,
-        NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX, NETWORK_WINDOW_BYTES,
-        NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES, RELAY_SEND_BUFFER_BYTES,
+        INTRODUCTION_PORT_MIN, NETWORK_ANSWER_BYTES_MAX, NETWORK_FAREWELL, NETWORK_HEARD_EVERY,
+        NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX, NETWORK_RELAXED_EXTRA,
+        NETWORK_STREAM_WINDOW_BYTES, NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES,
+        NETWORK_WAITING_BYTES, NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX,
+        NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES,
+        RELAY_SEND_BUFFER_BYTES,
     },
     runtime,
-    sync::introduction::is_relayed,
+    sync::{ResponseProgress, introduction::is_relayed},
     time::Clock,
     util::sort::Order as _,
 };
@@ -69,11 +71,15 @@ mod table;
 #[cfg(test)]
 mod tests;
 pub mod tls;
+mod transfer;
 pub mod upnp;
 pub mod wire;
 
 #[doc(hidden)]
 pub use self::{ConnectionHandler as Door, upnp as mapping};
+
+/// Takes how much of an answer has arrived.
+pub(crate) type OnProgress<'a> = &'a (dyn Fn(ResponseProgress) + Sync);
 
 /// A connected node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -296,9 +302,11 @@ impl Network {
 
     /// Sends a request and waits for its answer. Dropping the future cancels the request at the peer as well.
     ///
+    /// It times out when the connection carries nothing for `patience`, or less than about a kilobyte a second.
+    ///
     /// # Errors
     /// [`AskError`], also for an answer longer than `answer_bytes_max` or
-    /// [`NETWORK_ANSWER_BYTES_MAX`](crate::limits::NETWORK_ANSWER_BYTES_MAX).
+    /// [`NETWORK_ANSWER_BYTES_MAX`].
     pub async fn ask(
         &self,
         to: &PublicKey,
@@ -306,9 +314,25 @@ impl Network {
         answer_bytes_max: usize,
         patience: Duration,
     ) -> Result<Vec<u8>, AskError> {
+        self.ask_with_progress(to, request, answer_bytes_max, patience, &|_| {}).await
+    }
+
+    /// [`Network::ask`] that reports each part of the answer.
+    pub(crate) async fn ask_with_progress(
+        &self,
+        to: &PublicKey,
+        request: Vec<u8>,
+        answer_bytes_max: usize,
+        patience: Duration,
+        on_progress: OnProgress<'_>,
+    ) -> Result<Vec<u8>, AskError> {
         let live = self.0.table.get(to).ok_or(AskError::NotConnected)?;
-        let asking = live.ask(&self.0, &request, answer_bytes_max);
-        timeout(patience, asking).await.unwrap_or(Err(AskError::TimedOut(patience)))
+        let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
+
+        let asking = pin!(live.ask(&self.0, &request, answer_bytes_max, on_progress));
+        let bytes_max = request.len() + answer_bytes_max;
+        let answer = transfer::run(&live.connection, patience, bytes_max, asking).await;
+        answer.unwrap_or(Err(AskError::TimedOut(patience)))
     }
 
     /// Closes the connection with a node, and sends it the reason.

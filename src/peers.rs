@@ -52,6 +52,7 @@ mod doorbell;
 mod driver;
 mod duplicate_key;
 mod endorsements;
+mod engine_request;
 mod fetch;
 pub(crate) mod genesis_lookup;
 pub(crate) mod handle;

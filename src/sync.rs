@@ -56,6 +56,7 @@ pub(crate) mod last_heard;
 mod light;
 pub(crate) mod light_copy;
 mod link_hosts;
+mod long_responses;
 pub(crate) mod membership;
 pub mod message;
 mod named_nodes;
@@ -79,6 +80,7 @@ mod small_page;
 mod snapshot;
 mod stall;
 mod timers;
+pub(crate) mod transfer_timeout;
 mod want_list;
 
 #[expect(deprecated, reason = "the name in version 0.2")]
@@ -93,6 +95,7 @@ pub(crate) use ladder::{
     respond as respond_to_ladder, seats_of,
 };
 pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
+pub(crate) use long_responses::ResponseProgress;
 pub(crate) use page_lookup::Terms;
 pub(crate) use peer_state::is_due;
 pub use reconcile::{open_set, open_set_with};
@@ -256,6 +259,7 @@ pub enum Output {
         peer: PublicKey,
         request: Vec<u8>,
         answer_bytes_max: usize,
+        /// The longest time in which nothing may arrive.
         patience: Duration,
     },
     /// Connect to one of these addresses, best first. With a key, accept only the node with that key.

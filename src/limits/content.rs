@@ -25,7 +25,7 @@ pub const CONTENT_FAST: Duration = Duration::from_millis(200);
 /// Time after which a missing piece is requested from a second peer as well, at least; else four times what the first
 /// one usually takes (choice).
 pub const CONTENT_LATE: Duration = Duration::from_secs(3);
-/// The longest wait for a piece (choice: 140 kbit/s).
+/// The longest time in which nothing arrives for a requested piece (choice).
 pub const CONTENT_PATIENCE: Duration = Duration::from_secs(60);
 /// Pause after a peer failed to send a piece (choice).
 pub const CONTENT_REST: Duration = Duration::from_secs(5);
@@ -33,7 +33,7 @@ pub const CONTENT_REST: Duration = Duration::from_secs(5);
 pub const CONTENT_ASKED_EVERY: Duration = Duration::from_secs(5);
 /// How long a command waits until a peer has the content that it wants (choice: three rounds of questions).
 pub const CONTENT_SOURCE_PATIENCE: Duration = Duration::from_secs(15);
-/// How long a command waits for the next piece (choice: the longest wait for one).
+/// How long a command waits while nothing of its content arrives (choice: as long as a request).
 pub const CONTENT_SILENCE: Duration = CONTENT_PATIENCE;
 /// Contents that are fetched at a time; the others wait (choice).
 pub const CONTENT_FETCHES_MAX: usize = 8;

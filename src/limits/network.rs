@@ -105,11 +105,15 @@ pub const NETWORK_WORKED_ON_MAX: usize = 16;
 /// and fifteen peers that do not read them).
 pub const NETWORK_ANSWERS_BYTES_PER_PEER: usize = 2 * NETWORK_ANSWER_BYTES_USUAL;
 pub const NETWORK_ANSWERS_BYTES: usize = 256 * MIB;
-/// The longest time for a request to arrive completely (choice: 64 KiB at 30 kbit/s).
+/// The least rate of a connection on which a transfer goes on (N6, choice: an eighth of a throttled mobile plan).
+pub(crate) const TRANSFER_BYTES_PER_SECOND_MIN: u64 = 1000;
+/// Interval at which a transfer measures its connection (choice).
+pub(crate) const TRANSFER_MEASURED_EVERY: Duration = Duration::from_secs(1);
+/// The longest time without traffic while a request arrives (choice).
 pub const NETWORK_REQUEST_TIME: Duration = Duration::from_secs(20);
 /// The longest wait of a request before it is answered "busy" (choice).
 pub const NETWORK_TURN_TIME: Duration = Duration::from_secs(5);
-/// The longest time for a peer to read [`NETWORK_BUFFER_BYTES`] (choice: 17 kbit/s).
+/// The longest time without traffic while a peer has something to read (choice).
 pub const NETWORK_UNREAD_TIME: Duration = Duration::from_secs(30);
 /// Time without reading after which a peer can be disconnected while others wait for space for their
 /// answers, and the interval between two such disconnects (N6, choice: a peer that reads at all

@@ -215,11 +215,16 @@ pub const ASKS_PER_PEER_MIN: usize = 2;
 /// Consecutive timeouts of a peer before others may take its place (choice: more than a minute and
 /// a half without an answer).
 pub const SILENCES_MAX: u32 = 8;
-/// The longest time to an answer, and the least rate of a long one (choice).
+/// How long a request waits while its connection carries nothing (choice).
 pub const ASK_PATIENCE: Duration = Duration::from_secs(10);
+/// The least rate at which a peer prepares a long answer. Its time is added to the patience (choice).
 pub const ASK_BYTES_PER_SECOND_MIN: usize = MIB;
 /// Extra time before a request without any result is given up (choice).
 pub const ASK_GRACE: Duration = Duration::from_secs(5);
+/// Interval at which the sync engine learns how much of a response has arrived (choice: [`LATE_MIN`]).
+pub(crate) const ASK_PROGRESS_EVERY: Duration = Duration::from_millis(500);
+/// Time after such a report before the request is given up without another (choice: the engine's own thread may be busy).
+pub(crate) const ASK_PROGRESS_GRACE: Duration = Duration::from_secs(60);
 /// A request is late after so many of the peer's typical response times, and is then sent to another
 /// peer as well (choice); with the least and the greatest delay, and that for a peer without any
 /// answer yet.

@@ -29,13 +29,13 @@ pub struct Bounds {
     pub half_open_easy: usize,
     /// Timeout of a handshake.
     pub handshake_time: Duration,
-    /// Timeout for a request to arrive completely.
+    /// The longest time without traffic while a request arrives.
     pub request_time: Duration,
     /// Timeout of a request in the queue.
     pub turn_time: Duration,
     /// Bytes of unsent answers to all peers.
     pub answers_bytes: usize,
-    /// Timeout for a peer to read [`crate::limits::NETWORK_BUFFER_BYTES`].
+    /// The longest time without traffic while a peer has something to read.
     pub unread_time: Duration,
     /// Idle timeout of a connection.
     pub idle: Duration,

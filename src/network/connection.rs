@@ -4,6 +4,7 @@
 
 use std::{
     net::SocketAddr,
+    pin::pin,
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
@@ -19,13 +20,14 @@ use tokio::{
 };
 
 use super::{
-    Peer, PeerLook, Shared,
+    OnProgress, Peer, PeerLook, Shared,
     bounds::ASKS,
     connection_limits::ConnectionPermit,
     fault::{self, AskError, CANCELLED, CloseReason, Code, Misbehaviour, close, why_ended},
     keep_alive::{Liveness, Silence},
     news::News,
     slow_readers::Reading,
+    transfer,
     wire::{AnswerHead, Fault, Head, Intake, NoticeHead, RequestHead, Status},
 };
 use crate::{
@@ -34,7 +36,7 @@ use crate::{
         NETWORK_BUFFER_BYTES, NETWORK_CROSSING, NETWORK_HEARD_EVERY, NETWORK_NOT_UNDERSTOOD_MAX,
         NETWORK_NOTICE_BYTES_MAX, NETWORK_NOTICES_QUEUED_BYTES, NETWORK_NOTICES_QUEUED_MAX,
         NETWORK_NOTICES_TAKEN_BYTES, NETWORK_REQUEST_BYTES_MAX, NETWORK_REQUESTS_OVERDRAWN_MAX,
-        NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN,
+        NETWORK_STREAM_WINDOW_BYTES, NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN,
     },
     runtime::{self, spawn_blocking},
     time::Tick,
@@ -194,12 +196,12 @@ impl Live {
         shared: &Shared,
         request: &[u8],
         answer_bytes_max: usize,
+        on_progress: OnProgress<'_>,
     ) -> Result<Vec<u8>, AskError> {
         if request.is_empty() || request.len() > NETWORK_REQUEST_BYTES_MAX {
             return Err(AskError::Request);
         }
         self.wait_to_ask(shared).await;
-        let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
         let left = || AskError::Left(self.why_ended());
         let (send, recv) = self.connection.open_bi().await.map_err(|_| left())?;
         let mut exchange = Exchange { send, recv, over: false };
@@ -209,7 +211,7 @@ impl Live {
         let _ = exchange.send.write_all(&head.write()).await;
         let _ = exchange.send.write_all(request).await;
         let _ = exchange.send.finish();
-        let answer = receive::<AnswerHead>(&mut exchange.recv, answer_bytes_max).await;
+        let answer = receive::<AnswerHead>(&mut exchange.recv, answer_bytes_max, on_progress).await;
         let (head, answer) = answer.map_err(|broken| match broken {
             Broken::Gone => left(),
             Broken::Fault(fault) => {
@@ -332,15 +334,28 @@ impl Live {
             };
             let head = Bytes::copy_from_slice(&NoticeHead(notice.len() as u32).write());
             for part in [head, notice.into()] {
-                match timeout(shared.bounds.unread_time, send.write_chunk(part)).await {
-                    Ok(Ok(())) => {}
-                    Ok(Err(quinn::WriteError::ConnectionLost(_))) => return,
-                    Ok(Err(_)) => return self.accuse(&shared, Misbehaviour::Notices),
-                    Err(_) => return self.accuse(&shared, Misbehaviour::Unread),
+                match self.write(&shared, &mut send, part).await {
+                    Some(Ok(())) => {}
+                    Some(Err(quinn::WriteError::ConnectionLost(_))) => return,
+                    Some(Err(_)) => return self.accuse(&shared, Misbehaviour::Notices),
+                    None => return self.accuse(&shared, Misbehaviour::Unread),
                 }
             }
             drop(permit);
         }
+    }
+
+    /// Writes to a stream. `None`: the peer does not read it.
+    async fn write(
+        &self,
+        shared: &Shared,
+        send: &mut SendStream,
+        part: Bytes,
+    ) -> Option<Result<(), quinn::WriteError>> {
+        // The peer makes room only after it has read a good part of its window.
+        let bytes_max = NETWORK_STREAM_WINDOW_BYTES as usize;
+        let writing = pin!(send.write_chunk(part));
+        transfer::run(&self.connection, shared.bounds.unread_time, bytes_max, writing).await
     }
 
     async fn take_notices(self: Arc<Live>, shared: Arc<Shared>, mut recv: RecvStream) {
@@ -394,14 +409,18 @@ impl Live {
 
     /// Reads a request and sends its answer.
     async fn serve(self: &Arc<Live>, shared: &Arc<Shared>, mut exchange: Exchange) {
-        let request = receive::<RequestHead>(&mut exchange.recv, NETWORK_REQUEST_BYTES_MAX);
-        let (head, request) = match timeout(shared.bounds.request_time, request).await {
-            Err(_) => return self.accuse(shared, Misbehaviour::Silence),
-            Ok(Err(Broken::Gone)) => return,
-            Ok(Err(Broken::Fault(fault))) => {
+        let received = {
+            let bytes_max = NETWORK_REQUEST_BYTES_MAX;
+            let receiving = pin!(receive::<RequestHead>(&mut exchange.recv, bytes_max, &|_| {}));
+            transfer::run(&self.connection, shared.bounds.request_time, bytes_max, receiving).await
+        };
+        let (head, request) = match received {
+            None => return self.accuse(shared, Misbehaviour::Silence),
+            Some(Err(Broken::Gone)) => return,
+            Some(Err(Broken::Fault(fault))) => {
                 return self.accuse(shared, Misbehaviour::Request(fault));
             }
-            Ok(Ok(request)) => request,
+            Some(Ok(request)) => request,
         };
         let given_up = exchange.send.stopped();
         let work = self.work(shared, head.answer_bytes_max as usize, request);
@@ -411,7 +430,7 @@ impl Live {
         };
         match (status, answer) {
             (Status::Answer, Some((answer, _reservation))) => {
-                if !exchange.answer(answer, shared, &self.reading).await {
+                if !exchange.answer(answer, shared, self).await {
                     self.accuse(shared, Misbehaviour::Unread);
                 }
             }
@@ -509,16 +528,16 @@ struct Exchange {
 
 impl Exchange {
     /// Sends an answer. False: the peer does not read it.
-    async fn answer(mut self, answer: Vec<u8>, shared: &Shared, reading: &Reading) -> bool {
-        let _sent = reading.begin(shared.clock.now());
+    async fn answer(mut self, answer: Vec<u8>, shared: &Shared, live: &Live) -> bool {
+        let _sent = live.reading.begin(answer.len(), shared.clock.now());
         let head = AnswerHead { status: Status::Answer, bytes: answer.len() as u32 };
         let mut rest = Bytes::from(answer);
         let mut part = Bytes::copy_from_slice(&head.write());
         while !part.is_empty() {
-            match timeout(shared.bounds.unread_time, self.send.write_chunk(part)).await {
-                Ok(Ok(())) => reading.read(shared.clock.now()),
-                Ok(Err(_)) => return true,
-                Err(_) => return false,
+            match live.write(shared, &mut self.send, part).await {
+                Some(Ok(())) => live.reading.read(shared.clock.now()),
+                Some(Err(_)) => return true,
+                None => return false,
             }
             part = rest.split_to(rest.len().min(NETWORK_BUFFER_BYTES));
         }
@@ -556,6 +575,7 @@ const CHUNKS_AT_ONCE: usize = 64;
 async fn receive<H: Head>(
     recv: &mut RecvStream,
     body_bytes_max: usize,
+    on_progress: OnProgress<'_>,
 ) -> Result<(H, Vec<u8>), Broken> {
     let mut intake = Intake::new(body_bytes_max);
     let mut frame = None;
@@ -569,6 +589,9 @@ async fn receive<H: Head>(
             if frame.is_some() && !arrived.is_empty() {
                 return Err(Broken::Fault(Fault::Trailing));
             }
+        }
+        if let Some(progress) = intake.progress() {
+            on_progress(progress);
         }
     }
     frame.ok_or(Broken::Fault(Fault::Short))

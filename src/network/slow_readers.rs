@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{Shared, fault::Code};
 use crate::{
-    limits::{NETWORK_UNREAD_LOOK, NETWORK_UNREAD_PRESSED},
+    limits::{NETWORK_ANSWER_BYTES_USUAL, NETWORK_UNREAD_LOOK, NETWORK_UNREAD_PRESSED},
     time::Tick,
 };
 
@@ -28,19 +28,27 @@ use crate::{
 pub(super) struct Reading {
     /// Answers being sent.
     pub(super) under_way: AtomicU32,
+    /// Those of them that take a place for long answers.
+    long_under_way: AtomicU32,
     /// When the peer last read part of an answer, or when the first one began, in milliseconds of the network's clock.
     read_at: AtomicU64,
 }
 
 /// Marks an answer as being sent, until dropped.
-pub(super) struct Sent<'r>(&'r Reading);
+pub(super) struct Sent<'r> {
+    reading: &'r Reading,
+    is_long: bool,
+}
 
 impl Reading {
-    pub(super) fn begin(&self, ticks: Tick) -> Sent<'_> {
+    pub(super) fn begin(&self, bytes: usize, ticks: Tick) -> Sent<'_> {
         if self.under_way.fetch_add(1, Ordering::Relaxed) == 0 {
             self.read_at.store(ticks.0, Ordering::Relaxed);
         }
-        Sent(self)
+
+        let is_long = bytes > NETWORK_ANSWER_BYTES_USUAL;
+        self.long_under_way.fetch_add(is_long.into(), Ordering::Relaxed);
+        Sent { reading: self, is_long }
     }
 
     pub(super) fn read(&self, ticks: Tick) {
@@ -56,7 +64,8 @@ impl Reading {
 
 impl Drop for Sent<'_> {
     fn drop(&mut self) {
-        self.0.under_way.fetch_sub(1, Ordering::Relaxed);
+        self.reading.under_way.fetch_sub(1, Ordering::Relaxed);
+        self.reading.long_under_way.fetch_sub(self.is_long.into(), Ordering::Relaxed);
     }
 }
 
@@ -67,18 +76,19 @@ impl Shared {
         of: &Arc<Semaphore>,
         permits: u32,
     ) -> Option<OwnedSemaphorePermit> {
+        let needs_long_place = Arc::ptr_eq(of, &self.long_answers);
         let mut acquire = pin!(of.clone().acquire_many_owned(permits));
         loop {
             tokio::select! {
                 biased;
                 permit = &mut acquire => return permit.ok(),
-                () = sleep(NETWORK_UNREAD_LOOK) => self.let_one_go(),
+                () = sleep(NETWORK_UNREAD_LOOK) => self.let_one_go(needs_long_place),
             }
         }
     }
 
-    /// Disconnects the slowest reader, at most one every [`NETWORK_UNREAD_LOOK`], however many requests wait.
-    fn let_one_go(&self) {
+    /// Disconnects the slowest reader of those that hold what is needed, at most one every [`NETWORK_UNREAD_LOOK`], however many requests wait.
+    fn let_one_go(&self, needs_long_place: bool) {
         let ticks = self.clock.now();
         let last = self.let_go_at.load(Ordering::Relaxed);
         let is_early = ticks < Tick(last) + NETWORK_UNREAD_LOOK;
@@ -88,7 +98,8 @@ impl Shared {
             return;
         }
         let unread = |reading: &Reading| {
-            reading.unread(ticks).filter(|unread| *unread >= NETWORK_UNREAD_PRESSED)
+            let holds_it = !needs_long_place || reading.long_under_way.load(Ordering::Relaxed) > 0;
+            reading.unread(ticks).filter(|unread| holds_it && *unread >= NETWORK_UNREAD_PRESSED)
         };
         let lives = self.table.all();
         let longest = lives.iter().filter_map(|live| Some((unread(&live.reading)?, live)));

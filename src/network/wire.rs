@@ -9,7 +9,10 @@
 //! notices   0x01  ( length:u32  bytes )…
 //! ```
 
-use crate::limits::{NETWORK_BUFFER_BYTES, NETWORK_NOTICE_BYTES_MAX, NETWORK_REQUEST_BYTES_MAX};
+use crate::{
+    limits::{NETWORK_BUFFER_BYTES, NETWORK_NOTICE_BYTES_MAX, NETWORK_REQUEST_BYTES_MAX},
+    sync::ResponseProgress,
+};
 
 /// The byte that opens the stream of notices. With it a node accepts the connection.
 pub(super) const NOTICES: u8 = 1;
@@ -205,6 +208,12 @@ impl<H: Head> Intake<H> {
     pub fn end(&self) -> Result<(), Fault> {
         let between = self.head.is_none() && self.bytes.is_empty();
         if between { Ok(()) } else { Err(Fault::Short) }
+    }
+
+    /// How much of the current frame's body has arrived. `None` before its head.
+    pub(super) fn progress(&self) -> Option<ResponseProgress> {
+        let announced_bytes = self.head?.body_bytes() as u64;
+        Some(ResponseProgress { received_bytes: self.bytes.len() as u64, announced_bytes })
     }
 
     fn take_head(&mut self, arrived: &mut &[u8]) -> Result<Option<H>, Fault> {

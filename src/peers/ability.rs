@@ -10,7 +10,10 @@ use std::{
 };
 
 use super::{Shared, lock};
-use crate::{key::PublicKey, network::AskError};
+use crate::{
+    key::PublicKey,
+    network::{AskError, OnProgress},
+};
 
 /// Requests that the same releases understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -115,9 +118,25 @@ impl Shared {
         answer_bytes_max: usize,
         patience: Duration,
     ) -> Option<Vec<u8>> {
+        self.ask_newer_with_progress(peer, family, request, answer_bytes_max, patience, &|_| {})
+            .await
+    }
+
+    /// [`Shared::ask_newer`] that reports each part of the answer.
+    pub(crate) async fn ask_newer_with_progress(
+        &self,
+        peer: &PublicKey,
+        family: Family,
+        request: Vec<u8>,
+        answer_bytes_max: usize,
+        patience: Duration,
+        on_progress: OnProgress<'_>,
+    ) -> Option<Vec<u8>> {
         let asking = async {
             let network = self.network().ok_or(AskError::NotConnected)?;
-            let answer = network.ask(peer, request, answer_bytes_max, patience).await;
+            let answer = network
+                .ask_with_progress(peer, request, answer_bytes_max, patience, on_progress)
+                .await;
             answer.inspect_err(|error| tracing::debug!(%peer, ?family, %error, "a request failed"))
         };
         self.abilities.ask(peer, family, asking).await

@@ -374,7 +374,18 @@ impl Shared {
             piece: ask.piece,
             count: ask.count,
         });
-        let answer = self.ask_content(&ask.peer, &request).await;
+        // On a slow line a piece takes longer than a reader waits without news.
+        let on_progress = |_| lock(&transfer.activity).advanced_at = clock::tick();
+        let answer = self
+            .ask_newer_with_progress(
+                &ask.peer,
+                Family::Content,
+                request.encode(),
+                request.answer_bytes_max(),
+                CONTENT_PATIENCE,
+                &on_progress,
+            )
+            .await;
         let outcome = match answer.and_then(PieceAnswer::decode) {
             None => Outcome::Failed,
             Some(PieceAnswer::Absent) => Outcome::Absent,

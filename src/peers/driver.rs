@@ -14,8 +14,8 @@ use std::{
 
 use super::{
     Shared,
-    ability::Family,
     calls::{self, Observer},
+    engine_request::EngineRequest,
     known_peers::remembered,
     moment, page_beacons,
     queue::Job,
@@ -26,17 +26,12 @@ use crate::{
     clock,
     dns::Lacking,
     id::Id,
-    key::PublicKey,
     limits::{
-        ASK_PATIENCE, BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_LOOK_INTERVAL,
-        INTRODUCTION_AFTER, INTRODUCTIONS_KEPT, MACHINE_REST,
+        BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_LOOK_INTERVAL, INTRODUCTION_AFTER,
+        INTRODUCTIONS_KEPT, MACHINE_REST,
     },
-    network::AskError,
     runtime::panic_message,
-    sync::{
-        AskFailed, AskId, Book, Event, Input, Output, Pace, SMALL_PAGE_RESPONSE_BYTES_MAX,
-        SyncEngine, Terms, Wish, small_page_request,
-    },
+    sync::{Book, Event, Input, Output, Pace, SyncEngine, Terms, Wish},
     time::Tick,
 };
 
@@ -149,6 +144,11 @@ impl Driver {
                 self.engine.set_now(moment());
                 self.engine.on_small_page(ask, &response, &*self.shared.node);
                 self.handle(Input::Wake);
+            }
+            Some(Job::Progress { ask, progress, goes_on }) => {
+                self.engine.set_now(moment());
+                // The request may have ended meanwhile.
+                let _ = goes_on.send(self.engine.on_progress(ask, progress));
             }
             Some(Job::FindParents) => self.find_parents(),
             Some(Job::Bucket { page, key }) => {
@@ -328,29 +328,6 @@ impl Shared {
         chosen
     }
 
-    /// Requests a whole page in place of its genesis (N16). `None` if the peer has to be asked for the genesis.
-    async fn request_small_page(
-        &self,
-        ask: AskId,
-        peer: &PublicKey,
-        page: Id,
-        with_proof: Option<Vec<u8>>,
-    ) -> Option<Job> {
-        let send = |family, request| {
-            self.ask_newer(peer, family, request, SMALL_PAGE_RESPONSE_BYTES_MAX, ASK_PATIENCE)
-        };
-        let response = if let Some(request) = with_proof
-            && let Some(response) = send(Family::Proofs, request).await
-        {
-            response
-        } else {
-            send(Family::SmallPages, small_page_request(page)).await?
-        };
-
-        tracing::debug!(%peer, page = %page.short(), bytes = response.len(), "received a page in one response");
-        (!response.is_empty()).then_some(Job::SmallPage(ask, response))
-    }
-
     /// Carries out an output of the engine.
     fn execute(self: Arc<Self>, output: Output, engine: &SyncEngine) {
         let Some(network) = self.network().cloned() else { return };
@@ -362,40 +339,17 @@ impl Shared {
                     self.queue.push(Input::Untold { peer });
                 }
             }
-            Output::Ask { ask, peer, request, answer_bytes_max, patience: timeout } => {
-                let small = engine.small_page_of(ask, &*self.node);
-                let mut with_proof = engine.proof_request_of(ask, &*self.node);
-                self.runtime.clone().spawn(async move {
-                    if let Some(page) = small
-                        && let Some(job) =
-                            self.request_small_page(ask, &peer, page, with_proof.take()).await
-                    {
-                        return self.queue.add(job);
-                    }
-
-                    let tag = request.get(1).copied();
-                    let sent = request.len();
-                    let asked = clock::ticks();
-
-                    let answer = if let Some(first) = with_proof
-                        && let Some(response) = self
-                            .ask_newer(&peer, Family::Proofs, first, answer_bytes_max, timeout)
-                            .await
-                    {
-                        Ok(response)
-                    } else {
-                        network.ask(&peer, request, answer_bytes_max, timeout).await
-                    };
-                    if let Ok(response) = &answer {
-                        // benches/light.py counts round trips by this line.
-                        let received = response.len();
-                        let answered = clock::ticks();
-                        tracing::trace!(%peer, tag, sent, received, asked, answered, "response");
-                    }
-
-                    let answer = answer.map_err(request_failure);
-                    self.queue.push(Input::Answered { ask, answer });
-                });
+            Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
+                let request = EngineRequest {
+                    ask,
+                    peer,
+                    bytes: request,
+                    answer_bytes_max,
+                    patience,
+                    small_page: engine.small_page_of(ask, &*self.node),
+                    with_proof: engine.proof_request_of(ask, &*self.node),
+                };
+                self.runtime.clone().spawn(async move { request.run(&self, &network).await });
             }
             Output::Connect { addresses, key } => {
                 let is_awaited = key.is_some_and(|key| engine.is_awaited(&key));
@@ -426,14 +380,5 @@ impl Shared {
             Output::Close { peer, why } => network.close(&peer, &why),
             Output::Event(event) => self.record(event),
         }
-    }
-}
-
-fn request_failure(error: AskError) -> AskFailed {
-    match error {
-        AskError::TimedOut(_) => AskFailed::TimedOut,
-        AskError::Oversize(_) => AskFailed::Oversize,
-        AskError::NotUnderstood => AskFailed::NotUnderstood,
-        _ => AskFailed::Unreachable,
     }
 }

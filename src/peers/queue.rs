@@ -10,11 +10,13 @@ use std::{
     time::Duration,
 };
 
+use tokio::sync::oneshot;
+
 use crate::{
     id::Id,
     key::PublicKey,
     limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX},
-    sync::{AskId, Input, Report, SyncEngine},
+    sync::{AskId, Input, Report, ResponseProgress, SyncEngine},
     util::mutex::lock,
 };
 
@@ -27,6 +29,12 @@ pub enum Job {
     PolicyChanged(Id),
     /// A peer has sent a page in response to this request (N16).
     SmallPage(AskId, Vec<u8>),
+    /// A part of the response to a request has arrived. The engine says whether the request goes on.
+    Progress {
+        ask: AskId,
+        progress: ResponseProgress,
+        goes_on: oneshot::Sender<bool>,
+    },
     /// The report of a peer, with its length (N19).
     Report(PublicKey, Report, usize),
     /// The engine is new, and does not know which page links to each page.

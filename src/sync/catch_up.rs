@@ -36,8 +36,8 @@ use crate::{
 #[derive(Default)]
 pub struct CatchUp {
     batch: Option<Batch>,
-    /// Peers that still owe the next seals, and were so late that another peer was asked.
-    overtaken: BTreeSet<PublicKey>,
+    /// Peers that still owe the seals above a height, and were so late that another peer was asked.
+    overtaken: BTreeMap<PublicKey, u64>,
 }
 
 /// The result of [`CatchUp::step`].
@@ -227,7 +227,7 @@ impl CatchUp {
         let mut peers = page.available(now, is_ahead);
         if is_late {
             let late = manager.late();
-            peers.retain(|peer| !late.contains_key(peer) && !self.overtaken.contains(peer));
+            peers.retain(|peer| !late.contains_key(peer) && !self.overtaken.contains_key(peer));
         }
 
         // A snapshot skips the votes, so every peer is asked for the seals first (N18).
@@ -250,7 +250,7 @@ impl CatchUp {
         let late_at = manager.late_at(&peer);
         if page.ask(&peer, Request::Seals(next), manager) {
             let before = self.batch.replace(Batch::new(peer, ours.height, late_at));
-            self.overtaken.extend(before.map(|batch| batch.peer));
+            self.overtaken.extend(before.map(|batch| (batch.peer, batch.above)));
             page.wake(late_at);
         }
         Step::Wait
@@ -269,13 +269,13 @@ impl CatchUp {
         // The first response counts. Every response with a very large seal is late, so waiting for the newest request never ends.
         if items.as_ref().is_some_and(|items| !items.is_empty())
             && let Some(batch) = self.batch.as_mut().filter(|it| it.awaits(&it.peer, above))
-            && self.overtaken.remove(peer)
+            && self.overtaken.remove(peer).is_some()
         {
-            self.overtaken.insert(std::mem::replace(&mut batch.peer, *peer));
+            self.overtaken.insert(std::mem::replace(&mut batch.peer, *peer), batch.above);
         }
 
         let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits(peer, above)) else {
-            let is_overtaken = self.overtaken.remove(peer);
+            let is_overtaken = self.overtaken.remove(peer).is_some();
             let is_evidence = page.standing().is_some_and(|ours| above.height < ours.height);
             if items.is_none() && (is_overtaken || is_evidence) {
                 page.timed_out(peer, manager);
@@ -283,7 +283,9 @@ impl CatchUp {
             return if is_evidence && !is_overtaken { items } else { None };
         };
         let Some(items) = items else {
-            self.batch = None;
+            // The response of an overtaken peer may still be arriving.
+            let owing = self.overtaken.extract_if(.., |_, height| *height == above.height).next();
+            self.batch = owing.map(|(owing, height)| Batch::new(owing, height, manager.now.tick()));
             page.timed_out(peer, manager);
             return None;
         };
@@ -398,6 +400,7 @@ impl CatchUp {
 
         match replica.follow(&page.id, &peer, vec![sealed]) {
             Ok(_) => {
+                want_list.remove(listed(&record.contents));
                 page.reward(&peer, manager);
                 manager.gave_news(&peer);
                 Step::Applied(peer)
@@ -454,7 +457,8 @@ impl CatchUp {
             peers.retain(|peer| !excluded.contains(peer));
 
             let Some(peer) = manager.best(peers.iter().copied()) else {
-                let is_waiting = batch.lacking.values().any(Option::is_some);
+                let is_waiting = batch.lacking.values().any(Option::is_some)
+                    || page.peers.values().any(|state| state.wait.is_some());
                 // No peer has them. Nodes that have the state do not need them, so the state is fetched instead.
                 if peers.is_empty() && !is_waiting {
                     let source = batch.peer;
@@ -495,8 +499,10 @@ impl CatchUp {
         let was_asked =
             |id: &Id| matches!(batch.lacking.get(id), Some(Some((asked, _))) if asked == peer);
         let for_seal: Vec<Id> = asked.ids.iter().filter(|id| was_asked(id)).copied().collect();
+
+        // The response to any earlier request counts too, or its statements would travel again.
         let (sealed, rest): (Vec<_>, Vec<_>) =
-            received.into_iter().partition(|(id, _)| for_seal.binary_search(id).is_ok());
+            received.into_iter().partition(|(id, _)| batch.lacking.contains_key(id));
         if is_answer && sealed.is_empty() && !for_seal.is_empty() {
             batch.peers_without.insert(*peer);
         }

@@ -9,6 +9,7 @@ use super::{
     Event, Moment, Pace, Postponed, Refused, Replica, Wish,
     error::SyncError,
     ladder::{HeadsRequest, LadderRequest},
+    long_responses,
     message::{CertificatesRequest, Request, Standing},
     page_lookup::PageLookup,
     page_rate::PageRate,
@@ -39,6 +40,8 @@ pub struct PageContext {
     pub look_at: Tick,
     /// The newest seal when the votes on the next seal began, and that time.
     pub rounds_opened: Option<(Id, Tick)>,
+    /// Peers wait only for the responses to requests from this time on (N6).
+    pub awaitable_from: Tick,
     /// None: the rate is not limited (N8).
     rate_limiter: Option<PageRate>,
     /// Whether requests to all peers are paused because of a problem on this machine, such as a full disk.
@@ -69,6 +72,7 @@ impl PageContext {
             peers: BTreeMap::new(),
             look_at: Tick::START,
             rounds_opened: None,
+            awaitable_from: Tick::START,
             rate_limiter: None,
             is_paused_here: false,
         }
@@ -235,6 +239,8 @@ impl PageContext {
         manager.reward(peer);
         self.peers.get_mut(peer).into_iter().for_each(PeerState::rewarded);
 
+        long_responses::on_useful_response(self, manager);
+
         // The answer was stored, so that problem is over.
         if std::mem::take(&mut self.is_paused_here) {
             self.peers.values_mut().for_each(PeerState::rewarded);
@@ -246,13 +252,18 @@ impl PageContext {
         let mut available = Vec::new();
         let mut next = Tick::NEVER;
         for (peer, state) in self.peers.iter().filter(|(_, state)| fits(state)) {
-            match state.not_before > now {
-                true => next = next.min(state.not_before),
+            match state.ready_at() > now {
+                true => next = next.min(state.ready_at()),
                 false => available.push(*peer),
             }
         }
         self.wake(next);
         available
+    }
+
+    /// Whether a peer gets no requests until a long response has ended (N6).
+    pub fn is_waiting(&self, peer: &PublicKey) -> bool {
+        self.peers.get(peer).is_some_and(|state| state.wait.is_some())
     }
 
     /// Leaves a peer alone that has not proved the known seal. It may be behind or lack the proof, so that is no fault (T9).

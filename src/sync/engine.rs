@@ -17,6 +17,7 @@ use super::{
     host_search::HostSearches,
     light::light_store,
     light_copy::{CopyPolicy, LightStore},
+    long_responses,
     message::{Follow, Hello, News, Notice, Request, Standing},
     page::Page,
     page_lookup::{PageLookup, Terms},
@@ -552,6 +553,7 @@ impl SyncEngine {
 
     fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
+        long_responses::end_waits(&mut page.context, &self.manager);
         page.look(&mut self.manager, replica);
         page.watch_progress(&self.manager);
         page.offer_when_complete(&self.handed, &mut self.manager);
@@ -620,8 +622,8 @@ impl SyncEngine {
 
     /// The connected peers, ordered by key.
     pub fn peers(&self) -> Vec<PeerReport> {
-        let late = self.manager.late();
-        let owes = |key| late.get(key).map(|at| millis(self.manager.now.tick().since(*at)));
+        let owing = self.manager.owing();
+        let owes = |key| owing.get(key).map(|at| millis(self.manager.now.tick().since(*at)));
         let peers = self.manager.peers.iter();
         peers.map(|(key, peer)| PeerReport { owes: owes(key), ..self.report(key, peer) }).collect()
     }

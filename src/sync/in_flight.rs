@@ -42,6 +42,20 @@ impl InFlight {
         self.rows.iter().filter(|row| !row.is_hedge).count()
     }
 
+    /// Whether no more parts may be requested. A response may trickle for long, so it takes no place once others have brought
+    /// its parts.
+    pub fn is_full(&self, fetch: &Fetch) -> bool {
+        let is_needed =
+            |row: &Pending| row.parts.parts.iter().any(|part| fetch.lacks(&part.path, &part.hash));
+        self.rows.iter().filter(|row| !row.is_hedge && is_needed(row)).count() >= FAR_ASKS_MAX
+    }
+
+    /// When each hedge ceases to take a place, because it may trickle too.
+    fn hedges_overdue_at(&self, now: Tick) -> impl Iterator<Item = Tick> {
+        let hedges = self.rows.iter().filter(|row| row.is_hedge);
+        hedges.map(|row| row.since + ASK_PATIENCE).filter(move |at| *at > now)
+    }
+
     /// When a request is late: after twice the expected time for its parts, and not before any answer of its peer would
     /// be. The expected time follows the newest averages.
     fn late_at(&self, row: &Pending) -> Tick {
@@ -77,7 +91,7 @@ impl InFlight {
 
     /// The next late request whose parts are still lacking, with its peer. None while there are enough hedges.
     pub fn late(&self, now: Tick, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
-        if self.rows.iter().filter(|row| row.is_hedge).count() >= FAR_HEDGES_MAX {
+        if self.hedges_overdue_at(now).count() >= FAR_HEDGES_MAX {
             return None;
         }
         let late = self.rows.iter().filter(|row| !row.is_hedged && self.late_at(row) <= now);
@@ -90,10 +104,13 @@ impl InFlight {
         late.filter_map(lacking).next()
     }
 
-    /// When the next request is late.
+    /// When the next request is late, or may be hedged.
     pub fn next_late(&self, now: Tick) -> Option<Tick> {
         let open = self.rows.iter().filter(|row| !row.is_hedged);
-        open.map(|row| self.late_at(row)).filter(|at| *at > now).min()
+        open.map(|row| self.late_at(row))
+            .filter(|at| *at > now)
+            .chain(self.hedges_overdue_at(now))
+            .min()
     }
 
     /// Removes a request that has ended, with an answer or without.
@@ -102,6 +119,11 @@ impl InFlight {
         let Some(at) = self.rows.iter().position(is_it) else { return };
         let row = self.rows.swap_remove(at);
         if !is_answer {
+            // The requests that a failed hedge has repeated need another one.
+            let is_repeated = |part: &Part| row.is_hedge && row.parts.parts.contains(part);
+            for other in &mut self.rows {
+                other.is_hedged &= !other.parts.parts.iter().any(is_repeated);
+            }
             return;
         }
         self.took = self.took * 3 / 4 + millis(now.since(row.since));

@@ -7,7 +7,7 @@ mod fetch;
 mod message;
 mod serve;
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use self::fetch::LadderFailure;
 pub(crate) use self::{
@@ -37,6 +37,8 @@ use crate::{
 const BYTES_PER_SECOND_MIN: u64 = 32 * 1024;
 /// The pause of such a peer (choice: short, because this machine's own line may be the slow line).
 const SLOW_PEER_PAUSE: Duration = Duration::from_secs(20);
+/// How long past its time a peer may take for one response (choice: the first parts at 64 kbit/s).
+const RESPONSE_GRACE: Duration = Duration::from_secs(40);
 /// The excerpts of earlier transfers that are kept (choice: each is searched for every part).
 const LEFTOVERS_MAX: usize = 256;
 
@@ -58,6 +60,8 @@ pub(super) struct LadderSync {
     /// The seats of the stored copy.
     stored: Vec<Excerpt>,
     received_bytes: u64,
+    /// The connected peers whose response was given up. Each loses only one, because this machine's own line may be the slow line.
+    interrupted: BTreeSet<PublicKey>,
     outcomes: Vec<Outcome>,
 }
 
@@ -95,6 +99,7 @@ impl LadderSync {
             self.leftovers = Vec::new();
             self.leftover_memory = 0;
             self.received_bytes = 0;
+            self.interrupted.clear();
         }
     }
 
@@ -104,6 +109,8 @@ impl LadderSync {
 
     /// Requests the next parts.
     pub fn run(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+        self.interrupt_trickle(page, manager);
+
         let Some(transfer) = self.transfer.as_mut().filter(|it| !it.is_asked) else { return };
         let request = transfer.fetch.request().filter(|_| page.peers.contains_key(&transfer.peer));
         let Some(request) = request else { return self.end(None, page) };
@@ -113,6 +120,27 @@ impl LadderSync {
         if !transfer.is_asked {
             page.wake(manager.now.tick() + LIGHT_RETRY);
         }
+    }
+
+    /// Ends a transfer whose response trickles, so that another peer gets its turn.
+    fn interrupt_trickle(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+        let Some(transfer) = self.transfer.as_ref().filter(|transfer| transfer.is_asked) else {
+            return;
+        };
+        let peer = transfer.peer;
+        self.interrupted.retain(|peer| page.peers.contains_key(peer));
+        if page.peers.len() < 2 || self.interrupted.contains(&peer) {
+            return;
+        }
+
+        let overdue_at = transfer.slow_at + RESPONSE_GRACE;
+        if overdue_at > manager.now.tick() {
+            return page.wake(overdue_at);
+        }
+
+        self.interrupted.insert(peer);
+        page.pause_peer(&peer, SLOW_PEER_PAUSE, manager);
+        self.end(None, page);
     }
 
     /// Takes the response to a request for heads. `None` if the request has failed.
@@ -170,7 +198,7 @@ impl LadderSync {
             Duration::from_millis(bytes * 1000 / rate.clamp(1, BYTES_PER_SECOND_MIN));
         self.received_bytes += bytes;
 
-        // A transfer ends only between two responses, so even a slow line keeps all that it has brought.
+        // A transfer ends between two responses, so even a slow line keeps all that it has brought.
         if transfer.slow_at < manager.now.tick()
             && !transfer.fetch.is_complete()
             && page.peers.len() > 1

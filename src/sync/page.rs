@@ -261,7 +261,10 @@ impl Page {
         let page = &mut self.context;
         let has_source = page.sources().next().is_some();
         let Some(lookup) = &mut page.lookup else { return };
-        if lookup.is_over(now) && !self.snapshot.has_genesis() {
+        if lookup.is_over(now)
+            && !self.snapshot.has_genesis()
+            && manager.arriving_bytes(&page.id) == 0
+        {
             let why = if page.peers.is_empty() { SyncError::NoSource } else { SyncError::Withheld };
             self.snapshot.stop();
             return page.give_up(why.to_string(), manager);
@@ -592,14 +595,20 @@ impl Page {
         page.peers.iter().map(beside).collect()
     }
 
+    /// The bytes that have arrived of a snapshot, of its ladder, and of unfinished responses.
+    fn fetched_bytes(&self, manager: &PeerManager) -> u64 {
+        let complete = self.snapshot.progress().0 + self.ladder.received_bytes();
+        complete + manager.arriving_bytes(&self.context.id)
+    }
+
     pub fn progress(&self, manager: &PeerManager) -> Progress {
-        let (fetched_bytes, fetched_thousandths) = self.snapshot.progress();
+        let (_, fetched_thousandths) = self.snapshot.progress();
         Progress {
             height: self.context.standing().map(|ours| ours.height),
             peers: self.besides(manager),
             is_in_step: self.is_in_step || self.light.is_in_step,
             is_snapshot: self.snapshot.is_active(),
-            fetched_bytes: fetched_bytes + self.ladder.received_bytes(),
+            fetched_bytes: self.fetched_bytes(manager),
             fetched_thousandths,
             lacking: self.want_list.len(),
             postponed: self.context.postponed(manager.now.unix),

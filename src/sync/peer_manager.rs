@@ -13,6 +13,7 @@ use super::{
     AskFailed, AskId, Event, Moment, Output,
     book::Book,
     dialling::PeerTies,
+    long_responses::{ResponseMeter, ResponseProgress},
     message::{Notice, Request},
     named_nodes::{NamedBy, NamedNodes},
 };
@@ -96,8 +97,11 @@ pub struct Asked {
     pub bytes_max: usize,
     /// Expected bytes of the answer, which the rate limit has counted (N8).
     pub counted: u64,
+    pub(super) meter: ResponseMeter,
+    /// Whether this node has cancelled it, so that its failure is not the peer's.
+    pub is_cancelled: bool,
     /// When it was sent, and when its answer is late.
-    at: Tick,
+    pub at: Tick,
     late_at: Tick,
     deadline: Tick,
 }
@@ -346,8 +350,19 @@ impl PeerManager {
         // The driver enforces the timeout. This is a second line of defence.
         let deadline = self.now.tick() + (patience + ASK_GRACE);
         self.deadlines.insert((deadline, ask));
-        let (peer, bytes_max) = (*peer, answer_bytes_max);
-        let asked = Asked { peer, request, form, bytes_max, counted: 0, at, late_at, deadline };
+        let peer = *peer;
+        let asked = Asked {
+            peer,
+            request,
+            form,
+            bytes_max: answer_bytes_max,
+            counted: 0,
+            meter: ResponseMeter::new(at),
+            is_cancelled: false,
+            at,
+            late_at,
+            deadline,
+        };
         self.asks.insert(ask, asked);
         self.push(Output::Ask { ask, peer, request: bytes, answer_bytes_max, patience });
         Some(ask)
@@ -356,6 +371,41 @@ impl PeerManager {
     /// Records the expected bytes that the rate limit has counted for a request.
     pub fn count(&mut self, ask: AskId, bytes: u64) {
         self.asks.get_mut(&ask).into_iter().for_each(|asked| asked.counted = bytes);
+    }
+
+    /// Records how much of a response has arrived. The report also shows that the driver still watches the request.
+    pub fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) {
+        let Some(asked) = self.asks.get_mut(&ask) else { return };
+        let now = self.now.tick();
+        asked.meter.record(progress, now);
+
+        self.deadlines.remove(&(asked.deadline, ask));
+        asked.deadline = now + ASK_PROGRESS_GRACE;
+        self.deadlines.insert((asked.deadline, ask));
+    }
+
+    /// Marks a request that the driver is told to end.
+    pub fn cancel(&mut self, ask: AskId) {
+        if let Some(asked) = self.asks.get_mut(&ask) {
+            asked.is_cancelled = true;
+        }
+    }
+
+    /// A request that is under way.
+    pub fn asked(&self, ask: AskId) -> Option<&Asked> {
+        self.asks.get(&ask)
+    }
+
+    /// The requests for a page that are under way, oldest first.
+    pub fn asks_of(&self, page: &Id) -> impl Iterator<Item = (AskId, &Asked)> {
+        let page = Some(*page);
+        let asks = self.asks.iter().map(|(ask, asked)| (*ask, asked));
+        asks.filter(move |(_, asked)| asked.request.page() == page)
+    }
+
+    /// The received bytes of a page's responses that are still arriving.
+    pub fn arriving_bytes(&self, page: &Id) -> u64 {
+        self.asks_of(page).map(|(_, asked)| asked.meter.received_bytes()).sum()
     }
 
     /// Removes a request that has ended.
@@ -395,10 +445,21 @@ impl PeerManager {
         late
     }
 
+    /// [`PeerManager::late`] without the peers from which a response is arriving.
+    pub fn owing(&self) -> BTreeMap<PublicKey, Tick> {
+        let mut owing = self.late();
+        for asked in self.asks.values() {
+            if asked.meter.grew_at().is_some_and(|at| self.now.tick() < at + NETWORK_SILENT) {
+                owing.remove(&asked.peer);
+            }
+        }
+        owing
+    }
+
     /// Peers that have owed an answer for long, or whose last request timed out.
     pub fn silent(&self) -> BTreeSet<PublicKey> {
         let owing = self
-            .late()
+            .owing()
             .into_iter()
             .filter(|(_, since)| self.now.tick().since(*since) >= NETWORK_SILENT);
         let failed = self.peers.iter().filter(|(_, one)| one.silent_of_late(self.now.tick()) > 0);
@@ -625,7 +686,7 @@ impl PeerManager {
     }
 }
 
-/// The timeout of a request, by the maximum length of its answer.
+/// The longest time in which nothing may arrive for a request. A long answer takes time to prepare.
 fn patience(answer_bytes_max: usize) -> Duration {
     ASK_PATIENCE + Duration::from_secs((answer_bytes_max / ASK_BYTES_PER_SECOND_MIN) as u64)
 }

@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use super::{LocalPage, message::Standing, peer_manager::PeerManager};
+use super::{
+    LocalPage, long_responses::ResponseWait, message::Standing, peer_manager::PeerManager,
+};
 use crate::{
     governance::forks::Forks, id::Id, limits::*, page::trie::Trie, time::Tick,
     util::backoff::Backoff,
@@ -18,6 +20,8 @@ pub struct PeerState {
     pub follows: bool,
     /// Nothing about this page is requested from it before this.
     pub not_before: Tick,
+    /// The response that has to end before it gets the next request.
+    pub(super) wait: Option<ResponseWait>,
     /// Consecutive useless answers, and consecutive requests without any answer.
     failures: u32,
     timeouts: u32,
@@ -123,6 +127,11 @@ pub fn is_due(time: u64, unix: u64) -> bool {
 impl PeerState {
     pub fn new(standing: Standing, live: bool, now: Tick) -> PeerState {
         PeerState { standing, live, compare_at: now, since: now, ..PeerState::default() }
+    }
+
+    /// When it may get the next request.
+    pub fn ready_at(&self) -> Tick {
+        if self.wait.is_some() { Tick::NEVER } else { self.not_before }
     }
 
     /// Records a new standing. Returns whether the peer has moved to a higher seal.

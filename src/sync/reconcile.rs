@@ -85,13 +85,24 @@ impl Reconciliation {
             self.request_parts(peer, page, manager);
         }
 
-        if self.comparisons.len() >= COMPARES_MAX || !may_begin {
+        if !may_begin {
             return;
+        }
+
+        // A response may trickle for long, and then takes no place.
+        let now = manager.now.tick();
+        let overdue_at = |comparison: &Comparison| {
+            comparison.late_at.map_or(Tick::NEVER, |late_at| late_at + ASK_PATIENCE)
+        };
+        let running: Vec<Tick> =
+            self.comparisons.values().map(overdue_at).filter(|at| *at > now).collect();
+        if running.len() >= COMPARES_MAX {
+            return running.into_iter().for_each(|at| page.wake(at));
         }
 
         let late_at = self.comparisons.values().filter_map(|comparison| comparison.late_at).max();
         match late_at {
-            Some(late_at) if late_at > manager.now.tick() => page.wake(late_at),
+            Some(late_at) if late_at > now => page.wake(late_at),
             _ => self.begin(page, want_list, manager),
         }
     }
@@ -113,7 +124,7 @@ impl Reconciliation {
             .peers
             .iter()
             .filter(|(_, state)| differs(state))
-            .map(|(peer, state)| (*peer, state.compare_at.max(state.not_before)))
+            .map(|(peer, state)| (*peer, state.compare_at.max(state.ready_at())))
             .collect();
 
         let full = want_list.full();

@@ -147,7 +147,7 @@ fn send_if_due(
 ) {
     let Some(state) = page.peers.get_mut(peer) else { return };
     let exchange = &mut state.rounds;
-    if exchange.is_asked {
+    if exchange.is_asked || state.wait.is_some() {
         return;
     }
 

@@ -202,10 +202,13 @@ fn statements(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -
     let (mut operations, mut others) = (Vec::new(), Vec::new());
     for bytes in asked {
         let listed = operations_of(&bytes).unwrap_or_default();
-        let listed = listed.iter().filter(|id| named.ids.binary_search(id).is_err());
-        // All or none of them. The peer finds the rest by set reconciliation.
-        let listed: Option<Vec<Vec<u8>>> = listed.map(|id| stored(id).filter(&mut fits)).collect();
-        operations.extend(listed.unwrap_or_default());
+        // A peer that names some of them has a list of ids, and gets the others by other requests.
+        if !listed.iter().any(|id| named.ids.binary_search(id).is_ok()) {
+            // All or none of them. The peer finds the rest by set reconciliation.
+            let listed: Option<Vec<Vec<u8>>> =
+                listed.iter().map(|id| stored(id).filter(&mut fits)).collect();
+            operations.extend(listed.unwrap_or_default());
+        }
         match kind_of(&bytes) == Some(Kind::Operation) {
             true => operations.push(bytes),
             false => others.push(bytes),

@@ -4,10 +4,12 @@
 //! parts are here. Each part is requested by its hash, so that any peer that has the part can send it, even a peer
 //! at another seal. The replica stores the parts, so that a download continues after a restart.
 
+mod hedged;
 mod small_page;
 
 use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
 
+use self::hedged::Hedged;
 use super::{
     FetchedParts, LocalPage, Refused, Replica, Stashed,
     context::PageContext,
@@ -40,7 +42,6 @@ use crate::{
         trie::{Builder, Excerpt, Fetch, Trie, WHOLE},
         trie_codec::PartReader,
     },
-    time::Tick,
 };
 
 /// The state transfer of one page.
@@ -79,46 +80,6 @@ struct Target {
     seats: Option<Excerpt>,
     /// The peer that sent the proofs.
     source: PublicKey,
-}
-
-/// A hedged request: one peer is asked, and a second one if the first is late.
-#[derive(Clone, Copy, Default)]
-struct Hedged {
-    /// The number of requests in flight.
-    asked: u8,
-    /// When the last request becomes late.
-    late_at: Tick,
-}
-
-impl Hedged {
-    /// Whether a request may be sent now. If not, the page wakes when the last request becomes late.
-    fn may_send(self, page: &mut PageContext, manager: &PeerManager) -> bool {
-        let now = manager.now.tick();
-        let may_send = self.asked == 0 || (self.asked == 1 && self.late_at <= now);
-        if !may_send && self.late_at > now {
-            page.wake(self.late_at);
-        }
-        may_send
-    }
-
-    fn on_sent(&mut self, late_at: Tick, page: &mut PageContext) {
-        self.asked += 1;
-        self.late_at = late_at;
-        page.wake(late_at);
-    }
-
-    fn on_response(&mut self) {
-        self.asked = self.asked.saturating_sub(1);
-    }
-
-    /// Leaves out peers that owe a late answer, if this is the second request.
-    fn without_late(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
-        if self.asked > 0 {
-            let late = manager.late();
-            peers.retain(|peer| !late.contains_key(peer));
-        }
-        peers
-    }
 }
 
 impl SnapshotSync {
@@ -479,7 +440,7 @@ impl SnapshotSync {
         }
 
         let fetched_bytes = fetch.done_bytes();
-        if received == 0 {
+        if received == 0 && !page.is_waiting(peer) {
             download.peers_without.insert(*peer);
         }
         let stored = if fetched.leaves.is_empty() {
@@ -657,7 +618,7 @@ impl Download {
             if fetch.is_complete() {
                 return;
             }
-            if fetch.waiting() == 0 || self.in_flight.count() >= FAR_ASKS_MAX {
+            if fetch.waiting() == 0 || self.in_flight.is_full(fetch) {
                 return self.hedge_parts(page, manager);
             }
             if let Some(at) = page.blocked_until(manager.now.tick()) {

@@ -11,6 +11,7 @@ use super::{
     delta_codec::statement_id,
     message::{Request, StatementsRequest},
     peer_manager::{Charge, PeerManager},
+    peer_state::PeerState,
     seals::operations_of,
 };
 use crate::{
@@ -34,12 +35,22 @@ pub struct WantList {
 struct Row {
     /// Peers that announced it, at most [`ANNOUNCERS_MAX`].
     announcers: Vec<PublicKey>,
-    /// The peer that was asked, and when its response becomes late.
-    asked: Option<(PublicKey, Tick)>,
-    /// Whether a second peer was asked, because the first one was late.
-    is_hedged: bool,
+    /// The peers that were asked and have not responded yet.
+    asked: Vec<PublicKey>,
+    /// When one more peer is asked, while there are such peers.
+    hedge_at: Tick,
     /// Whether its announcers may have dropped it: a seal lists it, or they moved to a higher one (N5).
     may_be_gone: bool,
+}
+
+impl Row {
+    /// Notes that a peer owes no response any more. If it was asked last, the earlier ones are late.
+    fn end_request(&mut self, peer: &PublicKey) {
+        if self.asked.last() == Some(peer) {
+            self.hedge_at = Tick::START;
+        }
+        self.asked.retain(|asked| asked != peer);
+    }
 }
 
 impl WantList {
@@ -126,7 +137,8 @@ impl WantList {
         }
 
         let announcers = vec![*peer];
-        self.rows.insert(id, Row { announcers, asked: None, is_hedged: false, may_be_gone: false });
+        let row = Row { announcers, asked: Vec::new(), hedge_at: Tick::START, may_be_gone: false };
+        self.rows.insert(id, row);
         self.move_share(None, Some(*peer));
         true
     }
@@ -218,7 +230,7 @@ impl WantList {
         self.shares.clear();
         for row in self.rows.values_mut() {
             row.announcers.retain(|from| from != peer);
-            row.asked = row.asked.filter(|(asked, _)| asked != peer);
+            row.end_request(peer);
             if let Some(first) = row.announcers.first() {
                 *self.shares.entry(*first).or_default() += 1;
             }
@@ -236,11 +248,10 @@ impl WantList {
     fn requestable(&self, now: Tick) -> BTreeMap<PublicKey, Vec<Id>> {
         let mut by_peer: BTreeMap<PublicKey, Vec<Id>> = BTreeMap::new();
         for (id, row) in &self.rows {
-            let asked = match row.asked {
-                Some((_, late_at)) if row.is_hedged || late_at > now => continue,
-                asked => asked.map(|(peer, _)| peer),
-            };
-            for peer in row.announcers.iter().filter(|peer| asked != Some(**peer)) {
+            if row.hedge_at > now {
+                continue;
+            }
+            for peer in row.announcers.iter().filter(|peer| !row.asked.contains(peer)) {
                 by_peer.entry(*peer).or_default().push(*id);
             }
         }
@@ -248,9 +259,9 @@ impl WantList {
     }
 
     /// When the next response becomes late, among the responses that another peer could also give.
-    fn late_at(&self) -> Option<Tick> {
-        let waits = self.rows.values().filter(|row| !row.is_hedged && row.announcers.len() > 1);
-        waits.filter_map(|row| row.asked.map(|(_, late_at)| late_at)).min()
+    fn late_at(&self, now: Tick) -> Option<Tick> {
+        let waits = self.rows.values().filter(|row| row.announcers.len() > row.asked.len());
+        waits.map(|row| row.hedge_at).filter(|at| *at > now).min()
     }
 
     /// Requests each missing statement from the best of its announcers.
@@ -258,18 +269,18 @@ impl WantList {
         loop {
             let now = manager.now.tick();
             let requestable = self.requestable(now);
-            let not_before = |peer: &PublicKey| page.peers.get(peer).map(|state| state.not_before);
+            let ready_at = |peer: &PublicKey| page.peers.get(peer).map(PeerState::ready_at);
             let ready: Vec<PublicKey> = requestable
                 .keys()
-                .filter(|peer| not_before(peer).is_none_or(|at| at <= now))
+                .filter(|peer| ready_at(peer).is_none_or(|at| at <= now))
                 .copied()
                 .collect();
 
             if ready.is_empty() {
-                if let Some(at) = requestable.keys().filter_map(not_before).min() {
+                if let Some(at) = requestable.keys().filter_map(ready_at).min() {
                     page.wake(at);
                 }
-                if let Some(at) = self.late_at().filter(|at| *at > now) {
+                if let Some(at) = self.late_at(now) {
                     page.wake(at);
                 }
                 return;
@@ -291,8 +302,9 @@ impl WantList {
             let late_at = manager.late_at(&peer);
             for id in ids {
                 if let Some(row) = self.rows.get_mut(&id) {
-                    row.is_hedged = row.asked.is_some();
-                    row.asked = Some((peer, late_at));
+                    // Two late peers suggest that the fault is here, so a third one is asked much later.
+                    row.hedge_at = if row.asked.is_empty() { late_at } else { now + ASK_PATIENCE };
+                    row.asked.push(peer);
                 }
             }
         }
@@ -329,32 +341,32 @@ impl WantList {
             page.back_off(peer, manager);
         }
 
-        self.end_request(peer, &asked.ids, &ids, is_denied);
+        self.remove(ids.iter());
+        self.end_request(peer, &asked.ids, is_denied);
         received
     }
 
-    /// Ends a request: removes the received statements, and releases the rest for other requests.
-    fn end_request(
-        &mut self,
-        peer: &PublicKey,
-        asked: &[Id],
-        received: &BTreeSet<Id>,
-        is_denied: bool,
-    ) {
+    /// Removes statements that have arrived, also with their batch or their seal.
+    pub fn remove<'a>(&mut self, ids: impl Iterator<Item = &'a Id>) {
+        for id in ids {
+            if let Some(row) = self.rows.remove(id) {
+                self.move_share(row.announcers.first().copied(), None);
+            }
+        }
+    }
+
+    /// Ends a request, and releases its missing statements for other requests.
+    fn end_request(&mut self, peer: &PublicKey, asked: &[Id], is_denied: bool) {
         for id in asked {
             let Some(row) = self.rows.get_mut(id) else { continue };
-            let is_received = received.contains(id);
             let before = row.announcers.first().copied();
 
-            if row.asked.is_some_and(|(asked, _)| asked == *peer) {
-                row.asked = None;
-                row.is_hedged = false;
-            }
-            if is_denied && !is_received {
+            row.end_request(peer);
+            if is_denied {
                 row.announcers.retain(|from| from != peer);
             }
 
-            let after = if is_received { None } else { row.announcers.first().copied() };
+            let after = row.announcers.first().copied();
             if after.is_none() {
                 self.rows.remove(id);
             }

@@ -336,6 +336,49 @@ async fn answers_that_are_too_long_are_reported() {
     assert_eq!(what.await, Misbehaviour::Answer(oversize));
 }
 
+/// Writes `part_bytes` every 50 ms, until all is written or the stream has ended.
+async fn write_slowly(send: &mut SendStream, head: &[u8], bytes: usize, part_bytes: usize) {
+    send.write_all(head).await.unwrap();
+    for _ in 0..bytes / part_bytes {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        if send.write_all(&vec![b'e'; part_bytes]).await.is_err() {
+            return;
+        }
+    }
+    send.finish().unwrap();
+}
+
+/// N6 accepts: a request and an answer that take twice the patience, and keep arriving.
+/// N6 refuses: an answer that stops arriving.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_keeps_arriving_arrives() {
+    let patience = Duration::from_secs(1);
+    let bounds = Bounds { request_time: patience, ..Bounds::default() };
+    let mut bob = node_with(2, How { bounds, ..How::default() });
+    let raw = raw(bob.address(), 1 << 20).await;
+    let key = bob.joined().await.key;
+
+    let (mut send, mut recv) = raw.connection.open_bi().await.unwrap();
+    let head = RequestHead { answer_bytes_max: 20_000, bytes: 20_000 };
+    write_slowly(&mut send, &head.write(), 20_000, 500).await;
+    assert_eq!(recv.read_to_end(30_000).await.unwrap().len(), 5 + 19_999);
+
+    let head = AnswerHead { status: Status::Answer, bytes: 20_000 }.write();
+    let ask = || bob.network.ask(&key, b"e".to_vec(), 20_000, patience);
+    let (answer, ()) = tokio::join!(ask(), async {
+        let (mut send, _recv) = raw.connection.accept_bi().await.unwrap();
+        write_slowly(&mut send, &head, 20_000, 500).await;
+    });
+    assert_eq!(answer.map(|answer| answer.len()), Ok(20_000));
+
+    let (answer, _streams) = tokio::join!(ask(), async {
+        let (mut send, recv) = raw.connection.accept_bi().await.unwrap();
+        send.write_all(&[&head[..], &[7; 10_000]].concat()).await.unwrap();
+        (send, recv)
+    });
+    assert_eq!(answer, Err(AskError::TimedOut(patience)));
+}
+
 /// N1 refuses: a certificate with another kind of key, two certificates, none, and another protocol.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clients_without_a_node_key_are_refused() {

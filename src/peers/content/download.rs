@@ -32,7 +32,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) struct Activity {
     /// When a peer last had the content.
     source_at: Tick,
-    /// When a piece last arrived, or the transfer last waited for a place.
+    /// When bytes of a piece last arrived, or the transfer last waited for a place.
     pub advanced_at: Tick,
     /// Whether all connected peers have said that they lack the content.
     pub is_absent: bool,
@@ -87,7 +87,7 @@ impl Download {
         }
     }
 
-    /// [`Download::wait`] for a thread. `goes_on` gets the bytes that are here, and the time since a piece arrived.
+    /// [`Download::wait`] for a thread. `goes_on` gets the bytes that are here, and the time since any arrived.
     pub(crate) fn wait_blocking(
         &self,
         patience: Duration,

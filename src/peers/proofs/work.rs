@@ -34,6 +34,7 @@ use crate::{
         proofs::{Source, known_seal},
         request_kind::RequestKind,
         seats_of,
+        transfer_timeout::longest_time,
     },
     time::Tick,
     util::sort::Order as _,
@@ -43,9 +44,7 @@ use crate::{
 const PEERS_MAX: usize = 8;
 /// The time that a peer gets in the background before it has sent anything (choice).
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(30);
-/// A peer gets a further second for so many bytes (choice: a peer of 0.6 sends one old seal in a round trip).
-const BYTES_PER_SECOND_MIN: u64 = 1000;
-/// The longest time of one peer, as a multiple of its first timeout (choice: half an hour in the background).
+/// The longest turn of one peer, as a multiple of its first timeout (choice: half an hour in the background).
 const TURN_FACTOR: u32 = 60;
 
 /// What a page needs from its peers.
@@ -271,15 +270,15 @@ impl PagePeers<'_> {
             let mut deadline = clock::tick() + self.timeout;
             let mut latest = clock::tick() + self.timeout * TURN_FACTOR;
             let mut source = |request: Vec<u8>, bytes_max: usize| {
-                let response = self.ask(peer, request, bytes_max, deadline.min(latest))?;
+                let patience = deadline.min(latest).since(clock::tick()).min(self.timeout * 4);
+                let response = self.ask(peer, request, bytes_max, patience, latest)?;
                 let millis_at = |rate: u64| response.len() as u64 * 1000 / rate.max(1);
 
                 // The user's bandwidth limit (N8) does not count against the peer.
                 let pause = Duration::from_millis(rate.map_or(0, millis_at));
                 clock::pause(pause);
                 latest += pause;
-                deadline =
-                    deadline + pause + Duration::from_millis(millis_at(BYTES_PER_SECOND_MIN));
+                deadline += pause + longest_time(response.len() as u64);
                 Some(response)
             };
 
@@ -313,10 +312,10 @@ impl PagePeers<'_> {
         peer: PublicKey,
         request: Vec<u8>,
         bytes_max: usize,
-        deadline: Tick,
+        patience: Duration,
+        until: Tick,
     ) -> Option<Vec<u8>> {
-        let timeout = deadline.since(clock::tick()).min(self.timeout * 4);
-        if timeout.is_zero() {
+        if patience.is_zero() {
             return None;
         }
 
@@ -326,13 +325,15 @@ impl PagePeers<'_> {
                 RequestKind::Proofs => Family::Proofs,
                 RequestKind::Ladder => Family::Ladders,
                 RequestKind::SmallPage => Family::SmallPages,
-                _ => return shared.network()?.ask(&peer, request, bytes_max, timeout).await.ok(),
+                _ => return shared.network()?.ask(&peer, request, bytes_max, patience).await.ok(),
             };
-            shared.ask_newer(&peer, family, request, bytes_max, timeout).await
+            shared.ask_newer(&peer, family, request, bytes_max, patience).await
         };
 
         let (sender, response) = mpsc::sync_channel(1);
-        self.shared.runtime.spawn(async move { sender.send(asking.await) });
-        response.recv_timeout(timeout).ok()?
+        let task = self.shared.runtime.spawn(async move { sender.send(asking.await) });
+        let response = response.recv_timeout(until.since(clock::tick()));
+        task.abort();
+        response.ok()?
     }
 }

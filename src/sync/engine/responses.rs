@@ -6,8 +6,9 @@ use crate::{
     key::PublicKey,
     page::entry::Rdata,
     sync::{
-        AskFailed, AskId, Replica,
+        AskFailed, AskId, Replica, ResponseProgress,
         delta_codec::Common,
+        long_responses,
         message::Request,
         peer_manager::{Asked, Form},
         rounds, seal_delta,
@@ -15,6 +16,29 @@ use crate::{
 };
 
 impl SyncEngine {
+    /// Takes how much of a response has arrived. Returns false if the driver is to end the request, and to report it as failed.
+    pub(crate) fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
+        self.manager.on_progress(ask, progress);
+        let Some(asked) = self.manager.asked(ask) else { return false };
+        let Some(page) = asked.request.page().and_then(|id| self.pages.get_mut(&id)) else {
+            return true;
+        };
+        let page = &mut page.context;
+
+        let goes_on = long_responses::judge(ask, page, &self.manager);
+        if !goes_on {
+            tracing::debug!(page = %page.id.short(), peer = %asked.peer.stub(), "cancelled a response that is no faster than an earlier one");
+            self.manager.cancel(ask);
+        }
+
+        if long_responses::end_waits(page, &self.manager) {
+            let id = page.id;
+            page.wake(self.manager.now.tick());
+            self.schedule(id);
+        }
+        goes_on
+    }
+
     /// Handles the response to a request, or its failure.
     pub(super) fn on_response(
         &mut self,
@@ -29,6 +53,7 @@ impl SyncEngine {
                 self.manager.spoke(&asked.peer);
                 self.dispatch(&asked, Some(&bytes), replica);
             }
+            Err(_) if asked.is_cancelled => self.dispatch(&asked, None, replica),
             Err(failed) => {
                 self.failure_log.record(&asked, failed, self.manager.now.tick());
 

@@ -23,7 +23,7 @@ impl Page {
             return self.claim_watch.clear();
         };
 
-        let bytes = self.snapshot.progress().0 + self.ladder.received_bytes();
+        let bytes = self.fetched_bytes(manager);
         let parts = bytes + self.catch_up.received_statements() as u64;
         let arrivals = Arrivals { height, parts, admitted: self.admitted };
 

@@ -1,0 +1,145 @@
+//! Sends a request of the sync engine, and reports its progress and its result to the engine.
+
+use std::{sync::Mutex, time::Duration};
+
+use tokio::{sync::oneshot, time::sleep};
+
+use super::{Shared, ability::Family, queue::Job};
+use crate::{
+    clock,
+    id::Id,
+    key::PublicKey,
+    limits::{ASK_PATIENCE, ASK_PROGRESS_EVERY},
+    network::{AskError, Network, OnProgress},
+    sync::{
+        AskFailed, AskId, Input, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
+        small_page_request,
+    },
+    util::mutex::lock,
+};
+
+/// An [`Output::Ask`](crate::sync::Output::Ask), with the newer requests that are tried in its place.
+pub(super) struct EngineRequest {
+    pub ask: AskId,
+    pub peer: PublicKey,
+    pub bytes: Vec<u8>,
+    pub answer_bytes_max: usize,
+    pub patience: Duration,
+    /// The page that is requested whole, in place of its genesis (N16).
+    pub small_page: Option<Id>,
+    /// The request whose ladder passes through the known seal (T9).
+    pub with_proof: Option<Vec<u8>>,
+}
+
+impl EngineRequest {
+    /// Runs until the request has a result, or the engine cancels it.
+    pub async fn run(self, shared: &Shared, network: &Network) {
+        let ask = self.ask;
+        let progress = Mutex::new(ResponseProgress::default());
+        let on_progress = |newest| *lock(&progress) = newest;
+
+        let job = tokio::select! {
+            job = self.send(shared, network, &on_progress) => job,
+            () = report_progress(shared, ask, &progress) => {
+                Job::Input(Input::Answered { ask, answer: Err(AskFailed::Unreachable) })
+            }
+        };
+        shared.queue.add(job);
+    }
+
+    async fn send(
+        mut self,
+        shared: &Shared,
+        network: &Network,
+        on_progress: OnProgress<'_>,
+    ) -> Job {
+        if let Some(job) = self.request_small_page(shared, on_progress).await {
+            return job;
+        }
+
+        let EngineRequest { ask, peer, bytes, answer_bytes_max, patience, with_proof, .. } = self;
+        let tag = bytes.get(1).copied();
+        let sent = bytes.len();
+        let asked = clock::ticks();
+
+        let answer = if let Some(first) = with_proof
+            && let Some(response) = shared
+                .ask_newer_with_progress(
+                    &peer,
+                    Family::Proofs,
+                    first,
+                    answer_bytes_max,
+                    patience,
+                    on_progress,
+                )
+                .await
+        {
+            Ok(response)
+        } else {
+            network.ask_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress).await
+        };
+        if let Ok(response) = &answer {
+            // benches/light.py counts round trips by this line.
+            let received = response.len();
+            let answered = clock::ticks();
+            tracing::trace!(%peer, tag, sent, received, asked, answered, "response");
+        }
+
+        Job::Input(Input::Answered { ask, answer: answer.map_err(request_failure) })
+    }
+
+    /// `None` if the peer has to be asked for the genesis.
+    async fn request_small_page(
+        &mut self,
+        shared: &Shared,
+        on_progress: OnProgress<'_>,
+    ) -> Option<Job> {
+        let page = self.small_page?;
+        let peer = self.peer;
+        let send = |family, request| {
+            let bytes_max = SMALL_PAGE_RESPONSE_BYTES_MAX;
+            shared.ask_newer_with_progress(
+                &peer,
+                family,
+                request,
+                bytes_max,
+                ASK_PATIENCE,
+                on_progress,
+            )
+        };
+
+        let response = if let Some(request) = self.with_proof.take()
+            && let Some(response) = send(Family::Proofs, request).await
+        {
+            response
+        } else {
+            send(Family::SmallPages, small_page_request(page)).await?
+        };
+
+        tracing::debug!(%peer, page = %page.short(), bytes = response.len(), "received a page in one response");
+        (!response.is_empty()).then_some(Job::SmallPage(self.ask, response))
+    }
+}
+
+/// Reports to the engine until it cancels the request. Each report waits for its verdict, so a busy engine gets no pile of them.
+async fn report_progress(shared: &Shared, ask: AskId, progress: &Mutex<ResponseProgress>) {
+    loop {
+        sleep(ASK_PROGRESS_EVERY).await;
+
+        let progress = *lock(progress);
+        let (sender, goes_on) = oneshot::channel();
+        shared.queue.add(Job::Progress { ask, progress, goes_on: sender });
+        if goes_on.await != Ok(true) {
+            return;
+        }
+    }
+}
+
+fn request_failure(error: AskError) -> AskFailed {
+    match error {
+        AskError::TimedOut(_) => AskFailed::TimedOut,
+        AskError::Oversize(_) => AskFailed::Oversize,
+        AskError::NotUnderstood => AskFailed::NotUnderstood,
+        _ => AskFailed::Unreachable,
+    }
+}

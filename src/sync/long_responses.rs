@@ -1,0 +1,313 @@
+//! Keeps the same data from crossing a slow line twice (N6).
+//!
+//! A page asks a second peer when a response is late, and asks for a seal while its statements are still arriving. That is
+//! right if the first peer is slow, and halves the speed if the slow line is this node's own. Only a try tells the two apart.
+//! So the second response is measured, and is cancelled unless it is much faster. Its peer then waits for the first response.
+//!
+//! Short responses are never cancelled, and a peer waits only after it has proved no faster. So no peer can hold a page up by
+//! sending slowly.
+
+use std::time::Duration;
+
+use super::{
+    AskId,
+    context::PageContext,
+    message::Request,
+    peer_manager::{Asked, PeerManager},
+};
+use crate::{
+    id::Id,
+    limits::NEWS_IDS_MAX,
+    time::{Tick, millis},
+};
+
+/// A response is long if its rest takes more than this (choice: cancelling a shorter one saves next to nothing).
+const LONG_TIME: Duration = Duration::from_secs(3);
+/// For how long a second response is measured (choice: the slow start of a distant peer).
+const TRIAL_TIME: Duration = Duration::from_secs(2);
+/// How many times faster than the first response it has to be (choice: connections share a line unevenly).
+const FASTER_TIMES: u64 = 3;
+/// The rate below which a page takes long responses from one peer at a time (choice: the queue of such a line holds so few
+/// packets that one connection starves the others).
+const CROWDED_BYTES_PER_SECOND: u64 = 8_000;
+/// A response that repeats no other is cancelled only before it has brought so much (choice: a few trials).
+const CROWDED_LOSS_BYTES_MAX: u64 = 32_000;
+
+/// How much of a response has arrived. Both are zero before its first byte.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ResponseProgress {
+    pub received_bytes: u64,
+    pub announced_bytes: u64,
+}
+
+/// The measurement of one response.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ResponseMeter {
+    progress: ResponseProgress,
+    /// The last time at which nothing had arrived.
+    began_at: Tick,
+    /// When bytes last arrived.
+    grew_at: Option<Tick>,
+}
+
+/// Why a peer gets no requests for a page: they may repeat a response that is arriving.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ResponseWait {
+    ask: AskId,
+    /// The bytes a second of the peer's cancelled response. `None`: the peer sends the awaited response itself.
+    cancelled_rate: Option<u64>,
+}
+
+impl ResponseMeter {
+    pub fn new(now: Tick) -> ResponseMeter {
+        ResponseMeter { progress: ResponseProgress::default(), began_at: now, grew_at: None }
+    }
+
+    pub fn record(&mut self, progress: ResponseProgress, now: Tick) {
+        if progress.received_bytes == 0 {
+            self.began_at = now;
+            self.grew_at = None;
+        } else if progress.received_bytes != self.progress.received_bytes {
+            self.grew_at = Some(now);
+        }
+        self.progress = progress;
+    }
+
+    pub fn received_bytes(&self) -> u64 {
+        self.progress.received_bytes
+    }
+
+    pub fn grew_at(&self) -> Option<Tick> {
+        self.grew_at
+    }
+
+    /// The average bytes a second since the response began.
+    fn rate(&self, now: Tick) -> u64 {
+        self.progress.received_bytes * 1000 / millis(now.since(self.began_at)).max(1)
+    }
+
+    fn is_long(&self, now: Tick) -> bool {
+        let rest = self.progress.announced_bytes.saturating_sub(self.progress.received_bytes);
+        rest > self.rate(now) * LONG_TIME.as_secs()
+    }
+}
+
+/// Judges a response of which more has arrived. Returns false if it is to be cancelled.
+pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -> bool {
+    let now = manager.now.tick();
+    let Some(asked) = manager.asked(ask).filter(|asked| asked.meter.is_long(now)) else {
+        return true;
+    };
+    let Some(state) = page.peers.get_mut(&asked.peer) else { return true };
+
+    // One peer cannot be faster than itself, so this needs no trial.
+    if brings_unnamed_statements(&asked.request) {
+        state.wait.get_or_insert(ResponseWait { ask, cancelled_rate: None });
+    }
+    if now.since(asked.meter.began_at) < TRIAL_TIME {
+        return true;
+    }
+
+    let rate = asked.meter.rate(now);
+    let crowds = |first: &Asked| {
+        first.peer != asked.peer
+            && first.meter.rate(now) < CROWDED_BYTES_PER_SECOND
+            && asked.meter.received_bytes() < CROWDED_LOSS_BYTES_MAX
+    };
+    let is_as_good = |first: &Asked| {
+        first.at >= page.awaitable_from
+            && !first.is_cancelled
+            && rate < first.meter.rate(now) * FASTER_TIMES
+            && (may_repeat(&asked.request, &first.request) || crowds(first))
+    };
+    let mut earlier = manager.asks_of(&page.id).take_while(|(first, _)| *first < ask);
+    let Some((first, _)) = earlier.find(|(_, first)| is_as_good(first)) else { return true };
+
+    state.wait = Some(ResponseWait { ask: first, cancelled_rate: Some(rate) });
+    false
+}
+
+/// Ends the waits for a response that has just brought something new.
+pub(super) fn on_useful_response(page: &mut PageContext, manager: &PeerManager) {
+    for state in page.peers.values_mut() {
+        state.wait.take_if(|wait| manager.asked(wait.ask).is_none());
+    }
+}
+
+/// Ends the waits for responses that have ended otherwise, or have become much slower. Returns whether there were any.
+pub(super) fn end_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
+    let now = manager.now.tick();
+    let is_over = |wait: &mut ResponseWait| {
+        let Some(awaited) = manager.asked(wait.ask) else { return true };
+        wait.cancelled_rate > Some(awaited.meter.rate(now) * FASTER_TIMES * 2)
+    };
+
+    let mut has_ended = false;
+    for state in page.peers.values_mut() {
+        let Some(wait) = state.wait.take_if(is_over) else { continue };
+        has_ended = true;
+
+        // The peer's next try runs to its end, or a series of useless responses could keep it waiting for ever.
+        if wait.cancelled_rate.is_some() {
+            page.awaitable_from = page.awaitable_from.max(now.max(state.not_before).next());
+        }
+    }
+    has_ended
+}
+
+/// Whether the response may have many statements that the request does not name: those of a seal, or of an announced batch.
+fn brings_unnamed_statements(request: &Request) -> bool {
+    match request {
+        Request::Seals(_) => true,
+        Request::Statements(named) => named.ids.len() <= NEWS_IDS_MAX,
+        _ => false,
+    }
+}
+
+/// Whether the response to `first` may make the response to `second` needless. Both are about one page.
+fn may_repeat(second: &Request, first: &Request) -> bool {
+    use Request::*;
+
+    match (second, first) {
+        (Statements(second), Statements(named)) if !brings_unnamed_statements(first) => {
+            second.ids.iter().any(|id| *id != Id::ZERO && named.ids.binary_search(id).is_ok())
+        }
+        (Subtrees(second), Subtrees(first)) => {
+            second.parts.iter().any(|part| first.parts.iter().any(|other| other.hash == part.hash))
+        }
+        // Open sets and proposed seals list the ids of the statements.
+        (Statements(_) | Seals(_) | Open(_) | Rounds(_), Statements(_) | Seals(_))
+        | (Rounds(_), Rounds(_))
+        | (Genesis(_), Genesis(_))
+        | (Chain(_), Chain(_))
+        | (Window(_), Window(_)) => true,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use super::*;
+    use crate::{
+        key::{PublicKey, SecretKey},
+        sync::{
+            Book,
+            dialling::PeerTies,
+            message::{Standing, StatementsRequest},
+            peer_state::PeerState,
+        },
+    };
+
+    const MEGABYTE: u64 = 1_000_000;
+
+    fn key(number: u8) -> PublicKey {
+        SecretKey::from_seed(&[number; 32]).public()
+    }
+
+    /// A page with the peers 1 to 3.
+    struct Lab {
+        page: PageContext,
+        manager: PeerManager,
+    }
+
+    impl Lab {
+        fn new() -> Lab {
+            let mut page = PageContext::new(Id::ZERO);
+            let mut manager = PeerManager::new(key(0), 1, Book::new(key(0), 1));
+            for number in 1..=3 {
+                let address = SocketAddr::from(([192, 0, 2, number], 1));
+                manager.joined(key(number), address, true, PeerTies::default());
+                let state = PeerState::new(Standing::default(), true, Tick::START);
+                page.peers.insert(key(number), state);
+            }
+            Lab { page, manager }
+        }
+
+        /// Asks a peer for the statements with these numbers.
+        fn ask(&mut self, peer: u8, numbers: std::ops::Range<u32>) -> AskId {
+            let mut ids: Vec<Id> = numbers.map(|at| Id::hash(&[&at.to_be_bytes()])).collect();
+            ids.sort_unstable();
+            let request = Request::Statements(StatementsRequest { page: Id::ZERO, ids });
+            self.manager.ask(&key(peer), request, 0).unwrap()
+        }
+
+        /// Reports the progress of a response. Returns whether it goes on.
+        fn report(&mut self, second: u64, ask: AskId, received: u64, announced: u64) -> bool {
+            self.manager.now.ticks = second * 1000;
+            let progress =
+                ResponseProgress { received_bytes: received, announced_bytes: announced };
+            self.manager.on_progress(ask, progress);
+            end_waits(&mut self.page, &self.manager);
+            judge(ask, &mut self.page, &self.manager)
+        }
+
+        fn waits(&self, peer: u8) -> bool {
+            self.page.is_waiting(&key(peer))
+        }
+    }
+
+    /// N6 accepts: a second response that is much faster, or short.
+    /// N6 refuses: a long second response that shares the line with the first.
+    #[test]
+    fn a_second_response_has_to_be_faster() {
+        for (received, announced, goes_on) in
+            [(8_000, MEGABYTE, false), (24_000, MEGABYTE, true), (8_000, 15_000, true)]
+        {
+            let mut lab = Lab::new();
+            let (first, second) = (lab.ask(1, 0..1), lab.ask(2, 0..1));
+            assert!(lab.report(1, second, 100, announced), "its trial has only begun");
+            assert!(lab.report(2, first, 8_000, MEGABYTE));
+
+            assert_eq!(lab.report(2, second, received, announced), goes_on, "{received}");
+            assert!(lab.waits(1) && !lab.waits(3));
+        }
+    }
+
+    #[test]
+    fn different_statements_travel_in_parallel() {
+        let mut lab = Lab::new();
+        let asks = [lab.ask(1, 0..1000), lab.ask(2, 1000..2000), lab.ask(3, 1999..3000)];
+        let goes_on = asks.map(|ask| lab.report(2, ask, 100_000, MEGABYTE));
+        assert_eq!(goes_on, [true, true, false]);
+    }
+
+    #[test]
+    fn a_very_slow_line_carries_one_peer() {
+        let mut lab = Lab::new();
+        let asks = [lab.ask(1, 0..1000), lab.ask(1, 1000..2000), lab.ask(2, 2000..3000)];
+        let goes_on = asks.map(|ask| lab.report(2, ask, 5_000, MEGABYTE));
+        assert_eq!(goes_on, [true, true, false]);
+    }
+
+    /// N6 refuses: a first response that begins fast and then trickles.
+    #[test]
+    fn a_wait_ends_when_the_response_slows_down() {
+        let mut lab = Lab::new();
+        let (first, second) = (lab.ask(1, 0..1), lab.ask(2, 0..1));
+        assert!(lab.report(2, first, 100_000, MEGABYTE));
+        assert!(!lab.report(2, second, 100_000, MEGABYTE));
+
+        lab.report(10, first, 108_000, MEGABYTE);
+        assert!(lab.waits(2));
+        lab.report(14, first, 112_000, MEGABYTE);
+        assert!(!lab.waits(2));
+    }
+
+    /// N6 refuses: peers that take turns with slow responses.
+    #[test]
+    fn a_peer_waits_for_one_response_only() {
+        let mut lab = Lab::new();
+        let (first, second, third) = (lab.ask(1, 0..1), lab.ask(2, 0..1), lab.ask(3, 0..1));
+        assert!(lab.report(2, first, 8_000, MEGABYTE));
+        assert!(!lab.report(2, second, 8_000, MEGABYTE));
+        lab.manager.answered(second);
+        lab.manager.answered(first);
+
+        assert!(lab.report(4, third, 16_000, MEGABYTE));
+        assert!(!lab.waits(2));
+        let again = lab.ask(2, 0..1);
+        assert!(lab.report(6, again, 8_000, MEGABYTE));
+    }
+}
