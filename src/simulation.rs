@@ -33,6 +33,7 @@ mod byzantine;
 mod invariants;
 pub(crate) mod laptops;
 pub(crate) mod life;
+mod lines;
 mod member;
 mod network;
 mod people;
@@ -45,6 +46,7 @@ use invariants::{
     Seals, invariant_a_restart_changes_nothing, invariant_honest_nodes_converge,
     invariant_what_is_served_was_signed, invariants,
 };
+use lines::Lines;
 use member::Member;
 use network::Connectivity;
 pub use people::Crowd;
@@ -127,6 +129,8 @@ enum Happening {
     /// Checks an expectation, given by its index in the scenario.
     Expected(usize),
     Tick,
+    /// Moves bytes on the slow lines.
+    LineStep,
     /// Closes connections that have reached their idle timeout.
     Fade,
 }
@@ -141,6 +145,7 @@ struct World<'s> {
     queue: BTreeMap<(u64, u64), Happening>,
     sequence: u64,
     connectivity: Connectivity,
+    lines: Lines,
     /// Arrival time of the last notice from one node to another, which keeps notices in order.
     ordered: BTreeMap<(usize, usize), u64>,
     /// Unanswered requests.
@@ -179,6 +184,7 @@ impl<'s> World<'s> {
             queue: BTreeMap::new(),
             sequence: 0,
             connectivity: Connectivity::new(members.len()),
+            lines: Lines::default(),
             members,
             ordered: BTreeMap::new(),
             asked: BTreeSet::new(),
@@ -348,6 +354,7 @@ impl<'s> World<'s> {
                 self.replace_statements();
                 self.later(TICK, Happening::Tick);
             }
+            Happening::LineStep => self.step_lines(),
             Happening::Fade => {
                 self.fade();
                 self.later(IDLE, Happening::Fade);

@@ -14,14 +14,18 @@ use crate::{
     beacon::Beacon,
     governance::{
         Governance,
-        ballot::Choice,
+        ballot::{Batch, Choice},
         operation::{Operation, Register},
-        statement::Statement,
+        statement::{Body, Statement},
     },
     id::Id,
     key::SecretKey,
     node::Node,
-    page::{entry::RecordSet, name::Owner},
+    page::{
+        entry::{Rdata, RecordSet},
+        name::Owner,
+        record::RecordType,
+    },
     sync::{Input, Want},
     util::collect::CollectTree as _,
 };
@@ -124,6 +128,7 @@ impl World<'_> {
             }
             Deed::Heal {} => {
                 self.connectivity = Connectivity::new(self.members.len());
+                self.lines.rates.clear();
                 Ok(())
             }
             Deed::Clock { node, seconds } => {
@@ -158,6 +163,18 @@ impl World<'_> {
                 Ok(())
             }
             Deed::Ask { page, owner } => self.asks(page, owner),
+            Deed::Throttle { nodes, bytes_per_second } => {
+                let nodes: Vec<usize> = nodes.iter().flat_map(|plan| self.planned(plan)).collect();
+                self.lines.rates.extend(nodes.into_iter().map(|n| (n, *bytes_per_second)));
+                Ok(())
+            }
+            Deed::Import { by, page, owner, address, texts, text_bytes } => {
+                let mut names = vec![(owner.clone(), people::addressed(*address))];
+                for number in 0..*texts {
+                    names.push((format!("{owner}-{number}"), self.random_text(*text_bytes)));
+                }
+                self.import(by, page, names, &deed)
+            }
         }
     }
 
@@ -257,6 +274,62 @@ impl World<'_> {
                 self.later(wait + u64::from(at != first), Happening::Deed(deed));
             }
         }
+    }
+
+    /// A record set with a text that no compression shortens.
+    fn random_text(&mut self, bytes: u16) -> Vec<RecordSet> {
+        let text: Vec<u8> = (0..bytes).map(|_| self.chance.below(256) as u8).collect();
+
+        let mut rdata = Vec::new();
+        for string in text.chunks(u8::MAX.into()) {
+            rdata.push(string.len() as u8);
+            rdata.extend(string);
+        }
+        vec![RecordSet { rtype: RecordType::TXT, ttl: 60, rdata: vec![Rdata(rdata.into())] }]
+    }
+
+    /// Proposes names as one batch of the first participant, with the approvals of all.
+    fn import(
+        &mut self,
+        by: &[String],
+        page: &str,
+        names: Vec<(String, Vec<RecordSet>)>,
+        deed: &Deed,
+    ) -> Result<(), String> {
+        let Some(author) = by.first() else { return Ok(()) };
+        let Some(node) = self.running_node_of(author) else {
+            self.later(LOOK_AGAIN, Happening::Deed(deed.clone()));
+            return Ok(());
+        };
+
+        let imported = |page: &Governance, key: &SecretKey, sequence| {
+            let base = page.base(&key.public(), node.now());
+            let [slots, batch_slots] =
+                page.free_slots_at(&node.key(), &key.public(), &base, [names.len(), 1]);
+            let Some(&slot) = batch_slots.first().filter(|_| slots.len() == names.len()) else {
+                return Ok(None);
+            };
+
+            let mut said = Vec::new();
+            for ((name, sets), slot) in names.into_iter().zip(slots) {
+                let owner = people::owner(page, &name)?;
+                let operation = people::operation((page, node.now()), key, slot, &owner, sets);
+                said.push(sign(page, operation, key)?);
+            }
+
+            let mut operations: Vec<Id> = said.iter().map(Statement::id).collect();
+            operations.sort_unstable();
+            let batch = Batch { author: key.public().raw(), slot, base, operations };
+            let batch = sign(page, Body::Batch(batch), key)?;
+            let rows = vec![(batch.id(), Choice::Approve)];
+            said.push(batch);
+
+            for voter in by.iter().map(|person| people::key(person)) {
+                said.push(sign(page, people::ballot(&voter, sequence, rows.clone()), &voter)?);
+            }
+            Ok(Some(said))
+        };
+        self.says(author, page, imported, deed)
     }
 
     /// Creates a page at a participant's node. Its participants then name the node that seals it.
@@ -424,10 +497,6 @@ fn proposed(page: &Governance, owner: &Owner, address: Ipv4Addr) -> Option<Id> {
     found.map(|one| one.statement().id())
 }
 
-pub(super) fn sign(
-    page: &Governance,
-    body: crate::governance::statement::Body,
-    key: &SecretKey,
-) -> Result<Statement, String> {
+pub(super) fn sign(page: &Governance, body: Body, key: &SecretKey) -> Result<Statement, String> {
     Statement::sign(&page.page().id(), body, key).map_err(|refusal| refusal.to_string())
 }

@@ -27,7 +27,7 @@ impl Connectivity {
     }
 
     /// Whether messages from `a` reach `b`.
-    fn reaches(&self, a: usize, b: usize) -> bool {
+    pub fn reaches(&self, a: usize, b: usize) -> bool {
         self.group[a] == self.group[b] && !self.muted.contains(&(a, b))
     }
 
@@ -59,8 +59,13 @@ impl World<'_> {
                     self.send_in_order(n, to, Input::Told { peer, notice });
                 }
             }
-            Output::Ask { ask, peer, request, patience, .. } => {
+            Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
                 let Some(&to) = self.keys.get(&peer) else { return };
+                if self.lines.is_slow(n, to) {
+                    self.messages += 1;
+                    return self.begin_transfer((n, ask), to, request, answer_bytes_max, patience);
+                }
+
                 let (life, patience) = (self.members[n].life, patience.as_millis() as u64);
                 self.asked.insert((n, ask));
                 let wait = self.latency();
@@ -112,10 +117,18 @@ impl World<'_> {
         if !self.members[to].is_honest {
             is_false = self.members[to].deception.change(request, &mut answer, &mut self.chance);
         }
-        if !self.is_lost(to, from) && self.asked.remove(&(from, ask)) {
-            if is_false {
-                self.lies.insert((from, ask), to);
-            }
+
+        let is_slow = self.lines.carries(from, ask);
+        if self.is_lost(to, from) || !(is_slow || self.asked.remove(&(from, ask))) {
+            return;
+        }
+        if is_false {
+            self.lies.insert((from, ask), to);
+        }
+
+        if is_slow {
+            self.lines.respond(from, ask, answer);
+        } else {
             self.send(from, Input::Answered { ask, answer: Ok(answer) });
         }
     }
@@ -161,6 +174,7 @@ impl World<'_> {
 
     /// Closes a connection.
     pub(super) fn part(&mut self, a: usize, b: usize) {
+        self.lines.disconnect(a, b);
         for (one, other) in [(a, b), (b, a)] {
             let peer = self.members[other].key;
             if self.members[one].connected.remove(&peer) {
@@ -185,7 +199,7 @@ impl World<'_> {
     }
 
     /// Sends input to a connected node, with latency.
-    fn send(&mut self, to: usize, input: Input) {
+    pub(super) fn send(&mut self, to: usize, input: Input) {
         self.messages += 1;
         let (wait, life) = (self.latency(), self.members[to].life);
         self.later(wait, Happening::Input { to, life, input: Box::new(input) });
@@ -202,12 +216,12 @@ impl World<'_> {
         self.later(wait, Happening::Input { to, life, input: Box::new(input) });
     }
 
-    fn latency(&mut self) -> u64 {
+    pub(super) fn latency(&mut self) -> u64 {
         let (from, to) = self.scenario.network.latency;
         self.chance.between(from, to)
     }
 
-    fn is_lost(&mut self, a: usize, b: usize) -> bool {
+    pub(super) fn is_lost(&mut self, a: usize, b: usize) -> bool {
         !self.connectivity.reaches(a, b) || self.chance.happens(self.scenario.network.lost)
     }
 }

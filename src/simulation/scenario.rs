@@ -7,7 +7,7 @@ use serde::Deserialize;
 use crate::text::simulation::no_scenario;
 
 /// The embedded scenarios: names and texts.
-pub const EMBEDDED: [(&str, &str); 23] = [
+pub const EMBEDDED: [(&str, &str); 25] = [
     ("in-step", include_str!("scenario/in-step.toml")),
     ("lossy", include_str!("scenario/lossy.toml")),
     ("partition", include_str!("scenario/partition.toml")),
@@ -31,6 +31,8 @@ pub const EMBEDDED: [(&str, &str); 23] = [
     ("assembly", include_str!("scenario/assembly.toml")),
     ("replaced", include_str!("scenario/replaced.toml")),
     ("seats", include_str!("scenario/seats.toml")),
+    ("slow-line", include_str!("scenario/slow-line.toml")),
+    ("trickle", include_str!("scenario/trickle.toml")),
 ];
 
 /// A scenario.
@@ -234,6 +236,17 @@ pub enum Deed {
     /// Queries every node for a name in a page. Answers have to follow from signed statements, and missing
     /// pages are fetched.
     Ask { page: String, owner: String },
+    /// Limits the line of each of these nodes, in each direction.
+    Throttle { nodes: Vec<String>, bytes_per_second: u64 },
+    /// The first participant proposes a batch: an address, and names with random texts. All of them approve it at her node.
+    Import {
+        by: Vec<String>,
+        page: String,
+        owner: String,
+        address: Ipv4Addr,
+        texts: u32,
+        text_bytes: u16,
+    },
 }
 
 /// An expectation at the end or at an earlier time.
@@ -326,6 +339,7 @@ impl Deed {
             | Deed::Contradict { page, .. }
             | Deed::Age { page, .. }
             | Deed::Rounds { page, .. }
+            | Deed::Import { page, .. }
             | Deed::Found { page, .. }
             | Deed::Fetch { page, .. }
             | Deed::Ask { page, .. } => vec![page],
@@ -347,6 +361,7 @@ impl Deed {
             Deed::Mute { nodes, towards: others } | Deed::Shield { nodes, from: others } => {
                 nodes.iter().chain(others).collect()
             }
+            Deed::Throttle { nodes, .. } => nodes.iter().collect(),
             Deed::Part { groups } => groups.iter().flatten().collect(),
             _ => Vec::new(),
         }
@@ -361,7 +376,7 @@ impl Deed {
             | Deed::Found { by, .. }
             | Deed::Link { by, .. }
             | Deed::Age { by, .. } => vec![by],
-            Deed::Rounds { by, .. } => by.iter().collect(),
+            Deed::Rounds { by, .. } | Deed::Import { by, .. } => by.iter().collect(),
             _ => Vec::new(),
         }
     }

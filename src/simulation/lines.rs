@@ -1,0 +1,189 @@
+//! Lines with a bandwidth: requests and responses share them, and take the time of their bytes.
+//!
+//! This is the part of the daemon's driver that only a slow line shows: the timeout of a transfer, and reports of its progress.
+//! Notices are short, and take no bandwidth.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use super::{Happening, World};
+use crate::{
+    limits::ASK_PROGRESS_EVERY,
+    sync::{AskFailed, AskId, Input, Moment, ResponseProgress, transfer_timeout::TransferTimeout},
+    time::Tick,
+};
+
+/// Interval at which bytes move, in ms (choice: about a round trip).
+const STEP: u64 = 50;
+
+/// The slow lines, and the transfers on them.
+#[derive(Default)]
+pub struct Lines {
+    /// The bytes a second of a node's line, in each direction. Other nodes have no limit.
+    pub rates: BTreeMap<usize, u64>,
+    /// By the asking node and its request.
+    transfers: BTreeMap<(usize, AskId), Transfer>,
+    is_step_scheduled: bool,
+}
+
+/// A request with its response.
+struct Transfer {
+    server: usize,
+    /// `None` between the request and the response, or if one of them was lost.
+    message: Option<Message>,
+    timeout: TransferTimeout,
+    report_at: Tick,
+}
+
+/// A message on its way.
+struct Message {
+    from: usize,
+    to: usize,
+    bytes: Vec<u8>,
+    arrived: u64,
+}
+
+impl Lines {
+    pub fn is_slow(&self, a: usize, b: usize) -> bool {
+        self.rates.contains_key(&a) || self.rates.contains_key(&b)
+    }
+
+    /// Whether this request travels on a slow line.
+    pub fn carries(&self, asker: usize, ask: AskId) -> bool {
+        self.transfers.contains_key(&(asker, ask))
+    }
+
+    /// Begins the response to a request on a slow line.
+    pub fn respond(&mut self, asker: usize, ask: AskId, bytes: Vec<u8>) {
+        if let Some(transfer) = self.transfers.get_mut(&(asker, ask)) {
+            transfer.message =
+                Some(Message { from: transfer.server, to: asker, bytes, arrived: 0 });
+        }
+    }
+
+    /// Drops the transfers of a connection that has ended.
+    pub fn disconnect(&mut self, a: usize, b: usize) {
+        self.transfers
+            .retain(|(asker, _), transfer| ![(a, b), (b, a)].contains(&(*asker, transfer.server)));
+    }
+
+    /// Moves the bytes of one step. Messages share a line equally. Returns the bytes from each node to each other node.
+    fn advance(&mut self, reaches: impl Fn(usize, usize) -> bool) -> BTreeMap<(usize, usize), u64> {
+        let messages = self.transfers.values_mut().filter_map(|transfer| transfer.message.as_mut());
+        let messages: Vec<&mut Message> =
+            messages.filter(|message| reaches(message.from, message.to)).collect();
+        let ways: Vec<(usize, usize)> =
+            messages.iter().map(|message| (message.from, message.to)).collect();
+        let share = |node: usize, sharers: usize| {
+            self.rates.get(&node).map_or(u64::MAX, |rate| rate * STEP / 1000 / sharers as u64)
+        };
+
+        let mut carried = BTreeMap::new();
+        for message in messages {
+            let leaving = ways.iter().filter(|(from, _)| *from == message.from).count();
+            let arriving = ways.iter().filter(|(_, to)| *to == message.to).count();
+            let rest = message.bytes.len() as u64 - message.arrived;
+            let moved = rest.min(share(message.from, leaving)).min(share(message.to, arriving));
+
+            message.arrived += moved;
+            *carried.entry((message.from, message.to)).or_default() += moved;
+        }
+        carried
+    }
+}
+
+impl World<'_> {
+    /// Sends a request on a slow line.
+    pub(super) fn begin_transfer(
+        &mut self,
+        (asker, ask): (usize, AskId),
+        server: usize,
+        request: Vec<u8>,
+        answer_bytes_max: usize,
+        patience: Duration,
+    ) {
+        let now = Tick(self.now());
+        let timeout = TransferTimeout::new(patience, request.len() + answer_bytes_max, now);
+        let message = Message { from: asker, to: server, bytes: request, arrived: 0 };
+        let message = (!self.is_lost(asker, server)).then_some(message);
+
+        let transfer = Transfer { server, message, timeout, report_at: now + ASK_PROGRESS_EVERY };
+        self.lines.transfers.insert((asker, ask), transfer);
+        self.schedule_step();
+    }
+
+    fn schedule_step(&mut self) {
+        if !self.lines.is_step_scheduled && !self.lines.transfers.is_empty() {
+            self.lines.is_step_scheduled = true;
+            self.later(STEP, Happening::LineStep);
+        }
+    }
+
+    /// Moves the bytes of one step, and tells the nodes what has arrived.
+    pub(super) fn step_lines(&mut self) {
+        let connectivity = &self.connectivity;
+        let carried = self.lines.advance(|from, to| connectivity.reaches(from, to));
+
+        let now = Tick(self.now());
+        for ((asker, _), transfer) in &mut self.lines.transfers {
+            let ways = [(*asker, transfer.server), (transfer.server, *asker)];
+            transfer.timeout.on_traffic(ways.iter().filter_map(|way| carried.get(way)).sum(), now);
+        }
+
+        let asks: Vec<(usize, AskId)> = self.lines.transfers.keys().copied().collect();
+        for (asker, ask) in asks {
+            self.step_transfer(asker, ask);
+        }
+
+        self.lines.is_step_scheduled = false;
+        self.schedule_step();
+    }
+
+    fn step_transfer(&mut self, asker: usize, ask: AskId) {
+        let now = Tick(self.now());
+        let Some(transfer) = self.lines.transfers.get_mut(&(asker, ask)) else { return };
+
+        let is_complete = |message: &mut Message| message.arrived == message.bytes.len() as u64;
+        if let Some(message) = transfer.message.take_if(is_complete) {
+            return self.deliver(asker, ask, message);
+        }
+        if transfer.timeout.remaining(now).is_zero() {
+            return self.fail_transfer(asker, ask, AskFailed::TimedOut);
+        }
+        if transfer.report_at > now {
+            return;
+        }
+
+        transfer.report_at = now + ASK_PROGRESS_EVERY;
+        let response = transfer.message.as_ref().filter(|message| message.to == asker);
+        let progress = response.map_or_else(ResponseProgress::default, |response| {
+            let announced_bytes = response.bytes.len() as u64;
+            ResponseProgress { received_bytes: response.arrived, announced_bytes }
+        });
+
+        let member = &mut self.members[asker];
+        let Some(node) = &member.node else { return };
+        member.machine.set_now(Moment { unix: node.now(), ticks: now.0 });
+        if member.machine.on_progress(ask, progress) {
+            self.wake_later(asker);
+        } else {
+            self.fail_transfer(asker, ask, AskFailed::Unreachable);
+        }
+    }
+
+    fn deliver(&mut self, asker: usize, ask: AskId, message: Message) {
+        if message.to == asker {
+            self.lines.transfers.remove(&(asker, ask));
+            return self.send(asker, Input::Answered { ask, answer: Ok(message.bytes) });
+        }
+
+        let (to, life, request) = (message.to, self.members[asker].life, message.bytes);
+        let wait = self.latency();
+        self.later(wait, Happening::Request { from: asker, life, to, ask, request });
+    }
+
+    fn fail_transfer(&mut self, asker: usize, ask: AskId, failure: AskFailed) {
+        self.lines.transfers.remove(&(asker, ask));
+        self.lies.remove(&(asker, ask));
+        self.input_now(asker, Input::Answered { ask, answer: Err(failure) });
+    }
+}
