@@ -429,10 +429,12 @@ impl Live {
             _ = given_up => return,
         };
         match (status, answer) {
-            (Status::Answer, Some((answer, _reservation))) => {
+            (Status::Answer, Some((answer, reservation))) => {
                 if !exchange.answer(answer, shared, self).await {
-                    self.accuse(shared, Misbehaviour::Unread);
+                    return self.accuse(shared, Misbehaviour::Unread);
                 }
+                drop(reservation);
+                exchange.reset_if_cancelled().await;
             }
             (status, _) => exchange.say(status).await,
         }
@@ -528,7 +530,7 @@ struct Exchange {
 
 impl Exchange {
     /// Sends an answer. False: the peer does not read it.
-    async fn answer(mut self, answer: Vec<u8>, shared: &Shared, live: &Live) -> bool {
+    async fn answer(&mut self, answer: Vec<u8>, shared: &Shared, live: &Live) -> bool {
         let _sent = live.reading.begin(answer.len(), shared.clock.now());
         let head = AnswerHead { status: Status::Answer, bytes: answer.len() as u32 };
         let mut rest = Bytes::from(answer);
@@ -543,6 +545,14 @@ impl Exchange {
         }
         self.end();
         true
+    }
+
+    /// Waits until the answer has arrived. QUIC would go on sending a finished stream that the peer has stopped, which keeps a
+    /// slow line busy for minutes.
+    async fn reset_if_cancelled(mut self) {
+        if self.over && matches!(self.send.stopped().await, Ok(Some(_))) {
+            self.over = false;
+        }
     }
 
     /// Sends a status in place of an answer, and reads no more of the request.
