@@ -243,6 +243,16 @@ fn a_page_fetched_from_dishonest_nodes_is_checked() {
     }
 }
 
+#[test]
+fn a_large_change_crosses_a_slow_line() {
+    check("slow-line", 2);
+}
+
+#[test]
+fn peers_that_trickle_hold_up_no_page() {
+    check("trickle", 2);
+}
+
 /// The honest state is served, whatever the dishonest node and its thousand keys send.
 #[test]
 #[ignore = "needs an optimised program: tests/run slow"]
