@@ -6,6 +6,9 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::join_all;
+use tokio::time::timeout;
+
 use super::{Peers, Shared, ability::Family, lock};
 use crate::{
     clock,
@@ -26,6 +29,8 @@ const REPORT_PAUSE: Duration = Duration::from_secs(600);
 const HEARD_PAUSE: Duration = Duration::from_secs(60);
 /// The peers that one round asks (choice: one honest peer is enough).
 const PEERS_MAX: usize = 4;
+/// For how long a search waits for its slowest peer (choice: 1 MB at 64 kbit/s).
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(150);
 /// The peers that a search asks (choice: some of them may have version 0.4, or withhold attestations).
 const SEARCHED_PEERS_MAX: usize = 16;
 /// How long a person waits for a page or a response (choice: a few round trips).
@@ -163,7 +168,7 @@ impl Shared {
         }
     }
 
-    /// Asks the peers of a light copy unconditionally, and waits for all responses.
+    /// Asks the peers of a light copy unconditionally, and waits for their responses.
     async fn search_endorsements(self: &Arc<Self>, page: Id) {
         let shared = self.clone();
         let peers = spawn_blocking(move || shared.searched_peers(page)).await.unwrap_or_default();
@@ -178,10 +183,8 @@ impl Shared {
             let ask = async move { shared.request_endorsements(peer, request).await };
             tasks.push(self.runtime.spawn(ask));
         }
-        for task in tasks {
-            // Fails only while the daemon stops.
-            let _ = task.await;
-        }
+        // A peer can keep its request open for hours. Its response still counts if it comes later.
+        let _ = timeout(SEARCH_TIMEOUT, join_all(tasks)).await;
 
         self.node.end_endorsement_search(&page);
     }

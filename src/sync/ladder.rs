@@ -138,6 +138,13 @@ impl LadderSync {
             return page.wake(overdue_at);
         }
 
+        // The response would be dropped, and fill the line until then.
+        let form = Form::Parts(transfer.number);
+        let request = manager.asks_of(&page.id).find(|(_, asked)| asked.form == form);
+        if let Some(ask) = request.map(|(ask, _)| ask) {
+            manager.cancel(ask);
+        }
+
         self.interrupted.insert(peer);
         page.pause_peer(&peer, SLOW_PEER_PAUSE, manager);
         self.end(None, page);

@@ -4,8 +4,8 @@
 //! right if the first peer is slow, and halves the speed if the slow line is this node's own. Only a try tells the two apart.
 //! So the second response is measured, and is cancelled unless it is much faster. Its peer then waits for the first response.
 //!
-//! Short responses are never cancelled, and a peer waits only after it has proved no faster. So no peer can hold a page up by
-//! sending slowly.
+//! Short responses are never cancelled. A peer waits only after it has proved no faster, and only for a bounded time. A peer
+//! that keeps its connection busy without responding is given up if the page has another peer.
 
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use super::{
     context::PageContext,
     message::Request,
     peer_manager::{Asked, PeerManager},
+    transfer_timeout::TransferTimeout,
 };
 use crate::{
     id::Id,
@@ -33,6 +34,11 @@ const CROWDED_BYTES_PER_SECOND: u64 = 8_000;
 /// A response that repeats no other is cancelled only before it has brought so much (choice: a few trials).
 const CROWDED_LOSS_BYTES_MAX: u64 = 32_000;
 
+/// A first response is awaited if its rest takes less than this, whatever the second would take (choice: 1 MB at half of 64 kbit/s).
+const AWAITED_TIME_MIN: Duration = Duration::from_secs(300);
+/// Added to the patience for a peer's first bytes (choice: the largest request, on a slow line that it shares).
+const REQUEST_TIME: Duration = Duration::from_secs(20);
+
 /// How much of a response has arrived. Both are zero before its first byte.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ResponseProgress {
@@ -48,6 +54,8 @@ pub(super) struct ResponseMeter {
     began_at: Tick,
     /// When bytes last arrived.
     grew_at: Option<Tick>,
+    /// Counts only the peer's responses. The driver's timeout counts all traffic, which a peer can fake.
+    timeout: TransferTimeout,
 }
 
 /// Why a peer gets no requests for a page: they may repeat a response that is arriving.
@@ -56,11 +64,24 @@ pub(super) struct ResponseWait {
     ask: AskId,
     /// The bytes a second of the peer's cancelled response. `None`: the peer sends the awaited response itself.
     cancelled_rate: Option<u64>,
+    /// When the wait ends at the latest.
+    until: Tick,
 }
 
 impl ResponseMeter {
-    pub fn new(now: Tick) -> ResponseMeter {
-        ResponseMeter { progress: ResponseProgress::default(), began_at: now, grew_at: None }
+    pub fn new(patience: Duration, bytes_max: usize, now: Tick) -> ResponseMeter {
+        let timeout = TransferTimeout::new(patience + REQUEST_TIME, bytes_max, now);
+        ResponseMeter {
+            progress: ResponseProgress::default(),
+            began_at: now,
+            grew_at: None,
+            timeout,
+        }
+    }
+
+    /// Counts new bytes of any response of the same peer, because this response may be queued behind it.
+    pub fn on_peer_bytes(&mut self, bytes: u64, now: Tick) {
+        self.timeout.on_traffic(bytes, now);
     }
 
     pub fn record(&mut self, progress: ResponseProgress, now: Tick) {
@@ -86,29 +107,43 @@ impl ResponseMeter {
         self.progress.received_bytes * 1000 / millis(now.since(self.began_at)).max(1)
     }
 
-    fn is_long(&self, now: Tick) -> bool {
+    /// The time that the rest takes at the average rate.
+    fn remaining_time(&self, now: Tick) -> Duration {
         let rest = self.progress.announced_bytes.saturating_sub(self.progress.received_bytes);
-        rest > self.rate(now) * LONG_TIME.as_secs()
+        Duration::from_millis(rest.saturating_mul(1000) / self.rate(now).max(1))
+    }
+
+    fn is_long(&self, now: Tick) -> bool {
+        self.remaining_time(now) > LONG_TIME
     }
 }
 
 /// Judges a response of which more has arrived. Returns false if it is to be cancelled.
 pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -> bool {
     let now = manager.now.tick();
-    let Some(asked) = manager.asked(ask).filter(|asked| asked.meter.is_long(now)) else {
+    let Some(asked) = manager.asked(ask) else { return true };
+
+    // A page asks for seals, a state or a ladder in another way only after its last request has ended.
+    if page.peers.len() > 1 && asked.meter.timeout.remaining(now).is_zero() {
+        return false;
+    }
+    if !asked.meter.is_long(now) {
         return true;
-    };
+    }
     let Some(state) = page.peers.get_mut(&asked.peer) else { return true };
 
     // One peer cannot be faster than itself, so this needs no trial.
     if brings_unnamed_statements(&asked.request) {
-        state.wait.get_or_insert(ResponseWait { ask, cancelled_rate: None });
+        state.wait.get_or_insert(ResponseWait { ask, cancelled_rate: None, until: Tick::NEVER });
     }
     if now.since(asked.meter.began_at) < TRIAL_TIME {
         return true;
     }
 
     let rate = asked.meter.rate(now);
+    // The first peer may have announced far more than there is to send.
+    let awaited_time =
+        AWAITED_TIME_MIN.max(asked.meter.remaining_time(now).saturating_mul(FASTER_TIMES as u32));
     let crowds = |first: &Asked| {
         first.peer != asked.peer
             && first.meter.rate(now) < CROWDED_BYTES_PER_SECOND
@@ -118,12 +153,14 @@ pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -
         first.at >= page.awaitable_from
             && !first.is_cancelled
             && rate < first.meter.rate(now) * FASTER_TIMES
+            && first.meter.remaining_time(now) <= awaited_time
             && (may_repeat(&asked.request, &first.request) || crowds(first))
     };
     let mut earlier = manager.asks_of(&page.id).take_while(|(first, _)| *first < ask);
     let Some((first, _)) = earlier.find(|(_, first)| is_as_good(first)) else { return true };
 
-    state.wait = Some(ResponseWait { ask: first, cancelled_rate: Some(rate) });
+    let until = now + awaited_time.saturating_mul(2);
+    state.wait = Some(ResponseWait { ask: first, cancelled_rate: Some(rate), until });
     false
 }
 
@@ -134,12 +171,12 @@ pub(super) fn on_useful_response(page: &mut PageContext, manager: &PeerManager) 
     }
 }
 
-/// Ends the waits for responses that have ended otherwise, or have become much slower. Returns whether there were any.
+/// Ends the waits for responses that have ended otherwise, have become much slower, or take too long. Returns whether there were any.
 pub(super) fn end_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
     let now = manager.now.tick();
     let is_over = |wait: &mut ResponseWait| {
         let Some(awaited) = manager.asked(wait.ask) else { return true };
-        wait.cancelled_rate > Some(awaited.meter.rate(now) * FASTER_TIMES * 2)
+        wait.until <= now || wait.cancelled_rate > Some(awaited.meter.rate(now) * FASTER_TIMES * 2)
     };
 
     let mut has_ended = false;
@@ -230,7 +267,7 @@ mod tests {
             let mut ids: Vec<Id> = numbers.map(|at| Id::hash(&[&at.to_be_bytes()])).collect();
             ids.sort_unstable();
             let request = Request::Statements(StatementsRequest { page: Id::ZERO, ids });
-            self.manager.ask(&key(peer), request, 0).unwrap()
+            self.manager.ask(&key(peer), request, 4 << 20).unwrap()
         }
 
         /// Reports the progress of a response. Returns whether it goes on.
@@ -293,6 +330,34 @@ mod tests {
         assert!(lab.waits(2));
         lab.report(14, first, 112_000, MEGABYTE);
         assert!(!lab.waits(2));
+    }
+
+    /// N6 refuses: a first response that is announced as far longer than the second.
+    #[test]
+    fn an_endless_first_response_is_not_awaited() {
+        let mut lab = Lab::new();
+        let first = lab.ask(1, 0..1);
+        let second = lab.ask(2, 0..1);
+        assert!(lab.report(2, first, 6_000, 50 * MEGABYTE));
+        assert!(lab.report(2, second, 16_000, MEGABYTE));
+    }
+
+    /// N6 accepts: a request that is queued behind another response, and a silent peer that is the only one.
+    /// N6 refuses: a peer that keeps a request open without responding, also after a burst.
+    #[test]
+    fn a_silent_peer_makes_way_for_another() {
+        let mut lab = Lab::new();
+        let arriving = lab.ask(1, 0..1);
+        let queued = lab.ask(1, 1..2);
+        let silent = lab.ask(2, 2..3);
+        assert!(lab.report(30, arriving, 2 * MEGABYTE, 4 * MEGABYTE));
+
+        assert!(lab.report(60, queued, 0, 0));
+        assert!(!lab.report(60, silent, 0, 0));
+        assert!(!lab.report(200, arriving, 2 * MEGABYTE, 4 * MEGABYTE));
+
+        lab.page.peers.retain(|peer, _| *peer == key(2));
+        assert!(lab.report(200, silent, 0, 0));
     }
 
     /// N6 refuses: peers that take turns with slow responses.

@@ -357,7 +357,7 @@ impl PeerManager {
             form,
             bytes_max: answer_bytes_max,
             counted: 0,
-            meter: ResponseMeter::new(at),
+            meter: ResponseMeter::new(patience, answer_bytes_max, at),
             is_cancelled: false,
             at,
             late_at,
@@ -377,11 +377,17 @@ impl PeerManager {
     pub fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) {
         let Some(asked) = self.asks.get_mut(&ask) else { return };
         let now = self.now.tick();
+        let new_bytes = progress.received_bytes.saturating_sub(asked.meter.received_bytes());
         asked.meter.record(progress, now);
 
         self.deadlines.remove(&(asked.deadline, ask));
         asked.deadline = now + ASK_PROGRESS_GRACE;
         self.deadlines.insert((asked.deadline, ask));
+
+        let peer = asked.peer;
+        for asked in self.asks.values_mut().filter(|asked| asked.peer == peer) {
+            asked.meter.on_peer_bytes(new_bytes, now);
+        }
     }
 
     /// Marks a request that the driver is told to end.

@@ -4,7 +4,11 @@
 
 use std::{
     cmp::Reverse,
-    sync::{Arc, mpsc},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+        mpsc::{self, RecvTimeoutError},
+    },
     time::Duration,
 };
 
@@ -30,7 +34,7 @@ use crate::{
     },
     peers::{Peers, Shared, ability::Family, wanted::Reason},
     sync::{
-        Pace, Replica,
+        Pace, Replica, ResponseProgress,
         proofs::{Source, known_seal},
         request_kind::RequestKind,
         seats_of,
@@ -320,19 +324,44 @@ impl PagePeers<'_> {
         }
 
         let shared = self.shared.clone();
+        let received_bytes = Arc::new(AtomicU64::new(0));
+        let counted = received_bytes.clone();
         let asking = async move {
+            let on_progress = |progress: ResponseProgress| {
+                counted.store(progress.received_bytes, Ordering::Relaxed)
+            };
             let family = match RequestKind::from_request(&request)? {
                 RequestKind::Proofs => Family::Proofs,
                 RequestKind::Ladder => Family::Ladders,
                 RequestKind::SmallPage => Family::SmallPages,
-                _ => return shared.network()?.ask(&peer, request, bytes_max, patience).await.ok(),
+                _ => {
+                    let network = shared.network()?;
+                    return network
+                        .ask_with_progress(&peer, request, bytes_max, patience, &on_progress)
+                        .await
+                        .ok();
+                }
             };
-            shared.ask_newer(&peer, family, request, bytes_max, patience).await
+            shared
+                .ask_newer_with_progress(&peer, family, request, bytes_max, patience, &on_progress)
+                .await
         };
 
-        let (sender, response) = mpsc::sync_channel(1);
+        let (sender, receiver) = mpsc::sync_channel(1);
         let task = self.shared.runtime.spawn(async move { sender.send(asking.await) });
-        let response = response.recv_timeout(until.since(clock::tick()));
+
+        // Other peers wait for their turn, so only the response itself earns time.
+        let began = clock::tick();
+        let remaining = || {
+            let earned = longest_time(received_bytes.load(Ordering::Relaxed));
+            until.min(began + patience + earned).since(clock::tick())
+        };
+        let response = loop {
+            match receiver.recv_timeout(remaining()) {
+                Err(RecvTimeoutError::Timeout) if !remaining().is_zero() => {}
+                response => break response,
+            }
+        };
         task.abort();
         response.ok()?
     }

@@ -19,7 +19,9 @@ impl SyncEngine {
     /// Takes how much of a response has arrived. Returns false if the driver is to end the request, and to report it as failed.
     pub(crate) fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
         self.manager.on_progress(ask, progress);
-        let Some(asked) = self.manager.asked(ask) else { return false };
+        let Some(asked) = self.manager.asked(ask).filter(|asked| !asked.is_cancelled) else {
+            return false;
+        };
         let Some(page) = asked.request.page().and_then(|id| self.pages.get_mut(&id)) else {
             return true;
         };
@@ -27,7 +29,7 @@ impl SyncEngine {
 
         let goes_on = long_responses::judge(ask, page, &self.manager);
         if !goes_on {
-            tracing::debug!(page = %page.id.short(), peer = %asked.peer.stub(), "cancelled a response that is no faster than an earlier one");
+            tracing::debug!(page = %page.id.short(), peer = %asked.peer.stub(), "cancelled a response that does not come, or is no faster than an earlier one");
             self.manager.cancel(ask);
         }
 
