@@ -47,7 +47,7 @@ pub struct Host {
     /// The name that the other participants see; `-` for none [default: your previous name, or your key's name]
     #[arg(long, value_name = "NAME", value_parser = person)]
     name: Option<String>,
-    /// Your previous node is permanently lost, so the new node signs immediately. If the previous node still runs,
+    /// Your previous node is permanently lost, so the new node signs without it. If the previous node still runs,
     /// both may vote, and the page can fork
     #[arg(long)]
     old_node_lost: bool,

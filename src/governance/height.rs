@@ -97,6 +97,8 @@ pub struct OpenHeight {
     answered: BTreeSet<RawKey>,
     /// Set by [`OpenHeight::update_replacement`].
     replacement: Option<replacement::Replacement>,
+    /// The power that the newest seal gives this node. Only a restored node adds it up.
+    sealed_power: Option<u64>,
     /// The marks of the messages that each peer has.
     known_by: BTreeMap<PublicKey, BTreeSet<u64>>,
 }
@@ -161,6 +163,7 @@ impl OpenHeight {
             version: 0,
             answered: BTreeSet::new(),
             replacement: None,
+            sealed_power: None,
             known_by: BTreeMap::new(),
         }
     }

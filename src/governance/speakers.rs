@@ -73,6 +73,16 @@ impl Governance {
         seats
     }
 
+    /// The power of the seats for which the newest seal names a node.
+    pub(crate) fn sealed_power(&self, node: &RawKey) -> u64 {
+        let is_named = |participant: &PublicKey| {
+            let presence = self.sealed_presences.get(participant).and_then(Statement::as_presence);
+            presence.is_some_and(|presence| presence.node == [*node])
+        };
+        let seats = self.page.roster().iter().filter(|(participant, _)| is_named(participant));
+        seats.map(|(_, power)| u64::from(power)).sum()
+    }
+
     /// Whether a node votes for a seat in place of a lost node.
     pub(crate) fn takes_over_seat(&self, node: &PublicKey) -> bool {
         self.presences.iter().any(|(participant, statement)| {

@@ -84,7 +84,7 @@ pub(crate) fn import_bundle(
     if node.page(&id).is_none() {
         let (statements, seals) = (page_log.said.len() - page_log.seals(), page_log.seals());
         let page = node.admit_page(page_log, progress)?;
-        node.recall_seat_from_file(&mut node.state(), &id);
+        node.recall_arrived_seat(&mut node.state(), &id);
         node.note_compared(&id);
         let bundle_height = page.page().height();
         return Ok(Imported { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
@@ -116,7 +116,7 @@ pub(crate) fn import_bundle(
         None => add_new(node, &mut state, page, &held, &bundle)?,
     };
     if !was_named {
-        node.recall_seat_from_file(&mut state, &id);
+        node.recall_arrived_seat(&mut state, &id);
     }
     if outcome.0 == CarryOutcome::Nothing {
         check_same_history(&ours, &bundle)?;

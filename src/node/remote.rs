@@ -130,7 +130,12 @@ impl Replica for Node {
 
         let mut state = self.state();
         let now = self.now();
+        let was_named = self.is_named_in(&state, page);
         let verdicts = self.store_items(&mut state, page, from, items, now);
+        if !was_named {
+            self.recall_arrived_seat(&mut state, page);
+        }
+
         let both = repaired.into_iter().zip(verdicts);
         let verdicts: Vec<Verdict> = both.map(|(first, then)| first.unwrap_or(then)).collect();
 
@@ -146,6 +151,7 @@ impl Replica for Node {
     fn follow(&self, page: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
         let _peer = flow::peer_span(from).entered();
 
+        let was_named = self.is_named_in(&self.state(), page);
         let mut taken = 0;
         for sealed in &seals {
             match self.apply_seal(page, from, sealed) {
@@ -155,6 +161,9 @@ impl Replica for Node {
             }
         }
 
+        if !was_named {
+            self.recall_arrived_seat(&mut self.state(), page);
+        }
         self.continue_repair(page);
         Sealer::new(self, &mut self.state(), *page).seal_if_due(self.timestamp());
         Ok(taken)
@@ -162,6 +171,7 @@ impl Replica for Node {
 
     fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused> {
         let page = Genesis::decode(&snapshot.genesis).map(|genesis| genesis.id()).ok();
+        let unnamed = page.filter(|page| !self.is_named_in(&self.state(), page));
         self.adopt(&snapshot).map_err(|refusal| match refusal {
             _ if refusal.is_fault() => Refused::Fault(refusal.to_string()),
             AdoptRefusal::Here(failure) => {
@@ -169,6 +179,10 @@ impl Replica for Node {
             }
             _ => Refused::NotNow(refusal.to_string()),
         })?;
+
+        if let Some(page) = &unnamed {
+            self.recall_arrived_seat(&mut self.state(), page);
+        }
         page.iter().for_each(|page| self.continue_repair(page));
         Ok(())
     }

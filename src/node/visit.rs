@@ -76,7 +76,7 @@ pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
 
     // A refused file may also have left valid seals that name this node.
     if !page.is_named(&node.key()) {
-        node.recall_seat_from_file(visit.state, &id);
+        node.recall_arrived_seat(visit.state, &id);
     }
     let (seals, statements) = added?;
 

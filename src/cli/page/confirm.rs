@@ -16,7 +16,7 @@ use crate::{
 ///
 /// If another node does have later changes, the page forks. So start that node instead, if you can.
 ///
-/// A node that replaces a lost node with 40 % of the power or more also waits for the nodes of other members, which
+/// A node that replaces a lost node with enough seats to fork the page also waits for the nodes of other members, which
 /// `djdns status` names. Only --accept-fork-risk ends that wait.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page confirm ff.ct")]
@@ -47,7 +47,8 @@ impl Confirm {
 
         output::print(match (self.accept_fork_risk, was_waiting) {
             (true, true) => {
-                "this node no longer waits for them. The page forks if the lost node has signed a seal that is missing here\n"
+                "this node no longer waits for further members. The page forks if the lost node has signed a seal that is missing here\n\
+                 After `restore --same-node` it still has to meet enough machines for a seal\n"
             }
             (true, false) => "this node is not waiting as the replacement of a lost node\n",
             (false, true) => "this node seals the page and takes changes again\n",

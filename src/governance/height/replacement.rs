@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::OpenHeight;
 use crate::{
     governance::{
+        Governance,
         lent_seats::Risk,
         rounds::{
             Electorate, Vote,
@@ -61,9 +62,6 @@ impl Replacement {
 
     /// Continues at the height above this seal.
     fn advance_to(&mut self, head: &Head) {
-        // A seal may be dated ahead (S4).
-        self.restored_at.retain(|restored_at| Timestamp(head.time) <= *restored_at + SEAL_AHEAD);
-
         if self.height != head.height + 1 {
             if self.is_height_new && self.height <= head.height {
                 self.restored_at.clear();
@@ -102,15 +100,25 @@ impl OpenHeight {
 
     /// Finds out whether this node replaces a lost one, and restricts its votes. Call it before each step.
     ///
-    /// `restored_at` is the time of a restore that is still in doubt, and `head` the newest seal.
-    pub(crate) fn update_replacement(&mut self, head: &Head, restored_at: Option<Timestamp>) {
+    /// `restored_at` is the time of a restore that is still in doubt.
+    pub(crate) fn update_replacement(&mut self, page: &Governance, restored_at: Option<Timestamp>) {
         let me = self.rounds.me();
+        let head = page.page().head();
         let is_current =
             |known: &Replacement| restored_at.is_none_or(|at| known.restored_at == [at]);
         let known = self.replacement.take().filter(is_current);
 
         let mut replacement = known.unwrap_or_else(|| Replacement::new(me, restored_at));
-        replacement.advance_to(head);
+        replacement.advance_to(&head);
+        if replacement.is_restored() {
+            self.sealed_power.get_or_insert_with(|| page.sealed_power(&me));
+        }
+
+        // The clock may have been wrong at the restore, so a date ends no wait. A seal may be dated ahead (S4).
+        let is_waiting =
+            restored_at.is_some() || self.could_fork() && !replacement.is_risk_accepted;
+        replacement.restored_at.retain(|at| is_waiting || Timestamp(head.time) <= *at + SEAL_AHEAD);
+
         replacement.set_lost_nodes(self.lost_nodes());
         if !replacement.is_restored() && replacement.lost_nodes.is_empty() {
             return self.rounds.set_permit(None);
@@ -159,7 +167,7 @@ impl OpenHeight {
         }
 
         let mut awaited = replacement.witnesses.awaited(&self.witness_table(replacement));
-        awaited.retain(|node| *node != replacement.node && !replacement.lost_nodes.contains(node));
+        awaited.retain(|node| *node != replacement.node);
         Some(awaited)
     }
 
@@ -195,8 +203,14 @@ impl OpenHeight {
     /// The state of a replacement, if the forgotten votes can fork the page and no person has accepted that.
     fn restricted(&self) -> Option<&Replacement> {
         let replacement = self.replacement.as_ref().filter(|known| !known.is_risk_accepted)?;
-        let is_restored_at_risk = replacement.is_restored() && self.can_fork(self.own_power());
+        let is_restored_at_risk = replacement.is_restored() && self.could_fork();
         (is_restored_at_risk || !replacement.lost_nodes.is_empty()).then_some(replacement)
+    }
+
+    /// Whether this node's key had the power to complete two seals before a restore. Its seats may have changed since.
+    fn could_fork(&self) -> bool {
+        self.sealed_power.is_some_and(|power| self.can_fork(power))
+            || self.can_fork(self.own_power())
     }
 
     /// Whether a node with this power can complete two seals. Nothing can remind a node that has sealed alone.
@@ -227,14 +241,16 @@ impl OpenHeight {
     }
 
     fn witness_table(&self, replacement: &Replacement) -> WitnessTable {
+        // A lost node that responds has been restored.
+        let is_lost = |node: &RawKey| {
+            replacement.lost_nodes.contains(node)
+                || replacement.is_restored() && *node == replacement.node
+        };
         let mut power = self.electorate.power.clone();
-        if replacement.is_restored() {
-            power.remove(&replacement.node);
-        }
+        power.retain(|node, _| !is_lost(node));
 
         for seat in self.rounds.moved_seats() {
-            let is_forgetful =
-                seat.sealed_node.is_some_and(|sealed| replacement.lost_nodes.contains(&sealed));
+            let is_forgetful = seat.sealed_node.as_ref().is_some_and(is_lost);
             if is_forgetful && let Some(power) = power.get_mut(&seat.node) {
                 *power = power.saturating_sub(seat.power);
             }

@@ -89,12 +89,15 @@ impl Node {
         }
     }
 
-    /// Call this after a file has changed a page that did not name this node before. If it does now, a restore may have lost the
-    /// node's seat, and its votes with it.
-    pub(in crate::node) fn recall_seat_from_file(&self, state: &mut State, id: &Id) {
-        let is_named = state.page(id).is_some_and(|page| page.is_named(&self.key()));
-        if is_named && state.doubts.note_later_page(*id) {
+    /// Call this after a file or a peer has changed a page that did not name this node before. If it does now, a restore may have
+    /// lost the node's seat, and its votes with it.
+    pub(in crate::node) fn recall_arrived_seat(&self, state: &mut State, id: &Id) {
+        if self.is_named_in(state, id) && state.doubts.note_later_page(*id) {
             state.doubts.save_votes(&self.store);
         }
+    }
+
+    pub(in crate::node) fn is_named_in(&self, state: &State, id: &Id) -> bool {
+        state.page(id).is_some_and(|page| page.is_named(&self.key()))
     }
 }

@@ -71,10 +71,6 @@ impl Sealer<'_> {
 
     /// Whom this node waits for as a replacement, if the next seal cannot be made without them.
     pub(crate) fn witness_problem(&mut self) -> Option<Problem> {
-        // Until then, the wait of every restored node is reported.
-        if self.state.doubts.is_restored(&self.id) {
-            return None;
-        }
         let awaited = self.open_height_of_replacement()?.awaited_witnesses()?;
 
         let page = self.page()?;

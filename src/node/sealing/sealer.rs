@@ -109,7 +109,7 @@ impl<'a> Sealer<'a> {
         }
 
         let height = sealing.height.as_mut()?;
-        height.update_replacement(&page.page().head(), restored_at);
+        height.update_replacement(page, restored_at);
         Some(height)
     }
 

@@ -17,7 +17,7 @@ impl Display for DaemonError {
             DiskHangs { waited } => write!(
                 f,
                 "the daemon's disk has not responded for {}\n\
-                 Until it does, this machine stores and signs nothing. A change that you requested may be made later\n\
+                 It hangs, or is very slow. Until it responds, this machine stores and signs nothing. A change that you requested may be made later\n\
                  Check the disk or network share of the data directory, and look for errors in the system's log",
                 lasted(waited.as_secs())
             ),

@@ -26,7 +26,7 @@ pub(super) fn held_back(page: &Name, reason: &HeldBack) -> Advice {
         HeldBack::Restored => advice!(
             "this node does not vote on {page} yet: it was restored from a backup, and may have voted since";
             "The node votes again after a seal that is dated after the restore, or once it has been connected to \
-             enough participants' nodes to make a seal"
+             enough participants' nodes to make a seal. A node with many seats needs more of them"
         ),
         HeldBack::LongPause { days } => advice!(
             "{page} is not sealed yet: its newest seal is {days} days old by this machine's clock";

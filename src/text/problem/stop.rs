@@ -35,7 +35,8 @@ impl PageStop {
             ),
             PageStop::SealOverdue { page, selector, duration, progress } => advice!(
                 "the next seal of {} is overdue: enough machines have been online for {}", bare(page), lasted(duration.as_secs());
-                "{}Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
+                "{}A machine that replaces a lost one with many seats may wait for members who are away, and its status names them\n\
+                 Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
                  If nothing else helps, the members can move to a new page: {}",
                 progress.as_ref().map(|it| capitalized(&quorum::progress(it, people)) + "\n").unwrap_or_default(),
                 match selector {

@@ -108,12 +108,17 @@ impl Club {
         self.meet(CLEO, 5);
 
         for who in 1..=3 {
-            let mut presence = Presence::new(key(who).public().raw(), BEGIN + 1);
-            presence.node = vec![self.home(ANN).node.key().raw()];
-            presence.beacons = vec![OLD_NODE_LOST.to_owned()];
-            let statement = Statement::sign(&self.id, Body::Presence(presence), &key(who)).unwrap();
-            self.home(ANN).node.submit(&[statement]).unwrap();
+            self.move_seat(who, ANN);
         }
+    }
+
+    /// Lets a node sign for a seat at once.
+    fn move_seat(&self, who: u8, to: usize) {
+        let mut presence = Presence::new(key(who).public().raw(), BEGIN + 1);
+        presence.node = vec![self.home(to).node.key().raw()];
+        presence.beacons = vec![OLD_NODE_LOST.to_owned()];
+        let statement = Statement::sign(&self.id, Body::Presence(presence), &key(who)).unwrap();
+        self.home(CLEO).node.submit(&[statement]).unwrap();
     }
 
     /// The members whom Ann's node reports that it waits for.
@@ -160,6 +165,44 @@ fn a_new_node_of_a_delegate_waits_for_a_witness() {
     club.take_over();
     club.check_waits_for_ben();
     assert!(club.heights()[ANN] > 2, "the take-over is sealed");
+}
+
+/// S5 refuses: the same after a seat has left or joined the restored node.
+#[test]
+fn a_moved_seat_does_not_end_the_wait() {
+    for (seat, to) in [(3, CLEO), (5, ANN)] {
+        let mut club = Club::with_cleo_behind();
+        club.restore_ann();
+        club.move_seat(seat, to);
+        club.meet(CLEO, 5);
+        club.check_waits_for_ben();
+    }
+}
+
+/// S5 refuses: the same if the clock was behind at the restore.
+#[test]
+fn a_wrong_clock_does_not_end_the_wait() {
+    let mut club = Club::with_cleo_behind();
+    let now = club.clock.swap(BEGIN - 3600, Ordering::Relaxed);
+    club.restore_ann();
+    club.clock.store(now, Ordering::Relaxed);
+
+    club.restart_ann();
+    club.meet(CLEO, 5);
+    club.check_waits_for_ben();
+}
+
+/// S5 refuses: the same if the backup is older than the page.
+#[test]
+fn a_page_that_the_backup_lacks_is_doubted() {
+    let mut club = Club::with_cleo_behind();
+    club.backup = Home::on(FakeDisk::new(), 101, &club.clock).disk;
+    club.restore_ann();
+
+    club.network.connect(ANN, CLEO);
+    club.network.want(ANN, club.id, "club.ct");
+    club.wait(10);
+    club.check_waits_for_ben();
 }
 
 /// S5 accepts: witnesses that are met one by one, while no seal is due.
