@@ -328,7 +328,7 @@ impl PagePeers<'_> {
         let counted = received_bytes.clone();
         let asking = async move {
             let on_progress = |progress: ResponseProgress| {
-                counted.store(progress.received_bytes, Ordering::Relaxed)
+                counted.store(progress.received_bytes, Ordering::Relaxed);
             };
             let family = match RequestKind::from_request(&request)? {
                 RequestKind::Proofs => Family::Proofs,
