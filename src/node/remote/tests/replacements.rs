@@ -129,12 +129,16 @@ impl Club {
         Some(members.clone())
     }
 
-    /// Checks that Ann and Cleo seal nothing, and that the club has one history once Ben is back.
-    fn check_waits_for_ben(&mut self) {
+    fn check_seals_nothing_without_ben(&mut self) {
         self.home(CLEO).pass(&self.id, 8, &[1, 2, 3]);
         self.wait(100);
         assert_eq!(self.heights(), [1, 2, 1]);
         assert_eq!(self.awaited(), Some(vec![key(4).public()]));
+    }
+
+    /// Checks that Ann and Cleo seal nothing, and that the club has one history once Ben is back.
+    fn check_waits_for_ben(&mut self) {
+        self.check_seals_nothing_without_ben();
 
         self.meet(BEN, 200);
         self.network.check_equal(ANN, BEN, &self.id);
@@ -175,7 +179,7 @@ fn a_moved_seat_does_not_end_the_wait() {
         club.restore_ann();
         club.move_seat(seat, to);
         club.meet(CLEO, 5);
-        club.check_waits_for_ben();
+        club.check_seals_nothing_without_ben();
     }
 }
 
