@@ -72,6 +72,7 @@ mod proof_request;
 pub(crate) mod proofs;
 mod reconcile;
 pub(crate) mod request_kind;
+mod response_meter;
 mod rounds;
 mod seal_delta;
 mod seals;
@@ -95,10 +96,10 @@ pub(crate) use ladder::{
     respond as respond_to_ladder, seats_of,
 };
 pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
-pub(crate) use long_responses::ResponseProgress;
 pub(crate) use page_lookup::Terms;
 pub(crate) use peer_state::is_due;
 pub use reconcile::{open_set, open_set_with};
+pub(crate) use response_meter::ResponseProgress;
 pub use serve::{Handed, answer};
 #[cfg(test)]
 pub(crate) use small_page::SmallPage;

@@ -9,7 +9,6 @@ use super::{
     Event, Moment, Pace, Postponed, Refused, Replica, Wish,
     error::SyncError,
     ladder::{HeadsRequest, LadderRequest},
-    long_responses,
     message::{CertificatesRequest, Request, Standing},
     page_lookup::PageLookup,
     page_rate::PageRate,
@@ -239,7 +238,10 @@ impl PageContext {
         manager.reward(peer);
         self.peers.get_mut(peer).into_iter().for_each(PeerState::rewarded);
 
-        long_responses::on_useful_response(self, manager);
+        // The waits for this response have served their purpose (N6).
+        for state in self.peers.values_mut() {
+            state.wait.take_if(|wait| manager.asked(wait.ask).is_none());
+        }
 
         // The answer was stored, so that problem is over.
         if std::mem::take(&mut self.is_paused_here) {

@@ -14,16 +14,10 @@ use super::{
     context::PageContext,
     message::Request,
     peer_manager::{Asked, PeerManager},
-    transfer_timeout::TransferTimeout,
+    response_meter::ResponseWait,
 };
-use crate::{
-    id::Id,
-    limits::NEWS_IDS_MAX,
-    time::{Tick, millis},
-};
+use crate::{id::Id, limits::NEWS_IDS_MAX, time::Tick};
 
-/// A response is long if its rest takes more than this (choice: cancelling a shorter one saves next to nothing).
-const LONG_TIME: Duration = Duration::from_secs(3);
 /// For how long a second response is measured (choice: the slow start of a distant peer).
 const TRIAL_TIME: Duration = Duration::from_secs(2);
 /// How many times faster than the first response it has to be (choice: connections share a line unevenly).
@@ -36,87 +30,6 @@ const CROWDED_LOSS_BYTES_MAX: u64 = 32_000;
 
 /// A first response is awaited if its rest takes less than this, whatever the second would take (choice: 1 MB at half of 64 kbit/s).
 const AWAITED_TIME_MIN: Duration = Duration::from_secs(300);
-/// Added to the patience for a peer's first bytes (choice: the largest request, on a slow line that it shares).
-const REQUEST_TIME: Duration = Duration::from_secs(20);
-
-/// How much of a response has arrived. Both are zero before its first byte.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ResponseProgress {
-    pub received_bytes: u64,
-    pub announced_bytes: u64,
-}
-
-/// The measurement of one response.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ResponseMeter {
-    progress: ResponseProgress,
-    /// The last time at which nothing had arrived.
-    began_at: Tick,
-    /// When bytes last arrived.
-    grew_at: Option<Tick>,
-    /// Counts only the peer's responses. The driver's timeout counts all traffic, which a peer can fake.
-    timeout: TransferTimeout,
-}
-
-/// Why a peer gets no requests for a page: they may repeat a response that is arriving.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ResponseWait {
-    ask: AskId,
-    /// The bytes a second of the peer's cancelled response. `None`: the peer sends the awaited response itself.
-    cancelled_rate: Option<u64>,
-    /// When the wait ends at the latest.
-    until: Tick,
-}
-
-impl ResponseMeter {
-    pub fn new(patience: Duration, bytes_max: usize, now: Tick) -> ResponseMeter {
-        let timeout = TransferTimeout::new(patience + REQUEST_TIME, bytes_max, now);
-        ResponseMeter {
-            progress: ResponseProgress::default(),
-            began_at: now,
-            grew_at: None,
-            timeout,
-        }
-    }
-
-    /// Counts new bytes of any response of the same peer, because this response may be queued behind it.
-    pub fn on_peer_bytes(&mut self, bytes: u64, now: Tick) {
-        self.timeout.on_traffic(bytes, now);
-    }
-
-    pub fn record(&mut self, progress: ResponseProgress, now: Tick) {
-        if progress.received_bytes == 0 {
-            self.began_at = now;
-            self.grew_at = None;
-        } else if progress.received_bytes != self.progress.received_bytes {
-            self.grew_at = Some(now);
-        }
-        self.progress = progress;
-    }
-
-    pub fn received_bytes(&self) -> u64 {
-        self.progress.received_bytes
-    }
-
-    pub fn grew_at(&self) -> Option<Tick> {
-        self.grew_at
-    }
-
-    /// The average bytes a second since the response began.
-    fn rate(&self, now: Tick) -> u64 {
-        self.progress.received_bytes * 1000 / millis(now.since(self.began_at)).max(1)
-    }
-
-    /// The time that the rest takes at the average rate.
-    fn remaining_time(&self, now: Tick) -> Duration {
-        let rest = self.progress.announced_bytes.saturating_sub(self.progress.received_bytes);
-        Duration::from_millis(rest.saturating_mul(1000) / self.rate(now).max(1))
-    }
-
-    fn is_long(&self, now: Tick) -> bool {
-        self.remaining_time(now) > LONG_TIME
-    }
-}
 
 /// Judges a response of which more has arrived. Returns false if it is to be cancelled.
 pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -> bool {
@@ -124,7 +37,7 @@ pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -
     let Some(asked) = manager.asked(ask) else { return true };
 
     // A page asks for seals, a state or a ladder in another way only after its last request has ended.
-    if page.peers.len() > 1 && asked.meter.timeout.remaining(now).is_zero() {
+    if page.peers.len() > 1 && asked.meter.has_timed_out(now) {
         return false;
     }
     if !asked.meter.is_long(now) {
@@ -136,7 +49,7 @@ pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -
     if brings_unnamed_statements(&asked.request) {
         state.wait.get_or_insert(ResponseWait { ask, cancelled_rate: None, until: Tick::NEVER });
     }
-    if now.since(asked.meter.began_at) < TRIAL_TIME {
+    if asked.meter.age(now) < TRIAL_TIME {
         return true;
     }
 
@@ -162,13 +75,6 @@ pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -
     let until = now + awaited_time.saturating_mul(2);
     state.wait = Some(ResponseWait { ask: first, cancelled_rate: Some(rate), until });
     false
-}
-
-/// Ends the waits for a response that has just brought something new.
-pub(super) fn on_useful_response(page: &mut PageContext, manager: &PeerManager) {
-    for state in page.peers.values_mut() {
-        state.wait.take_if(|wait| manager.asked(wait.ask).is_none());
-    }
 }
 
 /// Ends the waits for responses that have ended otherwise, have become much slower, or take too long. Returns whether there were any.
@@ -234,6 +140,7 @@ mod tests {
             dialling::PeerTies,
             message::{Standing, StatementsRequest},
             peer_state::PeerState,
+            response_meter::ResponseProgress,
         },
     };
 

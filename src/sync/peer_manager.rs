@@ -13,9 +13,9 @@ use super::{
     AskFailed, AskId, Event, Moment, Output,
     book::Book,
     dialling::PeerTies,
-    long_responses::{ResponseMeter, ResponseProgress},
     message::{Notice, Request},
     named_nodes::{NamedBy, NamedNodes},
+    response_meter::{ResponseMeter, ResponseProgress},
 };
 use crate::{
     beacon::Beacon,

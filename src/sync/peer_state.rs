@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use super::{
-    LocalPage, long_responses::ResponseWait, message::Standing, peer_manager::PeerManager,
+    LocalPage, message::Standing, peer_manager::PeerManager, response_meter::ResponseWait,
 };
 use crate::{
     governance::forks::Forks, id::Id, limits::*, page::trie::Trie, time::Tick,
