@@ -49,9 +49,12 @@ impl LateMessages {
             return;
         }
 
+        // A node sends its precommit together with its prevote, so the precommit never arrives first.
         messages.votes.retain(|signed| {
-            let late = signed.vote().map(|vote| LateMessage::Vote(vote.step, signed.node));
-            late.is_none_or(|late| !self.messages.contains(&(signed.round, late)))
+            let is_late = |step| {
+                self.messages.contains(&(signed.round, LateMessage::Vote(step, signed.node)))
+            };
+            signed.vote().is_none_or(|vote| !is_late(vote.step) && !is_late(Step::Prevote))
         });
 
         let values = &mut messages.values;

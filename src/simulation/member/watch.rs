@@ -16,9 +16,8 @@ use self::{
 };
 use crate::{
     governance::{
-        Governance,
         height::{OpenHeight, carried::Revision},
-        rounds::{messages::RoundMessages, place::PageHeight},
+        rounds::{Electorate, messages::RoundMessages, place::PageHeight},
     },
     id::Id,
     key::{PublicKey, RawKey},
@@ -55,6 +54,8 @@ pub struct VoteWatch {
     /// The open height of each page at the last look.
     revisions: BTreeMap<Id, Revision>,
     awaited: Awaited,
+    /// The newest seal at the last look of a restored node, and the nodes that decide above it.
+    last_electorate: Option<(Id, Electorate)>,
     /// A restored or copied directory stores its responses, so a later start may need none.
     has_other_disk: bool,
     violation: Option<Violation>,
@@ -68,6 +69,7 @@ impl VoteWatch {
             responders: BTreeMap::new(),
             revisions: BTreeMap::new(),
             awaited: Awaited::Nothing,
+            last_electorate: None,
             has_other_disk: false,
             violation: None,
         }
@@ -184,16 +186,22 @@ impl VoteWatch {
         let Awaited::Quorum { restored_at } = self.awaited else { return };
         let Some(page) = node.page(id) else { return };
 
-        if page.page().head().time > restored_at || self.has_responses_of_quorum(&page) {
+        // The response that completes the quorum can also decide the seal.
+        let present = (page.page().seal(), page.electorate());
+        let earlier = self.last_electorate.replace(present.clone());
+        let mut heights = earlier.iter().chain([&present]);
+        let has_responses =
+            heights.any(|(seal, electorate)| self.has_responses_of_quorum(seal, electorate));
+
+        if has_responses || page.page().head().time > restored_at {
             self.awaited = Awaited::Nothing;
         }
     }
 
-    fn has_responses_of_quorum(&self, page: &Governance) -> bool {
-        let electorate = page.electorate();
+    fn has_responses_of_quorum(&self, seal: &Id, electorate: &Electorate) -> bool {
         let me = self.me.raw();
 
-        let responders = self.responders.get(&page.page().seal()).into_iter().flatten();
+        let responders = self.responders.get(seal).into_iter().flatten();
         let powers = responders.chain([&me]).filter_map(|node| electorate.power.get(node));
         powers.sum::<u64>() >= electorate.quorum
     }
