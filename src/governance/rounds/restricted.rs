@@ -28,10 +28,12 @@ impl Rounds {
             && signed.all(|signed| *signed == seal)
     }
 
-    /// Whether this node has refused a proposal, and knows no seal that both it and the locked nodes can sign. `newest_lock` is the
-    /// newest precommit for a seal of another node.
+    /// Whether this node has refused a proposal, and cannot propose a seal that both it and the locked nodes sign. `newest_lock` is the
+    /// newest precommit for a seal of another node, which may have left since.
     pub(crate) fn is_blocked(&self, newest_lock: Option<(u32, Id)>) -> bool {
-        let newest = self.valid.max(newest_lock);
-        self.has_refused && newest.is_none_or(|(_, seal)| !self.may_sign(seal))
+        let may_sign = |(_, seal): (u32, Id)| self.may_sign(seal);
+        let can_propose =
+            self.valid.is_some_and(may_sign) && self.valid.max(newest_lock).is_some_and(may_sign);
+        self.has_refused && !can_propose
     }
 }
