@@ -8,11 +8,11 @@ const OTHER: RawKey = RawKey([254; 32]);
 
 /// Both nodes of a seat run. The old node prevotes for both seals, and the new node says whatever helps.
 fn two_nodes_of_one_seat(seat: MovedSeat) -> Result<usize, String> {
-    let mut engine = Engine::new(2, &[1; 3], 1, None);
+    let mut engine = Engine::new(3, &[1; 3], 1, None);
     engine.moved_seats = vec![seat];
 
     // The moved seat differs from the other seats, although all have the same power.
-    engine.mails = mails(2, 2, false);
+    engine.mails = mails(3, 2, false);
     for mail in &mut engine.mails {
         let Some((_, first)) = mail.votes.first().copied() else { continue };
         if first.step == Step::Prevote {
@@ -20,7 +20,10 @@ fn two_nodes_of_one_seat(seat: MovedSeat) -> Result<usize, String> {
         }
     }
 
-    Height::new(merged(engine.histories(Stored::default())), 3).check()
+    // The old node's prevote can end only a lock of an earlier round. So the check takes three rounds, and fixes the first prevotes.
+    let prevote = Vote { round: 0, step: Step::Prevote, seal: WORDS[1] };
+    let first = Stored { votes: vec![prevote], ..Stored::default() };
+    Height::new(merged(engine.histories(first)), 3).check()
 }
 
 /// S2 refuses: two seals of one height, while both nodes of a seat vote.
