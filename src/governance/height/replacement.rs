@@ -3,7 +3,7 @@
 //! A node is a replacement after a restore with the same node key, and while it has taken over a seat from a lost node. This module
 //! follows that state from height to height, and collects the responses from which `rounds::witnesses` decides. The caller stores it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -204,7 +204,15 @@ impl OpenHeight {
     fn restricted(&self) -> Option<&Replacement> {
         let replacement = self.replacement.as_ref().filter(|known| !known.is_risk_accepted)?;
         let is_restored_at_risk = replacement.is_restored() && self.could_fork();
-        (is_restored_at_risk || !replacement.lost_nodes.is_empty()).then_some(replacement)
+
+        // A node that responds is not lost, or protects the page itself after its restore. Then only the moved seats can vote twice.
+        let Electorate { quorum, total, .. } = self.electorate;
+        let is_at_risk = |node: &RawKey| {
+            !replacement.witnesses.has(node)
+                || Risk::with_power(self.moved_power(node), quorum, total) >= Some(Risk::Fork)
+        };
+        (is_restored_at_risk || replacement.lost_nodes.iter().any(is_at_risk))
+            .then_some(replacement)
     }
 
     /// Whether this node's key had the power to complete two seals before a restore. Its seats may have changed since.
@@ -221,23 +229,20 @@ impl OpenHeight {
 
     /// The nodes from which this node has taken over a seat, and that could complete two seals.
     fn lost_nodes(&self) -> Vec<RawKey> {
-        let me = self.rounds.me();
-
-        let mut replaced = BTreeSet::new();
-        let mut moved_power: BTreeMap<RawKey, u64> = BTreeMap::new();
-        for seat in self.rounds.moved_seats() {
-            let Some(sealed_node) = seat.sealed_node else {
-                continue;
-            };
-            *moved_power.entry(sealed_node).or_default() += seat.power;
-            if seat.node == me {
-                replaced.insert(sealed_node);
-            }
-        }
+        let own_seats =
+            self.rounds.moved_seats().iter().filter(|seat| seat.node == self.rounds.me());
+        let replaced: BTreeSet<RawKey> =
+            own_seats.filter_map(|seat| seat.sealed_node).collect_tree();
 
         let former_power =
-            |node: &RawKey| moved_power[node] + self.electorate.power.get(node).unwrap_or(&0);
+            |node: &RawKey| self.moved_power(node) + self.electorate.power.get(node).unwrap_or(&0);
         replaced.into_iter().filter(|node| self.can_fork(former_power(node))).collect()
+    }
+
+    /// The power of the seats that have been taken over from a node.
+    fn moved_power(&self, node: &RawKey) -> u64 {
+        let seats = self.rounds.moved_seats().iter().filter(|seat| seat.sealed_node == Some(*node));
+        seats.map(|seat| seat.power).sum()
     }
 
     fn witness_table(&self, replacement: &Replacement) -> WitnessTable {

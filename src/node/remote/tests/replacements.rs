@@ -183,6 +183,16 @@ fn a_moved_seat_does_not_end_the_wait() {
     }
 }
 
+/// S5 accepts: a seal without further witnesses, if one seat is taken from a node that still runs.
+#[test]
+fn a_node_that_responds_is_not_lost() {
+    let mut club = Club::found();
+    club.network.disconnect(ANN, BEN);
+    club.move_seat(3, CLEO);
+    club.wait(100);
+    assert_eq!(club.heights(), [2, 1, 2]);
+}
+
 /// S5 refuses: the same if the clock was behind at the restore.
 #[test]
 fn a_wrong_clock_does_not_end_the_wait() {
