@@ -127,7 +127,8 @@ def wait_for_friends():
 def setUpModule():
     global renewed, updated, healthy, waiting
     # The first club makes the lab, so it is not made by a thread.
-    LargePackets.club = Members(FOUR)
+    # A relay from the DHT would cut the large packets, and bring them through.
+    LargePackets.club = Members(FOUR, environment={"DJDNS_PEERS_DHT": "off"})
     threads = concurrent.futures.ThreadPoolExecutor(4)
     healthy, waiting = threads.submit(live_healthily), threads.submit(wait_for_friends)
     if VERSION_0_7:

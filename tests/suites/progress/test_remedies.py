@@ -71,6 +71,7 @@ class VotedTwice(Story):
         club.only()
         ann = club.replace_machine("ann")
         ann.must("restore", backup, "--same-node")
+        ann.must("page", "confirm", CLUB, "--accept-fork-risk")
         self.assertTrue(club.meet("ann", "ben"))
         proposal = club["ben"].must("set", f"second.{CLUB}", "192.0.2.2", "-q")
         club.wait_for(lambda: ann.state_of(proposal), "the proposal at ann's")

@@ -55,7 +55,9 @@ class Story(lab.Test):
         self.club["ben"].switch_on()
         self.club.wait_until_final("nas")
         self.club.wait_until_final("wiki")
-        self.assertNotIn("--accept-fork-risk", self.club["ann"].status())
+
+        # If a member had prevoted that seal before she responded, the witnesses are asked once more at the next height.
+        self.club.wait_for(lambda: "--accept-fork-risk" not in self.club["ann"].status(), "the end of the wait")
 
     def assert_ann_can_end_the_wait(self):
         self.assertEqual(self.club["ann"].report("page", "confirm", CLUB), {"was_waiting": False})
