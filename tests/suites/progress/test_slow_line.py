@@ -37,6 +37,10 @@ def is_final(home, name):
     return f"{name}.: final" in home.run("explain", name, check=False)
 
 
+def awaiting_batches(home):
+    return [batch for page in home.json("inbox").get("pages", []) for batch in page.get("batches", [])]
+
+
 class SlowLine(lab.Test):
     @classmethod
     def setUpClass(cls):
@@ -72,8 +76,7 @@ class SlowLine(lab.Test):
 
         line, began = Line(self.cleo), time.monotonic()
         self.ann.run("names", "import", zone, "--yes")
-        batches = lambda: [batch for page in self.ben.json("inbox").get("pages", []) for batch in page.get("batches", [])]
-        for batch in lab.wait_for(batches, "the import at ben's"):
+        for batch in lab.wait_for(lambda: awaiting_batches(self.ben), "the import at ben's"):
             self.ben.run("vote", "ourclub", batch["id"])
 
         self.check_arrival(self.cleo, line, began)
