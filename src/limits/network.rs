@@ -105,7 +105,7 @@ pub const NETWORK_WORKED_ON_MAX: usize = 16;
 /// and fifteen peers that do not read them).
 pub const NETWORK_ANSWERS_BYTES_PER_PEER: usize = 2 * NETWORK_ANSWER_BYTES_USUAL;
 pub const NETWORK_ANSWERS_BYTES: usize = 256 * MIB;
-/// The least rate of a connection on which a transfer goes on (N6, choice: an eighth of a throttled mobile plan).
+/// The least rate of a connection on which a transfer continues (N6, choice: an eighth of a throttled mobile plan).
 pub(crate) const TRANSFER_BYTES_PER_SECOND_MIN: u64 = 1000;
 /// Interval at which a transfer measures its connection (choice).
 pub(crate) const TRANSFER_MEASURED_EVERY: Duration = Duration::from_secs(1);

@@ -28,7 +28,7 @@ use crate::{
 pub(super) struct Reading {
     /// Answers being sent.
     pub(super) under_way: AtomicU32,
-    /// Those of them that take a place for long answers.
+    /// The long answers among them.
     long_under_way: AtomicU32,
     /// When the peer last read part of an answer, or when the first one began, in milliseconds of the network's clock.
     read_at: AtomicU64,
@@ -87,7 +87,7 @@ impl Shared {
         }
     }
 
-    /// Disconnects the slowest reader of those that hold what is needed, at most one every [`NETWORK_UNREAD_LOOK`], however many requests wait.
+    /// Disconnects the slowest reader that holds the needed capacity, at most one every [`NETWORK_UNREAD_LOOK`], however many requests wait.
     fn let_one_go(&self, needs_long_place: bool) {
         let ticks = self.clock.now();
         let last = self.let_go_at.load(Ordering::Relaxed);

@@ -29,7 +29,7 @@ pub enum Job {
     PolicyChanged(Id),
     /// A peer has sent a page in response to this request (N16).
     SmallPage(AskId, Vec<u8>),
-    /// A part of the response to a request has arrived. The engine says whether the request goes on.
+    /// A part of the response to a request has arrived. The engine says whether the request continues.
     Progress {
         ask: AskId,
         progress: ResponseProgress,

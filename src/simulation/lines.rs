@@ -176,7 +176,9 @@ impl World<'_> {
             return self.send(asker, Input::Answered { ask, answer: Ok(message.bytes) });
         }
 
-        let (to, life, request) = (message.to, self.members[asker].life, message.bytes);
+        let to = message.to;
+        let life = self.members[asker].life;
+        let request = message.bytes;
         let wait = self.latency();
         self.later(wait, Happening::Request { from: asker, life, to, ask, request });
     }

@@ -98,7 +98,7 @@ pub(super) fn end_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
     has_ended
 }
 
-/// Whether the response may have many statements that the request does not name: those of a seal, or of an announced batch.
+/// Whether the response may have many statements that the request does not name, as for a seal or an announced batch.
 fn brings_unnamed_statements(request: &Request) -> bool {
     match request {
         Request::Seals(_) => true,
@@ -177,7 +177,7 @@ mod tests {
             self.manager.ask(&key(peer), request, 4 << 20).unwrap()
         }
 
-        /// Reports the progress of a response. Returns whether it goes on.
+        /// Reports the progress of a response. Returns whether it continues.
         fn report(&mut self, second: u64, ask: AskId, received: u64, announced: u64) -> bool {
             self.manager.now.ticks = second * 1000;
             let progress =
@@ -200,7 +200,8 @@ mod tests {
             [(8_000, MEGABYTE, false), (24_000, MEGABYTE, true), (8_000, 15_000, true)]
         {
             let mut lab = Lab::new();
-            let (first, second) = (lab.ask(1, 0..1), lab.ask(2, 0..1));
+            let first = lab.ask(1, 0..1);
+            let second = lab.ask(2, 0..1);
             assert!(lab.report(1, second, 100, announced), "its trial has only begun");
             assert!(lab.report(2, first, 8_000, MEGABYTE));
 
@@ -229,7 +230,8 @@ mod tests {
     #[test]
     fn a_wait_ends_when_the_response_slows_down() {
         let mut lab = Lab::new();
-        let (first, second) = (lab.ask(1, 0..1), lab.ask(2, 0..1));
+        let first = lab.ask(1, 0..1);
+        let second = lab.ask(2, 0..1);
         assert!(lab.report(2, first, 100_000, MEGABYTE));
         assert!(!lab.report(2, second, 100_000, MEGABYTE));
 
@@ -271,7 +273,9 @@ mod tests {
     #[test]
     fn a_peer_waits_for_one_response_only() {
         let mut lab = Lab::new();
-        let (first, second, third) = (lab.ask(1, 0..1), lab.ask(2, 0..1), lab.ask(3, 0..1));
+        let first = lab.ask(1, 0..1);
+        let second = lab.ask(2, 0..1);
+        let third = lab.ask(3, 0..1);
         assert!(lab.report(2, first, 8_000, MEGABYTE));
         assert!(!lab.report(2, second, 8_000, MEGABYTE));
         lab.manager.answered(second);

@@ -1,7 +1,7 @@
 //! Model check of a height in which a node with half of the power is lost, and its seats sign again (S5).
 //!
 //! Ann's node signs for two of four seats, beside the nodes of Ben and Cleo. It is lost at any moment. A mailbox delivers any vote at any
-//! later time, also those of the lost node. All turns to propose are a liar's, who has no seat.
+//! later time, including the lost node's votes. A dishonest node without a seat makes all proposals.
 //!
 //! The model allows more than can happen, which keeps it small:
 //!

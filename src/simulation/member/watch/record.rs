@@ -50,7 +50,7 @@ pub struct HeightRecord {
     seen: Votes,
     /// The votes of its key, from any of its disks.
     signed: BTreeSet<Vote>,
-    /// Those that it has to remember, and those that a peer has shown since it last stored its journal.
+    /// The votes that it has to remember, and the votes that a peer has shown since it last stored its journal.
     remembered: BTreeSet<Vote>,
     shown: BTreeSet<Vote>,
     /// Its new votes that have not left it yet.
