@@ -26,6 +26,22 @@ impl Governance {
         self.apart.joined.take()
     }
 
+    /// Takes two operations of a participant as evidence, whether or not they count. Returns whether they contradict each other.
+    pub(crate) fn admit_contradicting_operations(
+        &mut self,
+        first: &Statement,
+        second: &Statement,
+    ) -> bool {
+        let is_evidence = first.as_operation().is_some()
+            && is_contradiction(first, second)
+            && first.page() == self.page.id()
+            && self.page.roster().power(&first.author()).is_some();
+        if is_evidence {
+            self.note_pair(first, second);
+        }
+        is_evidence
+    }
+
     /// Keeps two statements that contradict each other, unless a pair with smaller ids is kept.
     /// Returns whether it was kept.
     pub(super) fn note_pair(&mut self, one: &Statement, other: &Statement) -> bool {

@@ -332,8 +332,15 @@ impl PageLog {
         progress: Progress,
         watch: Watch,
     ) -> Result<(Governance, Unsealed), WholeRefusal> {
-        let (known, uncounted) = (KnownKeys::default(), Vec::new());
-        let mut replay = Replay { page, known, check, seen, uncounted, covered: BTreeMap::new() };
+        let mut replay = Replay {
+            page,
+            known: KnownKeys::default(),
+            check,
+            seen,
+            uncounted: Vec::new(),
+            previous: None,
+            covered: BTreeMap::new(),
+        };
         let total = self.said.len() as u64;
         let mut from = 0;
         let jumps = self.jumps.iter().skip(founded).map(|jump| (jump.at, Some(jump)));
@@ -405,6 +412,8 @@ struct Replay {
     /// Statements that did not count when they came. A seal made elsewhere may list one all the
     /// same, as a ballot that its voter withdrew later. Any other one is a fault of the page.
     uncounted: Vec<(Id, Refusal)>,
+    /// The statement before the one that is replayed.
+    previous: Option<Statement>,
     /// Covered operations since the last seal. The next one must apply and prove all of them (S1).
     covered: BTreeMap<Id, Statement>,
 }
@@ -465,6 +474,17 @@ impl Replay {
         if let Some(joined) = self.page.take_joined() {
             self.uncounted.retain(|(id, _)| *id != joined.id());
         }
+
+        // A node writes a pair of evidence together (G11). It may have refused one of them because of a late operation,
+        // which is not in the log (G10), and the replay then misses the pair.
+        if let Some(previous) = self.previous.replace(statement.clone())
+            && self.page.admit_contradicting_operations(&previous, &statement)
+        {
+            for excused in [id, previous.id()] {
+                self.uncounted.pop_if(|(uncounted, _)| *uncounted == excused);
+            }
+        }
+
         let is_applied = matches!(statement.kind(), Kind::Operation | Kind::Presence);
         if is_full || is_applied {
             self.seen.insert(id, statement);
