@@ -68,7 +68,7 @@ pub(crate) struct Sealing {
     sync_wait: SyncWait,
     /// The nodes that were online at the last step.
     online: Online,
-    /// Whether this node was allowed to vote on the page since it started (S5).
+    /// Whether this node was allowed to vote on the page since it started, or since it discarded a height (S5).
     has_recalled: bool,
     /// The highest seal that the vote journal knew of when the page first named this node (S5).
     voted: Option<u64>,
@@ -149,6 +149,13 @@ impl Sealing {
             self.next_seal = self.next_seal.and(Some(Timestamp::EPOCH));
         }
         is_listed
+    }
+
+    /// Drops an open height that could not be stored. The next step begins again with the journal.
+    fn discard_height(&mut self) {
+        self.height = None;
+        // The journal may lack own votes that peers had shown, so they have to show them again (S5).
+        self.has_recalled = false;
     }
 
     /// Returns whether these facts make the node wait, and notes why. Otherwise an earlier reason stays, since other facts

@@ -97,7 +97,7 @@ impl Sealer<'_> {
         if let Some(height) = &sealing.height
             && let Err(error) = sealing.replacement.store(&node.store, &id, height)
         {
-            sealing.height = None;
+            sealing.discard_height();
             return Err(sentence(error));
         }
 

@@ -145,7 +145,7 @@ impl Drop for Sealer<'_> {
     /// The node's state outlives a panic, which may come between a vote and its journal. No peer may see that vote.
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.state.update(&self.id, |entry| entry.sealing.height = None);
+            self.state.update(&self.id, |entry| entry.sealing.discard_height());
         }
     }
 }

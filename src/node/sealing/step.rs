@@ -163,9 +163,12 @@ impl Sealer<'_> {
 
         if let Some((record, proposal)) = decided {
             // The statements that only the open height has are written with the seal.
-            let is_written = self.write_seal(&record, &proposal, step.now);
+            if !self.write_seal(&record, &proposal, step.now) {
+                self.sealing().discard_height();
+                return false;
+            }
             self.sealing().height = None;
-            return is_written;
+            return true;
         }
 
         // Only a restriction keeps a node that seals alone from deciding in the step in which it votes.
@@ -175,8 +178,8 @@ impl Sealer<'_> {
                 sealing.carried.store(&node.store, &id, Some(height));
             }
             if let Err(error) = node.store_journal(&id, height) {
-                // No peer may see what is not stored. The node begins again with what it stored before.
-                sealing.height = None;
+                // No peer may see what is not stored.
+                sealing.discard_height();
                 tracing::error!(page = %id, "a vote could not be recorded: {error}");
                 return false;
             }

@@ -58,6 +58,8 @@ pub struct VoteWatch {
     last_electorate: Option<(Id, Electorate)>,
     /// A restored or copied directory stores its responses, so a later start may need none.
     has_other_disk: bool,
+    /// Whether a write has failed since the last response. The node may then have dropped the votes that peers had shown.
+    has_failed_write: bool,
     violation: Option<Violation>,
 }
 
@@ -71,6 +73,7 @@ impl VoteWatch {
             awaited: Awaited::Nothing,
             last_electorate: None,
             has_other_disk: false,
+            has_failed_write: false,
             violation: None,
         }
     }
@@ -123,6 +126,9 @@ impl VoteWatch {
 
     /// Notes that a peer has responded, or that a file stands in for one (S10).
     pub fn note_meeting(&mut self) {
+        if std::mem::take(&mut self.has_failed_write) {
+            self.heights.values_mut().for_each(HeightRecord::note_restart);
+        }
         if matches!(self.awaited, Awaited::OnePeer) {
             self.awaited = Awaited::Nothing;
         }
@@ -130,6 +136,8 @@ impl VoteWatch {
 
     /// Checks what the node has done since the last look. `taken`: the messages on which it has just acted.
     pub fn look(&mut self, node: &Node, taken: Option<(&RoundMessages, Source)>) {
+        self.has_failed_write |= node.store.is_full();
+
         let is_file = taken.is_some_and(|(_, source)| source == Source::File);
         if let Some((messages, _)) = taken
             && is_open_at(node, &messages.place)

@@ -1,7 +1,10 @@
 //! Tests of seals that two nodes decide together, when the clock alone makes them due.
 
 use super::{network::TestNetwork, *};
-use crate::governance::{height::OpenHeight, history::Outcome};
+use crate::{
+    governance::{height::OpenHeight, history::Outcome},
+    node::sealing::decision::SealWait,
+};
 
 /// Two connected nodes that have sealed a page once. Neither has a quorum alone.
 fn sealing_pair() -> (TestNetwork, Id, Arc<AtomicU64>) {
@@ -56,7 +59,7 @@ fn a_node_that_awaits_a_proposal_wakes_its_engine() {
     assert_eq!(changes.load(Ordering::Relaxed), 1);
 }
 
-/// S5 refuses: to show a peer a vote that the journal lacks.
+/// S5 refuses: to show a peer a vote that the journal lacks, and to vote before a peer has shown the votes that were dropped.
 #[test]
 fn a_vote_that_cannot_be_stored_is_not_sent() {
     let (mut network, id, clock) = sealing_pair();
@@ -73,7 +76,10 @@ fn a_vote_that_cannot_be_stored_is_not_sent() {
     home.disk.set_space(None);
     clock.fetch_add(61, Ordering::Relaxed);
     home.node.seal_due();
-    assert_eq!(sent_votes(), 1);
+    assert_eq!((sent_votes(), home.node.seal_wait(&id)), (0, Some(SealWait::AwaitsResponses)));
+
+    pass_time(&mut network, &clock, 2);
+    assert_eq!(network.height(proposer, &id), Some(2));
 }
 
 /// S5: a power cut takes back no vote that was sent.
