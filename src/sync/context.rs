@@ -41,6 +41,8 @@ pub struct PageContext {
     pub rounds_opened: Option<(Id, Tick)>,
     /// Peers wait only for the responses to requests from this time on (N6).
     pub awaitable_from: Tick,
+    /// Until when a peer may have to wait for one response after another (N6).
+    pub wait_series_until: Option<Tick>,
     /// None: the rate is not limited (N8).
     rate_limiter: Option<PageRate>,
     /// Whether requests to all peers are paused because of a problem on this machine, such as a full disk.
@@ -72,6 +74,7 @@ impl PageContext {
             look_at: Tick::START,
             rounds_opened: None,
             awaitable_from: Tick::START,
+            wait_series_until: None,
             rate_limiter: None,
             is_paused_here: false,
         }

@@ -72,6 +72,11 @@ pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -
     let mut earlier = manager.asks_of(&page.id).take_while(|(first, _)| *first < ask);
     let Some((first, _)) = earlier.find(|(_, first)| is_as_good(first)) else { return true };
 
+    // A series of waits begins after a pause as long as the series itself.
+    if page.wait_series_until.is_none_or(|until| now > until + AWAITED_TIME_MIN) {
+        page.wait_series_until = Some(now + AWAITED_TIME_MIN);
+    }
+
     let until = now + awaited_time.saturating_mul(2);
     state.wait = Some(ResponseWait { ask: first, cancelled_rate: Some(rate), until });
     false
@@ -90,8 +95,11 @@ pub(super) fn end_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
         let Some(wait) = state.wait.take_if(is_over) else { continue };
         has_ended = true;
 
-        // The peer's next try runs to its end, or a series of useless responses could keep it waiting for ever.
-        if wait.cancelled_rate.is_some() {
+        // A node that catches up needs several long responses, so a peer may wait for one after another. But they may be
+        // useless, and must not keep it waiting for ever. So after a series, or a slow response, its next try runs to its end.
+        let may_wait_again =
+            manager.asked(wait.ask).is_none() && Some(now) < page.wait_series_until;
+        if wait.cancelled_rate.is_some() && !may_wait_again {
             page.awaitable_from = page.awaitable_from.max(now.max(state.not_before).next());
         }
     }
@@ -269,21 +277,26 @@ mod tests {
         assert!(lab.report(200, silent, 0, 0));
     }
 
-    /// N6 refuses: peers that take turns with slow responses.
+    /// N6 accepts: several responses of a peer on the node's own slow line.
+    /// N6 refuses: peers that take turns with slow responses for ever.
     #[test]
-    fn a_peer_waits_for_one_response_only() {
-        let mut lab = Lab::new();
-        let first = lab.ask(1, 0..1);
-        let second = lab.ask(2, 0..1);
-        let third = lab.ask(3, 0..1);
-        assert!(lab.report(2, first, 8_000, MEGABYTE));
-        assert!(!lab.report(2, second, 8_000, MEGABYTE));
-        lab.manager.answered(second);
-        lab.manager.answered(first);
+    fn a_peer_waits_for_a_bounded_series() {
+        for (ended_at, continues) in [(4, false), (310, true)] {
+            let mut lab = Lab::new();
+            let first = lab.ask(1, 0..1);
+            let second = lab.ask(2, 0..1);
+            assert!(lab.report(2, first, 8_000, MEGABYTE));
+            assert!(!lab.report(2, second, 8_000, MEGABYTE));
 
-        assert!(lab.report(4, third, 16_000, MEGABYTE));
-        assert!(!lab.waits(2));
-        let again = lab.ask(2, 0..1);
-        assert!(lab.report(6, again, 8_000, MEGABYTE));
+            lab.manager.answered(second);
+            lab.manager.now.ticks = (ended_at - 2) * 1000;
+            let third = lab.ask(3, 0..1);
+            lab.manager.answered(first);
+            assert!(lab.report(ended_at, third, 16_000, MEGABYTE));
+            assert!(!lab.waits(2));
+
+            let again = lab.ask(2, 0..1);
+            assert_eq!(lab.report(ended_at + 2, again, 8_000, MEGABYTE), continues, "{ended_at}");
+        }
     }
 }
