@@ -89,7 +89,7 @@ pub(crate) struct FalseSeal {
 /// Why the link to a page needs a newer known seal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum LinkWeakness {
-    /// Keys that have lost their power hold a quorum of the link's seal, or of the genesis.
+    /// Keys that have lost their share of the power hold a quorum of the link's seal, or of the genesis.
     FormerQuorum,
     /// A change of the linked page has left the link without a seal.
     Relinked,

@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 use super::{
     Governance,
     chain::{ChainProof, Known},
-    seal::{Seal, quorum},
+    seal::Seal,
     statement::Statement,
 };
 use crate::{
     id::Id,
-    limits::PAGE_BEACONS_MAX,
+    limits::{BASIS_POINTS, PAGE_BEACONS_MAX},
     page::{
         Roll,
         entry::RecordSet,
@@ -138,14 +138,15 @@ pub(crate) fn only_new_seal(before: &[RecordSet], after: &[RecordSet]) -> Option
     (expected == after).then_some(new)
 }
 
-/// Whether power that has been lost since an earlier seal is enough to sign a history from that seal. `roll` has its seats,
-/// at least the seats that have changed.
+/// Whether the shares of the power that have been lost since an earlier seal are enough to sign a history from that seal. `roll`
+/// has its seats, at least the seats that have changed.
 pub(crate) fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
-    let needed = quorum(roll.parameters.track2_bp, roll.total);
+    let mut shares = KeptShares::new(roll, page.page().roster().total());
+    let shown: u64 = roll.seats.values().map(|seat| u64::from(seat.power)).sum();
+    shares.keep_unchanged(roll.total.saturating_sub(shown));
 
-    let mut lost: u64 = roll.seats.values().map(|seat| u64::from(seat.power)).sum();
     for (key, then) in &roll.seats {
-        if lost < needed {
+        if !shares.is_quorum_lost() {
             break;
         }
         let now = page.page().seat(key).filter(|now| now.joined_by == then.joined_by);
@@ -156,9 +157,50 @@ pub(crate) fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
         let has_left = node.is_some_and(|node| !page.seating().includes(&node));
 
         let kept = now.filter(|_| !has_left).map_or(0, |now| now.power);
-        lost -= u64::from(then.power.min(kept));
+        shares.keep(then.power.into(), kept.into());
     }
-    lost >= needed
+    shares.is_quorum_lost()
+}
+
+/// Adds up the shares of the power that the seats of an earlier seal have kept.
+///
+/// Growth takes a share away as a removal does: a founder who has admitted nine friends still signs alone under her first seal.
+pub(super) struct KeptShares {
+    track2_bp: u128,
+    old_total: u128,
+    /// Never less than the old total, so that the removal of one seat cannot make up for the loss of another.
+    new_total: u128,
+    /// In parts of `old_total * new_total`, which needs no rounding.
+    kept: u128,
+}
+
+impl KeptShares {
+    pub(super) fn new(then: &Roll, new_total: u64) -> KeptShares {
+        KeptShares {
+            track2_bp: then.parameters.track2_bp.into(),
+            old_total: then.total.into(),
+            new_total: new_total.max(then.total).into(),
+            kept: 0,
+        }
+    }
+
+    /// Counts a seat with the smaller of its two shares.
+    fn keep(&mut self, old_power: u64, new_power: u64) {
+        let old_share = u128::from(old_power) * self.new_total;
+        let new_share = u128::from(new_power) * self.old_total;
+        self.kept += old_share.min(new_share);
+    }
+
+    /// Counts seats that have the same power as before.
+    pub(super) fn keep_unchanged(&mut self, power: u64) {
+        self.keep(power, power);
+    }
+
+    /// Whether all that is not counted as kept reaches the threshold of a seal.
+    pub(super) fn is_quorum_lost(&self) -> bool {
+        let whole = self.old_total * self.new_total;
+        whole.saturating_sub(self.kept) * u128::from(BASIS_POINTS) >= whole * self.track2_bp
+    }
 }
 
 impl fmt::Display for KnownSeal {
@@ -182,6 +224,15 @@ impl FromStr for KnownSeal {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{
+        key::{PublicKey, SecretKey},
+        page::{
+            Page,
+            genesis::{Parameters, RawGenesis},
+            name::Name,
+            roster_rows,
+        },
+    };
 
     fn example(height: u64) -> KnownSeal {
         KnownSeal { height, id: Id::hash(&[b"seal"]) }
@@ -238,5 +289,70 @@ mod tests {
 
         assert_eq!(KnownSeal::in_link(&link.beacons), Some(example(2)));
         assert!(link.to_rdata().is_some());
+    }
+
+    fn members(count: usize) -> Vec<PublicKey> {
+        let seed = |n: usize| Id::hash(&[&n.to_be_bytes()]);
+        (0..count).map(|n| SecretKey::from_seed(seed(n).as_bytes()).public()).collect()
+    }
+
+    fn page(members: &[PublicKey], powers: &[u32]) -> Governance {
+        let roster = roster_rows(members.iter().copied().zip(powers.iter().copied()));
+        let name = Name::parse("town").unwrap();
+        let genesis = RawGenesis::new(name, roster, Parameters::default(), 1, Id::ZERO);
+        Governance::new(Page::found(genesis, []).unwrap().0)
+    }
+
+    /// Whether a link needs a newer seal after the powers of the first members have changed like this.
+    fn is_outdated(before: &[u32], after: &[u32]) -> bool {
+        let members = members(before.len().max(after.len()));
+        let roll = Roll::of_genesis(page(&members, before).page().genesis());
+        has_former_quorum(&roll, &page(&members, after))
+    }
+
+    /// T9 refuses: a seal under which one of four equal members signs alone.
+    #[test]
+    fn one_founder_is_outgrown_at_four_members() {
+        let outdated = [1, 2, 3, 4, 10].map(|count| is_outdated(&[1], &vec![1; count]));
+        assert_eq!(outdated, [false, false, false, true, true]);
+    }
+
+    #[test]
+    fn only_a_smaller_share_is_a_loss() {
+        assert!(!is_outdated(&[1, 1], &[100, 100]));
+        assert!(!is_outdated(&[1], &[100, 1, 1, 1, 1]));
+        assert!(is_outdated(&[1], &[1, 3]));
+
+        // The members who stay gain shares, and the removed keys still have theirs under the old seal.
+        assert!(!is_outdated(&[1; 10], &[1; 4]));
+        assert!(is_outdated(&[1; 10], &[1; 3]));
+        assert!(is_outdated(&[1; 10], &[9; 3]));
+    }
+
+    #[test]
+    fn growth_from_20_to_3000_asks_four_times() {
+        let founded = Roll::of_genesis(page(&members(20), &[1; 20]).page().genesis());
+        let mut linked = Roll { seats: std::collections::BTreeMap::new(), ..founded };
+
+        let mut asked_at = Vec::new();
+        for total in 20..=3000 {
+            let mut shares = KeptShares::new(&linked, total);
+            shares.keep_unchanged(linked.total);
+            if shares.is_quorum_lost() {
+                asked_at.push(total);
+                linked.total = total;
+            }
+        }
+        assert_eq!(asked_at, [67, 224, 747, 2490]);
+    }
+
+    #[test]
+    fn the_seats_that_a_roll_omits_lose_shares_too() {
+        let members = members(67);
+        let mut roll = Roll::of_genesis(page(&members, &[1; 20]).page().genesis());
+        roll.seats.clear();
+
+        assert!(!has_former_quorum(&roll, &page(&members, &[1; 66])));
+        assert!(has_former_quorum(&roll, &page(&members, &[1; 67])));
     }
 }

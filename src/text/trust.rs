@@ -92,7 +92,7 @@ impl TrustProblem {
                 "the link to {name} in {} needs a newer known seal", parent_of(&self.name);
                 "{}\nThe members of the parent have to approve it. If no member has a request open, run `djdns page ask-parent {}`",
                 match weakness {
-                    LinkWeakness::FormerQuorum => "Keys that have lost their power could show new readers another history",
+                    LinkWeakness::FormerQuorum => "Keys that have lost their share of the power could show new readers another history",
                     LinkWeakness::Relinked => "The link has had no known seal since it was moved to this page",
                     LinkWeakness::Unprovable => "This machine cannot prove the link's seal, so new readers may not get the page",
                 },

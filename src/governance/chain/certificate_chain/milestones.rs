@@ -16,8 +16,8 @@ use crate::{
             ChainProof, Known,
             compact::{CompactProof, Excerpts, read_proof, write_proof},
         },
-        known_seal::KnownSeal,
-        seal::{Seal, node_in, quorum},
+        known_seal::{KeptShares, KnownSeal},
+        seal::{Seal, node_in},
         statement::Statement,
     },
     key::RawKey,
@@ -193,7 +193,7 @@ impl CertificateChain {
         changed_seats(roll, &self.present_roll(page))
     }
 
-    /// [`CertificateChain::changed_since`] for each milestone from a height on, if a quorum of its seats may have changed.
+    /// [`CertificateChain::changed_since`] for each milestone from a height on, if its seats may have lost a quorum.
     pub(crate) fn outdated_rolls(&self, from: u64, page: &Page) -> impl Iterator<Item = Roll> {
         let present = self.present_roll(page);
         let kept = &self.milestones.kept;
@@ -202,7 +202,12 @@ impl CertificateChain {
         let mut outdated = Vec::new();
         for milestone in kept.iter().rev().take_while(|it| it.seal.height >= from) {
             let then = changed_seats(&milestone.roll, &milestone.roll);
-            if then.is_some_and(|then| moved >= quorum(then.parameters.track2_bp, then.total)) {
+            let may_be_outdated = then.is_some_and(|then| {
+                let mut shares = KeptShares::new(&then, page.roster().total());
+                shares.keep_unchanged(then.total.saturating_sub(moved));
+                shares.is_quorum_lost()
+            });
+            if may_be_outdated {
                 outdated.push(&milestone.roll);
             }
             moved += milestone.moved_power;
