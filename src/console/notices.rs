@@ -83,6 +83,7 @@ pub fn tone(problem: &Problem) -> Tone {
         Some(Remedy::ShowPeers | Remedy::ShowAttestations { .. }) => false,
         Some(_) => true,
         None if problem.of_public_names().is_some() => true,
+        None if matches!(problem.internal(), Some(InternalProblem::SubpagesLeftOut { .. })) => true,
         None => matches!(
             problem.kind,
             PageAlmostTooLarge { .. }

@@ -215,6 +215,9 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
         Notices(problem) => problem.advice(),
         Renewal(problem) => problem.advice(),
         Stop(stop) => stop.advice(people),
+        SubpagesLeftOut { page, count, first } => {
+            super::tree::subpages_without_space(page, *count, first)
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use crate::{
     id::Id,
     page::name::Name,
     time::{Timestamp, lasted},
-    util::plural::{agree, counted, size},
+    util::plural::{agree, counted, joined, size},
 };
 
 /// What is stored of a page.
@@ -44,6 +44,20 @@ pub(crate) fn remark(row: &TreeRow) -> &'static str {
         _ if row.is_excess => "over the tree's size",
         _ => "",
     }
+}
+
+/// For a host that has no space for some subpages of a page.
+pub(crate) fn subpages_without_space(page: &Name, count: usize, first: &[Name]) -> Advice {
+    let names = joined(first.iter().map(bare), ", ");
+    let more = if count > first.len() { " and more" } else { "" };
+
+    advice!(
+        "this machine has no space to keep {} of {}", counted(count, "subpage"), bare(page);
+        "Left out: {names}{more}\n\
+         Their names may fail while their own machines are off, and `requests --approve` may skip their requests for a newer seal\n\
+         To keep all of them: `djdns page follow {} --tree`",
+        typed_page(page)
+    )
 }
 
 /// One line about a followed tree.

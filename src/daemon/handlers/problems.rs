@@ -46,6 +46,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     settings,
     anchors,
     |survey| super::tree::problems(survey.node),
+    |survey| super::tree::left_out_subpages(survey.node),
     clock::problems,
     super::absences::problems,
     super::reader_news::problems,

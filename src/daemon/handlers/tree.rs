@@ -8,7 +8,7 @@ use crate::{
         request::Failure,
         tree::{Hierarchy, Storage, TreeRequest, TreeRow},
     },
-    limits::{TREE_DEFAULT_BYTES, TREE_LINKS_MAX},
+    limits::{LEFT_OUT_SUBPAGES_NAMED, TREE_DEFAULT_BYTES, TREE_LINKS_MAX},
     node::{
         Node, follow_policy, pages_towards,
         retention::trees::{TreePlan, selection::Branch},
@@ -16,6 +16,17 @@ use crate::{
     page::name::Name,
     time::Timestamp,
 };
+
+/// One problem for each hosted page whose subpages do not all fit (U1).
+pub(super) fn left_out_subpages(node: &Node) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (page, mut first) in node.left_out_subpages() {
+        let count = first.len();
+        first.truncate(LEFT_OUT_SUBPAGES_NAMED);
+        problems.push(InternalProblem::SubpagesLeftOut { page, count, first }.into());
+    }
+    problems
+}
 
 pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<Hierarchy, Failure> {
     let limits = api.node.tree_limits();

@@ -26,6 +26,8 @@ pub(in crate::node) struct Subpages {
     links: Mutex<BTreeMap<Id, EntryIndex>>,
     /// The last selection, if there was one. Lock nothing else while this is locked.
     kept: Mutex<Option<BTreeSet<Id>>>,
+    /// The links that had no space in the last selection. Lock nothing else while this is locked.
+    left_out: Mutex<Vec<Lacking>>,
 }
 
 impl Node {
@@ -36,30 +38,36 @@ impl Node {
         links: Vec<Lacking>,
         refused: &BTreeSet<Id>,
     ) -> Vec<Lacking> {
-        let (mut kept, mut missing) = (BTreeSet::new(), Vec::new());
+        let mut kept = BTreeSet::new();
+        let mut missing = Vec::new();
+        let mut left_out = Vec::new();
         let mut free_bytes = KEPT_SUBPAGE_LOGS_BYTES_MAX;
+
         for link in links {
-            if kept.len() == KEPT_SUBPAGES_MAX {
-                break;
+            let held = self.page(&link.page);
+            let is_wanted = match &held {
+                Some(held) => *held.page().name() == link.name && self.is_small_page(held),
+                None => !refused.contains(&link.page) && !self.is_stored_otherwise(&link.page),
+            };
+            if !is_wanted || kept.contains(&link.page) {
+                continue;
             }
-            match self.page(&link.page) {
-                Some(held) if *held.page().name() == link.name && self.is_small_page(&held) => {
-                    let bytes = self.store.bytes(&link.page).unwrap_or_default();
-                    if bytes <= free_bytes && kept.insert(link.page) {
-                        free_bytes -= bytes;
-                    }
-                }
-                Some(_) => {}
-                None => {
-                    let is_stored = self.loading.has(&link.page)
-                        || self.state().light.copies.contains_key(&link.page)
-                        || self.is_damaged(&link.page);
-                    if !is_stored && !refused.contains(&link.page) && kept.insert(link.page) {
-                        missing.push(link);
-                    }
-                }
+
+            let stored_bytes = held.as_ref().and_then(|_| self.store.bytes(&link.page));
+            let bytes = stored_bytes.unwrap_or_default().max(KEPT_SUBPAGE_BYTES_MIN);
+            if bytes > free_bytes {
+                left_out.push(link);
+                continue;
+            }
+
+            free_bytes -= bytes;
+            kept.insert(link.page);
+            if held.is_none() {
+                missing.push(link);
             }
         }
+
+        *lock(&self.subpages.left_out) = left_out;
         let before = lock(&self.subpages.kept).replace(kept.clone()).unwrap_or_default();
         // A subpage that names this node is hosted for as long as it is kept.
         let is_named = |id: &&Id| self.page(id).is_some_and(|page| page.is_named(&self.key()));
@@ -67,6 +75,25 @@ impl Node {
         // The sites of a kept subpage have copies here (W1).
         kept.symmetric_difference(&before).for_each(|id| Features::page_touched(self, *id));
         missing
+    }
+
+    /// Whether a page that is not held is loading, damaged or a light copy.
+    fn is_stored_otherwise(&self, id: &Id) -> bool {
+        self.loading.has(id) || self.has_light_copy(id) || self.is_damaged(id)
+    }
+
+    /// The names of the subpages that have no space, and that nothing else keeps here, by the name above them.
+    pub(crate) fn left_out_subpages(&self) -> BTreeMap<Name, Vec<Name>> {
+        let left_out = lock(&self.subpages.left_out).clone();
+
+        let mut by_parent: BTreeMap<Name, Vec<Name>> = BTreeMap::new();
+        for Lacking { page, name } in left_out {
+            let is_kept = self.is_in_tree(&page) || self.page_choice(&page).is_chosen();
+            if !is_kept && let Some(parent) = name.parent() {
+                by_parent.entry(parent).or_default().push(name);
+            }
+        }
+        by_parent
     }
 
     /// The hosted pages of the last selection, by the name above them.
@@ -162,7 +189,7 @@ impl Node {
         let mut ranked = Vec::new();
         for (page, choice) in &hosted {
             let linked = links_of(page, indexes.entry(page.page().id()).or_default()).into_iter();
-            let proposed = proposed_links(page).take(KEPT_SUBPAGES_MAX);
+            let proposed = proposed_links(page).take(SUBPAGE_SEARCHES_MAX);
             let all = linked.map(|link| (link, false)).chain(proposed.map(|link| (link, true)));
             for (link, is_proposed) in all {
                 let turn = Id::hash(&[key.as_bytes(), link.page.as_bytes()]);

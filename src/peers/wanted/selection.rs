@@ -17,11 +17,21 @@ use crate::{
     node::successors::size_limit,
     page::Page,
     peers::{Shared, moment},
+    time::Tick,
     util::collect::CollectTree as _,
 };
 
 /// The pause after a pass is at least this multiple of its duration, so that a large tree takes little of a processor.
 const PAUSE_FACTOR: u32 = 4;
+
+/// The result of one selection.
+#[derive(Default)]
+struct Pass {
+    /// Whether missing subpages wait for their turn.
+    has_queue: bool,
+    successors: Vec<Id>,
+    is_tree_growing: bool,
+}
 
 /// Selects again after each change of a page.
 pub(in crate::peers) async fn run(shared: Arc<Shared>) {
@@ -30,16 +40,22 @@ pub(in crate::peers) async fn run(shared: Arc<Shared>) {
         let started = clock::tick();
         let selecting = shared.clone();
         let pass = spawn_blocking(move || {
-            select_subpages(&selecting);
+            let has_queue = select_subpages(&selecting);
             select(&selecting, Reason::Parent, selecting.follow_parents());
-            (select_successors(&selecting, &successors), select_trees(&selecting))
+            Pass {
+                has_queue,
+                successors: select_successors(&selecting, &successors),
+                is_tree_growing: select_trees(&selecting),
+            }
         });
-        let is_tree_growing;
-        (successors, is_tree_growing) = pass.await.unwrap_or_default();
+        let pass = pass.await.unwrap_or_default();
+        successors = pass.successors;
 
-        let pause = if is_tree_growing { TREE_PASS_PAUSE } else { SUBPAGE_REST };
+        let pause = if pass.is_tree_growing { TREE_PASS_PAUSE } else { SUBPAGE_REST };
         sleep(pause.max(clock::tick().since(started) * PAUSE_FACTOR)).await;
-        let _ = timeout(SUBPAGE_RETRY, shared.selection_due.notified()).await;
+
+        let longest_wait = if pass.has_queue { SUBPAGE_SEARCH_TURN / 4 } else { SUBPAGE_RETRY };
+        let _ = timeout(longest_wait, shared.selection_due.notified()).await;
     }
 }
 
@@ -48,12 +64,29 @@ fn select(shared: &Shared, reason: Reason, pages: Vec<Lacking>) {
     shared.change_wanted(|wanted| wanted.select(reason, demands, clock::tick()));
 }
 
-fn select_subpages(shared: &Shared) {
+/// Returns whether missing subpages wait for their turn.
+fn select_subpages(shared: &Shared) -> bool {
     let links = shared.node.links_of_hosted_pages();
     shared.handed.load().link_hosts().set_links(links.iter().map(|link| link.page), moment());
 
     let refused = shared.wanted().resting(Reason::Subpage).into_iter().collect_tree();
-    select(shared, Reason::Subpage, shared.node.choose_subpages(links, &refused));
+    let missing = shared.node.choose_subpages(links, &refused);
+    let has_queue = missing.len() > SUBPAGE_SEARCHES_MAX;
+
+    select(shared, Reason::Subpage, take_turn(missing, clock::tick()));
+    has_queue
+}
+
+/// The missing subpages that are searched now. They take turns, so that dead links cannot take all searches for good.
+fn take_turn<T>(mut missing: Vec<T>, now: Tick) -> Vec<T> {
+    if missing.len() > SUBPAGE_SEARCHES_MAX {
+        let turn = now.since(Tick::START).as_secs() / SUBPAGE_SEARCH_TURN.as_secs();
+        let first = turn * SUBPAGE_SEARCHES_MAX as u64 % missing.len() as u64;
+
+        missing.rotate_left(first as usize);
+        missing.truncate(SUBPAGE_SEARCHES_MAX);
+    }
+    missing
 }
 
 /// Returns whether a page is missing.
@@ -99,4 +132,22 @@ fn select_successors(shared: &Shared, earlier: &[Id]) -> Vec<Id> {
 
 pub(in crate::peers) fn successor(old: &Page, page: Id) -> Demand {
     Reason::Successor.demand(Lacking { page, name: old.name().clone() })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn each_of_500_missing_subpages_gets_a_turn() {
+        let mut searched = BTreeSet::new();
+        for turn in 0..8 {
+            let pages = take_turn((0..500).collect(), Tick::START + SUBPAGE_SEARCH_TURN * turn);
+            assert_eq!(pages.len(), SUBPAGE_SEARCHES_MAX);
+            searched.extend(pages);
+        }
+        assert_eq!(searched.len(), 500);
+    }
 }

@@ -17,7 +17,7 @@ use crate::{
         presence::Presence,
         statement::{Body, Statement},
     },
-    limits::{FOLLOW_ABSENCE, KEPT_SUBPAGES_MAX},
+    limits::{FOLLOW_ABSENCE, KEPT_SUBPAGE_BYTES_MIN, KEPT_SUBPAGE_LOGS_BYTES_MAX},
     node::{
         addresses::Evidence,
         env::Environment,
@@ -234,10 +234,21 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     assert_eq!(choose(&[]), [crate::dns::Lacking { page: absent, name: name("absent.club") }]);
     let one_page = Bounds { pages: 1, bytes: u64::MAX };
     assert_eq!(node.evict(one_page, &BTreeSet::new()), [large]);
-    let links: Vec<_> = (0..100u8).map(|n| link(&format!("n{n}"), Id::hash(&[&[n]]))).collect();
-    host(&node, &found(&node, "registry", &links), &node.key());
-    let missing = choose(&[]).len();
-    assert_eq!(missing + usize::from(node.is_kept_subpage(&small)), KEPT_SUBPAGES_MAX);
+
+    let host_registry = |name: &str| {
+        let page = |n: u16| Id::hash(&[name.as_bytes(), &n.to_be_bytes()]);
+        let links: Vec<_> = (0..500).map(|n| link(&format!("n{n}"), page(n))).collect();
+        host(&node, &found(&node, name, &links), &node.key());
+    };
+    host_registry("registry");
+    assert_eq!(choose(&[absent, large]).len(), 500);
+    assert!(node.left_out_subpages().is_empty());
+
+    host_registry("second");
+    let kept = choose(&[absent, large]).len() + usize::from(node.is_kept_subpage(&small));
+    let left_out: usize = node.left_out_subpages().values().map(Vec::len).sum();
+    assert_eq!(kept as u64, KEPT_SUBPAGE_LOGS_BYTES_MAX / KEPT_SUBPAGE_BYTES_MIN);
+    assert_eq!(kept + left_out, 1001);
 }
 
 #[test]
