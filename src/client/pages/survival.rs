@@ -38,18 +38,25 @@ impl Survival {
     pub(crate) fn of(mut powers: Vec<u32>, parameters: &Parameters) -> Survival {
         powers.order_by(|a, b| b.cmp(a));
         let absent = |bp| losses(&powers, bp, parameters);
+
+        // Whether so many participants with this power together can ratify a change of a name (G8).
+        let total = total(&powers);
+        let voters = voters_needed(parameters, powers.len());
+        let decides = |together: u64, count: usize| {
+            reaches(together.into(), parameters.track1_bp, total.into()) && count >= voters
+        };
+
+        // The least power that two quorums of seats have in common.
+        let overlap = (2 * quorum(parameters.track2_bp, total)).saturating_sub(total);
+
         Survival {
             track1: Tolerance {
                 absent: absent(parameters.track1_bp),
-                dishonest: dishonest(&powers, |together, count| {
-                    !decides(&powers, together, count, parameters)
-                }),
+                dishonest: dishonest(&powers, |together, count| !decides(together, count)),
             },
             track2: Tolerance {
                 absent: absent(parameters.track2_bp),
-                dishonest: dishonest(&powers, |together, _| {
-                    together < overlap(&powers, parameters)
-                }),
+                dishonest: dishonest(&powers, |together, _| together < overlap),
             },
         }
     }
@@ -83,9 +90,10 @@ impl Tolerance {
 
 /// A warning for a page that one lost key locks, with remedies; `None` for other pages.
 pub fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
-    let needed = quorum(parameters.track2_bp, total(powers));
+    let total = total(powers);
+    let needed = quorum(parameters.track2_bp, total);
     let mut locking: Vec<u32> =
-        powers.iter().copied().filter(|power| total(powers) - u64::from(*power) < needed).collect();
+        powers.iter().copied().filter(|power| total - u64::from(*power) < needed).collect();
     locking.order_by(|a, b| b.cmp(a));
     let (greatest, equal) = (*locking.first()?, powers.iter().all(|power| *power == powers[0]));
     let whose = match locking.len() {
@@ -143,19 +151,6 @@ pub(crate) fn too_large(powers: &[u32], parameters: &Parameters) -> Option<Advic
 
 fn total(powers: &[u32]) -> u64 {
     powers.iter().map(|power| u64::from(*power)).sum()
-}
-
-/// Whether `count` participants with this power together can ratify a change of a name (G8).
-fn decides(powers: &[u32], together: u64, count: usize, parameters: &Parameters) -> bool {
-    let total = total(powers).into();
-    let voters = voters_needed(parameters, powers.len());
-    reaches(together.into(), parameters.track1_bp, total) && count >= voters
-}
-
-/// The least power that two quorums of seats have in common.
-fn overlap(powers: &[u32], parameters: &Parameters) -> u64 {
-    let total = total(powers);
-    (2 * quorum(parameters.track2_bp, total)).saturating_sub(total)
 }
 
 /// The number of the greatest powers that can be lost while the rest still reaches `bp`.
@@ -228,6 +223,16 @@ mod tests {
         check(&[1; 10], default(), [(6, 3), (3, 3)]);
         check(&[10, 1, 1], default(), [(0, 1), (0, 0)]);
         check(&[3, 1, 1], default(), [(1, 1), (0, 0)]);
+    }
+
+    /// A sum of all powers for each founder would take hours.
+    #[test]
+    fn a_million_founders_are_counted() {
+        let powers = vec![1; 1_000_000];
+        assert_eq!(warning(&powers, &Parameters::default()), None);
+
+        let Tolerance { absent, dishonest } = Survival::of(powers, &Parameters::default()).track2;
+        assert_eq!((absent, dishonest), (300_000, 399_999));
     }
 
     #[test]
