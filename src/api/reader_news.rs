@@ -59,7 +59,7 @@ pub struct OutdatedLink {
 
 impl ReaderNews {
     pub(crate) fn support(&self, candidate: &Candidate) -> Support {
-        self.hearing.support(candidate.power)
+        self.hearing.support(candidate.page, candidate.power)
     }
 
     /// Whether the strongest successor can be followed in one step.

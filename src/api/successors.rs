@@ -210,7 +210,7 @@ impl Succession {
 
         !is_member
             && self.switched_to != Some(successor.page)
-            && !self.hearing.support(successor.power).is_offered()
+            && !self.hearing.support(successor.page, successor.power).is_offered()
     }
 
     /// The page that stands for a successor and all its equals. All machines list the successors in one order.

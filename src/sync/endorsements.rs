@@ -20,7 +20,7 @@ use crate::{
         statement::Statement,
         successors::{
             Endorsed,
-            readers::{SeatSignatures, Signatures},
+            readers::{SeatSignatures, Signatures, borrowers_successor},
         },
     },
     id::Id,
@@ -87,14 +87,19 @@ pub(crate) fn empty_response() -> Vec<u8> {
     codec::encode(&Vec::<Response>::new())
 }
 
-/// The response for a whole page. It has the endorsers' seats first, and then the strongest seats.
+/// The response for a whole page. It has the endorsers' seats first, then the seats that they have borrowed, and then the strongest seats.
 pub(crate) fn response(
     page: &Governance,
     attestations: &BTreeMap<PublicKey, Attestation>,
     successors: &[&Genesis],
 ) -> Vec<u8> {
     let mut seats: Vec<(&PublicKey, u32)> = page.page().roster().iter().collect();
-    seats.sort_by_cached_key(|(key, power)| (page.endorsed_by(key).is_none(), Reverse(*power)));
+    let presence_of = |key: &PublicKey| page.presence(key)?.as_presence();
+    seats.sort_by_cached_key(|(key, power)| {
+        let borrowers =
+            presence_of(key).and_then(|lender| borrowers_successor(lender, presence_of));
+        (page.endorsed_by(key).is_none(), borrowers.is_none(), Reverse(*power))
+    });
     let mut keys: Vec<&PublicKey> = seats.into_iter().take(SEATS_MAX).map(|(key, _)| key).collect();
 
     let successors = successors.iter().map(|genesis| Rdata(genesis.encode().into()));
@@ -278,10 +283,13 @@ impl Report {
             let commit = Some(sealed).filter(|_| signers.contains(node));
             self.attested.get(node).copied().max(commit).unwrap_or_default()
         };
-        let seat = |it: &Member| SeatSignatures::new(it.power, it.presences(), last_signed);
+        let presence_of = |key: &PublicKey| self.members.get(key)?.newest();
+        let seats = self.members.values().map(|member| {
+            SeatSignatures::new(member.power, member.presences(), last_signed, presence_of)
+        });
 
         Signatures {
-            seats: self.members.values().map(seat).collect(),
+            seats: seats.collect(),
             total_power: self.roll.total,
             parameters: self.roll.parameters.clone(),
             sealed,

@@ -27,7 +27,7 @@ pub(crate) fn headline(news: &ReaderNews) -> String {
 /// Why the strongest successor is offered or not, and how each successor differs. Each line is a sentence without its period.
 pub(crate) fn details(news: &ReaderNews) -> Vec<String> {
     let Some(strongest) = news.successors.first() else { return Vec::new() };
-    let mut lines = reasons(&news.hearing, news.shares, strongest.power);
+    let mut lines = reasons(&news.hearing, news.shares, strongest.page, strongest.power);
 
     if news.successors.len() == 1 {
         lines.push(format!("The successor {}", differences(&news.name, strongest)));
@@ -67,8 +67,8 @@ fn next_step(news: &ReaderNews) -> String {
 }
 
 /// Why a successor whose endorsers hold this power is offered to a reader, or is not. Each line is a sentence without its period.
-pub(crate) fn reasons(hearing: &Hearing, shares: Shares, power: u64) -> Vec<String> {
-    let support = hearing.support(power);
+pub(crate) fn reasons(hearing: &Hearing, shares: Shares, successor: Id, power: u64) -> Vec<String> {
+    let support = hearing.support(successor, power);
     let heard = capitalized(&shares.members(hearing.heard_power));
     let reason = match support {
         Support::Quorum => "The endorsers have enough votes for any change of the old page".to_owned(),
@@ -88,6 +88,13 @@ pub(crate) fn reasons(hearing: &Hearing, shares: Shares, power: u64) -> Vec<Stri
     };
 
     let mut lines = vec![reason];
+    let borrowed = hearing.borrowed_power(successor);
+    if borrowed > 0 && matches!(support, Support::Remaining | Support::Split(_)) {
+        lines.push(format!(
+            "The seats of {} are lent to the endorsers, and count for them",
+            shares.members(borrowed)
+        ));
+    }
     if !hearing.has_contact && support != Support::Quorum {
         lines.push(
             "This machine has no contact with the old page now, so that may be out of date"
@@ -157,7 +164,7 @@ pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> Note {
     let endorsers = news.shares.members(candidate.power);
     let mut lines =
         vec![format!("The new page is endorsed by {endorsers} of the linked page {old}")];
-    lines.extend(reasons(&news.hearing, news.shares, candidate.power));
+    lines.extend(reasons(&news.hearing, news.shares, new, candidate.power));
     lines.push(format!("The new page {}", differences(&news.name, candidate)));
     lines.extend(rivals);
 

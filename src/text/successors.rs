@@ -348,7 +348,8 @@ fn support(succession: &Succession, successor: &Successor) -> Option<CardLine> {
         return None;
     }
 
-    let reasons = reasons(&succession.hearing, succession.shares, successor.power).join(". ");
+    let reasons =
+        reasons(&succession.hearing, succession.shares, successor.page, successor.power).join(". ");
     Some(if succession.needs_replace(successor) {
         CardLine::Warning(format!("The club is split. {reasons}."))
     } else {

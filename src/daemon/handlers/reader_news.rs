@@ -31,7 +31,8 @@ pub(super) fn list(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
 
         let is_declined = |it: &Endorsed| node.is_declined(page, &it.page, it.power);
         let hearing = node.hearing(&old);
-        let is_news = |it: &Endorsed| hearing.support(it.power) != Support::Few && !is_declined(it);
+        let is_news =
+            |it: &Endorsed| hearing.support(it.page, it.power) != Support::Few && !is_declined(it);
         if old.successors().iter().any(is_news) {
             all.push(of_page(node, &old));
         }

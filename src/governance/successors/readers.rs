@@ -3,12 +3,13 @@
 //! Endorsements are signed, but silence proves nothing: the reader may have been offline, or may reach only a minority. So
 //! silence counts only up to her last contact with the page. A minority also has to wait until she has searched for other nodes.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
 use crate::{
     governance::{presence::Presence, seal::quorum},
+    id::Id,
     key::PublicKey,
     limits::{HEARD_LISTENED_MIN, NODE_LOST_AFTER},
     page::genesis::Parameters,
@@ -19,7 +20,10 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SeatSignatures {
     power: u32,
-    is_endorser: bool,
+    /// The successor that the participant endorses.
+    successor: Option<Id>,
+    /// The successor that the member endorses whose machine has borrowed the seat.
+    borrowers_successor: Option<Id>,
     /// When the participant last signed a presence.
     by_participant: Timestamp,
     /// When a node of the seat last signed, or was named. `None` if the seat has no node.
@@ -61,13 +65,30 @@ pub struct Hearing {
     total_power: u64,
     track1_power: u64,
     track2_power: u64,
-    /// The power of the endorsers of any page, and of the seats with a signature in the last week.
+    /// The power of the endorsers of any page, of the seats that they have borrowed, and of the seats with a signature in the last week.
     pub heard_power: u64,
+    /// Only one successor can have most of the heard power, so only the strongest successor's borrowed seats matter.
+    #[serde(default)]
+    borrowed: Option<BorrowedPower>,
     /// Whether the last week has no seal, and too few signing nodes for a seal.
     has_lacked_quorum: bool,
     /// Whether this machine has a peer of the page. Otherwise the last week ends with the newest signature.
     pub has_contact: bool,
     search: Search,
+}
+
+/// The power of the seats that the endorsers of a successor have borrowed, and whose lenders have not been heard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct BorrowedPower {
+    successor: Id,
+    power: u64,
+}
+
+/// The power behind one successor.
+#[derive(Default)]
+struct Backing {
+    own: u64,
+    borrowed: u64,
 }
 
 /// How a successor is shown to a reader.
@@ -96,15 +117,17 @@ pub enum Doubt {
 
 impl SeatSignatures {
     /// `presences` are the sealed presence and a newer presence, in that order. `last_signed` is the time of a node's last
-    /// attestation or commit.
+    /// attestation or commit, and `presence_of` finds a participant's newest presence.
     pub(crate) fn new<'p>(
         power: u32,
         presences: impl IntoIterator<Item = &'p Presence>,
         last_signed: impl Fn(&PublicKey) -> Timestamp,
+        presence_of: impl Fn(&PublicKey) -> Option<&'p Presence>,
     ) -> SeatSignatures {
         let mut seat = SeatSignatures {
             power,
-            is_endorser: false,
+            successor: None,
+            borrowers_successor: None,
             by_participant: Timestamp::EPOCH,
             by_node: None,
         };
@@ -114,12 +137,24 @@ impl SeatSignatures {
             let signed = Timestamp(presence.sequence / 1000);
             let by_node = presence.node().map(|node| last_signed(&node).max(signed));
 
-            seat.is_endorser = presence.successor().is_some();
+            seat.successor = presence.successor();
+            seat.borrowers_successor = borrowers_successor(presence, &presence_of);
             seat.by_participant = signed;
             seat.by_node = seat.by_node.max(by_node);
         }
         seat
     }
+}
+
+/// The successor that a lender's delegate endorses, if the seat is on the delegate's machine.
+///
+/// Any participant can name any node, so only the lender's own mark says whose the seat is.
+pub(crate) fn borrowers_successor<'p>(
+    lender: &Presence,
+    presence_of: impl Fn(&PublicKey) -> Option<&'p Presence>,
+) -> Option<Id> {
+    let delegate = presence_of(&PublicKey::admitted_before(lender.seat_lent_to()?))?;
+    delegate.successor().filter(|_| delegate.node == lender.node && !delegate.is_seat_lent())
 }
 
 impl Signatures {
@@ -132,16 +167,32 @@ impl Signatures {
 
         let mut silent_power = 0;
         let mut unable_power = 0;
+        let mut backings: BTreeMap<Id, Backing> = BTreeMap::new();
         for seat in &self.seats {
+            let power = u64::from(seat.power);
             let can_sign = seat.by_node.is_some_and(is_recent);
             if !can_sign {
-                unable_power += u64::from(seat.power);
+                unable_power += power;
             }
-            // An endorser's node stops attesting the old page.
-            if !can_sign && !seat.is_endorser && !is_recent(seat.by_participant) {
-                silent_power += u64::from(seat.power);
+
+            // An endorser's node stops attesting the old page. Its seats stay heard, or a minority could stop the page and then
+            // look like most of those who are left.
+            if let Some(successor) = seat.successor {
+                backings.entry(successor).or_default().own += power;
+            } else if is_recent(seat.by_participant) {
+                // She is there, and has not endorsed.
+            } else if let Some(successor) = seat.borrowers_successor {
+                backings.entry(successor).or_default().borrowed += power;
+            } else if !can_sign {
+                silent_power += power;
             }
         }
+
+        let strongest = backings.iter().max_by_key(|(_, backing)| backing.own + backing.borrowed);
+        let borrowed = strongest.map(|(successor, backing)| BorrowedPower {
+            successor: *successor,
+            power: backing.borrowed,
+        });
 
         let total_power = self.total_power;
         let track2_power = quorum(self.parameters.track2_bp, total_power);
@@ -150,6 +201,7 @@ impl Signatures {
             track1_power: quorum(self.parameters.track1_bp, total_power),
             track2_power,
             heard_power: total_power.saturating_sub(silent_power),
+            borrowed,
             has_lacked_quorum: !is_recent(self.sealed)
                 && total_power.saturating_sub(unable_power) < track2_power,
             has_contact: listener.contact.is_some(),
@@ -174,8 +226,14 @@ impl Hearing {
         Hearing { heard_power, has_lacked_quorum: false, ..self }
     }
 
-    /// The support of a successor whose endorsers hold this power.
-    pub(crate) fn support(&self, power: u64) -> Support {
+    /// The borrowed power that counts for the endorsers of a successor.
+    pub(crate) fn borrowed_power(&self, successor: Id) -> u64 {
+        let borrowed = self.borrowed.filter(|borrowed| borrowed.successor == successor);
+        borrowed.map_or(0, |borrowed| borrowed.power)
+    }
+
+    /// The support of a successor whose endorsers hold this power of their own.
+    pub(crate) fn support(&self, successor: Id, power: u64) -> Support {
         if power >= self.track2_power {
             return Support::Quorum;
         }
@@ -183,7 +241,7 @@ impl Hearing {
         // No withheld signature can take the lead from most of all power.
         let needed = if power > self.total_power / 2 { Search::Settled } else { Search::Complete };
         let has_searched = self.search >= needed;
-        let has_majority = power > self.heard_power / 2;
+        let has_majority = power + self.borrowed_power(successor) > self.heard_power / 2;
 
         let doubt = if !has_majority {
             Doubt::NoMajority

@@ -107,7 +107,10 @@ impl Node {
         };
         let seat = |(key, power): (&PublicKey, u32)| {
             let presences = page.sealed_presence(key).into_iter().chain(page.presence(key));
-            SeatSignatures::new(power, presences.filter_map(Statement::as_presence), last_signed)
+            let presences = presences.filter_map(Statement::as_presence);
+            SeatSignatures::new(power, presences, last_signed, |key| {
+                page.presence(key)?.as_presence()
+            })
         };
 
         Signatures {
@@ -142,12 +145,13 @@ impl Node {
         let Some(page) = page else { return Some(endorsements::empty_response()) };
 
         let endorsed = page.successors();
-        let is_news = |power| {
+        let is_news = || {
             let now = self.timestamp();
             let listener = Listener { contact: Some(now), search: Search::Complete };
-            self.last_signatures(&page).hearing(listener, now).support(power) != Support::Few
+            let hearing = self.last_signatures(&page).hearing(listener, now);
+            endorsed.iter().any(|new| hearing.support(new.page, new.power) != Support::Few)
         };
-        if !request.is_unconditional && !endorsed.first().is_some_and(|it| is_news(it.power)) {
+        if !request.is_unconditional && (endorsed.is_empty() || !is_news()) {
             return Some(endorsements::empty_response());
         }
 

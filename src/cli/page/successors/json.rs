@@ -104,7 +104,7 @@ impl SuccessorJson {
             endorsers: convert(&successor.endorsers, ToString::to_string),
             power: successor.power,
             declined: successor.is_declined,
-            for_readers: match succession.hearing.support(successor.power) {
+            for_readers: match succession.hearing.support(successor.page, successor.power) {
                 Support::Quorum | Support::Remaining => "offered",
                 Support::Split(_) => "split",
                 Support::Few => "nothing",

@@ -1,11 +1,14 @@
 //! Tests of the reader's rule, on a page of twelve.
 
 use super::{Doubt::*, Support::*, *};
-use crate::{id::Id, key::SecretKey};
+use crate::key::SecretKey;
 
 const DAY: u64 = 86_400;
 const NOW: Timestamp = Timestamp(1000 * DAY);
 const ONLINE: Listener = Listener { contact: Some(NOW), search: Search::Complete };
+
+/// The successor that the endorsers name.
+const NEW: Id = Id::ZERO;
 
 fn ago(days: u64) -> Timestamp {
     Timestamp(NOW.0 - days * DAY)
@@ -15,8 +18,16 @@ fn ago(days: u64) -> Timestamp {
 fn page(groups: &[(usize, bool, u64)]) -> Signatures {
     let seats = groups.iter().flat_map(|&(count, is_endorser, days)| {
         let by_participant = ago(if is_endorser { days } else { 200 });
+        let successor = is_endorser.then_some(NEW);
+        let by_node = Some(ago(days));
         vec![
-            SeatSignatures { power: 1, is_endorser, by_participant, by_node: Some(ago(days)) };
+            SeatSignatures {
+                power: 1,
+                successor,
+                borrowers_successor: None,
+                by_participant,
+                by_node
+            };
             count
         ]
     });
@@ -27,7 +38,7 @@ fn page(groups: &[(usize, bool, u64)]) -> Signatures {
 
 /// The support of the first group's successor.
 fn support(groups: &[(usize, bool, u64)], listener: Listener) -> Support {
-    page(groups).hearing(listener, NOW).support(groups[0].0 as u64)
+    page(groups).hearing(listener, NOW).support(NEW, groups[0].0 as u64)
 }
 
 /// G17 accepts: Track 2's power at once, and the remaining members after a week without a quorum.
@@ -55,7 +66,7 @@ fn endorsers_stay_heard_without_attestations() {
     let hearing = page(&[(4, true, 30), (3, true, 30), (5, false, 60)]).hearing(ONLINE, NOW);
 
     assert_eq!(hearing.heard_power, 7);
-    assert_eq!([hearing.support(4), hearing.support(3)], [Remaining, Few]);
+    assert_eq!([hearing.support(NEW, 4), hearing.support(NEW, 3)], [Remaining, Few]);
 }
 
 #[test]
@@ -106,7 +117,7 @@ fn a_signature_from_the_future_makes_no_member_silent() {
 #[test]
 fn a_recent_seal_shows_a_quorum() {
     let signatures = Signatures { sealed: ago(6), ..page(&[(2, true, 0), (10, false, 30)]) };
-    assert_eq!(signatures.hearing(ONLINE, NOW).support(2), Split(RecentQuorum));
+    assert_eq!(signatures.hearing(ONLINE, NOW).support(NEW, 2), Split(RecentQuorum));
 }
 
 /// G17 refuses: a peer that withholds all attestations from a light copy whose seal is fresh.
@@ -116,10 +127,10 @@ fn a_fresh_seal_outweighs_withheld_attestations() {
         page(&[(endorsers, true, 0), (12 - endorsers, false, 100)]).hearing(ONLINE, NOW)
     };
 
-    assert_eq!(hearing(1).support(1), Remaining);
-    assert_eq!(hearing(1).with_fresh_seal().support(1), Few);
-    assert_eq!(hearing(7).with_fresh_seal().support(7), Split(RecentQuorum));
-    assert_eq!(hearing(9).with_fresh_seal().support(9), Quorum);
+    assert_eq!(hearing(1).support(NEW, 1), Remaining);
+    assert_eq!(hearing(1).with_fresh_seal().support(NEW, 1), Few);
+    assert_eq!(hearing(7).with_fresh_seal().support(NEW, 7), Split(RecentQuorum));
+    assert_eq!(hearing(9).with_fresh_seal().support(NEW, 9), Quorum);
 }
 
 /// G17 refuses: a peer that shows a light copy only the seats of the endorsers.
@@ -141,8 +152,80 @@ fn the_newest_presence_decides_and_both_nodes_count() {
     let newer = presence(3, 40);
 
     let last_signed = |node: &PublicKey| if *node == key(2) { ago(1) } else { Timestamp::EPOCH };
-    let seat = SeatSignatures::new(1, [&sealed, &newer], last_signed);
+    let seat = SeatSignatures::new(1, [&sealed, &newer], last_signed, |_| None);
 
-    assert!(!seat.is_endorser);
+    assert_eq!(seat.successor, None);
     assert_eq!((seat.by_participant, seat.by_node), (ago(40), Some(ago(1))));
+}
+
+/// A page of a hundred. One endorser has borrowed seats, and her node has stopped. Of the other seats, some are on a running machine.
+fn town(borrowed: usize, running: usize) -> Signatures {
+    let dead = 99 - borrowed - running;
+    let mut town =
+        page(&[(1, true, 9), (borrowed, false, 9), (running, false, 0), (dead, false, 60)]);
+    for seat in &mut town.seats[1..=borrowed] {
+        seat.borrowers_successor = Some(NEW);
+    }
+    Signatures { total_power: 100, ..town }
+}
+
+/// G17 accepts: delegates who sign for most of the heard seats, although another delegate's machine is left on.
+#[test]
+fn borrowed_seats_count_for_their_endorser() {
+    let hearing = town(39, 20).hearing(ONLINE, NOW);
+    assert_eq!((hearing.heard_power, hearing.support(NEW, 1)), (60, Remaining));
+    assert_eq!(hearing.support(Id::hash(&[b"rival"]), 1), Few);
+}
+
+/// G17 refuses: delegates who stop a page with their borrowed seats, to take its readers.
+#[test]
+fn delegates_with_35_or_49_percent_get_no_offer() {
+    for share in [35, 49, 50] {
+        let hearing = town(share - 1, 100 - share).hearing(ONLINE, NOW);
+        assert_eq!((hearing.heard_power, hearing.support(NEW, 1)), (100, Few), "{share}");
+    }
+}
+
+/// G17 refuses: borrowed seats as Track 2's power, or as a reason to shorten the search.
+#[test]
+fn borrowed_seats_count_only_against_the_heard() {
+    let town = town(89, 10);
+    let has_sealed = Signatures { sealed: ago(1), ..town.clone() };
+    assert_eq!(has_sealed.hearing(ONLINE, NOW).support(NEW, 1), Split(RecentQuorum));
+
+    let has_woken = Listener { search: Search::Settled, ..ONLINE };
+    assert_eq!(town.hearing(has_woken, NOW).support(NEW, 1), Few);
+}
+
+#[test]
+fn a_lender_who_is_heard_speaks_for_herself() {
+    let mut town = town(39, 20);
+    for seat in &mut town.seats[1..=10] {
+        seat.by_participant = ago(1);
+    }
+
+    let hearing = town.hearing(ONLINE, NOW);
+    assert_eq!((hearing.heard_power, hearing.support(NEW, 1)), (60, Few));
+}
+
+/// G17 refuses: an endorser who names the machine of another delegate.
+#[test]
+fn only_the_lender_says_who_has_her_seat() {
+    let key = |seed| SecretKey::from_seed(&[seed; 32]).public();
+    let presence = |member, node| Presence {
+        node: vec![key(node).raw()],
+        ..Presence::new(key(member).raw(), 1)
+    };
+
+    let mut endorser = presence(1, 101);
+    endorser.set_successor(Some(NEW));
+    let counts_for = |delegate, node| {
+        let mut lender = presence(9, node);
+        lender.set_seat_lent_to(Some(key(delegate).raw()));
+        borrowers_successor(&lender, |member| (*member == key(1)).then_some(&endorser))
+    };
+
+    assert_eq!(counts_for(1, 101), Some(NEW));
+    assert_eq!(counts_for(2, 101), None);
+    assert_eq!(counts_for(1, 102), None);
 }
