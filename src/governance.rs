@@ -72,6 +72,7 @@ pub mod speakers;
 pub mod statement;
 pub(crate) mod successors;
 pub mod tally;
+pub(crate) mod turnout;
 pub(crate) mod vote_flow;
 
 pub use queries::Ratified;

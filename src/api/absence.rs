@@ -15,12 +15,41 @@ pub struct LockWarning {
     pub step: LockStep,
     /// Whether an absent member has lent her vote, but not her seat.
     pub has_unlent_seats: bool,
-    /// How many lenders have to switch on a machine before the successor of [`LockStep::Renew`] can seal.
+    /// How many lenders would have to switch on a machine before a successor with them could seal. [`LockStep::Renew`] then leaves them out.
     pub lenders_needed: usize,
     /// Whether the absent members may only be on holiday, so that the advice is to reach them. It replaces `step`, which a client of
     /// version 0.5 has to be able to read.
     #[serde(default)]
     pub is_early: bool,
+    /// The lent seats that have been on a lost machine for a month, and whose lenders are away.
+    #[serde(default)]
+    pub stranded_seats: usize,
+    /// Whether only these seats cause the warning. It replaces `risk`, which released clients have to be able to read.
+    #[serde(default)]
+    pub has_margin: bool,
+}
+
+/// Members who have let a change of members expire, and have cast no ballot since.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SilentVoters {
+    /// The strongest of them, and the number of all.
+    pub strongest: Vec<SilentVoter>,
+    pub count: usize,
+    /// For how long they have cast no ballot, at least.
+    pub duration: Duration,
+    /// The shares of the votes that approved the change, and that it needed, in basis points.
+    pub approved_bp: u16,
+    pub needed_bp: u16,
+    /// Whether the other members have too few votes to change the members.
+    pub is_locked: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SilentVoter {
+    pub key: PublicKey,
+    /// Her own and the lent votes, in basis points of all votes.
+    pub share_bp: u16,
+    pub lenders: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,5 +82,13 @@ impl LockWarning {
 
         let stage = if self.is_early { " early" } else { "" };
         format!("{:?} {} {months}{stage}", self.risk, self.absent.len())
+    }
+}
+
+impl SilentVoters {
+    /// See [`LockWarning::subject`].
+    pub fn subject(&self) -> String {
+        let months = self.duration.as_secs() / ABSENCE_LONG_AFTER.as_secs();
+        format!("silent {} {months} {}", self.count, self.is_locked)
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    absence::{LockRisk, LockWarning},
+    absence::{LockRisk, LockWarning, SilentVoters},
     draft::PageSelector,
 };
 use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
@@ -36,6 +36,8 @@ pub struct Standing {
     pub loans: Vec<Loan>,
     pub carried: Vec<Carried>,
     pub lock: Option<LockWarning>,
+    #[serde(default)]
+    pub silent: Option<SilentVoters>,
 }
 
 /// Where a lender's vote ends up. Shares are parts of that vote.
@@ -135,6 +137,7 @@ pub enum FlowEvent {
     /// The reader's lent vote is not cast.
     Fault(LoanFault),
     Lock(LockWarning),
+    Silence(SilentVoters),
 }
 
 impl FlowEvent {
@@ -148,7 +151,8 @@ impl FlowEvent {
             FlowEvent::Lent { .. } => "lent",
             FlowEvent::Fault(_) => "uncast",
             FlowEvent::Lock(warning) if warning.risk == LockRisk::Locked => "locked",
-            FlowEvent::Lock(_) => "absent",
+            FlowEvent::Silence(voters) if voters.is_locked => "locked",
+            FlowEvent::Lock(_) | FlowEvent::Silence(_) => "absent",
         }
     }
 }

@@ -83,6 +83,9 @@ fn news(standing: &Standing) -> ClubNews {
     if let Some(warning) = &standing.lock {
         items.push(item(&standing.page_id, &warning.subject(), FlowEvent::Lock(warning.clone())));
     }
+    if let Some(voters) = &standing.silent {
+        items.push(item(&standing.page_id, &voters.subject(), FlowEvent::Silence(voters.clone())));
+    }
     for loan in &standing.loans {
         for fault in &loan.faults {
             items.push(item(&loan.id, &fault.subject(), FlowEvent::Fault(fault.clone())));

@@ -23,7 +23,8 @@ pub(super) const WITHOUT_HELLO: &str = "0.4.0";
 
 fn problem_since(problem: &Problem) -> &'static str {
     match (&problem.kind, problem.internal()) {
-        (_, Some(InternalProblem::SubpagesLeftOut { .. })) => "0.9.0",
+        (_, Some(InternalProblem::SilentVoters { .. }))
+        | (_, Some(InternalProblem::SubpagesLeftOut { .. })) => "0.9.0",
 
         (_, Some(InternalProblem::Stop(stop))) => stop_since(stop).unwrap_or("0.8.0"),
         (_, Some(InternalProblem::Seats(seat)))

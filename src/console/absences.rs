@@ -4,19 +4,19 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    markup::{Tone, counted, link, plain},
+    markup::{Tone, counted, link, plain, sentence, sentence_case},
     proposals::{advice, hidden, signature},
     seats::DEPARTURE,
     ui,
 };
 use crate::{
     api::{
-        absence::{LockStep, LockWarning},
+        absence::{LockStep, LockWarning, SilentVoters},
         vote_flow::Standing,
     },
     key::PublicKey,
     limits::LOAN_NAMES_MAX,
-    text::absence::{UNLENT_SEATS, removal_command},
+    text::absence::{STRANDED_SEATS, UNLENT_SEATS, absent_removal_command},
 };
 
 pub fn notice(
@@ -41,8 +41,26 @@ pub fn notice(
         p { (plain(&whole.fact)) "." }
         @if warning.has_unlent_seats { p { (UNLENT_SEATS) "." } }
         (step)
+        @if warning.stranded_seats > 0 { p { (sentence(STRANDED_SEATS)) "." } }
     };
     ui::notice(Tone::Notice, "Absent members can lock this club", body)
+}
+
+/// Has no button that removes them, because the view of the people first shows what would remain.
+pub fn silence_notice(console: &Console<'_>, standing: &Standing, voters: &SilentVoters) -> Markup {
+    let page_id = standing.page_id.to_string();
+    let view = |name: &str| link("page", &[("id", &page_id), ("show", name)]);
+    let whole = voters.advice(&standing.page, console.people);
+
+    let body = html! {
+        p { (plain(&sentence_case(&whole.fact))) "." }
+        @for line in whole.remedy.lines() { p { (sentence(line)) "." } }
+        p {
+            a href=(view("people")) { "See the members" }
+            @if voters.is_locked { " · " a href={ (view("settings")) "#renew" } { "Renew the club" } }
+        }
+    };
+    ui::notice(Tone::Notice, "Members have stopped voting", body)
 }
 
 fn removal_form(
@@ -75,6 +93,6 @@ fn removal_form(
             (signature(seats))
             button .danger name="act" value=(act) { "Propose their removal" }
         }
-        (ui::command_toggle(&removal_command(&standing.page, members, console.people)))
+        (ui::command_toggle(&absent_removal_command(&standing.page, members, console.people)))
     }
 }

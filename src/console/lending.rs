@@ -70,6 +70,10 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
             let notice = absences::notice(console, &standing, warning, &seats);
             notices.push(console.dismissible(&format!("{page_id} {}", warning.subject()), notice));
         }
+        if let Some(voters) = &standing.silent {
+            let notice = absences::silence_notice(console, &standing, voters);
+            notices.push(console.dismissible(&format!("{page_id} {}", voters.subject()), notice));
+        }
 
         for loan in &standing.loans {
             for fault in &loan.faults {
@@ -107,8 +111,11 @@ pub fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> 
     let carriers = console.load(|client| client.carriers(page_id));
     let console = &*console;
 
-    let warning = standing.as_ref().and_then(|standing| {
-        Some(absences::notice(console, standing, standing.lock.as_ref()?, seats))
+    let warning = standing.as_ref().map(|standing| {
+        html! {
+            @if let Some(lock) = &standing.lock { (absences::notice(console, standing, lock, seats)) }
+            @if let Some(voters) = &standing.silent { (absences::silence_notice(console, standing, voters)) }
+        }
     });
     let carried = html! {
         p .dim { (carriers.summary()) }

@@ -83,7 +83,13 @@ pub fn tone(problem: &Problem) -> Tone {
         Some(Remedy::ShowPeers | Remedy::ShowAttestations { .. }) => false,
         Some(_) => true,
         None if problem.of_public_names().is_some() => true,
-        None if matches!(problem.internal(), Some(InternalProblem::SubpagesLeftOut { .. })) => true,
+        None if matches!(
+            problem.internal(),
+            Some(InternalProblem::SilentVoters { .. } | InternalProblem::SubpagesLeftOut { .. })
+        ) =>
+        {
+            true
+        }
         None => matches!(
             problem.kind,
             PageAlmostTooLarge { .. }
@@ -113,6 +119,9 @@ fn subject(kind: &ProblemKind) -> String {
         }
         Other(OtherProblem(InternalProblem::Absences { page, warning })) => {
             format!("away {page} {}", warning.subject())
+        }
+        Other(OtherProblem(InternalProblem::SilentVoters { page, voters })) => {
+            format!("{page} {}", voters.subject())
         }
         Other(OtherProblem(InternalProblem::Stop(stop))) => match &**stop {
             PageStop::NotCatchingUp { page, .. } => format!("not catching up {page}"),

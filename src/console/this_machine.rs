@@ -60,7 +60,10 @@ fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem>
     let has_own_notice = |problem: &Problem| {
         !console.keys.unwrap_or_default().is_empty()
             && (matches!(problem.kind, ProblemKind::ParticipantsAway { .. })
-                || matches!(problem.internal(), Some(InternalProblem::Absences { .. })))
+                || matches!(
+                    problem.internal(),
+                    Some(InternalProblem::Absences { .. } | InternalProblem::SilentVoters { .. })
+                ))
     };
     let asking = details(&report.problems).filter(|problem| {
         notices::tone(problem) == Tone::Notice

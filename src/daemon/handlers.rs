@@ -68,6 +68,7 @@ mod seal_progress;
 pub(crate) mod sealed_nodes;
 mod seats;
 pub(crate) mod session;
+mod silent_voters;
 mod statements;
 pub(crate) mod stats;
 pub mod status;

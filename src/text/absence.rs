@@ -1,6 +1,6 @@
 //! Warns of long absences before they lock a page, and names the step that helps (G12, S2).
 
-use std::time::Duration;
+use std::{fmt::Display, time::Duration};
 
 use super::{
     advice::Advice,
@@ -11,15 +11,18 @@ use super::{
 };
 use crate::{
     api::{
-        absence::{LockRisk, LockStep, LockWarning},
+        absence::{LockRisk, LockStep, LockWarning, SilentVoter, SilentVoters},
         report::PageReport,
     },
     key::PublicKey,
     limits::LOAN_NAMES_MAX,
     page::name::Name,
     time::lasted,
-    util::plural::counted,
+    util::plural::{agree, counted, joined, percent},
 };
+
+/// The characters of a command that names members (choice: a line of a terminal).
+const COMMAND_CHARS_MAX: usize = 80;
 
 /// The word that means a member in a command: her name, or the first letters of her key if that name is unclear.
 pub(crate) fn member_word(key: &PublicKey, people: &People) -> String {
@@ -29,17 +32,57 @@ pub(crate) fn member_word(key: &PublicKey, people: &People) -> String {
     if is_unclear { key.stub() } else { name }
 }
 
-/// The command that proposes to remove these members.
-pub(crate) fn removal_command(page: &Name, members: &[PublicKey], people: &People) -> String {
-    let words: Vec<String> = members.iter().map(|key| typed(member_word(key, people))).collect();
-    format!("djdns people {} remove {}", typed_page(page), words.join(" "))
+fn fits_line(command: &str) -> bool {
+    command.chars().count() <= COMMAND_CHARS_MAX
 }
 
-/// The command that renews a page without these members.
+/// The command that proposes to remove these members.
+pub(crate) fn removal_command(page: &Name, members: &[PublicKey], people: &People) -> String {
+    let words = members.iter().map(|key| typed(member_word(key, people)));
+    format!("djdns people {} remove {}", typed_page(page), joined(words, " "))
+}
+
+/// The command that proposes to remove these vanished members. It names them if they fit on a line.
+pub(crate) fn absent_removal_command(
+    page: &Name,
+    members: &[PublicKey],
+    people: &People,
+) -> String {
+    let command = removal_command(page, members, people);
+    if members.len() == 1 || fits_line(&command) {
+        return command;
+    }
+    format!("djdns people {} prune", typed_page(page))
+}
+
+/// The command that renews a page without these absent members. It names them if they fit on a line.
 pub(crate) fn renewal_command(page: &Name, without: &[PublicKey], people: &People) -> String {
     let options =
         without.iter().map(|key| format!(" --without {}", typed(member_word(key, people))));
-    format!("djdns page renew {}{}", typed_page(page), options.collect::<String>())
+    let command = format!("djdns page renew {}{}", typed_page(page), options.collect::<String>());
+
+    if without.len() == 1 || fits_line(&command) { command } else { active_renewal_command(page) }
+}
+
+/// The command that renews a page with the members who can sign and vote.
+pub(crate) fn active_renewal_command(page: impl Display) -> String {
+    format!("djdns page renew {} --only-active", typed_page(page))
+}
+
+/// Names the first of `count` members.
+fn first_members(named: impl Iterator<Item = String>, count: usize) -> String {
+    let mut list = joined(named.take(LOAN_NAMES_MAX), ", ");
+    if let more @ 1.. = count.saturating_sub(LOAN_NAMES_MAX) {
+        list += &format!(" and {} more", number(more));
+    }
+    list
+}
+
+fn absent_list(absent: &[(PublicKey, Duration)], people: &People) -> String {
+    let named = absent.iter().map(|(key, time)| {
+        format!("{} (not seen for {})", people.person(key), lasted(time.as_secs()))
+    });
+    first_members(named, absent.len())
 }
 
 /// Who is away, and what that means for the page.
@@ -49,15 +92,9 @@ pub(crate) fn fact(
     absent: &[(PublicKey, Duration)],
     people: &People,
 ) -> String {
-    let named = absent.iter().take(LOAN_NAMES_MAX).map(|(key, time)| {
-        format!("{} (not seen for {})", people.person(key), lasted(time.as_secs()))
-    });
-    let mut absent_list = named.collect::<Vec<_>>().join(", ");
-    if let more @ 1.. = absent.len().saturating_sub(LOAN_NAMES_MAX) {
-        absent_list += &format!(" and {} more", number(more));
-    }
-
+    let absent_list = absent_list(absent, people);
     let page = bare(page);
+
     match risk {
         LockRisk::Growing => format!(
             "{page} can afford only a few more absences while these members are away: {absent_list}"
@@ -84,23 +121,15 @@ pub(crate) fn remedy(is_locked: bool, command: &str) -> String {
 
 impl LockWarning {
     pub(crate) fn advice(&self, page: &Name, people: &People) -> Advice {
-        self.advice_within(page, people, usize::MAX)
-    }
-
-    /// The advice for a notice, in which a command has to be short.
-    pub(crate) fn brief_advice(&self, page: &Name, people: &People) -> Advice {
-        self.advice_within(page, people, LOAN_NAMES_MAX)
-    }
-
-    fn advice_within(&self, page: &Name, people: &People, names_max: usize) -> Advice {
         let step = match &self.step {
             _ if self.is_early => "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them".to_owned(),
-            LockStep::Remove(members) | LockStep::Renew(members) if members.len() > names_max => {
-                remedy(self.risk == LockRisk::Locked, "`djdns status` shows the command")
-            }
             LockStep::Remove(members) => {
-                remedy(false, &format!("`{}`", removal_command(page, members, people)))
+                remedy(false, &format!("`{}`", absent_removal_command(page, members, people)))
             }
+            LockStep::Renew(_) if self.lenders_needed > 0 => format!(
+                "{}\nLoans do not carry over, so that leaves out the lenders too. When they return, djdns shows them how to join again",
+                remedy(true, &format!("`{}`", active_renewal_command(page)))
+            ),
             LockStep::Renew(without) => {
                 remedy(true, &format!("`{}`", renewal_command(page, without, people)))
             }
@@ -115,18 +144,85 @@ impl LockWarning {
         };
 
         let seats = if self.has_unlent_seats { UNLENT_SEATS } else { "" };
-        let lenders = match self.lenders_needed {
-            0 => String::new(),
-            count => format!(
-                "Loans do not carry over, so the new page needs {} back with a machine. Otherwise leave out the lenders too",
-                counted(count, "absent lender")
-            ),
-        };
+        let stranded = if self.stranded_seats > 0 { STRANDED_SEATS } else { "" };
 
-        let advice = Advice::new(fact(page, self.risk, &self.absent, people), seats.to_owned());
-        advice.then(&step).then(&lenders)
+        Advice::new(self.fact(page, people), seats.to_owned()).then(&step).then(stranded)
+    }
+
+    fn fact(&self, page: &Name, people: &People) -> String {
+        if !self.has_margin {
+            return fact(page, self.risk, &self.absent, people);
+        }
+        format!(
+            "no machine has signed for {} in {} for a month. Away: {}",
+            counted(self.stranded_seats, "lent seat"),
+            bare(page),
+            absent_list(&self.absent, people)
+        )
     }
 }
+
+impl SilentVoters {
+    pub(crate) fn advice(&self, page: &Name, people: &People) -> Advice {
+        let describe = |voter: &SilentVoter| {
+            format!("{} ({})", people.person(&voter.key), percent(voter.share_bp))
+        };
+        let names = first_members(self.strongest.iter().map(describe), self.count);
+        let fact = if self.is_locked {
+            format!(
+                "the members of {} can no longer be changed without the votes of {names}",
+                bare(page)
+            )
+        } else {
+            format!(
+                "changes of the members of {} may fail without the votes of {names}",
+                bare(page)
+            )
+        };
+
+        let cause = format!(
+            "A change that {} approved has expired, because it needed {}. They have cast no vote for {}\n\
+             That may be their way to say no, so ask them first. A lender can vote herself, or lend to another member",
+            percent(self.approved_bp),
+            percent(self.needed_bp),
+            lasted(self.duration.as_secs())
+        );
+        let advice = Advice::new(fact, cause).then(&self.removal(page, people));
+        if !self.is_locked {
+            return advice;
+        }
+        advice.then(&format!(
+            "If nothing else helps, move to a new page without them, and without the lenders: `{}`",
+            active_renewal_command(page)
+        ))
+    }
+
+    /// Names as many members as fit on a line, because `prune` removes no one for not voting.
+    fn removal(&self, page: &Name, people: &People) -> String {
+        let mut removed: Vec<PublicKey> = self.strongest.iter().map(|voter| voter.key).collect();
+        while removed.len() > 1 && !fits_line(&removal_command(page, &removed, people)) {
+            removed.pop();
+        }
+
+        let whom = if removed.len() < self.count { "the first of them" } else { "them" };
+        let condition = if self.is_locked { " once enough votes are back" } else { "" };
+        let mut text =
+            format!("To remove {whom}{condition}: `{}`", removal_command(page, &removed, people));
+
+        let lenders: usize =
+            self.strongest.iter().take(removed.len()).map(|voter| voter.lenders).sum();
+        if lenders > 0 {
+            text += &format!(
+                "\nThat strands {}, who then {} to lend again, or be removed too",
+                counted(lenders, "lender"),
+                agree(lenders, "has", "have")
+            );
+        }
+        text
+    }
+}
+
+pub(crate) const STRANDED_SEATS: &str = "If that machine is broken, its owner keeps the lent seats by restoring its backup with `restore --same-node`";
 
 pub(crate) const UNLENT_SEATS: &str =
     "A member who has lent only the vote, and not the seat, is still needed to make changes final";
@@ -163,21 +259,56 @@ mod tests {
         assert_eq!(command, format!("djdns people club remove dan {ben} {option} {unnamed}"));
     }
 
+    fn many_keys() -> Vec<PublicKey> {
+        (1..=50).map(|n| SecretKey::from_seed(&[n; 32]).public()).collect()
+    }
+
     #[test]
-    fn a_notice_about_many_members_stays_short() {
-        let keys: Vec<PublicKey> =
-            (1..=50).map(|n| SecretKey::from_seed(&[n; 32]).public()).collect();
-        let warning = LockWarning {
-            absent: keys.iter().map(|key| (*key, Duration::from_hours(40 * 24))).collect(),
-            risk: LockRisk::Growing,
-            step: LockStep::Remove(keys),
-            has_unlent_seats: false,
-            lenders_needed: 0,
-            is_early: false,
+    fn a_warning_about_many_members_stays_short() {
+        let keys = many_keys();
+        let advice = |step, lenders_needed| {
+            let warning = LockWarning {
+                absent: keys.iter().map(|key| (*key, Duration::from_hours(40 * 24))).collect(),
+                risk: LockRisk::Growing,
+                step,
+                has_unlent_seats: false,
+                lenders_needed,
+                is_early: false,
+                stranded_seats: 0,
+                has_margin: false,
+            };
+            warning.advice(&Name::parse("club").unwrap(), &People::default())
         };
 
-        let advice = warning.brief_advice(&Name::parse("club").unwrap(), &People::default());
-        assert!(advice.fact.ends_with("(not seen for 40 days) and 42 more"), "{advice}");
-        assert!(advice.remedy.ends_with("`djdns status` shows the command"), "{advice}");
+        let removal = advice(LockStep::Remove(keys.clone()), 0);
+        assert!(removal.fact.ends_with("(not seen for 40 days) and 42 more"), "{removal}");
+        assert!(removal.remedy.ends_with("`djdns people club prune`"), "{removal}");
+
+        let command = "`djdns page renew club --only-active`";
+        assert!(advice(LockStep::Renew(keys.clone()), 0).remedy.contains(command));
+        assert!(advice(LockStep::Renew(keys[..2].to_vec()), 1).remedy.contains(command));
+        assert!(advice(LockStep::Renew(keys[..2].to_vec()), 0).remedy.contains("--without"));
+    }
+
+    #[test]
+    fn silent_voters_are_removed_only_by_name() {
+        let voter = |key: &PublicKey| SilentVoter { key: *key, share_bp: 80, lenders: 10 };
+        let voters = SilentVoters {
+            strongest: many_keys().iter().take(LOAN_NAMES_MAX).map(voter).collect(),
+            count: 50,
+            duration: Duration::from_hours(40 * 24),
+            approved_bp: 6000,
+            needed_bp: 7000,
+            is_locked: true,
+        };
+
+        let advice = voters.advice(&Name::parse("club").unwrap(), &People::default());
+        let commands: Vec<&str> = advice.remedy.split('`').skip(1).step_by(2).collect();
+        let [removal, renewal] = commands[..] else { panic!("{advice}") };
+        assert!(removal.starts_with("djdns people club remove ") && fits_line(removal));
+        assert_eq!(renewal, "djdns page renew club --only-active");
+
+        let lenders = 10 * removal.split(' ').skip(4).count();
+        assert!(advice.remedy.contains(&format!("strands {lenders} lenders")), "{advice}");
     }
 }

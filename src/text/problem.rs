@@ -146,7 +146,7 @@ pub(crate) fn everyday(problem: &Problem, people: &People) -> String {
                     absence::removal_command(page, &[*key], people)
                 }
                 Remedy::Other(OtherRemedy(InternalRemedy::RemoveMembers { members, .. })) => {
-                    absence::removal_command(page, members, people)
+                    absence::absent_removal_command(page, members, people)
                 }
                 Remedy::RenewPage { without, .. } => {
                     absence::renewal_command(page, without, people)
@@ -180,6 +180,7 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
         OldKey(problem) => problem.advice(),
         AdmissionsHeld(held) => super::newcomers::held_back(held, people),
         Absences { page, warning } => warning.advice(page, people),
+        SilentVoters { page, voters } => voters.advice(page, people),
         AwaitingNews { page } => advice!(
             "this machine has no recent news of some members of {}", bare(page);
             "It has just started or woken up, and is asking the other machines. Look again in a few minutes"
@@ -585,6 +586,9 @@ impl Display for Outage {
     }
 }
 
+/// The members whom the command of a remedy names by their keys (choice: a small club's absent members).
+const KEYS_IN_COMMAND_MAX: usize = 4;
+
 impl Display for Remedy {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         use Remedy::*;
@@ -596,6 +600,9 @@ impl Display for Remedy {
             CarryPage => write!(f, "djdns page carry FILE"),
             ConfirmPage { page } => write!(f, "djdns page confirm {}", typed(page)),
             ChooseSeal { page } => write!(f, "djdns page choose {} SEAL", page.short()),
+            RenewPage { selector, without } if without.len() > KEYS_IN_COMMAND_MAX => {
+                f.write_str(&absence::active_renewal_command(selector))
+            }
             RenewPage { selector, without } => {
                 write!(f, "djdns page renew {}", typed_page(selector))?;
                 without.iter().try_for_each(|key| write!(f, " --without {key}"))
@@ -636,7 +643,7 @@ impl Display for Remedy {
                 write!(f, "djdns people {} end {member}", typed_page(page))
             }
             Other(OtherRemedy(InternalRemedy::RemoveMembers { page, members })) => {
-                f.write_str(&absence::removal_command(page, members, &People::unnamed()))
+                f.write_str(&absence::absent_removal_command(page, members, &People::unnamed()))
             }
             Other(OtherRemedy(InternalRemedy::CarryOver { old, new })) => {
                 write!(f, "djdns page carry-over {} {}", old.short(), new.short())

@@ -212,8 +212,8 @@ impl SeatProblem {
             SeatProblem::Orphaned { page, node } => advice!(
                 "a machine that no member has any more signs for {} in {}", counted(node.borrowed, "lent seat"), bare(page);
                 "It is {}, with {} of the power. Only a lender can move her seat: {}\n\
-                 The members can remove lenders who do not return",
-                machine(node, people), percent(node.share_bp), move_seat(page)
+                 To remove the lenders who do not return within a month: `djdns people {} prune`",
+                machine(node, people), percent(node.share_bp), move_seat(page), typed_page(page)
             ),
             SeatProblem::Own { page, delegate, trouble } => {
                 let delegate = people.brief(delegate);
@@ -387,14 +387,17 @@ pub(crate) fn left_behind(seats: usize, page: &Name, is_lost: bool) -> Advice {
     if is_lost {
         return advice!(
             "your lost machine signed for {} in {}", counted(seats, "lent seat"), bare(page);
-            "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how"
+            "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how\n\
+             If its disk is destroyed or wiped, a machine that restores its backup with `restore --same-node` keeps the seats"
         );
     }
 
     advice!(
         "your previous machine still has to sign for {} in {}", counted(seats, "lent seat"), bare(page);
         "Only a lender can move her seat. If you can, keep that machine on until the lenders have run \
-         `djdns delegate {} --to NAME --seat` again", typed_page(page)
+         `djdns delegate {} --to NAME --seat` again\n\
+         To move with the seats, back it up with its keys, wipe it, and restore it on a new machine with `restore --same-node`",
+        typed_page(page)
     )
 }
 

@@ -149,12 +149,14 @@ impl FlowEvent {
                 );
             }
             FlowEvent::Fault(fault) => fault.advice(page, people),
-            FlowEvent::Lock(warning) => warning.brief_advice(page, people),
+            FlowEvent::Lock(warning) => warning.advice(page, people),
+            FlowEvent::Silence(voters) => voters.advice(page, people),
         };
 
         // A page's name keeps its case.
         let line = one_line(&advice.to_string());
-        let begins_with_name = matches!(self, FlowEvent::Lock(it) if it.risk != LockRisk::Locked);
+        let begins_with_name =
+            matches!(self, FlowEvent::Lock(it) if it.risk != LockRisk::Locked && !it.has_margin);
         if begins_with_name { line } else { super::capitalized(&line) }
     }
 }

@@ -78,6 +78,8 @@ pub(crate) enum InternalProblem {
     Trust(Box<crate::api::trust::TrustProblem>),
     /// A page does not catch up or does not seal, and no other problem says why.
     Stop(Box<super::stop::PageStop>),
+    /// A page lacks the votes of members whose machines are on.
+    SilentVoters { page: Name, voters: crate::api::absence::SilentVoters },
     /// This host has no space to keep so many subpages of a page (U1). `first` are some of them.
     SubpagesLeftOut { page: Name, count: usize, first: Vec<Name> },
 }

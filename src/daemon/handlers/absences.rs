@@ -11,6 +11,7 @@ use std::{
 use super::{
     Api,
     quorum::{Attendance, Seats},
+    silent_voters,
     survey::Survey,
 };
 use crate::{
@@ -43,6 +44,13 @@ struct Absence {
     is_seat_lent: bool,
     /// Whether her silence is long and certain enough for the advice to go on without her.
     is_gone: bool,
+}
+
+impl Absence {
+    /// Whether her seat has long been on a lost machine. Only she could move it, so it stays missing until she is removed.
+    fn is_seat_stranded(&self) -> bool {
+        self.is_seat_lent && self.is_seat_out && self.is_away && self.time >= ABSENCE_LONG_AFTER
+    }
 }
 
 /// The absences on one page, as this node sees them.
@@ -302,13 +310,15 @@ impl Absences {
         let long_absent = absent.iter().filter(|(_, time)| *time >= ABSENCE_LONG_AFTER);
         let long_absent: u64 =
             long_absent.filter_map(|(key, _)| roster.power(key)).map(u64::from).sum();
+        let is_growing = 3 * long_absent >= 2 * (roster.total() - needed);
+        let stranded_seats = self.0.values().filter(|absence| absence.is_seat_stranded()).count();
         let risk = if seats.signing < needed || !has_votes {
             LockRisk::Locked
         } else if seats.signing - seats.strongest < needed
             || votes.approve - u128::from(strongest_vote) < needed_votes
         {
             LockRisk::NextAbsence
-        } else if 3 * long_absent >= 2 * (roster.total() - needed) {
+        } else if is_growing || stranded_seats > 0 {
             LockRisk::Growing
         } else {
             return None;
@@ -327,6 +337,8 @@ impl Absences {
             if is_lost && !is_early { self.lenders_to_return(page, &away) } else { 0 };
         let step = if needs_machines || is_early {
             LockStep::ReplaceMachines
+        } else if lenders_needed > 0 {
+            LockStep::Renew(self.0.keys().copied().filter(|key| !is_present(key)).collect())
         } else if is_lost {
             LockStep::Renew(away)
         } else {
@@ -336,7 +348,16 @@ impl Absences {
         let has_unlent_seats = absent
             .iter()
             .any(|(key, _)| page.is_away(key) && !has_lent_seat(page, key) && !is_present(key));
-        Some(LockWarning { absent, risk, step, has_unlent_seats, lenders_needed, is_early })
+        Some(LockWarning {
+            absent,
+            risk,
+            step,
+            has_unlent_seats,
+            lenders_needed,
+            is_early,
+            stranded_seats,
+            has_margin: risk == LockRisk::Growing && !is_growing,
+        })
     }
 
     fn count_seats(&self, page: &Governance) -> SeatCount {
@@ -409,23 +430,27 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let own_node = survey.node.key();
     let now = survey.node.timestamp();
 
-    let pages = survey.voting().filter(|page| page.seating().includes(&own_node));
-    let problems = pages.filter_map(|page| {
+    let mut problems = Vec::new();
+    for page in survey.voting().filter(|page| page.seating().includes(&own_node)) {
         let Some(presumed) = survey.attendance.presumed(page) else {
-            return Some(problem(
-                page,
-                Absences::find(page, &survey.attendance, now).warning(page)?,
-            ));
+            let absences = Absences::find(page, &survey.attendance, now);
+            problems.extend(absences.warning(page).map(|warning| problem(page, warning)));
+            problems.extend(silent_voters::problem(survey, page, &absences));
+            continue;
         };
 
         // It is too early to blame a member, and also too early for "all is well".
         let absences = Absences::find(page, &presumed, now);
         let is_doubtful = !absences.is_empty()
             && (absences.warning(page).is_some() || !Seats::of(page, &presumed).are_enough());
-        is_doubtful
-            .then(|| InternalProblem::AwaitingNews { page: page.page().name().clone() }.into())
-    });
-    problems.collect()
+        if is_doubtful {
+            problems
+                .push(InternalProblem::AwaitingNews { page: page.page().name().clone() }.into());
+        } else {
+            problems.extend(silent_voters::problem(survey, page, &absences));
+        }
+    }
+    problems
 }
 
 /// The released kind of problem, where that can express the warning.
@@ -566,7 +591,31 @@ mod tests {
         lend(&mut club, 5, 0, 0);
 
         // The successor has four members, and needs three.
-        assert_eq!(warning(&club, &[2, 3], 8, &[]).unwrap().lenders_needed, 1);
+        let warning = warning(&club, &[2, 3], 8, &[]).unwrap();
+        assert_eq!(warning.lenders_needed, 1);
+        assert!(matches!(warning.step, LockStep::Renew(without) if without.len() == 4));
+    }
+
+    #[test]
+    fn a_dead_machine_with_lent_seats_is_a_notice() {
+        let mut club = page(40, &[38, 39]);
+        lend(&mut club, 38, 1, 1);
+        lend(&mut club, 39, 1, 1);
+        assert_eq!(risk(&club, &[1], 29), None);
+        assert_eq!(risk(&club, &[2], 30), None);
+
+        let warning = warning(&club, &[1], 30, &[]).unwrap();
+        assert_eq!((warning.stranded_seats, warning.has_margin), (2, true));
+        assert!(matches!(warning.step, LockStep::Remove(members) if members.len() == 3));
+    }
+
+    #[test]
+    fn a_delegate_who_has_moved_is_not_removed() {
+        let mut club = page(40, &[39]);
+        lend(&mut club, 39, 1, 99);
+
+        let warning = warning(&club, &[99], 30, &[]).unwrap();
+        assert_eq!(warning.step, LockStep::Remove(vec![key(39).public()]));
     }
 
     #[test]

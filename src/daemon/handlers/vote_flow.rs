@@ -6,7 +6,9 @@ use std::{
     time::Duration,
 };
 
-use super::{Api, absences::Absences, problems::awaiting_votes, quorum::Attendance, survey};
+use super::{
+    Api, absences::Absences, problems::awaiting_votes, quorum::Attendance, silent_voters, survey,
+};
 use crate::{
     api::{
         request::Failure,
@@ -59,7 +61,8 @@ fn standings(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
         let loans: Vec<Loan> = own.clone().filter_map(|key| flows.loan(key)).collect();
         let carried: Vec<Carried> = own.clone().filter_map(|key| flows.carried(key)).collect();
         let lock = flows.absences.warning(page);
-        if loans.is_empty() && carried.is_empty() && lock.is_none() {
+        let silent = silent_voters::warning(node, page, &flows.absences);
+        if loans.is_empty() && carried.is_empty() && lock.is_none() && silent.is_none() {
             continue;
         }
 
@@ -72,6 +75,7 @@ fn standings(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
             loans,
             carried,
             lock,
+            silent,
         });
     }
     standings

@@ -1,0 +1,77 @@
+//! Warns of members who keep their machines on, but whose votes a page lacks (G12).
+
+use super::{absences::Absences, survey::Survey};
+use crate::{
+    api::{
+        absence::{LockRisk, SilentVoter, SilentVoters},
+        problem::{InternalProblem, Problem},
+    },
+    governance::{
+        Governance, operation::Change, seal::SealRecord, statement::Statement, turnout::Turnout,
+    },
+    id::Id,
+    key::PublicKey,
+    limits::{BASIS_POINTS, LOAN_NAMES_MAX, POWER_UNITS},
+    node::Node,
+    time::Timestamp,
+};
+
+/// [`Governance::turnout`] by this node's log.
+pub(super) fn turnout(node: &Node, page: &Governance) -> Option<Turnout> {
+    page.turnout(&|operation| roster_change_base_time(node, page, operation))
+}
+
+/// `None` if the operation changes a name, or the log no longer has it.
+fn roster_change_base_time(node: &Node, page: &Governance, operation: &Id) -> Option<Timestamp> {
+    let page = page.page();
+    let read = |id: &Id| node.store.find_in(&page.id(), id).ok().flatten();
+
+    let statement = Statement::reopen(&read(operation)?.bytes).ok()?;
+    let operation = statement.as_operation()?;
+    if !matches!(operation.change, Change::SetRoster(_)) {
+        return None;
+    }
+
+    if operation.base == page.id() {
+        return Some(Timestamp(page.genesis().raw().created));
+    }
+    Some(Timestamp(SealRecord::decode(&read(&operation.base)?.bytes).ok()?.seal.time))
+}
+
+/// `None` if no one is silent, or if the warning of absences says all.
+pub(super) fn warning(node: &Node, page: &Governance, absences: &Absences) -> Option<SilentVoters> {
+    let Turnout { expired, since, silent, is_locked } = turnout(node, page)?;
+
+    let are_all_away = !silent.iter().any(|key| absences.is_present(key));
+    if are_all_away || absences.warning(page).is_some_and(|lock| lock.risk == LockRisk::Locked) {
+        return None;
+    }
+
+    let share = |units: u128, total: u128| (units * u128::from(BASIS_POINTS) / total) as u16;
+    let total = u128::from(page.page().roster().total()) * POWER_UNITS;
+    let describe = |key: PublicKey| SilentVoter {
+        key,
+        share_bp: share(page.carried_power(&key), total),
+        lenders: page.lenders_to(&key).count(),
+    };
+
+    let strongest = page.strongest(silent.iter().copied(), LOAN_NAMES_MAX);
+    Some(SilentVoters {
+        strongest: strongest.into_iter().map(describe).collect(),
+        count: silent.len(),
+        duration: node.timestamp().since(since),
+        approved_bp: share(expired.approve, expired.total),
+        needed_bp: page.page().parameters().track2_bp,
+        is_locked,
+    })
+}
+
+/// The warning for a page in which this node is a member's machine.
+pub(super) fn problem(
+    survey: &Survey<'_>,
+    page: &Governance,
+    absences: &Absences,
+) -> Option<Problem> {
+    let voters = warning(survey.node, page, absences)?;
+    Some(InternalProblem::SilentVoters { page: page.page().name().clone(), voters }.into())
+}
