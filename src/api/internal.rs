@@ -98,6 +98,10 @@ impl InternalRequest {
         match self {
             InternalRequest::Plan(super::plan::PlanRequest::AddedTypes { .. })
             | InternalRequest::Seats(super::seats::SeatRequest::AcceptForkRisk { .. }) => "0.9.0",
+            InternalRequest::Successors(
+                SuccessorRequest::IsLockedBySilence { .. }
+                | SuccessorRequest::InactiveMembers { .. },
+            ) => "0.9.0",
             InternalRequest::Successors(SuccessorRequest::IsSealOverdue { .. })
             | InternalRequest::Objections(_)
             | InternalRequest::Trust(TrustRequest::DueLinks | TrustRequest::NoteAsked(..))

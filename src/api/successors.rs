@@ -123,6 +123,10 @@ pub enum SuccessorRequest {
     DismissChanges { page: Id },
     /// Whether the next seal of a page is so late that the page may be renewed.
     IsSealOverdue { page: Id },
+    /// Whether the members can no longer be changed, because some have stopped voting.
+    IsLockedBySilence { page: Id },
+    /// The members on whom a successor of the page cannot rely, because they cannot sign or have stopped voting.
+    InactiveMembers { page: Id },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -138,6 +142,9 @@ pub enum SuccessorAnswer {
     MissedChanges(Sample<RecordDifference>),
     Done,
     IsSealOverdue(bool),
+    IsLockedBySilence(bool),
+    /// `None` until this node has listened for the page's nodes.
+    InactiveMembers(Option<Vec<PublicKey>>),
 }
 
 impl Succession {

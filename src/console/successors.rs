@@ -254,6 +254,10 @@ fn renew_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mar
             summary { "Renew the club…" }
             form .stack method="post" action="do" {
                 (form.marker()) (hidden("page", &page.summary.page_id))
+                label .check {
+                    input type="checkbox" name="only-active" checked[form.has("only-active", "on")];
+                    "Keep only the members whose own machines can sign, and who still vote"
+                }
                 // A large page lists only some members, so the names are typed.
                 @if page.summary.participants > page.roster.len() {
                     (form.input(Input::new("without", "Members to leave out").hint("Their names, separated by commas.")))

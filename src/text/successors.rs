@@ -455,7 +455,8 @@ impl RenewalProblem {
             ),
             RenewalState::LeftOut => advice!(
                 "members endorse a new page for {name} that leaves you out";
-                "This machine stays on the old page. See who endorses the new page: `djdns page successors {page}`"
+                "This machine stays on the old page. See who endorses the new page: `djdns page successors {page}`\n\
+                 Once most of the club has moved, `djdns status` shows how you ask to come back"
             ),
             RenewalState::LeftBehind(successor) => advice!(
                 "members endorse a new page for {name} that leaves you out";

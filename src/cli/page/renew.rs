@@ -34,11 +34,15 @@ use crate::{
 /// So is a page whose next seal is overdue for any reason: it has been due for five minutes with enough machines online, or a
 /// change has waited for it for a week. Try the advice of `djdns status` first.
 ///
+/// So is a page whose members cannot be changed because some have stopped voting, once such a change has expired.
+///
+/// Loans do not carry over, so a page of lenders needs --only-active. Members who are left out can ask to come back.
+///
 /// With --rename the new page gets another name, and the names inside its records change with it. Subpages and claimed names
 /// are bound to their names, so the command lists them and asks before it changes anything.
 #[derive(Args)]
 #[command(
-    after_help = "EXAMPLE\n  djdns page renew ff.ct --without cleo --without dan\n  djdns page renew ff.ct\n  djdns page renew ff --rename ff.ct"
+    after_help = "EXAMPLE\n  djdns page renew ff.ct --without cleo --without dan\n  djdns page renew ff.ct --only-active\n  djdns page renew ff.ct\n  djdns page renew ff --rename ff.ct"
 )]
 pub struct Renew {
     /// The page: its name, or the first digits of its id
@@ -47,6 +51,9 @@ pub struct Renew {
     /// A participant to leave out, by name or key; may be repeated
     #[arg(long, value_name = "MEMBER")]
     without: Vec<String>,
+    /// Keep only the members whose own machines can sign, and who have not stopped voting
+    #[arg(long)]
+    only_active: bool,
     /// If the name comes from a page other than PAGE, replace that page without asking
     #[arg(long)]
     replace: bool,
@@ -78,7 +85,7 @@ struct Renewed {
 impl Renew {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let options = RenewOptions {
-            without: context.members_or_keys(&self.page, &self.without)?,
+            without: context.members_to_leave_out(&self.page, &self.without, self.only_active)?,
             replace: self.replace,
             key: self.author.key.clone(),
             rename: self.rename.clone(),
@@ -125,6 +132,12 @@ impl Renew {
             ),
             false => format!("every user of {name} {by_invitation}"),
         });
+        if self.only_active && !options.without.is_empty() {
+            context.note(format!(
+                "the new page leaves out {}. When they return, `djdns status` shows them how to join again",
+                counted(options.without.len(), "member")
+            ));
+        }
         Ok(())
     }
 }

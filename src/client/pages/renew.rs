@@ -1,6 +1,6 @@
 //! Founds a page again, after keys were lost, or a seal is overdue or was dated far ahead.
 
-use std::collections::BTreeSet;
+use std::{cmp::Reverse, collections::BTreeSet};
 
 use crate::{
     api::{
@@ -26,7 +26,11 @@ use crate::{
         bare,
         successors::{CardLine, CardWriter, lock_warning, too_few_signers},
     },
+    util::{collect::CollectTree as _, sort::Order as _},
 };
+
+/// The members who are named as left out before a renewal (choice: as on the card of a successor).
+const LEFT_OUT_NAMED_MAX: usize = 12;
 
 /// Options for [`Client::renew_page`].
 #[derive(Clone, Debug, Default)]
@@ -72,7 +76,7 @@ impl Client {
         let old = self.page_report(page)?;
         let left = match left(&old, options, clock::now(), false) {
             // The daemon is asked only now, so that a daemon of 0.7 still renews for the other reasons.
-            Err(_) if self.is_seal_overdue(&old) => left(&old, options, clock::now(), true)?,
+            Err(_) if self.has_stopped(&old) => left(&old, options, clock::now(), true)?,
             left => left?,
         };
         let parameters = parameters(&old)?;
@@ -117,21 +121,50 @@ impl Client {
         Ok(RenewedPage { page: Page::of(renewed)?, previous: page, link })
     }
 
-    /// False if the daemon is too old to tell.
-    fn is_seal_overdue(&mut self, page: &PageReport) -> bool {
+    /// Whether a seal is overdue, or the page lacks the votes of silent members. False if the daemon is too old to tell.
+    fn has_stopped(&mut self, page: &PageReport) -> bool {
         let Ok(id) = field::id(&page.summary.page_id) else { return false };
+
         self.call(calls::successors::is_seal_overdue(id)).unwrap_or(false)
+            || self.call_if_possible(calls::successors::is_locked_by_silence(id)).unwrap_or(false)
     }
 
-    /// The members with these names or keys.
+    /// The members with these names or keys, and with `only_active` also the inactive members.
     ///
     /// # Errors
-    /// If a name means no member, or several.
-    pub(crate) fn members_or_keys(
+    /// If a name is unclear, or this machine cannot tell yet whose machines are on.
+    pub(crate) fn members_to_leave_out(
         &mut self,
         page: &str,
         names: &[String],
+        only_active: bool,
     ) -> Result<Vec<PublicKey>> {
+        let mut members = self.members_or_keys(page, names)?;
+        if only_active {
+            let mut inactive = self.inactive_members(page)?;
+            inactive.retain(|key| !members.contains(key));
+            members.extend(inactive);
+        }
+        Ok(members)
+    }
+
+    /// The members whom a renewal has to leave out, so that the new page can seal and vote. The user is never among them.
+    fn inactive_members(&mut self, page: &str) -> Result<Vec<PublicKey>> {
+        let id = field::id(&self.page_report(page)?.summary.page_id)?;
+        let Some(mut members) = self.call(calls::successors::inactive_members(id))? else {
+            return Err(ClientError::refused(
+                "this machine cannot tell yet which members are active, so nothing was changed\n\
+                 Keep djdns running for ten minutes, or until it has met another member's machine, and try again",
+            ));
+        };
+
+        let own = self.readable_keys();
+        members.retain(|key| !own.contains(key));
+        Ok(members)
+    }
+
+    /// The members with these names or keys. Fails if a name means no member, or several.
+    fn members_or_keys(&mut self, page: &str, names: &[String]) -> Result<Vec<PublicKey>> {
         let member = |name: &String| match PublicKey::parse(name) {
             Ok(key) => Ok(key),
             // Of several namesakes, the member whose name the user has confirmed is meant.
@@ -180,7 +213,12 @@ impl Client {
         if heard.is_empty() {
             return Ok(());
         }
-        let left_out = Sample::new(options.without.iter().map(|key| (*key, 0)), usize::MAX);
+
+        // The members who were seen last come first, so that thousands of lenders cannot hide an active member.
+        let mut members: Vec<_> = options.without.iter().zip(heard).collect();
+        members.order_by_key(|(_, seen)| Reverse(*seen));
+        let left_out = Sample::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
+        let heard: Vec<_> = members.iter().map(|(_, seen)| *seen).collect();
 
         let people = Acquaintances::of(self);
         let writer =
@@ -264,7 +302,7 @@ fn left(
     old: &PageReport,
     options: &RenewOptions,
     now: u64,
-    is_seal_overdue: bool,
+    has_stopped: bool,
 ) -> Result<Vec<(PublicKey, u32)>> {
     let lost = &options.without;
     let page = &old.summary;
@@ -276,7 +314,7 @@ fn left(
     }
     let held_back = page.alongside.as_ref().and_then(|peers| peers.postponed);
     let is_dated_ahead = is_far_ahead(held_back.map_or(old.sealed, |seal| seal.time), now);
-    let has_other_reason = is_dated_ahead || is_seal_overdue || options.rename.is_some();
+    let has_other_reason = is_dated_ahead || has_stopped || options.rename.is_some();
     if lost.is_empty() && !has_other_reason {
         return Err(ClientError::invalid(format!(
             "{} needs no renewal: no seal is overdue, or dated more than a day ahead.\n\
@@ -288,12 +326,14 @@ fn left(
     for seat in &old.roster {
         left.push((PublicKey::parse(&seat.key).map_err(ClientError::refused)?, seat.power));
     }
-    if let Some(stranger) = lost.iter().find(|lost| left.iter().all(|(key, _)| key != *lost)) {
+    let members: BTreeSet<PublicKey> = left.iter().map(|(key, _)| *key).collect_tree();
+    if let Some(stranger) = lost.iter().find(|lost| !members.contains(*lost)) {
         return Err(
             ActionError::LostKeyNotParticipant { page: page.name.clone(), key: *stranger }.into()
         );
     }
-    left.retain(|(key, _)| !lost.contains(key));
+    let left_out: BTreeSet<&PublicKey> = lost.iter().collect_tree();
+    left.retain(|(key, _)| !left_out.contains(key));
     let power: u64 = left.iter().map(|(_, power)| u64::from(*power)).sum();
     let track2_bp = parameters(old)?.track2_bp;
     let page = page.name.clone();

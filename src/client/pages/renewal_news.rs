@@ -2,10 +2,11 @@
 
 use crate::{
     api::{
+        absence::LockStep,
         error::successor::SuccessorError,
         news::{ClubNews, NewsItem, NewsKind},
         problem::{
-            InternalProblem, Problem, ProblemKind,
+            InternalProblem, OtherProblem, Problem, ProblemKind,
             renewal::{RenewalProblem, RenewalState},
         },
         successors::{Detail, RecordDifference, Sample, Succession, Successor, SuccessorEvent},
@@ -118,6 +119,15 @@ fn supersedes(renewal: &RenewalProblem, other: &ProblemKind) -> bool {
         (RenewalState::Offered(_), ProblemKind::ParticipantsAway { page, is_stuck: true, .. }) => {
             *page == renewal.name
         }
+        (RenewalState::Offered(_), ProblemKind::Other(OtherProblem(problem))) => match problem {
+            InternalProblem::Absences { page, warning } => {
+                *page == renewal.name && matches!(warning.step, LockStep::Renew(_))
+            }
+            InternalProblem::SilentVoters { page, voters } => {
+                *page == renewal.name && voters.is_locked
+            }
+            _ => false,
+        },
         (RenewalState::TooFewSwitched { successor, .. }, ProblemKind::SealBlocked(obstacle)) => {
             obstacle.page == *successor
         }

@@ -53,6 +53,13 @@ declare_calls! {
     is_seal_overdue(page: Id) -> bool
         = InternalRequest::Successors(SuccessorRequest::IsSealOverdue { page }),
         InternalAnswer::Successors(SuccessorAnswer::IsSealOverdue(is_overdue)) => is_overdue;
+    is_locked_by_silence(page: Id) -> bool
+        = InternalRequest::Successors(SuccessorRequest::IsLockedBySilence { page }),
+        InternalAnswer::Successors(SuccessorAnswer::IsLockedBySilence(is_locked)) => is_locked;
+    /// Replies `None` until the daemon has listened for the page's nodes.
+    inactive_members(page: Id) -> Option<Vec<PublicKey>>
+        = InternalRequest::Successors(SuccessorRequest::InactiveMembers { page }),
+        InternalAnswer::Successors(SuccessorAnswer::InactiveMembers(members)) => members;
     equal(page: Id, renewal: Id) -> Option<Id>
         = InternalRequest::Successors(SuccessorRequest::Equal { page, renewal }),
         InternalAnswer::Successors(SuccessorAnswer::Equal(successor)) => successor;

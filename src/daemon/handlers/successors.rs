@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
-use super::{Api, quorum::Attendance};
+use super::{Api, quorum::Attendance, silent_voters};
 use crate::{
     api::{
         error::page::PageError,
@@ -18,6 +18,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
+    limits::NODE_LOST_AFTER,
     node::{Node, successors::SUCCESSORS_MAX},
     page::{Page, codec, genesis::RawGenesis},
     time::Timestamp,
@@ -69,6 +70,15 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
         SuccessorRequest::IsSealOverdue { page } => {
             let is_overdue = super::stops::is_seal_overdue(node, &stored(node, page)?);
             return Ok(SuccessorAnswer::IsSealOverdue(is_overdue));
+        }
+        SuccessorRequest::IsLockedBySilence { page } => {
+            let turnout = silent_voters::turnout(node, &stored(node, page)?);
+            let is_locked = turnout.is_some_and(|turnout| turnout.is_locked);
+            return Ok(SuccessorAnswer::IsLockedBySilence(is_locked));
+        }
+        SuccessorRequest::InactiveMembers { page } => {
+            let members = inactive_members(api, &stored(node, page)?);
+            return Ok(SuccessorAnswer::InactiveMembers(members));
         }
         SuccessorRequest::Fetch { page, successor } => {
             let old = stored(node, page)?;
@@ -224,6 +234,30 @@ fn heard_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
             || old.speaker(key).is_some_and(|it| heard_nodes.contains(&it.node))
     };
     old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect_tree()
+}
+
+/// The members who would not sign for a successor, or would not vote there. `None` while a lost node would still count as heard.
+fn inactive_members(api: Api<'_>, old: &Governance) -> Option<Vec<PublicKey>> {
+    let attendance = Attendance::of(api);
+    attendance.listening_since(old)?;
+
+    let now = api.node.timestamp();
+    let heard = heard_members(api, old);
+    let silent = silent_voters::turnout(api.node, old).map(|turnout| turnout.silent);
+    let silent = silent.unwrap_or_default();
+
+    // A member who has lost her sealing machine signs for the successor on the machine that she uses now.
+    let is_heard = |key: &PublicKey| {
+        heard.contains(key)
+            || attendance.last_heard(old, key).is_some_and(|time| now.since(time) < NODE_LOST_AFTER)
+    };
+    let is_active = |key: &PublicKey| {
+        let will_vote = !silent.contains(key) || old.endorsed_by(key).is_some();
+        will_vote && signs_herself(old, key) && is_heard(key)
+    };
+
+    let members = old.page().roster().iter().map(|(key, _)| *key);
+    Some(members.filter(|key| !is_active(key)).collect())
 }
 
 /// False for a lender whose seat is on another person's node, because a loan is signed for one page.

@@ -106,6 +106,7 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
     let names: Vec<String> =
         fields.map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect();
     let replace = form.is_checked("replace");
+    let only_active = form.is_checked("only-active");
     let new_name = form.optional("rename");
     let rename = new_name.as_deref().map(crate::client::parse::name).transpose().at("rename")?;
     let accept_leftovers = rename.is_some() && form.is_checked("leftovers");
@@ -115,13 +116,14 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
     form.folds_notes = true;
     form.command.arguments(&["page", "renew", &old.short()]).flag("replace", replace);
     form.command.option("rename", &new_name.unwrap_or_default()).flag("yes", accept_leftovers);
+    form.command.flag("only-active", only_active);
     for name in &names {
         form.command.option("without", name);
     }
 
     action(move |client, form| {
         let page = old.to_string();
-        let without = client.members_or_keys(&page, &names)?;
+        let without = client.members_to_leave_out(&page, &names, only_active)?;
         let key = form.key();
         let options =
             RenewOptions { without, replace, key, rename, accept_leftovers, refuse_few_signers };
