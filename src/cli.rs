@@ -292,7 +292,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
 fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
     let strict = || help::first_screen(args::expand_paths(Cli::command()));
     let mut command = default_club::apply(strict(), ".");
-    let arguments = args::mark_data(arguments.into_iter());
+    let arguments = args::attach_texts(&command, args::mark_data(arguments.into_iter()));
     let mut matches = command
         .try_get_matches_from_mut(&arguments)
         .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))

@@ -4,7 +4,7 @@ use std::{
     any::TypeId,
     convert::Infallible,
     env,
-    ffi::OsString,
+    ffi::{OsStr, OsString},
     path::{Path, PathBuf},
 };
 
@@ -21,6 +21,9 @@ use crate::{
     config::paths,
     governance::known_seal::{KnownSeal, ParseKnownSealError},
 };
+
+/// The letters of the short options that every command has.
+const GLOBAL_SHORT_OPTIONS: &[u8] = b"hqv";
 
 /// The identity that signs.
 #[derive(Args, Clone, Default)]
@@ -81,7 +84,7 @@ pub fn mark_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
         }
         let is_data = bytes.len() > 1
             && bytes[0] == b'-'
-            && bytes[1..].iter().any(|letter| !b"hqv".contains(letter))
+            && bytes[1..].iter().any(|letter| !GLOBAL_SHORT_OPTIONS.contains(letter))
             && bytes[1] != b'-'
             && !awaits_value(arguments[at - 1].as_encoded_bytes());
         if is_data {
@@ -91,6 +94,50 @@ pub fn mark_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
         }
     }
     arguments
+}
+
+/// Joins an option that takes a free text with a text that begins with a minus sign, as in `--reason "-1, too early"`.
+///
+/// clap's `allow_hyphen_values` would also take the next option for the text, if the text is forgotten.
+pub(super) fn attach_texts(command: &Command, arguments: Vec<OsString>) -> Vec<OsString> {
+    let mut attached: Vec<OsString> = Vec::new();
+    let mut rest = arguments.into_iter();
+
+    for argument in rest.by_ref() {
+        let ends_options = argument == "--";
+        match attached.last_mut() {
+            Some(option) if is_text_with_minus(&argument) && takes_text(command, option) => {
+                option.push("=");
+                option.push(argument);
+            }
+            _ => attached.push(argument),
+        }
+        if ends_options {
+            break;
+        }
+    }
+    attached.extend(rest);
+    attached
+}
+
+fn is_text_with_minus(argument: &OsStr) -> bool {
+    let Some(rest) = argument.as_encoded_bytes().strip_prefix(b"-") else { return false };
+    let name = rest.split(|byte| *byte == b'=').next().unwrap_or_default();
+    let is_option = match name.strip_prefix(b"-") {
+        Some(long) => long.iter().all(|byte| byte.is_ascii_lowercase() || *byte == b'-'),
+        None => name.iter().all(|letter| GLOBAL_SHORT_OPTIONS.contains(letter)),
+    };
+    !is_option
+}
+
+/// Whether a command, or one of its subcommands, has this option with the value `TEXT`.
+fn takes_text(command: &Command, option: &OsStr) -> bool {
+    let Some(long) = option.to_str().and_then(|text| text.strip_prefix("--")) else { return false };
+    let is_text_option = |arg: &Arg| {
+        arg.get_long() == Some(long) && arg.get_value_names().is_some_and(|names| names == ["TEXT"])
+    };
+    command.get_arguments().any(is_text_option)
+        || command.get_subcommands().any(|below| takes_text(below, option))
 }
 
 /// Whether the argument after this one may be the value of an option.

@@ -85,6 +85,31 @@ fn global_options_stand_before_or_after_the_command() {
 }
 
 #[test]
+fn a_free_text_may_begin_with_a_minus_sign() {
+    let parses = |line: &str, text: &str| {
+        let words = ["djdns"].into_iter().chain(line.split(' ')).chain([text]);
+        super::parse(words.map(OsString::from).collect()).is_ok()
+    };
+    for line in [
+        "vote ct 5f0c5f --reject --reason",
+        "set a.ct 192.0.2.1 --reason",
+        "people remove dan --reason",
+        "request ct set a A 192.0.2.1 --words",
+        "names --find",
+        "agent send a.ct",
+    ] {
+        for text in ["-1, too early", "-1", "- first point", "--yes is too hasty"] {
+            assert!(parses(line, text), "{line} {text}");
+        }
+    }
+
+    // A forgotten text must not swallow the next option.
+    for option in ["--reject", "--as=alice", "-q", "--"] {
+        assert!(!parses("vote ct 5f0c5f --reason", option), "{option}");
+    }
+}
+
+#[test]
 fn documented_command_lines_parse() {
     let id = "5f0c".repeat(16);
     let code = page_code();

@@ -158,6 +158,7 @@ enum Action {
         #[arg(value_name = "AGENT")]
         to: String,
         /// The text; `-` reads it from standard input
+        #[arg(allow_hyphen_values = true)]
         text: String,
         #[command(flatten)]
         from: From,

@@ -135,7 +135,7 @@ enum Action {
         /// The album's title, or the first digits of its id
         album: String,
         /// The new title
-        #[arg(long, group = "correction")]
+        #[arg(long, value_name = "TEXT", group = "correction")]
         title: Option<String>,
         /// Withdraw this track; may be repeated
         #[arg(long, value_name = "TRACK", group = "correction")]
