@@ -233,7 +233,7 @@ pub struct RecordArgs {
     /// The record type, such as A, MX or TYPE65280
     #[arg(value_name = "TYPE")]
     pub rtype: RecordType,
-    /// The record's data
+    /// The record's data. Give a text as one argument
     #[arg(required = true, value_parser = args::data_word)]
     pub rdata: Vec<String>,
     /// Time to live: seconds, or 1h30m [default: the TTL of the current records, or one hour]

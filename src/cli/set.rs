@@ -19,6 +19,9 @@ use crate::{
 ///
 /// The value replaces the name's values of the same kind. In a club this is a proposal with your vote, and in another
 /// group's page it is a request.
+///
+/// A text after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. The escapes of a zone
+/// file, such as \; and \065, count in both forms, but a backslash before a letter stays.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns set nas.ff.ct 192.168.1.20 --as alice\n  djdns set photos.ff.ct nas.ff.ct --as alice\n  djdns set ff.ct MX 10 mail.example.org --as alice"

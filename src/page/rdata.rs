@@ -32,6 +32,7 @@ mod wire;
 mod words;
 mod write;
 
+pub(crate) use doubt::{WORD_BYTES_MAX, joining_hint};
 pub(crate) use map_names::map_names;
 use schema::Kind;
 pub(crate) use tags::TagsRecord;

@@ -3,7 +3,7 @@
 use crate::{
     page::{
         name::Name,
-        rdata::{Album, SiteRecord},
+        rdata::{AgentEntry, Album, SiteRecord},
         record::RecordType,
     },
     text::{change::diff::data_text, shell_word::typed_page},
@@ -93,8 +93,13 @@ pub fn fields(rtype: RecordType, data: &[u8]) -> (Kind, Vec<(&'static str, Strin
 }
 
 /// The data of a TXT record with this text. A long text is divided into strings, which readers join (RFC 7208 section 3.3).
-pub fn text_data(text: &str) -> Vec<u8> {
-    let strings = text.as_bytes().chunks(STRING_BYTES_MAX);
+pub fn text_data(text: impl AsRef<[u8]>) -> Vec<u8> {
+    let text = text.as_ref();
+    if text.is_empty() {
+        return vec![0];
+    }
+
+    let strings = text.chunks(STRING_BYTES_MAX);
     strings.flat_map(|string| [&[string.len() as u8][..], string].concat()).collect()
 }
 
@@ -102,8 +107,10 @@ pub fn text_data(text: &str) -> Vec<u8> {
 fn readable_text(data: &[u8]) -> Option<String> {
     let strings = data.chunks(1 + STRING_BYTES_MAX).flat_map(|string| &string[1..]);
     let text = String::from_utf8(strings.copied().collect()).ok()?;
-    let is_plain =
-        text.trim() == text && !text.contains('\n') && super::plain_text::clean(&text) == text;
+    let is_plain = !text.is_empty()
+        && text.trim() == text
+        && !text.contains('\n')
+        && super::plain_text::clean(&text) == text;
     (is_plain && text_data(&text) == data).then_some(text)
 }
 
@@ -163,6 +170,11 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
         (_, RecordType::TRACK | RecordType::TAGS) => return None,
         (_, RecordType::SERVICE) => ("Service", "Shared from a machine".to_owned()),
         (_, RecordType::PAGE) => ("Subpage", "Has its own members".to_owned()),
+        (_, RecordType::AGENT)
+            if AgentEntry::from_rdata(data).is_some_and(|agent| agent.is_mailbox()) =>
+        {
+            ("Agent", "A mailbox for messages".to_owned())
+        }
         (_, RecordType::AGENT) => ("Agent", "A program that takes tasks".to_owned()),
         (_, RecordType::BEACON) => ("Beacon", "Leads to a member's machine".to_owned()),
         _ => {
@@ -232,6 +244,9 @@ mod tests {
             "Server: nas.club, port 25565, priority 0, weight 5",
         );
         check(RecordType::TXT, r#""F\195\188nf \"x\"""#, "Text: Fünf \"x\"");
+        let agent = crate::key::SecretKey::from_seed(&[1; 32]).public();
+        check(RecordType::AGENT, &format!("{agent} b message"), "Agent: A mailbox for messages");
+        check(RecordType::AGENT, &format!("{agent} b sort"), "Agent: A program that takes tasks");
         // A text field would join these strings, or lose a character.
         check(RecordType::TXT, "a b", r#"Text: "a" "b""#);
         check(RecordType::TXT, r#""a\010b""#, r#"Text: "a\010b""#);

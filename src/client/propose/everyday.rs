@@ -17,7 +17,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
-    text::change::diff::data_text,
+    text::{change::diff::data_text, record_kinds::text_data},
 };
 
 type Record = (RecordType, Rdata);
@@ -142,7 +142,7 @@ impl Client {
                 .submit(self, &owner, &|sets| entry::delete(sets, only_type));
         }
 
-        let records = parse(&words, &page.name)?;
+        let records = parse(self, &words, &page.name)?;
         let mut plan = Plan::on_page(self, &page.selector, options)?;
         if verb == Verb::Add {
             plan.added_types = records.iter().map(|(rtype, _)| *rtype).collect();
@@ -155,10 +155,13 @@ impl Client {
     }
 }
 
-fn parse(words: &[String], page: &Name) -> Result<Vec<Record>> {
+fn parse(client: &Client, words: &[String], page: &Name) -> Result<Vec<Record>> {
     let record = |rtype: RecordType, data: &[String]| -> Result<Record> {
         let data = typed::with_whole_targets(rtype, data, page, Typist::Person)
             .map_err(ClientError::invalid)?;
+        if typed::is_text(rtype, &data) {
+            return Ok((rtype, typed::noted_text(client, rtype, &data)?));
+        }
         Ok((rtype, entry::data(rtype, &data, page)?))
     };
 
@@ -170,11 +173,9 @@ fn parse(words: &[String], page: &Name) -> Result<Vec<Record>> {
             return Err(ClientError::invalid(format!("a {rtype} record has its own command")));
         }
         // Readers join the strings of a text without spaces.
-        if rtype == RecordType::TXT && data.len() > 1 && !data.concat().contains('"') {
-            return Ok(vec![(
-                rtype,
-                Rdata(crate::text::record_kinds::text_data(&data.join(" ")).into()),
-            )]);
+        let is_sentence = data.len() > 1 && !data.iter().any(|word| typed::text::is_quoted(word));
+        if rtype == RecordType::TXT && is_sentence {
+            return Ok(vec![(rtype, Rdata(text_data(data.join(" ")).into()))]);
         }
         return Ok(vec![record(rtype, data)?]);
     }

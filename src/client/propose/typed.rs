@@ -1,7 +1,10 @@
 //! Reads the records that people type, in the terminal and in the console.
 
+pub(super) mod text;
+
 use std::net::IpAddr;
 
+use self::text::TypedText;
 use super::{entry, plan::Plan};
 use crate::{
     api::error::plan::PlanError,
@@ -52,12 +55,36 @@ pub(crate) fn noted_data(
 ) -> Result<Rdata> {
     let words = with_whole_targets(rtype, words, page, Typist::of(client))
         .map_err(|cause| ClientError::invalid(format!("invalid {rtype} data: {cause}")))?;
+    if is_text(rtype, &words) {
+        return noted_text(client, rtype, &words);
+    }
     let data = entry::data(rtype, &words, page)?;
 
     if let Some(doubt) =
         rdata::tokens_of(&words).ok().and_then(|tokens| rdata::doubt(rtype, &tokens, page))
     {
         client.hint(doubt);
+    }
+    Ok(data)
+}
+
+/// Whether these words are a text, and not the generic form of RFC 3597.
+pub(crate) fn is_text(rtype: RecordType, words: &[String]) -> bool {
+    matches!(rtype, RecordType::TXT | RecordType::SPF)
+        && words.first().is_some_and(|first| first != "\\#")
+}
+
+/// Reads a text, and tells the user if readers get another text.
+pub(crate) fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -> Result<Rdata> {
+    let invalid = |refusal| ClientError::invalid(format!("invalid {rtype} data: {refusal}"));
+    let text = TypedText::read(words).map_err(invalid)?;
+    let data = text.data().map_err(invalid)?;
+
+    if let Some(warning) = text.warning() {
+        client.advise(warning);
+    }
+    if let Some(hint) = text.hint() {
+        client.hint(hint);
     }
     Ok(data)
 }
@@ -135,6 +162,8 @@ fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String
 
     match target(text, page) {
         Err(cause) if typist == Typist::Person || text.contains("://") => Err(cause),
+        // A zone file has only A-labels, so no script means a relative name by it.
+        Ok(name) if !text.is_ascii() => Ok(Some(name.to_string())),
         Ok(_) if text.ends_with('.') || page.is_root() => Ok(None),
         Ok(name) if typist == Typist::Person => Ok(Some(name.to_string())),
         Ok(name) if Name::parse(text).is_ok_and(|typed| typed.is_at_or_below(page)) => {
@@ -204,6 +233,8 @@ mod tests {
         for (record, meant) in [
             ("CNAME nas.mylab", Some("nas.mylab.")),
             ("CNAME nas", Some("nas.mylab.")),
+            ("CNAME bücher.mylab.", Some("xn--bcher-kva.mylab.")),
+            ("MX 10 bücher", Some("10 xn--bcher-kva.mylab.")),
             ("CNAME @", Some("mylab.")),
             ("MX 10 mylab", Some("10 mylab.")),
             ("MX 0 .", Some("0 .")),

@@ -15,6 +15,7 @@ use crate::{
     },
     key::PublicKey,
     os::file_names,
+    page::rdata::AgentEntry,
 };
 
 mod attachment;
@@ -26,8 +27,6 @@ pub(crate) mod tasks;
 
 use permissions::AgentPermissions;
 
-/// The capability of an agent that only receives messages.
-const MESSAGE: &str = "message";
 /// Interval at which a task or a message is polled (choice).
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -137,7 +136,7 @@ impl Client {
             name: name.to_owned(),
             page: options.page.clone(),
             capabilities: match options.capabilities.is_empty() {
-                true => vec![MESSAGE.to_owned()],
+                true => vec![AgentEntry::MESSAGE.to_owned()],
                 false => options.capabilities.clone(),
             },
             words: options.description.clone(),

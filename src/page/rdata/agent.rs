@@ -15,6 +15,13 @@ pub struct AgentEntry {
 }
 
 impl AgentEntry {
+    /// The capability of an agent that only receives messages.
+    pub(crate) const MESSAGE: &str = "message";
+
+    pub(crate) fn is_mailbox(&self) -> bool {
+        self.capabilities == [AgentEntry::MESSAGE]
+    }
+
     /// Reads the data of an AGENT record. `None` if it is malformed.
     pub fn from_rdata(rdata: &[u8]) -> Option<AgentEntry> {
         let mut texts = read_strings(rdata)?.into_iter().map(str::to_owned);

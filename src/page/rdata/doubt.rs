@@ -71,23 +71,31 @@ fn relative(text: &str, origin: &Name) -> String {
 /// Words that become strings of their own, although one text was meant: the strings are joined without blanks.
 fn joined(data: &[Token<'_>]) -> Option<String> {
     let is_word = |token: &Token<'_>| {
-        !token.quoted && token.raw.len() < WORD && !token.raw.contains(&b' ') && token.raw != b"\\#"
+        !token.quoted
+            && token.raw.len() < WORD_BYTES_MAX
+            && !token.raw.contains(&b' ')
+            && token.raw != b"\\#"
     };
     if data.len() < 2 || !data.iter().all(is_word) {
         return None;
     }
-    let text: Vec<u8> = data.iter().flat_map(|token| token.raw).copied().collect();
-    let text = String::from_utf8_lossy(&text).into_owned();
-    let short: String = text.chars().take(WORD).collect();
+    let strings: Vec<Vec<u8>> = data.iter().map(|token| token.raw.to_vec()).collect();
+    Some(joining_hint(&strings))
+}
+
+/// Shows the text that readers make of several strings.
+pub(crate) fn joining_hint(strings: &[Vec<u8>]) -> String {
+    let text = String::from_utf8_lossy(&strings.concat()).into_owned();
+    let short: String = text.chars().take(WORD_BYTES_MAX).collect();
     let more = if short == text { "" } else { "…" };
-    let count = data.len();
-    Some(format!(
+    let count = strings.len();
+    format!(
         "these {count} strings are joined without spaces, as `{short}{more}`: put the text in quotes"
-    ))
+    )
 }
 
 /// Octets that a word of a text has at most; keys in several strings are longer (choice).
-const WORD: usize = 64;
+pub(crate) const WORD_BYTES_MAX: usize = 64;
 
 #[cfg(test)]
 mod tests {

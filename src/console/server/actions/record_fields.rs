@@ -4,8 +4,10 @@ use std::net::{IpAddr, SocketAddr};
 
 use crate::{
     client::{
-        Name, RecordType,
-        propose::typed::{Typist, explain, host_text, target, with_whole_targets},
+        Client, Name, RecordType,
+        propose::typed::{
+            Typist, explain, host_text, is_text, noted_text, target, with_whole_targets,
+        },
     },
     console::server::submission::{AtField, Refusal, Submission},
     page::{
@@ -47,6 +49,7 @@ pub fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal> {
 
 /// The type and data of the record that a form describes, and the field that holds its main value.
 pub fn record(
+    client: &Client,
     form: &Submission<'_>,
     kind: Kind,
     page: &Name,
@@ -67,7 +70,8 @@ pub fn record(
         }
         Kind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
         Kind::Text => {
-            (RecordType::TXT, record_kinds::text_data(&filled("text", "enter the text")?), "text")
+            filled("text", "enter the text")?;
+            (RecordType::TXT, record_kinds::text_data(form.fields.exact("text")), "text")
         }
         Kind::Mail => {
             let target = target()?;
@@ -90,7 +94,13 @@ pub fn record(
             let data = filled("data", "enter the record's data")?;
             let data =
                 with_whole_targets(rtype, &[data], page, Typist::Person).at("data")?.concat();
-            (rtype, rdata::parse_text(rtype, &data, page).at("data")?, "data")
+            let words = [data];
+            let data = if is_text(rtype, &words) && !words[0].starts_with("\\# ") {
+                noted_text(client, rtype, &words).at("data")?.0.to_vec()
+            } else {
+                rdata::parse_text(rtype, &words[0], page).at("data")?
+            };
+            (rtype, data, "data")
         }
     };
     Ok((rtype, Rdata(data.into()), field))
@@ -132,14 +142,16 @@ pub fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{console::Fields, text::change::diff::data_text};
+    use crate::{client::Options, console::Fields, text::change::diff::data_text};
 
     /// The owner and the record of a form for the page `club`, or the field with the error.
     fn read(fields: &str) -> Result<String, &'static str> {
         let (fields, page) = (Fields::read(fields.as_bytes()), Name::parse("club").unwrap());
         let form = Submission::new(&fields, 0);
         let read = owner(&form, &page).and_then(|owner| {
-            let (rtype, data, _) = record(&form, Kind::parse(form.get("kind")).unwrap(), &page)?;
+            let client = Client::new(Options::default());
+            let (rtype, data, _) =
+                record(&client, &form, Kind::parse(form.get("kind")).unwrap(), &page)?;
             Ok(format!("{owner} {rtype} {}", data_text(rtype, &data.0)))
         });
         read.map_err(|refusal| refusal.field.unwrap())
@@ -159,6 +171,9 @@ mod tests {
             "kind=server&owner=mc&service=minecraft&protocol=tcp&target=nas&port=9&priority=1&weight=2",
             "_minecraft._tcp.mc SRV 1 2 9 nas.club.",
         );
+        check("kind=text&owner=a&text=+b+", r#"a TXT " b ""#);
+        check("kind=other&owner=a&type=txt&data=we+meet", r#"a TXT "we meet""#);
+        check("kind=other&owner=a&type=txt&data=%5C%23+2+0161", r#"a TXT "a""#);
         check("kind=other&owner=a%5C032b&exists=on&type=ns&data=nas", r"a\032b NS nas.club.");
     }
 

@@ -75,10 +75,10 @@ struct Typed {
 }
 
 impl Typed {
-    fn read(form: &Submission<'_>, target: &Target) -> Result<Typed, Refusal> {
+    fn read(client: &Client, form: &Submission<'_>, target: &Target) -> Result<Typed, Refusal> {
         let kind = Kind::parse(form.get("kind"))
             .ok_or_else(|| Refusal::new("the form has no kind of record. Reload the page"))?;
-        let (rtype, data, field) = record_fields::record(form, kind, &target.origin)?;
+        let (rtype, data, field) = record_fields::record(client, form, kind, &target.origin)?;
         let ttl = form.optional("ttl").map(|ttl| ttl.parse::<u32>()).transpose().at("ttl")?;
         Ok(Typed { rtype, data, ttl, field })
     }
@@ -116,7 +116,7 @@ impl Typed {
 }
 
 fn add(client: &mut Client, form: &mut Submission<'_>, target: &Target) -> Result<String, Refusal> {
-    let record = Typed::read(form, target)?;
+    let record = Typed::read(client, form, target)?;
     let exists = form.is_checked("exists");
     submit(client, form, target, Some(&record), &|sets| {
         // A second address is rarely what a person means who adds a name.
@@ -137,7 +137,7 @@ fn change(
     form: &mut Submission<'_>,
     target: &Target,
 ) -> Result<String, Refusal> {
-    let (record, old) = (Typed::read(form, target)?, old_record(form)?);
+    let (record, old) = (Typed::read(client, form, target)?, old_record(form)?);
     submit(client, form, target, Some(&record), &|sets| {
         let was_last = take_out(sets, &old)?;
         record.add_to(sets, target, record.field)?;

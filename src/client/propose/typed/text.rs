@@ -1,0 +1,196 @@
+//! Reads the data of a TXT record from the arguments of a command.
+//!
+//! An argument is the text itself, unless it begins with a quote: then it has strings as in a zone file. Released scripts rely
+//! on escapes such as `\;` and `\065`, so these count in both forms. Any other backslash is a backslash.
+
+use crate::{
+    page::{
+        entry::Rdata,
+        rdata::{self, RdataRefusal},
+        record::RecordType,
+    },
+    text::{
+        advice::{Advice, advice},
+        plain_text::clean,
+        record_kinds::text_data,
+        shortened,
+    },
+};
+
+/// The characters of a text that a warning shows (choice: a line).
+const SHOWN_CHARS_MAX: usize = 60;
+
+/// The strings of a record, and what reading has changed in them.
+#[derive(Default)]
+pub(super) struct TypedText {
+    strings: Vec<Vec<u8>>,
+    /// Whether a string is a word outside quotes, which loses the spaces around it.
+    has_bare_word: bool,
+    /// Whether an escape has counted whose author may have meant a backslash.
+    has_doubtful_escape: bool,
+    /// Whether parentheses or spaces around the strings were left out.
+    has_lost_brackets: bool,
+}
+
+impl TypedText {
+    /// Each argument gives one string, or in quotes any number.
+    pub fn read(arguments: &[String]) -> Result<TypedText, RdataRefusal> {
+        let mut text = TypedText::default();
+        for argument in arguments {
+            if !is_quoted(argument) {
+                text.push(argument.as_bytes(), false);
+                continue;
+            }
+
+            text.has_lost_brackets |= !argument.starts_with('"');
+            for token in rdata::tokens_of(&[argument])? {
+                text.push(token.raw, token.quoted);
+            }
+        }
+        Ok(text)
+    }
+
+    fn push(&mut self, typed: &[u8], is_in_quotes: bool) {
+        let mut string = Vec::new();
+        let mut has_plain_backslash = false;
+        let mut rest = typed;
+        while let [first, after @ ..] = rest {
+            let escape = leading_escape(rest);
+            has_plain_backslash |= *first == b'\\' && escape.is_none();
+
+            let (byte, after) = escape.unwrap_or((*first, after));
+            string.push(byte);
+            rest = after;
+        }
+
+        // In quotes an escape is intended, unless the text is a path such as "\\server\share".
+        self.has_doubtful_escape |= string != typed && (!is_in_quotes || has_plain_backslash);
+        self.has_bare_word |= !is_in_quotes && string.len() < rdata::WORD_BYTES_MAX;
+        self.strings.push(string);
+    }
+
+    pub fn data(&self) -> Result<Rdata, RdataRefusal> {
+        let data: Vec<u8> = self.strings.iter().flat_map(text_data).collect();
+        rdata::check(RecordType::TXT, &data)?;
+        Ok(Rdata(data.into()))
+    }
+
+    /// Says so if readers get another text than the typed one.
+    pub fn warning(&self) -> Option<Advice> {
+        let stored = clean(&String::from_utf8_lossy(&self.strings.concat()));
+        let stored = shortened(stored, SHOWN_CHARS_MAX);
+
+        if self.has_doubtful_escape {
+            return Some(advice!(
+                "an escape has changed the text to `{stored}`";
+                "To keep a backslash, write it twice"
+            ));
+        }
+        self.has_lost_brackets.then(|| {
+            advice!(
+                "the text is read as in a zone file, and is stored as `{stored}`";
+                "To keep its quotes, write a backslash before each"
+            )
+        })
+    }
+
+    /// Says so if words have become strings of their own.
+    pub fn hint(&self) -> Option<String> {
+        (self.strings.len() > 1 && self.has_bare_word).then(|| rdata::joining_hint(&self.strings))
+    }
+}
+
+/// Whether an argument has strings as in a zone file. Programs that make DKIM keys print them in parentheses.
+pub(in crate::client::propose) fn is_quoted(argument: &str) -> bool {
+    let has_only_strings = |tokens: Vec<rdata::Token<'_>>| {
+        !tokens.is_empty() && tokens.iter().all(|token| token.quoted)
+    };
+    argument.starts_with('"') || rdata::fields_of(argument).is_some_and(has_only_strings)
+}
+
+/// The byte for which the escape at the start of a text stands, and the rest of the text.
+fn leading_escape(text: &[u8]) -> Option<(u8, &[u8])> {
+    match text.strip_prefix(b"\\")? {
+        [sign, rest @ ..] if sign.is_ascii_punctuation() || *sign == b' ' => Some((*sign, rest)),
+        escaped => {
+            let (digits, rest) = escaped.split_at_checked(3)?;
+            Some((str::from_utf8(digits).ok()?.parse().ok()?, rest))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::text::change::diff::data_text;
+
+    fn read(argument: &str) -> TypedText {
+        TypedText::read(&[argument.to_owned()]).unwrap()
+    }
+
+    fn is_silent(text: &TypedText) -> bool {
+        text.warning().is_none() && text.hint().is_none()
+    }
+
+    #[test]
+    fn an_argument_is_the_text() {
+        for typed in [
+            r#"We meet at the "Red Lion" on Thursdays"#,
+            r#"a 5" disk"#,
+            r"C:\share\new\Übung\1\999\",
+            "v=DKIM1; k=rsa (test)",
+            " two  spaces ",
+            "",
+        ] {
+            let text = read(typed);
+            assert_eq!(text.strings, [typed.as_bytes()]);
+            assert!(is_silent(&text), "{typed}");
+        }
+    }
+
+    #[test]
+    fn an_escape_counts_and_is_named() {
+        for (typed, stored) in [
+            (r"v=DKIM1\; k=rsa", "v=DKIM1; k=rsa"),
+            (r#"\"Yes\" she said"#, r#""Yes" she said"#),
+            (r"\065", "A"),
+            (r#""\\server\share""#, r"\server\share"),
+        ] {
+            let text = read(typed);
+            assert_eq!(text.strings, [stored.as_bytes()]);
+            assert!(text.warning().unwrap().fact.ends_with(&format!("`{stored}`")), "{typed}");
+        }
+    }
+
+    #[test]
+    fn a_quote_begins_strings_as_in_a_zone_file() {
+        let strings = read(r#""a \"b\"" "C:\\d""#);
+        assert_eq!(strings.strings, [&br#"a "b""#[..], br"C:\d"]);
+        assert!(is_silent(&strings));
+
+        let key = read("( \"v=DKIM1; \"\n\t\"p=AB\" )");
+        assert_eq!(key.strings, [&b"v=DKIM1; "[..], b"p=AB"]);
+        assert!(key.warning().is_some());
+
+        assert!(read(r#""Red Lion" at 7"#).hint().unwrap().contains("`Red Lionat7`"));
+        assert!(TypedText::read(&[r#""open"#.to_owned()]).is_err());
+    }
+
+    proptest! {
+        #[test]
+        fn no_text_is_changed_in_silence(typed in r#"[a0 ü;(][a012 ü;()"\\]{0,12}"#) {
+            let text = read(&typed);
+            prop_assert_eq!(text.data().unwrap().0[..] == text_data(&typed)[..], is_silent(&text));
+        }
+
+        #[test]
+        fn printed_data_reads_back_in_silence(bytes in prop::collection::vec(any::<u8>(), 0..600)) {
+            let data = text_data(&bytes);
+            let text = read(data_text(RecordType::TXT, &data).trim_start());
+            prop_assert_eq!(&text.data().unwrap().0[..], &data[..]);
+            prop_assert!(is_silent(&text));
+        }
+    }
+}
