@@ -177,14 +177,18 @@ fn read_founders(context: &Context, file: &Path) -> Result<Vec<(PublicKey, u32)>
         ClientError::invalid(format!("nothing was founded: {}", clean(&refusal.to_string())))
     })?;
 
+    for warning in &founders.warnings {
+        context.warn(warning);
+    }
+
     for (name, key) in demo::people() {
-        if founders.iter().any(|(founder, _)| *founder == key) {
+        if founders.members.iter().any(|(founder, _)| *founder == key) {
             context.note(format!(
                 "warning: the key of `{name}` is public, so anyone can vote with it"
             ));
         }
     }
-    Ok(founders)
+    Ok(founders.members)
 }
 
 /// Proposes the link in the parent page, or prints the command for it.

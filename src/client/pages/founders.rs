@@ -7,7 +7,7 @@ use crate::{
     key::PublicKey,
     limits::TOTAL_POWER_MAX,
     text::{plain_text::one_line, shortened},
-    util::{pasted, text_file},
+    util::{pasted, plural::counted, text_file},
 };
 
 /// The headers of the column of powers.
@@ -41,16 +41,107 @@ pub(crate) enum FoundersRefusal {
     )]
     InvalidPower { line: usize, cell: String },
     #[error(
-        "line {line} has the number `{cell}` in a column that may be the power\nName the column of powers `power` in a first line, or remove the numbers"
+        "line {line} has the number `{cell}` in a column that may be the power\nName the column of powers `power` in a first line, with whole numbers, or remove the numbers"
     )]
     UnknownColumn { line: usize, cell: String },
 }
 
-/// A line of the file, with its cells.
-type Row = (usize, Vec<String>);
+/// What a file may have meant otherwise than it is read. Lines count from 1.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum FoundersWarning {
+    #[error(
+        "line {line} begins with #, so its key is no founder{}\nIf it should be, remove the # and found the page again",
+        further_lines(*.others)
+    )]
+    KeyInComment { line: usize, others: usize },
+    #[error(
+        "line {line} has no key, and is read as the names of the columns\nIf it is a founder, add the key and found the page again"
+    )]
+    RowAsHeader { line: usize },
+    #[error(
+        "line {line} has `{cell}`, which is not read as a power\nIf it is one, name its column `power` in a first line, and found the page again"
+    )]
+    UnusedNumber { line: usize, cell: String },
+    #[error(
+        "the powers are read from the column `{used}`, and not from `{unused}`\nTo use that, rename the first of them, and found the page again"
+    )]
+    SecondPowerColumn { used: String, unused: String },
+    #[error(
+        "line {line} has `{cell}` where other lines have a power, and gets the power 1\nIf that is wrong, write its power there and found the page again"
+    )]
+    MissingPower { line: usize, cell: String },
+}
 
-/// Each founder with her power, in the order of the file.
-pub(crate) fn read(bytes: &[u8]) -> Result<Vec<(PublicKey, u32)>, FoundersRefusal> {
+fn further_lines(count: usize) -> String {
+    match count {
+        0 => String::new(),
+        _ => format!(". The same holds for {}", counted(count, "later line")),
+    }
+}
+
+/// The contents of a file.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Founders {
+    /// Each founder with her power, in the order of the file.
+    pub members: Vec<(PublicKey, u32)>,
+    /// At most one of each kind.
+    pub warnings: Vec<FoundersWarning>,
+}
+
+/// A line of the file.
+struct Row {
+    line: usize,
+    cells: Vec<String>,
+    is_comment: bool,
+}
+
+impl Row {
+    fn has_key(&self) -> bool {
+        self.cells.iter().any(|cell| looks_like_key(cell))
+    }
+
+    fn may_be_header(&self) -> bool {
+        !self.has_key() && self.cells.iter().all(|cell| cell.len() <= 40)
+    }
+}
+
+/// Watches the cells that are not read, in a file without a column `power`.
+#[derive(Default)]
+struct OtherCells {
+    has_powers: bool,
+    missing_power: Option<FoundersWarning>,
+    unused_number: Option<FoundersWarning>,
+}
+
+impl OtherCells {
+    fn note(
+        &mut self,
+        cells: &[String],
+        key_column: usize,
+        power_column: Option<usize>,
+        line: usize,
+    ) {
+        self.has_powers |= power_column.is_some();
+        if let (None, Some(cell)) = (power_column, cells.get(key_column + 1)) {
+            let warning = || FoundersWarning::MissingPower { line, cell: shown(cell) };
+            self.missing_power.get_or_insert_with(warning);
+        }
+
+        let is_unused = |column: &usize| *column != key_column && Some(*column) != power_column;
+        let mut unused = (0..cells.len()).filter(is_unused).map(|column| &cells[column]);
+        if let Some(cell) = unused.find(|cell| mentions_number(cell)) {
+            let warning = || FoundersWarning::UnusedNumber { line, cell: shown(cell) };
+            self.unused_number.get_or_insert_with(warning);
+        }
+    }
+
+    fn warnings(self) -> impl Iterator<Item = FoundersWarning> {
+        let missing_power = self.missing_power.filter(|_| self.has_powers);
+        missing_power.into_iter().chain(self.unused_number)
+    }
+}
+
+pub(crate) fn read(bytes: &[u8]) -> Result<Founders, FoundersRefusal> {
     let text = text_file::decode(bytes).map_err(|why| FoundersRefusal::NotText(why.to_string()))?;
     if text.contains(&0) {
         return Err(FoundersRefusal::NotText("it has binary data".to_owned()));
@@ -58,34 +149,67 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<(PublicKey, u32)>, FoundersRefusa
 
     // Keys and powers are ASCII, so the encoding of other columns does not matter.
     let mut rows = rows(&String::from_utf8_lossy(&text));
-    let is_header =
-        |(_, cells): &Row| !cells.iter().any(|cell| looks_like_key(cell) || cell.len() > 40);
-    let header = rows.first().is_some_and(is_header).then(|| rows.remove(0).1);
-    let is_power = |name: &String| POWER_HEADERS.contains(&name.to_lowercase().as_str());
-    let power_column = header.as_ref().and_then(|header| header.iter().position(is_power));
+    let mut warnings = Vec::from_iter(keys_in_comments(&rows));
+    rows.retain(|row| !row.is_comment);
 
-    let mut founders = Vec::new();
+    let header = rows.first().is_some_and(Row::may_be_header).then(|| rows.remove(0));
+    let power_column = header.as_ref().and_then(|header| power_column(header, &mut warnings));
+    if let (Some(header), Some(first), None) = (&header, rows.first(), power_column) {
+        warnings.extend(doubtful_header(header, first));
+    }
+
+    let mut members = Vec::new();
     let mut lines: HashMap<PublicKey, usize> = HashMap::new();
-    for (line, cells) in rows {
+    let mut other_cells = OtherCells::default();
+    for Row { line, cells, .. } in rows {
         let (key, key_column) = key_in(&cells, line)?;
         if let Some(first) = lines.insert(key, line) {
             return Err(FoundersRefusal::Repeated { line, first });
         }
+        if let Some(column) = power_column {
+            members.push((key, power_in(cells.get(column), line)?));
+            continue;
+        }
 
-        let power = match power_column {
-            Some(column) => power_in(cells.get(column), line)?,
-            None => unnamed_power(&cells, key_column, header.is_some(), line)?,
-        };
-        founders.push((key, power));
+        let column = unnamed_power_column(&cells, key_column, header.is_some(), line)?;
+        members.push((key, column.map_or(Ok(1), |column| power_in(cells.get(column), line))?));
+        other_cells.note(&cells, key_column, column, line);
     }
 
-    if founders.is_empty() {
+    if members.is_empty() {
         return Err(FoundersRefusal::Empty);
     }
-    Ok(founders)
+    warnings.extend(other_cells.warnings());
+    Ok(Founders { members, warnings })
 }
 
-/// The rows that are neither empty nor comments.
+fn keys_in_comments(rows: &[Row]) -> Option<FoundersWarning> {
+    let mut comments = rows.iter().filter(|row| row.is_comment && row.has_key());
+    let line = comments.next()?.line;
+    Some(FoundersWarning::KeyInComment { line, others: comments.count() })
+}
+
+/// The first column that is named as the powers.
+fn power_column(header: &Row, warnings: &mut Vec<FoundersWarning>) -> Option<usize> {
+    let is_power = |name: &String| POWER_HEADERS.contains(&name.to_lowercase().as_str());
+    let column = header.cells.iter().position(is_power)?;
+
+    if let Some(unused) = header.cells[column + 1..].iter().find(|name| is_power(name)) {
+        let used = header.cells[column].clone();
+        warnings.push(FoundersWarning::SecondPowerColumn { used, unused: unused.clone() });
+    }
+    Some(column)
+}
+
+/// A first line with no name above the keys may be a founder whose key is missing.
+fn doubtful_header(header: &Row, first: &Row) -> Option<FoundersWarning> {
+    let key_column = first.cells.iter().position(|cell| looks_like_key(cell))?;
+    let lacks_name =
+        header.cells.get(key_column).is_none_or(|cell| cell.is_empty() || is_formula_error(cell));
+    lacks_name.then_some(FoundersWarning::RowAsHeader { line: header.line })
+}
+
+/// The rows that are not empty.
 fn rows(text: &str) -> Vec<Row> {
     // The line with the first key shows the delimiter. A name in it may have a comma, so the key's neighbours decide.
     let sample = text.lines().find(|line| line.contains("z6Mk")).unwrap_or_default();
@@ -107,23 +231,31 @@ fn rows(text: &str) -> Vec<Row> {
         counted = start;
 
         let mut cells: Vec<String> = record.iter().map(|cell| cell.trim().to_owned()).collect();
-        let is_skipped = |first: &String| {
-            // A header may have the column `#`.
-            first.starts_with('#') && (first.len() > 1 || cells.len() == 1)
-                || first.starts_with("sep=")
-        };
-        if cells.first().is_some_and(is_skipped) || cells.iter().all(String::is_empty) {
+        if cells.iter().all(String::is_empty) {
             continue;
         }
+
+        // A header may have the column `#`.
+        let first = &cells[0];
+        let is_comment = first.starts_with("sep=")
+            || first.starts_with('#')
+                && (first.len() > 1 || cells.len() == 1)
+                && !is_formula_error(first);
 
         // A plain list has `KEY=POWER`, or `KEY POWER`.
         if let [only] = &cells[..] {
             let words = only.split(|c: char| c == '=' || c.is_whitespace());
             cells = words.filter(|word| !word.is_empty()).map(str::to_owned).collect();
         }
-        rows.push((line, cells));
+        rows.push(Row { line, cells, is_comment });
     }
     rows
+}
+
+/// Whether a cell has what a spreadsheet shows for a failed formula, such as `#N/A`, `#NV`, `#REF!` or `#NAME?`.
+fn is_formula_error(cell: &str) -> bool {
+    let is_capitals = !cell.contains(|letter: char| letter.is_lowercase() || letter == ' ');
+    is_capitals && (cell.starts_with("#N/") || cell == "#NV" || cell.ends_with(['!', '?']))
 }
 
 fn looks_like_key(cell: &str) -> bool {
@@ -142,25 +274,38 @@ fn key_in(cells: &[String], line: usize) -> Result<(PublicKey, usize), FoundersR
     Ok((key.map_err(|_| FoundersRefusal::InvalidKey { line, cell: shown(cell) })?, column))
 }
 
-/// The power of a row in a file without a column `power`: 1, or without any header the number right after the key.
-fn unnamed_power(
+/// The column of a row's power in a file without a column `power`: without any header, the number right after the key.
+fn unnamed_power_column(
     cells: &[String],
     key_column: usize,
     has_header: bool,
     line: usize,
-) -> Result<u32, FoundersRefusal> {
-    let is_number = |cell: &&String| cell.starts_with(|c: char| c.is_ascii_digit() || c == '-');
-    let next = cells.get(key_column + 1).filter(is_number).filter(|_| !has_header);
+) -> Result<Option<usize>, FoundersRefusal> {
+    let next = key_column + 1;
+    let is_power = !has_header && cells.get(next).is_some_and(|cell| begins_with_number(cell));
 
     // Any other number may be meant as the power, and a page is founded only once.
-    let is_other = |column: usize| next.is_none() || column > key_column + 1;
-    let mut others = cells.iter().enumerate().filter(|(column, _)| is_other(*column));
-    match others.find(|(_, cell)| cell.replace(',', ".").parse::<f64>().is_ok() && is_number(cell))
-    {
-        Some((_, cell)) => Err(FoundersRefusal::UnknownColumn { line, cell: shown(cell) }),
-        None if next.is_some() => power_in(next, line),
-        None => Ok(1),
+    let others = if is_power { &cells[next + 1..] } else { cells };
+    if let Some(cell) = others.iter().find(|cell| is_number(cell)) {
+        return Err(FoundersRefusal::UnknownColumn { line, cell: shown(cell) });
     }
+    Ok(is_power.then_some(next))
+}
+
+fn begins_with_number(cell: &str) -> bool {
+    cell.starts_with(|first: char| first.is_ascii_digit() || first == '-')
+}
+
+/// Whether a cell is a number or a percentage.
+fn is_number(cell: &str) -> bool {
+    let digits = cell.trim_end_matches('%').trim_end().replace(',', ".");
+    begins_with_number(cell) && digits.parse::<f64>().is_ok()
+}
+
+/// Whether a word of a cell begins with a digit, as in `€50`, `1/3` or `2 votes`.
+fn mentions_number(cell: &str) -> bool {
+    let mut words = cell.split(|letter: char| !letter.is_alphanumeric());
+    words.any(|word| word.starts_with(char::is_numeric))
 }
 
 fn power_in(cell: Option<&String>, line: usize) -> Result<u32, FoundersRefusal> {
@@ -188,7 +333,7 @@ mod tests {
     }
 
     /// Reads a text in which `@1` and `@2` stand for keys.
-    fn read_text(text: &str) -> Result<Vec<(PublicKey, u32)>, FoundersRefusal> {
+    fn read_text(text: &str) -> Result<Founders, FoundersRefusal> {
         read(text.replace("@1", &key(1).to_string()).replace("@2", &key(2).short_form()).as_bytes())
     }
 
@@ -201,9 +346,46 @@ mod tests {
             "sep=;\nName;Key;Weight\nLee, Ann;@1;1,00\nBen;@2;2,0\n",
             "#,power,name,did\n7,1,\"Lee,\nAnn\",\"@1\"\n8,2.0,Ben,@2\n",
             "Ann,@1,1\rBen,@2,2\r",
+            "name,key,power\n#N/A,@1,1\n#BEZUG!,@2,2",
+            "ann2@example.org,@1,1\nBen,@2,2",
         ] {
-            assert_eq!(read_text(text), Ok(vec![(key(1), 1), (key(2), 2)]), "{text:?}");
+            let members = vec![(key(1), 1), (key(2), 2)];
+            assert_eq!(read_text(text), Ok(Founders { members, warnings: Vec::new() }), "{text:?}");
         }
+    }
+
+    #[test]
+    fn what_is_left_out_is_named() {
+        for (text, start) in [
+            ("@1\n# @2 has left\n", "line 2 begins with #, so its key is no founder\n"),
+            (
+                "Ann,@1\n#Ben,@2\n#Ben,@2",
+                "line 2 begins with #, so its key is no founder. The same",
+            ),
+            ("Ben,\nAnn,@1", "line 1 has no key, and is read as the names"),
+            ("Ben,#N/A\nAnn,@1", "line 1 has no key, and is read as the names"),
+            ("key,share\n@1,50 shares", "line 2 has `50 shares`, which is not read"),
+            ("key,share\n@1,€50", "line 2 has `€50`"),
+            ("key,share\n@1,1/3", "line 2 has `1/3`"),
+            ("7,@1,1", "line 1 has `7`"),
+            ("key,Votes,weight\n@1,1,5", "the powers are read from the column `Votes`, and not"),
+        ] {
+            let Founders { members, warnings } = read_text(text).unwrap();
+            assert_eq!((members, warnings.len()), (vec![(key(1), 1)], 1), "{text:?}");
+            assert!(warnings[0].to_string().starts_with(start), "{text:?}: {}", warnings[0]);
+        }
+    }
+
+    #[test]
+    fn a_gap_among_unnamed_powers_is_named() {
+        for cell in ["", "n/a", "#REF!"] {
+            let warnings = read_text(&format!("Ann,@1,{cell}\nBen,@2,2")).unwrap().warnings;
+            assert_eq!(
+                warnings,
+                [FoundersWarning::MissingPower { line: 1, cell: cell.to_owned() }]
+            );
+        }
+        assert_eq!(read_text("@1,Ann\n@2,Ben").unwrap().warnings, []);
     }
 
     #[test]
@@ -218,6 +400,10 @@ mod tests {
             ("key;power\n@1;1,000", "line 2 has an invalid power: `1,000`"),
             ("@1=2x", "line 1 has an invalid power: `2x`"),
             ("key,Stimmen\n@1,3", "line 2 has the number `3`"),
+            ("key,share\n@1,50%", "line 2 has the number `50%`"),
+            ("key;share\n@1;33,3\u{a0}%", "line 2 has the number `33,3"),
+            ("key,power\n@1,50%", "line 2 has an invalid power: `50%`"),
+            ("@1\n#REF!\n", "line 2 has no key"),
             ("3,@1", "line 1 has the number `3`"),
             ("key,power\n", "the file has no key"),
             ("PK\u{3}\u{4}\u{14}\0", "the file is not text"),
