@@ -4,6 +4,7 @@
 //! The proxy writes a new head and new chunks for its own client, so no client ever parses the untidy form.
 
 mod chunks;
+mod early_response;
 
 use std::{
     error::Error,
@@ -26,7 +27,7 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use self::chunks::Chunks;
+use self::{chunks::Chunks, early_response::EarlyResponseStream};
 use crate::runtime::{self, OwnedTask};
 
 /// Header lines of a response (choice: an application that deletes a browser's 180 cookies for several paths).
@@ -49,6 +50,7 @@ impl Upstream {
     ) -> hyper::Result<Upstream> {
         let expects_head = Arc::new(AtomicBool::new(true));
         let (unread, mended) = (Vec::new(), Bytes::new());
+        let stream = EarlyResponseStream::new(stream);
         let stream =
             Mending { stream, expects_head: expects_head.clone(), unread, mended, chunks: None };
         let handshake = Builder::new()

@@ -17,6 +17,9 @@ pub(crate) const WEB_BACKLOG: i32 = public::PUBLIC_CONNECTIONS_MAX as i32;
 pub(crate) const WEB_HEAD_TIME: Duration = Duration::from_secs(30);
 /// The longest time for which a client may read nothing of a response (choice: nginx's `send_timeout`).
 pub(crate) const WEB_STALL_TIME: Duration = Duration::from_secs(60);
+/// The longest time for which the rest of a request is read and discarded after the last response (choice: nginx's
+/// `lingering_time`).
+pub(crate) const WEB_LINGER_TIME: Duration = Duration::from_secs(30);
 /// How often the gateway checks that the visitor of a server is still there (choice: two checks and the sharing node's
 /// `SERVICE_LINGER` take less than 30 s).
 pub(crate) const WEB_VISITOR_CHECK: Duration = Duration::from_secs(4);

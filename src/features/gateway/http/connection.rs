@@ -22,7 +22,7 @@ use tokio::{
 use super::{public::HeldTicket, send_file::FileQueue};
 use crate::{
     features::{
-        gateway::limits::{WEB_STALL_TIME, public::PUBLIC_STALL_TIME},
+        gateway::limits::{WEB_LINGER_TIME, WEB_STALL_TIME, public::PUBLIC_STALL_TIME},
         web::http::{
             Stream,
             body::{Body, BodyError},
@@ -58,6 +58,8 @@ pub(super) struct Connection {
     stall: Option<Pin<Box<Sleep>>>,
     /// How long the client had read nothing when `stall` began.
     stalled: Duration,
+    /// Runs once the last response is sent, until the client closes too.
+    linger: Option<Pin<Box<Sleep>>>,
     /// Set at the public gateway.
     pub ticket: Option<HeldTicket>,
 }
@@ -69,7 +71,7 @@ const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncon
 
 impl Connection {
     pub fn new(io: Socket, slot: Slot) -> Connection {
-        Connection { io, slot, stall: None, stalled: Duration::ZERO, ticket: None }
+        Connection { io, slot, stall: None, stalled: Duration::ZERO, linger: None, ticket: None }
     }
 
     /// A connection of the public gateway's reverse proxy.
@@ -110,6 +112,24 @@ impl Connection {
                 return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
             }
         }
+    }
+
+    /// Discards what the client still sends, until it closes.
+    ///
+    /// Closing with unread data would reset the connection, and the client would lose the response that has refused its upload
+    /// (RFC 9112 section 9.6).
+    fn poll_linger(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let deadline = self.linger.get_or_insert_with(|| Box::pin(sleep(WEB_LINGER_TIME)));
+        let mut bytes = [0; 16 * 1024];
+
+        while deadline.as_mut().poll(cx).is_pending() {
+            let mut discarded = ReadBuf::new(&mut bytes);
+            let read = ready!(self.io.stream().poll_read(cx, &mut discarded));
+            if read.is_err() || discarded.filled().is_empty() {
+                break;
+            }
+        }
+        Poll::Ready(())
     }
 
     /// Replaces the response that hyper itself sends to a request that it cannot parse.
@@ -179,8 +199,16 @@ impl AsyncWrite for Connection {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let shutdown = self.io.stream().poll_shutdown(cx);
-        self.watch(cx, shutdown)
+        if self.linger.is_none() {
+            let shutdown = self.io.stream().poll_shutdown(cx);
+            ready!(self.watch(cx, shutdown))?;
+        }
+
+        // An upgraded connection stays busy, and what its client still sends is data.
+        if !self.slot.activity.is_idle() || matches!(self.io, Socket::Http2(_)) {
+            return Poll::Ready(Ok(()));
+        }
+        self.poll_linger(cx).map(Ok)
     }
 }
 
@@ -235,6 +263,31 @@ mod tests {
 
     use super::*;
     use crate::http::accept::Connections;
+
+    #[tokio::test(start_paused = true)]
+    #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
+    async fn an_upload_is_read_for_a_while_after_the_end() {
+        let (server, mut client) = duplex(1);
+        let slot = Connections::new(1).admit().await;
+        let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
+
+        let began = Instant::now();
+        let (closed, sent) = tokio::join!(connection.shutdown(), client.write_all(b"the rest"));
+        assert!(closed.is_ok() && sent.is_ok());
+        assert_eq!(began.elapsed().as_secs(), WEB_LINGER_TIME.as_secs());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_upgraded_connection_loses_no_data() {
+        let (server, mut client) = duplex(1);
+        let slot = Connections::new(1).admit().await;
+        slot.activity.begin_request();
+        let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
+
+        client.write_u8(7).await.unwrap();
+        connection.shutdown().await.unwrap();
+        assert_eq!(connection.read_u8().await.unwrap(), 7);
+    }
 
     #[tokio::test(start_paused = true)]
     #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
