@@ -10,3 +10,6 @@ pub(crate) const MCP_BATCH_MAX: usize = 100;
 pub(crate) const MCP_CALLS_MAX: usize = 16;
 /// Rows of a list in one response to an assistant (choice: a model reads all of it).
 pub(crate) const MCP_ROWS_MAX: usize = 100;
+/// Bytes of the records, messages or task result in one response to an assistant (choice: clients refuse more than 25,000
+/// tokens, and hashes or figures have as little as 1.4 bytes to a token).
+pub(crate) const MCP_RESULT_BYTES_MAX: usize = 20_000;

@@ -1,6 +1,7 @@
 //! The tools of the MCP server: their descriptions, the check of their arguments, and the form of their results.
 
 mod pages;
+mod records;
 
 use std::sync::{Arc, Mutex};
 

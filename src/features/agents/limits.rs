@@ -141,5 +141,3 @@ const _: () = {
 /// How long a call waits for a task, by default and at most (choice: clients commonly give up after a minute).
 pub(crate) const MCP_WAIT: Duration = Duration::from_secs(20);
 pub(crate) const MCP_WAIT_MAX: Duration = Duration::from_secs(50);
-/// Bytes of a task's result in one response to an assistant (choice: a model reads all of it).
-pub(crate) const MCP_RESULT_BYTES_MAX: usize = 48 * KIB;

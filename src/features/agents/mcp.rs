@@ -15,12 +15,12 @@ use super::{
         messages::DeliveryState,
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     },
-    limits::{MCP_RESULT_BYTES_MAX, MCP_WAIT, MCP_WAIT_MAX, MESSAGE_LIFE},
+    limits::{MCP_WAIT, MCP_WAIT_MAX, MESSAGE_LIFE},
 };
 use crate::{
     client::{ClientError, Result},
     clock,
-    limits::MCP_ROWS_MAX,
+    limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
     mcp::tools::{Call, Effect, Kind, Parameter, Tool, optional, required},
     time::date,
 };
@@ -154,12 +154,9 @@ fn send(call: &mut Call) -> Result<Value> {
     Ok(json!({ "to": delivery.to, "state": state, "untrusted": { "refusal": delivery.refusal } }))
 }
 
-/// The messages in one result (choice: a result is sent twice, and clients refuse more than 25,000 tokens).
-const MESSAGES_BYTES_MAX: usize = 20_000;
-
 fn read_messages(call: &mut Call) -> Result<Value> {
     let (agent, include_read) = (call.toolbox.agent.as_deref(), call.flag("include_read"));
-    let mailbox = call.client.messages_within(agent, include_read, MESSAGES_BYTES_MAX)?;
+    let mailbox = call.client.messages_within(agent, include_read, MCP_RESULT_BYTES_MAX)?;
     let own = call.client.agents()?;
     let unread: usize = own
         .iter()
@@ -260,13 +257,36 @@ fn finish(call: &mut Call, mut task: Task) -> Result<Value> {
     }
     let wants_text = call.text("encoding") != Some("base64");
     let (encoding, result, length) = match part.text().filter(|_| wants_text) {
-        Some(text) => ("text", text.to_owned(), text.len()),
-        None => ("base64", BASE64.encode(&part.bytes), part.bytes.len()),
+        Some(text) => {
+            let text = fitting_text(text);
+            ("text", text.to_owned(), text.len())
+        }
+        None => {
+            let length = part.bytes.len().min(MCP_RESULT_BYTES_MAX / 4 * 3);
+            ("base64", BASE64.encode(&part.bytes[..length]), length)
+        }
     };
+    let has_more = part.has_more || length < part.bytes.len();
     described["encoding"] = encoding.into();
-    described["next_offset"] = part.has_more.then_some(offset + length as u64).into();
+    described["next_offset"] = has_more.then_some(offset + length as u64).into();
     described["untrusted"]["result"] = result.into();
     Ok(described)
+}
+
+/// The beginning of a text that fits into a result, in which a character can grow by an escape or a replacement.
+fn fitting_text(text: &str) -> &str {
+    let mut bytes = 0;
+    for (at, letter) in text.char_indices() {
+        bytes += match letter {
+            '"' | '\\' | '\n' | '\r' | '\t' => 2,
+            _ if letter.is_control() => char::REPLACEMENT_CHARACTER.len_utf8(),
+            _ => letter.len_utf8(),
+        };
+        if bytes > MCP_RESULT_BYTES_MAX {
+            return &text[..at];
+        }
+    }
+    text
 }
 
 /// Keeps one part of what is written to it, and fails after that part so that the writer stops.

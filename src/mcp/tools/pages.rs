@@ -2,7 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
+use super::{
+    Call, Effect, Kind, Parameter, Tool, optional,
+    records::{Cursor, first_part},
+    required,
+};
 use crate::{
     api::{
         change::{SiteChange, SiteHosts},
@@ -16,7 +20,7 @@ use crate::{
         Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
         pages::export, parse, review::Reviews, signing::Acquaintances, timeline,
     },
-    limits::MCP_ROWS_MAX,
+    limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
     text::proposal::choice,
 };
 
@@ -53,7 +57,8 @@ pub const TOOLS: &[Tool] = &[
     },
     Tool {
         name: "read_page",
-        description: "Read a page's participants and records. If the result has `next`, pass it as `after` for more records.",
+        description: "Read a page's participants and records. If the result has `next`, pass it as `after` for more records. \
+            A record with `data_continues` has more data in the next row.",
         effect: Effect::Reads,
         parameters: &[PAGE, optional("after", Kind::Text, "The `next` of the previous result")],
         run: read_page,
@@ -199,16 +204,22 @@ fn read_page(call: &mut Call) -> Result<Value> {
     let (selector, after) = (call.page()?, call.text("after"));
     let report = call.client.page_report(&selector)?;
     let page = Page::of(report.summary.clone())?;
-    let (records, next) = export::some_records(&mut call.client, &page, after, MCP_ROWS_MAX)?;
+    let start = after.map(Cursor::parse).unwrap_or_default();
+    let (records, last_name) =
+        export::some_records(&mut call.client, &page, start.after.as_deref(), MCP_ROWS_MAX)?;
+
     let people = Acquaintances::with_keys(&mut call.client);
     let participants = report.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
     let participants: Vec<Value> = participants
         .map(|it| json!({ "key": it.key, "name": people.name(&it.key), "power": it.power }))
         .collect();
+
+    let free = MCP_RESULT_BYTES_MAX.saturating_sub(json!(participants).to_string().len());
+    let part = first_part(&records, &start, free);
     Ok(json!({
         "page": summary(&page),
-        "next": next,
-        "untrusted": { "participants": participants, "records": records },
+        "next": part.rest.map(|cursor| cursor.to_string()).or(last_name),
+        "untrusted": { "participants": participants, "records": part.rows },
     }))
 }
 

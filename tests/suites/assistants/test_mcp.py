@@ -25,6 +25,7 @@ class Assistant:
     async def call(self, tool, **arguments):
         result = await self.client.call_tool(tool, arguments)
         assert not result.is_error, f"{tool} fails: {result.content[0].text}"
+        assert len(result.content[0].text.encode()) <= 35_000, f"the result of {tool} is too long for an assistant"
         assert json.loads(result.content[0].text) == result.structured_content
         return result.structured_content
 
@@ -118,6 +119,20 @@ class Tools(lab.Test):
         self.assertCountEqual(found, names)
 
     @story
+    async def test_a_long_name_and_a_long_record_come_in_parts(self):
+        texts = {"long": ["ü" * 6000], "many": [f"{number:03}" + "x" * 200 for number in range(200)]}
+        zone = "".join(f'{name} 60 TXT "{text}"\n' for name in texts for text in texts[name])
+        (ann.folder / "wide.zone").write_text(zone)
+        ann.run("page", "create", "wide", "--participant", "ann", "--zone", "wide.zone")
+        read, part = "", {"next": None}
+        async with assistant() as it:
+            while part["next"] or not read:
+                part = await it.call("read_page", page="wide", after=part["next"])
+                read += "".join(row["data"] + ("" if row.get("data_continues") else "\n") for row in part["untrusted"]["records"])
+        exported = [line.split("TXT", 1)[1].strip() for line in ann.run("page", "export", "wide").splitlines() if "TXT" in line]
+        self.assertEqual((len(exported), read.splitlines()), (201, exported))
+
+    @story
     async def test_messages(self):
         async with assistant() as it:
             await it.call("send_message", to="ben.ourclub", text="Is Friday fine?")
@@ -133,7 +148,7 @@ class Tools(lab.Test):
     @story
     async def test_long_and_binary_results(self):
         async with assistant() as it:
-            for encoding, sent in ("text", ("x" + "ü" * 50_000).encode()), ("base64", bytes(range(256)) * 300):
+            for encoding, sent in ("text", ("x" + "ü" * 50_000).encode()), ("text", b'"\n' * 15_000), ("base64", bytes(range(256)) * 300):
                 text = sent.decode() if encoding == "text" else base64.b64encode(sent).decode()
                 part = await it.result(await it.call("start_task", capability="twice", input=text, input_encoding=encoding))
                 whole = b""
