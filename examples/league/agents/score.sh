@@ -5,7 +5,12 @@ export LC_ALL=C
 
 # With status 65, the requester sees the output as the reason why the input was refused.
 awk -F, '
-    { sub(/\r$/, "") }
+    # A spreadsheet may write a byte order mark, and people type spaces beside commas. Neither is a part of a name.
+    NR == 1 { sub(/^\357\273\277/, "") }
+    {
+        gsub(/[ \t]*,[ \t]*/, ",")
+        gsub(/^[ \t]+|[ \t\r]+$/, "")
+    }
     $0 == "" { next }
     NF != 3 || $1 == "" || $2 == "" || $3 !~ /^(1-0|0-1|1\/2-1\/2)$/ { bad = NR; exit }
     {

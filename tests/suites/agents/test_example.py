@@ -64,6 +64,11 @@ class League(lab.Test):
         self.assertIn("line 2 is not white,black,result", done.stderr)
         self.assertEqual(open_proposals(cleo), set())
 
+    def test_a_player_is_one_player_however_the_file_is_saved(self):
+        games = "\ufeffAnn Lee,Ben,1-0\r\n Ben , Ann Lee, 0-1 \r\n"
+        scores = homes["cleo"].execute("league/agents/score.sh", input=games).stdout
+        self.assertEqual(scores, "Ann Lee,2,2\nBen,2,0\n")
+
     def test_a_second_run_keeps_names_as_text(self):
         homes["cleo"].write("next.csv", "<b>Eve</b>,Ann,1-0\n")
         shell(homes["cleo"], "./publish.sh ../next.csv league.ourclub")
