@@ -85,6 +85,7 @@ mod wrap;
 mod zone;
 
 use context::{Context, commands};
+use output::Style;
 
 /// A DNS server for names that people decide by vote.
 ///
@@ -327,7 +328,7 @@ fn print_usage(error: &clap::Error) {
     let is_plain = values.iter().all(|value| output::clean(value) == *value);
     if !error.use_stderr() || long.is_empty() && is_plain {
         // Help goes to standard output, which a pager may have closed early: no error.
-        let _ = error.print();
+        let _ = print_fitted(error);
         return;
     }
     let cut = |text: String, value: &String| {
@@ -336,6 +337,16 @@ fn print_usage(error: &clap::Error) {
     // As text it has neither colours nor the terminal codes of a value.
     let text = long.into_iter().fold(error.render().to_string(), cut);
     let _ = std::io::stderr().write_all(output::clean(&text).as_bytes());
+}
+
+/// clap wraps descriptions, but not usage lines, errors or our lists of commands.
+fn print_fitted(error: &clap::Error) -> std::io::Result<()> {
+    let style = if error.use_stderr() { Style::of_stderr() } else { Style::of_stdout() };
+    match style.fit_help(&error.render()) {
+        Some(text) if error.use_stderr() => std::io::stderr().write_all(text.as_bytes()),
+        Some(text) => std::io::stdout().write_all(text.as_bytes()),
+        None => error.print(),
+    }
 }
 
 /// Characters of a wrong value that its error shows (choice: a line).

@@ -9,6 +9,7 @@ use std::{
     sync::LazyLock,
 };
 
+use clap::builder::StyledStr;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use tracing_subscriber::{filter::Targets, prelude::*};
@@ -46,6 +47,17 @@ impl Style {
     /// The style of standard output: coloured on a terminal, unless `NO_COLOR` is set or it is dumb.
     pub fn of_stdout() -> Style {
         Style::of(&io::stdout())
+    }
+
+    /// The style of standard error.
+    pub(super) fn of_stderr() -> Style {
+        Style::of(&io::stderr())
+    }
+
+    /// Help or a usage error for a terminal. `None` for a pipe or file.
+    pub(super) fn fit_help(self, help: &StyledStr) -> Option<String> {
+        let text = if self.colour { help.ansi().to_string() } else { help.to_string() };
+        Some(wrap(&text, self.width?))
     }
 
     /// The style of a stream.
@@ -118,6 +130,11 @@ fn with_program(text: &str, program: &str) -> String {
 /// [`ClientError::Cancelled`] when the reader closed the output; a refusal when it cannot be written.
 pub fn print(text: &str) -> Result<()> {
     print_bytes(text.as_bytes())
+}
+
+/// Prints sentences, which a terminal gets wrapped between words; as [`print`].
+pub(super) fn print_wrapped(text: &str) -> Result<()> {
+    print(&fitted(text, &io::stdout()))
 }
 
 /// Prints bytes as they are; as [`print`].

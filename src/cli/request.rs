@@ -433,5 +433,10 @@ fn show(context: &mut Context, report: &Petition) -> Result<()> {
         return output::print_json(&PetitionReport::from(report));
     }
     let known = Acquaintances::of(context);
-    output::print(&requests::render(std::slice::from_ref(report), &known, context.style, true))
+    output::print_wrapped(&requests::render(
+        std::slice::from_ref(report),
+        &known,
+        context.style,
+        true,
+    ))
 }

@@ -188,7 +188,7 @@ impl Requests {
             if context.json {
                 new.iter().try_for_each(|one| output::print_json(&Marked::from(one)))?;
             } else if !new.is_empty() {
-                output::print(&render(&new, &known, context.style, is_first))?;
+                output::print_wrapped(&render(&new, &known, context.style, is_first))?;
             }
             context.disconnect();
             clock::pause(FOLLOW_PAUSE);

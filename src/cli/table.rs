@@ -1,7 +1,7 @@
 //! Text tables with aligned columns.
 //!
-//! On a narrow terminal keys are shortened, empty columns are left out, and cells are wrapped. In a pipe
-//! each row is one line.
+//! On a narrow terminal keys are shortened, empty columns are left out, and cells are wrapped. If that is not
+//! enough, the cells of a row stand below each other. In a pipe each row is one line.
 
 use super::{
     output::{Paint, Style, clean},
@@ -56,6 +56,11 @@ impl Table {
     /// The line of heads, if there is one, and the rows. A row has several lines on a narrow terminal.
     pub fn lines(&self, style: Style) -> (Option<String>, Vec<String>) {
         let columns = self.columns(style.width);
+        let shown = self.heads.iter().any(|head| !head.is_empty());
+        if let Some(width) = style.width.filter(|width| shown && total(&columns) > *width) {
+            return (None, self.rows.iter().map(|row| self.stacked(row, width, style)).collect());
+        }
+
         let rights = self.rows.first().map_or(Vec::new(), |r| r.iter().map(|c| c.right).collect());
         let heads = self.heads.iter().enumerate().map(|(column, head)| Cell {
             text: (*head).to_owned(),
@@ -64,7 +69,6 @@ impl Table {
             right: rights.get(column).copied().unwrap_or(false),
         });
         let heads: Vec<Cell> = heads.collect();
-        let shown = self.heads.iter().any(|head| !head.is_empty());
         let head = shown.then(|| line(&heads, &columns, style));
         (head, self.rows.iter().map(|row| line(row, &columns, style)).collect())
     }
@@ -85,6 +89,20 @@ impl Table {
         head.into_iter()
             .chain(rows.into_iter().zip(texts).map(|(row, text)| row + "\n" + &text))
             .collect()
+    }
+
+    /// A row whose cells stand below the first, each after its head.
+    fn stacked(&self, row: &[Cell], width: usize, style: Style) -> String {
+        let mut lines: Vec<String> = Vec::new();
+        for (head, cell) in self.heads.iter().zip(row).filter(|(_, cell)| !cell.text.is_empty()) {
+            let text = style.paint(cell.paint, cell.shown(true));
+            lines.push(match *head {
+                _ if lines.is_empty() => text,
+                "" => format!("  {text}"),
+                head => format!("  {}: {text}", head.to_lowercase()),
+            });
+        }
+        wrap::wrap(&lines.join("\n"), width)
     }
 
     /// The columns that are shown, fitted into `available` characters.
@@ -230,8 +248,9 @@ z6MkvvpL…  7  demo:bob 60 %,
               demo:carol 40 %
 ";
         assert_eq!(table.render(Style::narrow(30)), expect);
-        // Words are never broken, even if they are too long.
-        assert!(table.render(Style::narrow(10)).lines().all(|line| line.chars().count() <= 26));
+
+        let stacked = "z6MkvvpL…\n  n: 7\n  lends to: demo:bob\n    60 %, demo:carol\n    40 %\n";
+        assert_eq!(table.render(Style::narrow(22)), stacked);
     }
 
     #[test]

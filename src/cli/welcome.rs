@@ -1,6 +1,10 @@
 //! `djdns` without a command: says what to do next on this machine.
 
-use super::{context::Context, output};
+use super::{
+    context::Context,
+    output::{self, Style},
+    wrap::seen,
+};
 use crate::{
     client::{
         ClientError, Result, keys::ring::Keyring, pages::lookup, participant, pending_join,
@@ -34,8 +38,15 @@ pub fn print(context: &mut Context) {
     output::note(&format!(
         "djdns is a DNS server for names that a group decides on by vote.\n{state}\n"
     ));
+    let longest = steps.iter().map(|(_, purpose)| seen(purpose)).max().unwrap_or(0);
+    let fits = Style::of_stderr().width.is_none_or(|columns| width + longest + 4 <= columns);
     for (command, purpose) in steps {
-        output::command(&format!("  {command:width$}  {purpose}"));
+        if fits {
+            output::command(&format!("  {command:width$}  {purpose}"));
+        } else {
+            output::command(&format!("  {command}"));
+            output::note(&format!("    {purpose}"));
+        }
     }
 }
 

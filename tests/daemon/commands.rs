@@ -102,23 +102,62 @@ fn a_bundle_is_not_written_to_a_terminal() {
     assert_eq!(File::from(ours).read(&mut [0; 1]).unwrap_or_default(), 0);
 }
 
+/// What a command shows on a terminal of this width.
+fn shown_on_terminal(mut command: Command, columns: u16) -> String {
+    let (ours, theirs) = terminal();
+    let size = Winsize { ws_row: 500, ws_col: columns, ws_xpixel: 0, ws_ypixel: 0 };
+    tcsetwinsize(&ours, size).expect("it has a size");
+
+    command.env("NO_COLOR", "1").env("PAGER", "cat");
+    command.stderr(theirs.try_clone().expect("a descriptor")).stdout(theirs);
+    let mut child = command.spawn().expect("the program starts");
+    drop(command);
+
+    let mut shown = Vec::new();
+    // Once the program's end is closed, reading ends with an error.
+    let _ = File::from(ours).read_to_end(&mut shown);
+    child.wait().expect("the program ends");
+    text(&shown)
+}
+
+#[test]
+fn help_and_cards_fit_into_40_columns() {
+    let home = with_data();
+    let arguments = |line: &'static str| line.split_terminator('|').collect::<Vec<_>>();
+    for line in [
+        "key|new|zoe",
+        "set|www.ff.ct|TXT|We meet at the Red Lion on Thursdays|--as|demo:alice",
+        "request|ff.ct|set|friend|A|192.0.2.7|--words|for our club, which meets on Thursdays|--as|zoe",
+    ] {
+        assert!(run(&home, &arguments(line)).status.success(), "{line}");
+    }
+
+    for (line, word) in [
+        ("", "machines"),
+        ("--help", "nameserver"),
+        ("request|--help", "hand-over"),
+        ("set", "required"),
+        ("proposals|ff.ct", "Thursdays"),
+        ("proposals|ff.ct|--details", "TXT"),
+        ("names|ff.ct", "Thursdays"),
+        ("requests|ff.ct", "Thursdays"),
+        ("request|status", "Thursdays"),
+    ] {
+        let mut command = home.program(&program());
+        command.args(arguments(line)).env("DJDNS_DATA_DIR", home.data_dir());
+        let shown = shown_on_terminal(command, 40);
+        assert!(shown.contains(word), "{line}: {shown}");
+        assert!(shown.lines().all(|line| line.chars().count() <= 40), "{line}: {shown}");
+    }
+}
+
 #[test]
 fn lines_are_cut_for_a_terminal_but_not_for_a_pipe() {
     let home = with_data();
     for arguments in
         [&["page", "participants", "ff.ct"][..], &["page", "history", "ff.ct", "--details"]]
     {
-        let (ours, theirs) = terminal();
-        let size = Winsize { ws_row: 50, ws_col: 60, ws_xpixel: 0, ws_ypixel: 0 };
-        tcsetwinsize(&ours, size).expect("it has a size");
-        let mut narrow = command(&home, arguments);
-        let ended = narrow.env("NO_COLOR", "1").env("PAGER", "cat").stdout(theirs).status();
-        assert_eq!(ended.expect("the program starts").code(), Some(0));
-        drop(narrow);
-        let mut shown = Vec::new();
-        // The program's end is closed: reading ends with an error.
-        let _ = File::from(ours).read_to_end(&mut shown);
-        let shown = text(&shown);
+        let shown = shown_on_terminal(command(&home, arguments), 60);
         assert!(shown.lines().all(|line| line.chars().count() <= 60), "{shown}");
         assert!(shown.lines().count() > 1, "{shown}");
         let piped = text(&run(&home, arguments).stdout);
