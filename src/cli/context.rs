@@ -2,6 +2,7 @@
 
 use std::{
     io::{self, IsTerminal},
+    mem,
     ops::{Deref, DerefMut},
 };
 
@@ -47,6 +48,12 @@ impl Context {
 
         let (json, quiet, style) = (global.json, global.quiet, Style::of_stdout());
         Context { json, details: global.details, quiet, style, recent, client }
+    }
+
+    /// From now on the command asks nothing, and acts as it does in a script.
+    pub(super) fn stop_asking(&mut self) {
+        let client = mem::replace(&mut self.client, Client::new(Options::default()));
+        self.client = client.with_ui(Terminal::without_questions(self.quiet));
     }
 
     /// The names of people. With `--details`, a name that a person has chosen comes with the key.

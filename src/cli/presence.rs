@@ -12,7 +12,7 @@ use crate::{
     api::request::PageSelector,
     client::{
         ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, participant,
-        presence::person_name,
+        presence::person_name, seats::SeatControl,
     },
     clock,
     limits::BASIS_POINTS,
@@ -114,6 +114,9 @@ pub struct Delegate {
     /// Take your vote back at once, and your seat with the next seal
     #[arg(long)]
     back: bool,
+    /// Ask nothing. The seat is lent only with --seat, and over 30 % only with --allow-concentration
+    #[arg(long)]
+    yes: bool,
     #[command(flatten)]
     author: Author,
 }
@@ -168,6 +171,10 @@ impl Unhost {
 
 impl Delegate {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if self.yes {
+            context.stop_asking();
+        }
+
         let until = self.until.map(|text| time::when(&text, clock::now()));
         let mut options = DelegateOptions {
             key: self.author.key,
@@ -194,7 +201,7 @@ impl Delegate {
             seats::offer(context, &self.page, key.public(), &to, &mut options)?;
         }
 
-        let update = context.delegate_with(&self.page, &to, &options, &key)?;
+        let update = context.delegate_with(&self.page, &to, &options, &key, SeatControl::Flag)?;
         if !self.back {
             warn_if_all_must_vote(context, &self.page);
         }
@@ -227,7 +234,7 @@ impl Present {
         if context.json {
             return output::print_json(&self);
         }
-        output::print(&(sentence(&self) + "\n"))
+        output::print_wrapped(&(sentence(&self) + "\n"))
     }
 
     fn lending(&self) -> String {

@@ -21,12 +21,18 @@ const PROMPT_LINES_MAX: usize = 100;
 /// The user at the terminal. With `quiet`, only prompts are shown.
 pub struct Terminal {
     quiet: bool,
+    asks: bool,
     progress: Mutex<Progress>,
 }
 
 impl Terminal {
     pub fn new(quiet: bool) -> Terminal {
-        Terminal { quiet, progress: Mutex::new(Progress::new(!quiet)) }
+        Terminal { quiet, asks: true, progress: Mutex::new(Progress::new(!quiet)) }
+    }
+
+    /// A terminal at which commands act as they do in a script.
+    pub(super) fn without_questions(quiet: bool) -> Terminal {
+        Terminal { asks: false, ..Terminal::new(quiet) }
     }
 }
 
@@ -36,7 +42,7 @@ impl Ui for Terminal {
     }
 
     fn can_confirm(&self) -> bool {
-        is_interactive()
+        self.asks && is_interactive()
     }
 
     /// Anything but yes is a no.

@@ -3,7 +3,7 @@
 pub(super) mod merge;
 pub(crate) mod seats;
 
-use self::seats::{seat_delegate, take_seat_back};
+use self::seats::{SeatControl, seat_delegate, take_seat_back};
 use super::{
     Client, ClientError, KeyRef, Result, dht_entry, gone_machines,
     keys::ring::Keyring,
@@ -295,7 +295,7 @@ impl Client {
             let known = Acquaintances::of(self);
             self.advise(text::seats::departure(&departure, known.people()));
         }
-        self.delegate_with(page, &to, options, &key)
+        self.delegate_with(page, &to, options, &key, SeatControl::Flag)
     }
 
     /// Looks up the keys of delegates, and keeps their order.
@@ -324,6 +324,7 @@ impl Client {
         to: &[(PublicKey, u16)],
         options: &DelegateOptions,
         key: &SecretKey,
+        seat_control: SeatControl,
     ) -> Result<PresenceUpdate> {
         if to.is_empty() {
             return self.take_back(page, key);
@@ -357,10 +358,10 @@ impl Client {
             (Some(loan), _) => self.note_seat_loan(loan, updated.until.is_some()),
             (None, Some(delegate)) => {
                 let delegate = Acquaintances::of(self).person(&delegate);
-                self.note(text::seats::seat_stays(&delegate));
+                self.note(seat_control.adapt(text::seats::seat_stays(&delegate)));
             }
             (None, None) if updated.node.is_some() && !signing::is_demonstration(&lender) => {
-                self.note(text::seats::seat_kept());
+                self.note(seat_control.adapt(text::seats::seat_kept()));
             }
             (None, None) => {}
         }

@@ -158,9 +158,12 @@ fn own_vote(
     standing: Option<&Standing>,
 ) -> Markup {
     let voice = Voice::of(console);
+    let is_summarized = |own: &OwnKey| {
+        standing.is_some_and(|standing| standing.loans.iter().any(|loan| loan.lender == own.public))
+    };
     // A large page lists only some participants, so the standing knows of more loans than the roster.
     let is_lender = |own: &&OwnKey| {
-        standing.is_some_and(|it| it.loans.iter().any(|loan| loan.lender == own.public))
+        is_summarized(own)
             || page.roster.iter().any(|one| one.key == own.key && !one.away.is_empty())
     };
 
@@ -170,7 +173,7 @@ fn own_vote(
         @for own in seats.iter().filter(is_lender) {
             form .cluster method="post" action="do" {
                 (hidden("page", &page.summary.page_id)) (signature(std::slice::from_ref(own)))
-                @if let Some(one) = page.roster.iter().find(|one| one.key == own.key) {
+                @if let Some(one) = page.roster.iter().find(|one| one.key == own.key && !is_summarized(own)) {
                     p { @if seats.len() == 1 { "You lend " } @else { (plain(&own.name)) " lends " } (loans(console, one)) "." }
                 }
                 button .secondary name="act" value="take-back" { "Take my vote back" }

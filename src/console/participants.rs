@@ -83,7 +83,7 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
                         div .row-text {
                             div .row-title { (machines::title(console, member)) }
                             div .row-details {
-                                div { (state) " · " (connection) (vote(console, member, is_equal)) }
+                                div { (state) " · " (connection) (vote(console, member, is_equal, is_own(member))) }
                                 (machine_lines(&states, member))
                             }
                         }
@@ -143,11 +143,11 @@ fn share_text(basis_points: u32) -> String {
     }
 }
 
-/// A participant's share if the shares differ, and to whom the vote is lent.
-fn vote(console: &Console<'_>, one: &Participant, is_equal: bool) -> Markup {
+/// A participant's share if the shares differ, and to whom the vote is lent. The user's own loans stand beside their buttons.
+fn vote(console: &Console<'_>, one: &Participant, is_equal: bool, is_own: bool) -> Markup {
     html! {
         @if !is_equal { " · " (share_text(one.share_bp)) " of the votes" }
-        @if !one.away.is_empty() { p { "Lends " (lending::loans(console, one)) } }
+        @if !is_own && !one.away.is_empty() { p { "Lends " (lending::loans(console, one)) } }
     }
 }
 

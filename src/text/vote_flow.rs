@@ -64,6 +64,7 @@ impl Loan {
             text = text.and(format!(" {} of it abstains.", percent(self.abstains)));
         }
         if let Some(until) = self.until {
+            let until = until.in_words();
             text = text.and(format!(" The loan ends with the first final change after {until}."));
         }
         if !is_asked {

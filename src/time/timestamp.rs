@@ -40,6 +40,19 @@ impl Timestamp {
     pub(crate) fn ago(self, now: Timestamp) -> String {
         format!("{} ago", super::lasted(now.since(self).as_secs()))
     }
+
+    /// For a sentence: "18 January 2027, 09:30 UTC".
+    pub(crate) fn in_words(self) -> String {
+        let at = super::to_calendar(self.0);
+        format!(
+            "{} {} {}, {:02}:{:02} UTC",
+            at.day(),
+            at.month(),
+            at.year(),
+            at.hour(),
+            at.minute()
+        )
+    }
 }
 
 /// In UTC as in RFC 3339, without fractions of a second.

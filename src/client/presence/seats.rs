@@ -22,7 +22,7 @@ use crate::{
     governance::presence::Presence,
     key::PublicKey,
     limits::PRESENCE_BEACONS_MAX,
-    text::seats as text,
+    text::{advice::Advice, capitalized, seats as text},
 };
 
 /// The loan of a seat, after its checks.
@@ -43,6 +43,29 @@ impl SeatLoan {
             return Err(ClientError::refused(text::no_room_for_mark()));
         }
         Ok(())
+    }
+}
+
+/// What the user chooses to lend her seat with.
+#[derive(Clone, Copy)]
+pub(crate) enum SeatControl {
+    /// `--seat`.
+    Flag,
+    /// A checkbox of the console's form.
+    Checkbox,
+}
+
+impl SeatControl {
+    /// Makes an advice that names `--seat` name this control.
+    pub(super) fn adapt(self, advice: Advice) -> Advice {
+        let by_checkbox =
+            "To lend your seat with the vote, lend again and check “Lend my seat too”.";
+        match self {
+            SeatControl::Flag => advice,
+            SeatControl::Checkbox => {
+                Advice::new(capitalized(&advice.fact) + ".", by_checkbox.to_owned())
+            }
+        }
     }
 }
 

@@ -67,6 +67,9 @@ class Seats(lab.Test):
         self.assertIn("has not chosen a machine", self.cleo.says("delegate", CLUB, "--to", self.zed.key, "--seat"))
         self.assertIn("on a machine of yours", self.ann.says("delegate", CLUB, "--to", "eve", "--seat"))
 
+    def test_yes_asks_nothing_and_keeps_the_seat(self):
+        self.assertIn("your machine still has to sign", self.cleo.types([], "delegate", CLUB, "--to", "ben", "--yes"))
+
     def test_a_terminal_offers_the_seat(self):
         screen = self.cleo.types(["y"], "delegate", CLUB, "--to", "dan=40", "--to", "ben=60")
         for words in ("more trust than a vote", "ben's machine would sign for 2 seats", "Keep your machine on"):
@@ -92,6 +95,7 @@ class Seats(lab.Test):
         refusal = self.dan.says("delegate", CLUB, "--to", "cleo", "--seat")
         self.assertIn("ben's machine would sign for 3 seats (33.33 %)", refusal)
         self.assertIn("--allow-concentration", refusal)
+        self.assertIn("--allow-concentration", self.dan.types([], "delegate", CLUB, "--to", "cleo", "--seat", "--yes"))
         questions = self.dan.types(["y", "y", "n"], "delegate", CLUB, "--to", "cleo")
         self.assertIn("Lend your seat all the same?", questions)
         self.assertEqual(questions.split("all the same?")[0].count("would sign for 3 seats"), 1)

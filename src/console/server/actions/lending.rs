@@ -3,7 +3,7 @@
 use crate::{
     client::{
         Client, DelegateOptions, parse, participant,
-        seats::seat_delegate,
+        seats::{SeatControl, seat_delegate},
         signing::{self, Acquaintances},
     },
     console::{
@@ -60,7 +60,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
 
         let key = participant::signer(client, &page, form.key().as_deref())?;
         let options = DelegateOptions { key: form.key(), until, seat, allow_concentration };
-        let update = client.delegate_with(&page, &delegates, &options, &key)?;
+        let update =
+            client.delegate_with(&page, &delegates, &options, &key, SeatControl::Checkbox)?;
 
         let known = Acquaintances::of(client);
         let parts = delegates.iter().map(|(key, share)| match *share {
