@@ -1,34 +1,61 @@
-//! Completes the names of pages and the ids of proposals in a shell.
+//! Completes pages, names, members and the ids of proposals in a shell.
 //!
 //! The script of `djdns completions` runs this program for each Tab, with the command line as its arguments.
 
-use std::{env, path::PathBuf};
+use std::{any::TypeId, env, ffi::OsStr, path::PathBuf};
 
 use clap::{Arg, Command};
-use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
 
 use super::output::clean;
 use crate::{
-    client::{Client, Options, pages::lookup},
+    client::{Client, Name, NamesOptions, Options, pages::lookup},
     config::paths,
     id::Id,
+    text::bare_ascii,
 };
 
 /// The environment variable by which the script requests completions. Its value is the name of the shell.
 pub const VARIABLE: &str = "DJDNS_COMPLETE";
 
-/// Adds candidates to each argument that takes a page or a proposal, in a command and its subcommands.
+/// The commands whose argument is a name that does not exist yet.
+const NAMING_COMMANDS: [&str; 3] = ["found", "create", "claim"];
+
+/// The arguments that take a member, each after its command.
+const MEMBER_ARGUMENTS: [(&str, &str); 4] =
+    [("remove", "names"), ("show", "name"), ("delegate", "to"), ("renew", "without")];
+
+/// The names of one page that are offered (choice: more than a screen shows. Another letter narrows them).
+const NAMES_OFFERED_MAX: usize = 200;
+
+/// Adds candidates to each argument that takes a page, a proposal, a name or a member, in a command and its subcommands.
 pub fn with_candidates(command: Command) -> Command {
-    let complete = |arg: Arg| match arg
-        .get_value_names()
-        .and_then(<[_]>::first)
-        .map(clap::builder::Str::as_str)
-    {
-        Some("PAGE") => arg.add(ArgValueCandidates::new(|| pages(&mut client(&typed_words())))),
-        Some("PROPOSAL") => arg.add(ArgValueCandidates::new(|| proposals(&typed_words()))),
-        _ => arg,
+    add_candidates(command, "")
+}
+
+fn add_candidates(command: Command, parent: &str) -> Command {
+    let owned_name = command.get_name().to_owned();
+    let command_name = owned_name.as_str();
+    let is_about_people = parent == "people" || !matches!(command_name, "remove" | "show");
+
+    let complete = |arg: Arg| {
+        let is_member =
+            is_about_people && MEMBER_ARGUMENTS.contains(&(command_name, arg.get_id().as_str()));
+        let is_name = arg.is_positional()
+            && arg.get_value_parser().type_id() == TypeId::of::<Name>()
+            && !NAMING_COMMANDS.contains(&command_name);
+
+        match arg.get_value_names().and_then(<[_]>::first).map(clap::builder::Str::as_str) {
+            Some("PAGE" | "CLUB") => {
+                arg.add(ArgValueCandidates::new(|| pages(&mut client(&typed_words()))))
+            }
+            Some("PROPOSAL") => arg.add(ArgValueCandidates::new(|| proposals(&typed_words()))),
+            _ if is_member => arg.add(ArgValueCandidates::new(|| members(&typed_words()))),
+            _ if is_name => arg.add(ArgValueCompleter::new(names)),
+            _ => arg,
+        }
     };
-    command.mut_args(complete).mut_subcommands(with_candidates)
+    command.mut_args(complete).mut_subcommands(|below| add_candidates(below, command_name))
 }
 
 /// The words of the command line that is being completed, after the program's name.
@@ -72,14 +99,43 @@ fn pages(client: &mut Client) -> Vec<CompletionCandidate> {
     page_names(client).into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// The open proposals of the page that the command line names, each with its summary.
-fn proposals(words: &[String]) -> Vec<CompletionCandidate> {
-    let mut client = client(words);
-    let names = page_names(&mut client);
+/// The page that the command line names, or else the user's only club.
+fn chosen_page(client: &mut Client, words: &[String]) -> Option<String> {
+    let names = page_names(client);
     let is_page = |word: &&String| {
         names.iter().any(|name| word.strip_suffix('.') == Some(name) || *word == name)
     };
-    let Some(page) = words.iter().find(is_page).cloned() else { return Vec::new() };
+    client.club(words.iter().find(is_page).cloned()).ok()
+}
+
+/// The whole names in the user's pages that begin with the typed letters.
+fn names(typed: &OsStr) -> Vec<CompletionCandidate> {
+    let mut client = client(&typed_words());
+    let typed = typed.to_string_lossy().to_lowercase();
+    let first_label = typed.split('.').next().unwrap_or_default();
+    let options = NamesOptions::default().find(first_label).limit(NAMES_OFFERED_MAX);
+
+    let mut names = Vec::new();
+    for page in client.own_page_ids().unwrap_or_default() {
+        let Ok(list) = client.names(&page, &options) else { continue };
+        names.extend(list.names.iter().map(|listed| bare_ascii(&listed.name)));
+    }
+    names.retain(|name| name.starts_with(&typed));
+    names.into_iter().map(CompletionCandidate::new).collect()
+}
+
+fn members(words: &[String]) -> Vec<CompletionCandidate> {
+    let mut client = client(words);
+    let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
+
+    let names = client.member_names(&page).unwrap_or_default();
+    names.iter().map(|name| CompletionCandidate::new(clean(name))).collect()
+}
+
+/// The open proposals of the chosen page, each with its summary.
+fn proposals(words: &[String]) -> Vec<CompletionCandidate> {
+    let mut client = client(words);
+    let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
     let Ok(open) = client.proposals_after(&page, false, 0) else { return Vec::new() };
     let batches = open.batches.iter().map(|batch| (batch.id, "a batch of changes".to_owned()));
     let operations = open.proposals.iter().map(|proposal| (proposal.id, clean(&proposal.summary)));

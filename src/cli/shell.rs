@@ -17,8 +17,8 @@ use crate::{
 
 /// Print the completion script for a shell.
 ///
-/// Save it where your shell looks for completions, and start a new shell. It completes commands, options, the names of your
-/// pages, and the ids of open proposals.
+/// Save it where your shell looks for completions, and start a new shell. It completes commands, options, your pages with
+/// their names and members, and the ids of open proposals.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns completions bash > djdns.bash && . ./djdns.bash")]
 pub struct Completions {

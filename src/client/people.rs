@@ -149,6 +149,12 @@ impl Client {
         Ok(keys)
     }
 
+    /// The first name of each member who has one.
+    pub(crate) fn member_names(&mut self, page: &str) -> Result<Vec<String>> {
+        let (members, _) = self.named_members(page)?;
+        Ok(members.into_iter().filter_map(|member| member.names.into_iter().next()).collect())
+    }
+
     /// The members of a page, and the page's name for messages.
     fn named_members(&mut self, page: &str) -> Result<(Vec<Member>, String)> {
         let report = self.page_report(page)?;
