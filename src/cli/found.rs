@@ -46,8 +46,8 @@ use crate::{
 /// offers to request a link there. With that link, your names resolve for all readers of that page. To request it
 /// later, run `djdns request PAGE link LABEL NAME`.
 ///
-/// A page cannot be renamed. If its name ends in a public or special domain, such as `club`, `home` or `lan`, its sites can never
-/// have https. The command says so first, and a terminal asks.
+/// If the name ends in a public or special domain, such as `club`, `home` or `lan`, its sites can never have https. The command
+/// says so first, and a terminal asks. To rename a page later, every member has to switch: see `djdns page renew --rename`.
 #[derive(Args)]
 #[command(
     group(ArgGroup::new("founders").required(true).args(["friends", "alone"])),

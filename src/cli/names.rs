@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     client::{
-        ApplyOptions, ListedName, NameList, NamesOptions, ProposeOptions, Result,
+        ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
         propose::{apply::Import, hosts::Ending, rename::rename},
     },
     page::name::Name,
@@ -97,7 +97,9 @@ impl Names {
             None | Some(Action::List) => list(context, self.page, &self.find.unwrap_or_default()),
             Some(Action::Rename { old, new, casting }) => {
                 let options = ProposeOptions { list_changes, ..casting.options() };
-                let proposed = rename(context, &old, &new, &options)?;
+                let proposed = rename(context, &old, &new, &options).map_err(|error| {
+                    advise_request(error, "set NEW TYPE DATA --and 'delete OLD'")
+                })?;
 
                 // A rename back to the served name only withdraws, and the plan has said so.
                 if proposed.changes.is_empty() && !context.json {
@@ -123,9 +125,21 @@ impl Names {
                     },
                     &options,
                 )
+                .map_err(|error| advise_request(error, "apply ZONE-FILE"))
             }
         }
     }
+}
+
+/// Tells a user without a vote which request makes the same change.
+fn advise_request(error: ClientError, request: &str) -> ClientError {
+    let ClientError::NotParticipant { key, page, command_page } = &error else { return error };
+
+    ClientError::refused(format!(
+        "{key} is not a member of {}, and so can only request changes\n\
+         To ask the members: `djdns request {command_page} {request}`",
+        bare(page)
+    ))
 }
 
 fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {

@@ -63,7 +63,7 @@ pub(crate) fn no_https(name: &Name) -> Option<Advice> {
         format!(
             "{cause}\n\
              A browser opens its sites and services only with `djdns open` or through a public gateway, and not by their names\n\
-             A page cannot be renamed. A made-up name, such as ourclub, has no such limit"
+             To rename a page later, every member has to switch. A made-up name, such as ourclub, has no such limit"
         ),
     ))
 }
