@@ -74,13 +74,27 @@ class Objections(lab.Test):
         cleo.click("Approve anyway")
         cleo.sees("has enough votes and is in effect")
 
+    def test_a_reason_on_home_stands_beside_its_bar(self):
+        self.homes[1].run("vote", "ourclub", self.propose("radio", "192.0.2.50"), "--reject", "--reason", "-1, too early")
+        cleo = self.cleo
+        cleo.go("")
+        cleo.sees("-1, too early")
+        for width in 390, 1280:
+            cleo.look(width)
+            cleo.screenshot("home-reason")
+            gap = cleo.js("""const quote = [...document.querySelectorAll('.waiting blockquote')].find(e => e.innerText.includes('too early'));
+                             const text = new Range(); text.selectNodeContents(quote);
+                             return text.getBoundingClientRect().left - quote.getBoundingClientRect().left""")
+            self.assertLess(gap, 20, f"at {width} px")
+            self.assertEqual(cleo.faults(), [])
+
     def test_a_name_without_https_needs_consent(self):
         dan = Person(lab.Home("dan"))
         dan.go("found")
         dan.type("Name of the club", "home")
         dan.type("Your name", "dan")
         dan.click("Found the club")
-        dan.sees("can never give https to the sites of home")
+        dan.sees("can never give https to the sites of home", "To rename a page later")
         self.assertNotIn("home", dan.home.run("page", "list"))
 
         dan.click("Use this name, without https")
