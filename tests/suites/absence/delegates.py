@@ -13,6 +13,7 @@ from successors import DAY, report, says
 
 TOWN = "ourtown"
 LINE_CHARS = 80
+WATCH = ["watch", "--once", "--no-desktop", "--json"]
 
 
 class Machine(moderated.Node):
@@ -58,8 +59,13 @@ class Town:
     def add(self, name):
         """Starts the machine of a member, or of a reader."""
         machine = self.machines[name] = Machine(name, self.keys.get(name), self.calendar)
-        machine.carry(self.bundle)
+        # An imported page cannot become a light copy, so a reader fetches it.
+        if name in self.keys:
+            machine.carry(self.bundle)
         machine.run("page", "join", TOWN, self.id)
+
+        # The first run only notes what is old news.
+        machine.run(*WATCH)
 
         for other in self.running:
             machine.meet(other)

@@ -31,8 +31,9 @@ class BorrowedSeats(Story):
         # Ben's machine stays on. Its 35 % outweigh ann's own 31 %, but not the 49 % that she signs for.
         self.town.pass_days(8, self.ann, self.ben, self.zoe, self.lia)
 
-        for reader in self.zoe, self.lia:
-            wait_until_says(reader, ["status"], "has not searched long enough", "18 % of the votes are lent to the endorsers")
+        # Ben's machine keeps the light copy fresh, and such a copy assumes a quorum.
+        for reader, doubt in (self.zoe, "has not searched long enough"), (self.lia, "has not seen the old page lack a quorum"):
+            wait_until_says(reader, ["status"], doubt, "18 % of the votes are lent to the endorsers")
             self.assertEqual(report(reader, "page", "successors", TOWN)["heard_power"], 84)
 
 

@@ -6,7 +6,7 @@ TOWN=3000 is the long form, without the removals.
 import os
 
 import lab
-from delegates import TOWN, Town, approve, printed_command, wait_for_members
+from delegates import TOWN, WATCH, Town, approve, printed_command, wait_for_members
 from successors import Story, says, switch, wait_until_says
 
 MEMBERS = int(os.environ.get("TOWN", 120))
@@ -27,7 +27,7 @@ class DeadDelegates(Story):
         self.assertNotIn("no machine has signed", says(self.ann, "status"))
 
         self.town.pass_days(21)
-        for command in (["status"], ["inbox"], ["watch", "--once", "--json"]):
+        for command in (WATCH, ["status"], ["inbox"]):
             text = wait_until_says(self.ann, command, f"has signed for {FEW} lent seats", "fay (not seen for 31 days)", "restore --same-node")
             self.assertEqual(printed_command(text, "people"), ["people", TOWN, "prune"])
 

@@ -1,7 +1,7 @@
 """Two of five delegates stop voting while their machines stay on. The others are told whose votes the page lacks, and renew it."""
 
 import lab
-from delegates import TOWN, Town, approve, printed_command, wait_for_members
+from delegates import TOWN, WATCH, Town, approve, printed_command, wait_for_members
 from people import Person
 from successors import Story, report, says, switch, wait_until_says
 
@@ -30,7 +30,7 @@ class SilentDelegates(Story):
     def test_an_expired_change_names_the_silent_delegates(self):
         self.let_a_removal_expire("ann-lender0")
 
-        for command in (["status"], ["inbox"], ["watch", "--once", "--json"]):
+        for command in (WATCH, ["status"], ["inbox"]):
             text = wait_until_says(self.ben, command, LOCKED, "dan (20 %)", "eve (20 %)", "60 % approved", "strands 18 lenders")
             self.assertEqual(sorted(printed_command(text, "people")), sorted(["people", TOWN, "remove", "dan", "eve"]))
 

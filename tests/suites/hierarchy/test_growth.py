@@ -60,7 +60,7 @@ class Growth(lab.Test):
 
     def test_the_host_keeps_all_500_subpages(self):
         def count_stored():
-            return sum(row["stored"] == "whole" for row in self.tom.json("page", "list", "--tree")["pages"])
+            return sum(row["stored"] == "whole" and not row["demonstration"] for row in self.tom.json("page", "list", "--tree")["pages"])
 
         lab.wait_for(lambda: count_stored() == LINKS + 1, "the subpages", 5 * lab.PATIENCE, pause=3)
         self.assertNotIn("no space", self.tom.run("status", check=False))
