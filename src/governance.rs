@@ -46,11 +46,12 @@ pub(crate) mod known_seal;
 pub mod lending;
 pub(crate) mod lent_seats;
 pub(crate) mod light_seal;
-pub(crate) mod lineage;
+mod lineage;
 pub(crate) mod machines;
 mod newcomers;
 pub mod node_power;
 pub mod operation;
+mod operation_tree;
 pub(crate) mod owners;
 pub(crate) mod padding;
 pub mod petition;
@@ -75,6 +76,7 @@ pub mod tally;
 pub(crate) mod turnout;
 pub(crate) mod vote_flow;
 
+pub(crate) use lineage::Hindrance;
 pub use queries::Ratified;
 pub use ratification::{Fault, State};
 pub use roster::RosterChangeRefusal;
@@ -184,6 +186,7 @@ pub struct Governance {
     /// The power that each node may sign for, by sealed and newer presences.
     seating: Seating,
     seat_cache: std::sync::Arc<seat_table::SeatCache>,
+    lineage_cache: std::sync::Arc<lineage::LineageCache>,
     /// When absences end, in seal time, with their participants.
     ends: OrdSet<(u64, PublicKey)>,
     lending: Lending,

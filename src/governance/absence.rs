@@ -82,6 +82,7 @@ impl Governance {
             presences: OrdMap::new(),
             seating: Seating::default(),
             seat_cache: Arc::default(),
+            lineage_cache: Arc::default(),
             ends: OrdSet::new(),
             lending: Lending::new(Arc::new([])),
             evidence: OrdMap::new(),

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{lineage::Hindrance, petition::citation::Citation, *};
+use super::{petition::citation::Citation, *};
 
 /// A batch, or an operation outside batches.
 pub(crate) struct AgendaItem<'p> {

@@ -3,7 +3,7 @@
 //! Afterwards a page is again a pure function of its sealed state and the open statements, whether
 //! those came before the seal or come after it.
 
-use super::*;
+use super::{operation_tree::OperationTree, *};
 use crate::page::{Head, genesis::Roster};
 
 /// Side effects of operations that end.
@@ -148,19 +148,25 @@ impl Governance {
     /// Ends the operations that change a past version of a register, then those that build on them,
     /// until none is left.
     fn end_orphans(&mut self, register: &Register, outcome: Outcome, ending: &mut Ending) {
-        loop {
-            let Some(standing) = self.registers.get(register) else { return };
-            let is_orphan = |id: &&Id| {
-                let parent = self.operations.get(*id).map(|p| p.operation().change.parent());
-                parent.is_some_and(|parent| self.is_past(register, &parent))
-            };
-            let orphans: Vec<Id> = standing.operations.iter().filter(is_orphan).copied().collect();
-            if orphans.is_empty() {
-                return;
+        let Some(standing) = self.registers.get(register) else { return };
+        let is_orphan = |page: &Governance, id: &Id| {
+            page.parent(id).is_some_and(|parent| page.is_past(register, &parent))
+        };
+        let mut orphans: Vec<Id> = standing.operations.iter().copied().collect();
+        orphans.retain(|id| is_orphan(self, id));
+        if orphans.is_empty() {
+            return;
+        }
+
+        let tree = OperationTree::new(self, register);
+        while !orphans.is_empty() {
+            for id in &orphans {
+                self.end(id, outcome, ending);
             }
-            for id in orphans {
-                self.end(&id, outcome, ending);
-            }
+
+            orphans = orphans.iter().flat_map(|id| tree.children(id)).copied().collect();
+            orphans.retain(|id| is_orphan(self, id));
+            orphans.sort_unstable();
         }
     }
 

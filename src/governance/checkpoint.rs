@@ -73,6 +73,7 @@ impl Governance {
             evidence: _,
             apart: _,
             seat_cache: _,
+            lineage_cache: _,
             // The node reads them from the log.
             arrivals: _,
             // The node notes it when it opens the page.

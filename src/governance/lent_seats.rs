@@ -155,17 +155,22 @@ impl Governance {
     ) -> Vec<&Proposal> {
         let lending = std::cell::LazyCell::new(|| self.lending_with(members, lends_to));
 
+        // A count visits every lender, and the operations of a batch have the same ballots.
+        let mut tallies = BTreeMap::new();
+
         let mut passing = Vec::new();
         for proposal in self.proposals().filter(|it| self.state(it) == State::Open) {
             let votes = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
-            let ballots =
-                votes.filter_map(|(voter, cast)| Some((self.position(voter)?, cast.choice)));
+            let ballots: Vec<(u32, Choice)> = votes
+                .filter_map(|(voter, cast)| Some((self.position(voter)?, cast.choice)))
+                .collect();
+            let tally =
+                tallies.entry(ballots).or_insert_with_key(|ballots: &Vec<(u32, Choice)>| {
+                    Flow::count(&lending, ballots.iter().copied()).tally()
+                });
+
             let track = proposal.operation().change.track();
-            if Flow::count(&lending, ballots).tally().is_eligible(
-                track,
-                self.page.parameters(),
-                self.page.roster().len(),
-            ) {
+            if tally.is_eligible(track, self.page.parameters(), self.page.roster().len()) {
                 passing.push(proposal);
             }
         }

@@ -1,10 +1,41 @@
 //! Operations that build on each other: where a new change of the roster belongs, and what holds an operation up (G4, G10).
 
+use std::{collections::BTreeMap, sync::OnceLock};
+
 use super::{
     operation::{Change, RosterChange},
+    operation_tree::{OperationTree, chain_max},
     seal_date::AgeBy,
     *,
 };
+use crate::key::RawKey;
+
+/// What follows from the open changes of the roster. Each part is computed at its first use after a change of the page.
+#[derive(Default)]
+pub(super) struct LineageCache {
+    tree: OnceLock<OperationTree>,
+    hindrances: OnceLock<BTreeMap<Id, Hindrance>>,
+    /// The operations that would bring each key into the roster.
+    admissions: OnceLock<BTreeMap<RawKey, Vec<Id>>>,
+}
+
+/// What a chain of operations means for the operations that build on it.
+#[derive(Clone, Copy, Default)]
+struct Ancestry {
+    /// The last operation that will not take effect.
+    failed: Option<Id>,
+    /// The first operation that still needs votes.
+    open: Option<Id>,
+    /// The addition that begins the chain, if it waits for nodes.
+    stalled: Option<Id>,
+}
+
+impl Ancestry {
+    fn hindrance(self, child: &Proposal) -> Option<Hindrance> {
+        let awaited = self.stalled.filter(|_| !child.is_addition()).or(self.open);
+        self.failed.map(Hindrance::FailedParent).or(awaited.map(Hindrance::OpenParent))
+    }
+}
 
 /// Another operation that keeps an operation from taking effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,18 +86,52 @@ impl Governance {
         ids.filter_map(|id| self.operations.get(id))
     }
 
+    /// The open changes of the roster.
+    pub(super) fn roster_tree(&self) -> &OperationTree {
+        self.lineage_cache.tree.get_or_init(|| OperationTree::new(self, &Register::Roster))
+    }
+
+    /// The open operations that add a key, or put it in the place of another key.
+    pub(crate) fn admissions_of(&self, key: &RawKey) -> impl Iterator<Item = &Proposal> + use<'_> {
+        let admissions = self.lineage_cache.admissions.get_or_init(|| {
+            let mut admissions: BTreeMap<RawKey, Vec<Id>> = BTreeMap::new();
+            for proposal in self.proposals_on(&Register::Roster) {
+                let new_key = match proposal.roster_change() {
+                    Some(RosterChange::Add(new)) => new.key,
+                    Some(RosterChange::Replace(keys)) => keys.new,
+                    _ => continue,
+                };
+                admissions.entry(new_key).or_default().push(proposal.statement.id());
+            }
+            admissions
+        });
+
+        admissions.get(key).into_iter().flatten().filter_map(|id| self.operations.get(id))
+    }
+
+    /// The removals that can still take effect, each with its member.
+    pub(crate) fn pending_removals(&self) -> impl Iterator<Item = (RawKey, &Proposal)> {
+        self.proposals_on(&Register::Roster).filter_map(move |proposal| {
+            let RosterChange::Remove(member) = proposal.roster_change()? else { return None };
+
+            let is_pending = matches!(self.state(proposal), State::Open | State::Passed)
+                && !self.is_abandoned(proposal)
+                && matches!(self.hindrance(proposal), None | Some(Hindrance::OpenParent(_)));
+            is_pending.then_some((*member, proposal))
+        })
+    }
+
     /// The operations that are expected to take effect in order: the operations that have their votes, and the open
     /// operations that `is_expected` selects.
     fn expected(
         &self,
         register: &Register,
+        tree: &OperationTree,
         is_expected: &dyn Fn(&Proposal) -> bool,
     ) -> Vec<&Proposal> {
         let (mut path, mut version) = (Vec::new(), self.sealed_version(register));
-        while path.len() < SOFT_CHAIN_MAX {
-            let next = self
-                .proposals_on(register)
-                .filter(|one| one.operation().change.parent() == version);
+        while path.len() < chain_max(register) {
+            let next = tree.children(&version).iter().filter_map(|id| self.operations.get(id));
             // A handover can wait for ever, and the remedy is another change of the roster (G14).
             let next = next.filter_map(|one| match self.state(one) {
                 State::Ratified | State::Passed if !self.awaits_nodes(one) => Some((true, one)),
@@ -89,7 +154,7 @@ impl Governance {
     /// The version on which a participant is added: the last change that has its votes or is an open addition, so that
     /// both can become final (G4).
     pub fn version_for_newcomer(&self) -> Id {
-        let path = self.expected(&Register::Roster, &Proposal::is_addition);
+        let path = self.expected(&Register::Roster, self.roster_tree(), &Proposal::is_addition);
         path.last().map_or(self.page.roster_version(), |last| last.statement.id())
     }
 
@@ -120,7 +185,7 @@ impl Governance {
         if self.roster_after(change).is_err() {
             return version;
         }
-        for earlier in self.expected(&Register::Roster, &follows) {
+        for earlier in self.expected(&Register::Roster, self.roster_tree(), &follows) {
             // New rules are made from the sealed rules, and would undo an earlier change of them.
             let first = earlier
                 .roster_change()
@@ -142,34 +207,51 @@ impl Governance {
 
     /// The other operation that keeps this operation from taking effect, whatever its own votes.
     pub(crate) fn hindrance(&self, proposal: &Proposal) -> Option<Hindrance> {
-        let accepted = self.expected(&proposal.register(), &|_| false);
-        let rival = |of: &Proposal| {
-            let parent = of.operation().change.parent();
-            let winner = accepted.iter().find(|one| one.operation().change.parent() == parent)?;
-            Some(winner.statement.id()).filter(|winner| *winner != of.statement.id())
-        };
-        if let Some(rival) = rival(proposal) {
-            return Some(Hindrance::Rival(rival));
+        let id = proposal.statement.id();
+        let register = proposal.register();
+
+        if register == Register::Roster {
+            let find = || self.hindrances(&register, self.roster_tree());
+            return self.lineage_cache.hindrances.get_or_init(find).get(&id).copied();
         }
-        let parent = |one: &Proposal| self.operations.get(&one.operation().change.parent());
-        let mut open = None;
-        for earlier in
-            std::iter::successors(parent(proposal), |one| parent(one)).take(SOFT_CHAIN_MAX)
-        {
-            let id = earlier.statement.id();
-            match self.state(earlier) {
-                _ if rival(earlier).is_some() || self.is_abandoned(earlier) => {
-                    return Some(Hindrance::FailedParent(id));
-                }
-                State::Open => open = Some(Hindrance::OpenParent(id)),
-                State::Passed if !proposal.is_addition() && self.would_stall(earlier) => {
-                    open = Some(Hindrance::OpenParent(id));
-                }
-                State::Ratified | State::Passed | State::Waiting => {}
-                _ => return Some(Hindrance::FailedParent(id)),
+
+        // Most names have one open operation, and an import has many thousand names.
+        self.proposals_on(&register).nth(1)?;
+        self.hindrances(&register, &OperationTree::new(self, &register)).get(&id).copied()
+    }
+
+    /// The hindrances of all operations on a register.
+    fn hindrances(&self, register: &Register, tree: &OperationTree) -> BTreeMap<Id, Hindrance> {
+        let mut winners = BTreeMap::new();
+        for accepted in self.expected(register, tree, &|_| false) {
+            winners.insert(accepted.operation().change.parent(), accepted.statement.id());
+        }
+
+        let mut hindrances = BTreeMap::new();
+        let mut ancestries: BTreeMap<Id, Ancestry> = BTreeMap::new();
+        for proposal in tree.parents_first().iter().filter_map(|id| self.operations.get(id)) {
+            let id = proposal.statement.id();
+            let parent = proposal.operation().change.parent();
+            let rival = winners.get(&parent).copied().filter(|winner| *winner != id);
+            let mut ancestry = ancestries.get(&parent).copied().unwrap_or_default();
+
+            if let Some(hindrance) = rival.map(Hindrance::Rival).or(ancestry.hindrance(proposal)) {
+                hindrances.insert(id, hindrance);
             }
+            if tree.children(&id).is_empty() {
+                continue;
+            }
+
+            match self.state(proposal) {
+                _ if rival.is_some() || self.is_abandoned(proposal) => ancestry.failed = Some(id),
+                State::Open => ancestry.open = ancestry.open.or(Some(id)),
+                State::Passed if self.would_stall(proposal) => ancestry.stalled = Some(id),
+                State::Ratified | State::Passed | State::Waiting => {}
+                _ => ancestry.failed = Some(id),
+            }
+            ancestries.insert(id, ancestry);
         }
-        open
+        hindrances
     }
 
     /// Whether votes on an operation are in vain, because it builds on an operation that will not take effect.

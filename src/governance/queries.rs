@@ -116,17 +116,28 @@ impl Governance {
     /// Other operations that a seal can apply only in place of this one: they propose the same
     /// change, and neither builds on the other (G9).
     pub fn rivals<'a>(&'a self, proposal: &'a Proposal) -> impl Iterator<Item = &'a Proposal> {
-        let standing = self.registers.get(&proposal.register());
-        let ids = standing.into_iter().flat_map(|standing| &standing.operations);
+        let register = proposal.register();
         let track = proposal.operation().change.track();
-        ids.filter_map(|id| self.operations.get(id)).filter(move |other| {
+        let is_rival = move |other: &&Proposal| {
             other.operation().change.track() == track
                 && !self.is_below(proposal, other)
                 && !self.is_below(other, proposal)
-        })
+        };
+
+        let ids: Box<dyn Iterator<Item = &'a Id> + 'a> = match register {
+            Register::Roster => {
+                Box::new(self.roster_tree().other_branches(&proposal.statement.id()))
+            }
+            Register::Entry(_) => {
+                let standing = self.registers.get(&register);
+                let ids = standing.into_iter().flat_map(|standing| &standing.operations);
+                Box::new(ids.filter(move |id| self.operations.get(*id).filter(is_rival).is_some()))
+            }
+        };
+        ids.filter_map(|id| self.operations.get(id))
     }
 
-    /// Whether `upper` is `lower`, or builds on it within the longest possible chain.
+    /// Whether `upper` is `lower`, or builds on it within the longest possible chain of an entry.
     fn is_below(&self, lower: &Proposal, upper: &Proposal) -> bool {
         let (low, up) = (lower.statement.id(), upper.statement.id());
         let versions = std::iter::successors(Some(up), |id| self.parent(id));

@@ -97,6 +97,9 @@ impl Governance {
 
     /// Recomputes the ratified operations of these registers. Returns the owners whose ratified value changed.
     pub(super) fn walk_all(&mut self, registers: OrdSet<Register>) -> Vec<Owner> {
+        // Every change of a page ends here.
+        self.lineage_cache = Default::default();
+
         registers.into_iter().filter_map(|register| self.walk_again(register)).collect()
     }
 
@@ -120,7 +123,11 @@ impl Governance {
     /// The ratified operations of a register (G9). The walk starts at the sealed version. Each step
     /// takes the eligible operation on the current version that has the most approving power.
     pub(super) fn walk(&self, register: &Register) -> Vec<Id> {
-        self.walk_tracks(register, &[Track::One], |_| true)
+        match register {
+            Register::Entry(_) => self.walk_tracks(register, &[Track::One], |_| true),
+            // Each operation of a long batch would search the operations before it in vain.
+            Register::Roster => Vec::new(),
+        }
     }
 
     /// The operations that a seal would apply to a register: the same walk over both tracks, in
@@ -146,11 +153,7 @@ impl Governance {
         register: &Register,
         is_ready: impl Fn(&Proposal) -> bool,
     ) -> Vec<Id> {
-        let mut chain = self.walk_tracks(register, &[Track::One, Track::Two], is_ready);
-        if *register == Register::Roster {
-            chain.truncate(1);
-        }
-        chain
+        self.walk_tracks(register, &[Track::One, Track::Two], is_ready)
     }
 
     /// Walks a register, taking only the operations of these tracks that `is_ready` accepts.
@@ -178,7 +181,8 @@ impl Governance {
                 && is_ready(proposal)
         };
 
-        while chain.len() < SOFT_CHAIN_MAX {
+        let length_max = if *register == Register::Roster { 1 } else { SOFT_CHAIN_MAX };
+        while chain.len() < length_max {
             let best = by_parent
                 .iter()
                 .filter(|(parent, _)| *parent == current)
@@ -210,7 +214,7 @@ impl Governance {
         self.slot_winner(&proposal.statement, proposal.operation().slot)
     }
 
-    fn holds_slot(&self, proposal: &Proposal) -> bool {
+    pub(super) fn holds_slot(&self, proposal: &Proposal) -> bool {
         self.winner_of_slot(proposal) == Some(proposal.statement.id())
     }
 
@@ -238,11 +242,14 @@ impl Governance {
 
     /// Whether its parent is the sealed version, or an open operation on the same register (G10).
     fn is_open(&self, proposal: &Proposal) -> bool {
-        self.beginning(proposal) == self.sealed_version(&proposal.register())
+        match proposal.register() {
+            Register::Roster => self.roster_tree().is_rooted(&proposal.statement.id()),
+            entry => self.beginning(proposal) == self.sealed_version(&entry),
+        }
     }
 
-    /// The version that the chain of open operations leading to this proposal starts from.
-    pub(super) fn beginning(&self, proposal: &Proposal) -> Id {
+    /// The version that the chain of open operations leading to this change of an entry starts from.
+    fn beginning(&self, proposal: &Proposal) -> Id {
         let register = proposal.register();
         let mut version = proposal.operation().change.parent();
 

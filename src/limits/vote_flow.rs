@@ -12,5 +12,10 @@ pub(crate) const CARRIERS_SHOWN_MAX: usize = 20;
 pub(crate) const DELEGATE_SILENT_AFTER: Duration = Duration::from_hours(7 * 24);
 /// Time after which an absence is not taken for a holiday (choice).
 pub(crate) const ABSENCE_LONG_AFTER: Duration = Duration::from_hours(30 * 24);
-/// Absent members whom one step proposes to remove (choice: a list that a voter still reads).
+/// Absent members whom a warning lists (choice: a list that a reader can check). Released clients prune this many at once.
 pub(crate) const ABSENT_REMOVED_MAX: usize = 50;
+/// People whom a client admits or removes in one batch (G4, choice: as many as can ask to join, and 33 hours of seals).
+pub(crate) const ROSTER_BATCH_MAX: usize = 2000;
+/// Open changes of the roster that are followed as one chain (G4, choice: five batches, which take a week). No rule of
+/// validity depends on it, because a seal applies only the first change.
+pub(crate) const ROSTER_CHAIN_MAX: usize = 5 * ROSTER_BATCH_MAX;

@@ -20,11 +20,7 @@ use crate::{
         problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy},
     },
     governance::{
-        Governance, Proposal, State,
-        ballot::Choice,
-        lent_seats::SeatRow,
-        operation::{Change, RosterChange, Track},
-        seal::quorum,
+        Governance, Proposal, ballot::Choice, lent_seats::SeatRow, operation::Track, seal::quorum,
         tally::voters_needed,
     },
     key::{PublicKey, RawKey},
@@ -409,16 +405,7 @@ fn has_lent_seat(page: &Governance, key: &PublicKey) -> bool {
 
 /// The step that removes these members, without the removals that are proposed.
 fn removal(page: &Governance, mut members: Vec<PublicKey>) -> LockStep {
-    let removed = |proposal: &Proposal| {
-        let Change::SetRoster(set) = &proposal.operation().change else { return None };
-        let RosterChange::Remove(key) = &set.change else { return None };
-
-        let is_alive = matches!(page.state(proposal), State::Open | State::Passed)
-            && !page.is_abandoned(proposal)
-            && !page.has_failed_parent(proposal);
-        is_alive.then_some(*key)
-    };
-    let proposed: BTreeSet<RawKey> = page.proposals().filter_map(removed).collect_tree();
+    let proposed: BTreeSet<RawKey> = page.pending_removals().map(|(key, _)| key).collect_tree();
 
     members.retain(|key| !proposed.contains(&key.raw()));
     members.truncate(ABSENT_REMOVED_MAX);

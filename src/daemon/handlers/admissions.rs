@@ -11,7 +11,7 @@ use crate::{
         ballot::Choice,
         operation::{Change, RosterChange, SetRoster},
     },
-    limits::{INBOX_OPERATIONS_MAX, REVIEW_PEOPLE_MAX},
+    limits::{REVIEW_PEOPLE_MAX, ROSTER_CHAIN_MAX},
 };
 
 /// The open additions and the founder's handover.
@@ -25,7 +25,7 @@ pub(crate) fn of(page: &Governance) -> Admissions {
     let additions =
         open().filter(|proposal| page.has_founders_approval(proposal)).filter_map(addition);
     Admissions {
-        additions: additions.take(INBOX_OPERATIONS_MAX).collect(),
+        additions: additions.take(ROSTER_CHAIN_MAX).collect(),
         handover: handover.map(|proposal| proposal.statement().id()),
         handover_voters: handover
             .iter()

@@ -5,9 +5,8 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     api::report::effect::{OpenAlready, fingerprint},
     governance::{
-        Governance, Proposal, State,
+        Governance, Hindrance, Proposal, State,
         agenda::{self, AgendaItem},
-        lineage::Hindrance,
         operation::Change,
         statement::Statement,
     },

@@ -265,7 +265,7 @@ fn outline(
 /// Rivals that are named with an operation, and those that are examined (choice: a line each, so
 /// that a list of five thousand operations is fast).
 pub(super) const RIVALS_MAX: usize = 3;
-const RIVALS_SOUGHT_MAX: usize = 100;
+pub(super) const RIVALS_SOUGHT_MAX: usize = 100;
 
 /// The operations that an operation competes with.
 pub(super) fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {

@@ -201,6 +201,11 @@ fn excluded_by(page: &Governance, proposal: &Proposal) -> Option<Id> {
     let counts = |other: &&Proposal| matches!(page.state(other), State::Ratified | State::Passed);
     match page.state(proposal) {
         State::Outvoted(by) => Some(by),
+        // Two long batches are rivals in each of their operations, and the operations of a batch have the same votes.
+        State::Open if proposal.roster_change().is_some() => {
+            let mut rivals = page.rivals(proposal).take(operations::RIVALS_SOUGHT_MAX);
+            rivals.find(counts).map(|other| other.statement().id())
+        }
         State::Open => page.rivals(proposal).find(counts).map(|other| other.statement().id()),
         _ => None,
     }

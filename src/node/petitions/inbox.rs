@@ -455,7 +455,9 @@ pub(crate) fn proposed(page: &Governance, petition: &Petition) -> Option<Id> {
         }
         _ => false,
     };
-    page.proposals().find(adds).map(|proposal| proposal.statement().id())
+    page.admissions_of(&petition.asking().author)
+        .find(adds)
+        .map(|proposal| proposal.statement().id())
 }
 
 /// How many requests to a page wait.

@@ -1,21 +1,25 @@
 //! Finds out whether an open proposal lacks more votes than it would with the participants and rules that it was made under.
 
-use std::collections::BTreeSet;
+use std::{
+    cell::LazyCell,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use crate::{
-    daemon::handlers::superseded::last_choices,
     governance::{
         Governance, Proposal,
         ballot::Choice,
         operation::{RosterChange, Track},
+        statement::Statement,
         tally::{Tally, voters_needed},
     },
-    id::Id,
+    id::{Id, Kind},
     key::{PublicKey, RawKey},
     limits::POWER_UNITS,
     node::{Node, log::roster_changes::SealedChange},
     page::genesis::Parameters,
-    util::collect::CollectTree as _,
+    store::Cursor,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The newest change of the roster, if the changes since the proposal have left it further from being accepted.
@@ -40,15 +44,14 @@ pub(super) fn cause(
     let (mut then, mut participants) = (proposal.tally(), sealed.roster().len());
     let changed: BTreeSet<RawKey> =
         since.iter().flat_map(|one| keys(&one.change)).flatten().collect_tree();
-    for raw in changed {
+    let logged = LazyCell::new(|| logged_choices(node, &sealed.id(), &id, &changed));
+    for raw in changed.iter().copied() {
         let key = PublicKey::admit(raw).ok()?;
         let (old, new) = (power_then(raw), sealed.roster().power(&key));
         // The page has forgotten the ballots of a key that has left.
         let choice = match new {
             Some(_) => proposal.cast_of(&key).map(|cast| cast.choice),
-            None if old.is_some() => last_choices(node, &sealed.id(), &key, &BTreeSet::from([id]))
-                .get(&id)
-                .map(|vote| vote.choice),
+            None if old.is_some() => logged.get(&raw).copied(),
             None => None,
         };
         let [old_units, new_units] =
@@ -69,6 +72,40 @@ pub(super) fn cause(
     let track = proposal.operation().change.track();
     let now = missing(&proposal.tally(), track, sealed.parameters(), sealed.roster().len());
     (now > missing(&then, track, rules, participants)).then_some(newest)
+}
+
+/// The last choices of these voters on an operation. One read of the log serves all, because a batch removes hundreds.
+fn logged_choices(
+    node: &Node,
+    page: &Id,
+    operation: &Id,
+    voters: &BTreeSet<RawKey>,
+) -> BTreeMap<RawKey, Choice> {
+    let mut targets = vec![*operation];
+    let mut ballots = Vec::new();
+
+    // Without a readable log, none of them has voted.
+    let _ = node.store.read(page, Cursor::START, &mut |record| {
+        if matches!(Kind::from_tag(record.kind), Some(Kind::Batch | Kind::Ballot))
+            && let Ok(statement) = Statement::reopen(&record.bytes)
+        {
+            if statement.as_batch().is_some_and(|batch| batch.operations.contains(operation)) {
+                targets.push(statement.id());
+            }
+            ballots.extend(
+                statement.as_ballot().filter(|ballot| voters.contains(&ballot.voter)).cloned(),
+            );
+        }
+    });
+    ballots.order_by_key(|ballot| ballot.sequence);
+
+    let mut choices = BTreeMap::new();
+    for ballot in ballots {
+        if let Some(choice) = targets.iter().find_map(|target| ballot.choice(target)) {
+            choices.insert(ballot.voter, choice);
+        }
+    }
+    choices
 }
 
 /// The keys whose power a change sets.

@@ -3,7 +3,10 @@
 mod batches;
 mod settled;
 
-use std::{cell::OnceCell, collections::BTreeSet};
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::BTreeSet,
+};
 
 use self::batches::Joined;
 use super::{more_votes, reported::Reported};
@@ -16,13 +19,13 @@ use crate::{
     },
     daemon::handlers::{Api, operations::read_statement, review, superseded::last_choices, survey},
     governance::{
-        Fault, Governance, Proposal, State,
+        Fault, Governance, Hindrance, Proposal, State,
         agenda::{self, AgendaItem},
         ballot::Choice,
         history::{Ended, Outcome},
-        lineage::Hindrance,
-        operation::Register,
+        operation::{Register, Track},
         statement::Statement,
+        tally::Tally,
     },
     id::Id,
     key::PublicKey,
@@ -72,6 +75,8 @@ pub(in crate::daemon::handlers) fn of(
             page: &page,
             old_height: reported.old_height(node.timestamp()),
             roster: OnceCell::new(),
+            pending_roster_changes: OnceCell::new(),
+            last_vote_count: RefCell::new(None),
         };
         let failed = history.recent().filter(|(_, ended)| has_failed(ended));
         if let Some(newest) = failed.map(|(_, ended)| ended.outcome.height()).max() {
@@ -119,6 +124,19 @@ struct History<'a> {
     old_height: Option<u64>,
     /// The sealed changes of the roster, read at the first use.
     roster: OnceCell<Vec<SealedChange>>,
+    /// The fingerprints of the changes of the roster that are on their way.
+    pending_roster_changes: OnceCell<BTreeSet<Id>>,
+    /// The last result of [`more_votes::cause`], which may read the log. It holds for the like operations of a batch.
+    last_vote_count: RefCell<Option<(VoteCount, Option<Id>)>>,
+}
+
+/// The votes on an operation of an item.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct VoteCount {
+    item: Id,
+    base: Id,
+    track: Track,
+    tally: Tally,
 }
 
 impl History<'_> {
@@ -226,13 +244,35 @@ impl History<'_> {
             (State::Passed | State::Waiting, Some(Hindrance::OpenParent(parent))) => {
                 setback(Setback::Blocked, Some(parent))
             }
-            (State::Open | State::Waiting, _) => self.of_undecided(proposal)?,
+            (State::Open | State::Waiting, _) => self.of_undecided(item, proposal)?,
         })
     }
 
-    fn of_undecided(&self, proposal: &Proposal) -> Option<Row> {
+    /// The newest sealed changes of the roster, newest first.
+    fn sealed_roster_changes(&self) -> &[SealedChange] {
+        self.roster.get_or_init(|| self.node.roster_changes(self.page).collect())
+    }
+
+    /// The change of the roster because of which an operation needs more votes.
+    fn cause_of_more_votes(&self, item: &AgendaItem<'_>, proposal: &Proposal) -> Option<Id> {
+        let count = VoteCount {
+            item: item.id(),
+            base: proposal.operation().base,
+            track: proposal.operation().change.track(),
+            tally: proposal.tally(),
+        };
+        let last = *self.last_vote_count.borrow();
+        if let Some((_, cause)) = last.filter(|(last, _)| *last == count) {
+            return cause;
+        }
+
+        let cause = more_votes::cause(self.node, self.page, self.sealed_roster_changes(), proposal);
+        self.last_vote_count.replace(Some((count, cause)));
+        cause
+    }
+
+    fn of_undecided(&self, item: &AgendaItem<'_>, proposal: &Proposal) -> Option<Row> {
         let id = proposal.statement().id();
-        let changes = self.roster.get_or_init(|| self.node.roster_changes(self.page).collect());
         // The votes on the steps of a founding are cast without a person (G14).
         let is_founding = self.page.founder().is_some() && proposal.register() == Register::Roster;
         // The newcomers of a batch approve its remaining additions as they finish joining (G4).
@@ -243,7 +283,7 @@ impl History<'_> {
         let cause = if is_founding || awaits_newcomers {
             None
         } else {
-            more_votes::cause(self.node, self.page, changes, proposal)
+            self.cause_of_more_votes(item, proposal)
         };
         if cause.is_some() {
             return Some(Row::new(id, Setback::NeedsMoreVotes, cause));

@@ -6,7 +6,7 @@ use crate::{
     api::{change::EntryChange, people::ProposedChange, request::Failure},
     daemon::handlers::superseded::last_choices,
     governance::{
-        Governance, agenda::is_in_effect, ballot::Choice, history::Outcome, lineage::Hindrance,
+        Governance, Hindrance, agenda::is_in_effect, ballot::Choice, history::Outcome,
         operation::Change, statement::Statement,
     },
     id::Id,

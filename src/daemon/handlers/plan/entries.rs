@@ -6,11 +6,10 @@ use crate::{
     api::plan::{EntryDraft, KeptPart},
     daemon::handlers::{entry_version::at_version, superseded::last_votes},
     governance::{
-        Governance, Proposal, State,
+        Governance, Hindrance, Proposal, State,
         agenda::{self, AgendaItem},
         ballot::Choice,
         corrections::{added_types, is_import},
-        lineage::Hindrance,
         operation::Register,
         owners::recorded_name,
         petition::citation::Citation,

@@ -142,7 +142,9 @@ fn nameservers(page: &Governance, sets: &RecordSets) -> Vec<Owner> {
 pub(super) fn earlier_votes(page: &Governance, open: &[&Proposal]) -> Vec<Remark> {
     let mut remarks = Vec::new();
     for choice in [Choice::Reject, Choice::Approve] {
-        for proposal in open.iter().filter(|proposal| !proposal.is_replaced()) {
+        // Only a change of records can be replaced.
+        let of_records = open.iter().filter(|proposal| proposal.roster_change().is_none());
+        for proposal in of_records.filter(|proposal| !proposal.is_replaced()) {
             for earlier in page.proposals_on(&proposal.register()) {
                 if !earlier.is_replaced()
                     || earlier.statement().author() != proposal.statement().author()

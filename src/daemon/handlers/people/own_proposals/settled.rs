@@ -7,16 +7,15 @@ use crate::{
     api::report::effect::fingerprint,
     daemon::handlers::{entry_version::at_version, superseded::last_choices},
     governance::{
-        State,
+        Hindrance, Proposal, State,
         ballot::Choice,
         history::Outcome,
-        lineage::Hindrance,
-        operation::{Change, Operation},
+        operation::{Change, Operation, Register, RosterChange},
         statement::Statement,
     },
     id::Id,
     key::PublicKey,
-    limits::SOFT_CHAIN_MAX,
+    limits::{REVIEW_ROSTER_STEPS_MAX, SOFT_CHAIN_MAX},
     node::log::versions::Versions,
     page::delta::Delta,
     util::collect::CollectTree as _,
@@ -44,7 +43,10 @@ impl History<'_> {
 
             let Some(statement) = self.statement(&row.id) else { continue };
             let Some(operation) = statement.as_operation() else { continue };
-            let successors = self.successors(row.id, operation);
+            let successors = match &operation.change {
+                Change::SetRoster(_) => Vec::new(),
+                _ => self.successors(row.id, operation),
+            };
 
             ended.insert(row.id);
             ended.extend(successors.iter().map(Statement::id));
@@ -70,7 +72,8 @@ impl History<'_> {
             let mut operations = successors.iter().filter_map(Statement::as_operation);
             row.is_settled = own_vote.is_some_and(|vote| vote.choice != Choice::Approve)
                 || !seen.insert(change)
-                || operations.any(|other| fingerprint(&other.change) == change);
+                || operations.any(|other| fingerprint(&other.change) == change)
+                || self.is_roster_change_repeated(row.id, &failed.change);
             if row.is_settled {
                 continue;
             }
@@ -107,7 +110,51 @@ impl History<'_> {
         }
     }
 
-    /// The other operations on the register of a failed operation that are on their way, or were sealed since it ended.
+    /// Whether a failed change of the roster is on its way again, or was sealed since it ended.
+    ///
+    /// This lists no successors, because each operation of a long batch would have thousands.
+    fn is_roster_change_repeated(&self, id: Id, failed: &Change) -> bool {
+        let Change::SetRoster(set) = failed else { return false };
+        let page = self.page;
+
+        let pending = self.pending_roster_changes.get_or_init(|| {
+            let pending = page.proposals_on(&Register::Roster).filter(|open| self.is_pending(open));
+            pending.map(|open| fingerprint(&open.operation().change)).collect_tree()
+        });
+        if pending.contains(&fingerprint(failed)) {
+            return true;
+        }
+
+        let Some(ended_at) = page.outcome(&id).map(Outcome::height) else { return false };
+        let sealed = self.sealed_roster_changes();
+        for later in sealed {
+            if later.id == set.parent || later.height.is_some_and(|height| height < ended_at) {
+                return false;
+            }
+            if later.change == set.change {
+                return true;
+            }
+        }
+
+        // More changes have followed than were read, so only the roster can tell.
+        let is_member =
+            |key| PublicKey::admit(key).is_ok_and(|key| page.page().roster().power(&key).is_some());
+        match &set.change {
+            _ if sealed.len() < REVIEW_ROSTER_STEPS_MAX => false,
+            RosterChange::Add(new) => is_member(new.key),
+            RosterChange::Remove(key) => !is_member(*key),
+            _ => false,
+        }
+    }
+
+    /// Whether an open operation can still take effect.
+    fn is_pending(&self, open: &Proposal) -> bool {
+        matches!(self.page.state(open), State::Open | State::Passed | State::Ratified)
+            && !self.page.is_abandoned(open)
+            && matches!(self.page.hindrance(open), None | Some(Hindrance::OpenParent(_)))
+    }
+
+    /// The other operations on the entry of a failed operation that are on their way, or were sealed since it ended.
     fn successors(&self, id: Id, failed: &Operation) -> Vec<Statement> {
         let page = self.page;
         let register = failed.change.register();
@@ -116,18 +163,9 @@ impl History<'_> {
             Some(failed) => page.rivals(failed).collect(),
             None => page.proposals_on(&register).collect(),
         };
-        let mut successors = Vec::new();
-        for other in open {
-            if matches!(page.state(other), State::Open | State::Passed | State::Ratified)
-                && !page.is_abandoned(other)
-                && !matches!(
-                    page.hindrance(other),
-                    Some(Hindrance::Rival(_) | Hindrance::FailedParent(_))
-                )
-            {
-                successors.push(other.statement().clone());
-            }
-        }
+        let pending = open.into_iter().filter(|other| self.is_pending(other));
+        let mut successors: Vec<Statement> =
+            pending.map(|other| other.statement().clone()).collect();
 
         let Some(ended_at) = page.outcome(&id).map(Outcome::height) else { return successors };
         let mut version = page.version(&register);
