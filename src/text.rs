@@ -18,6 +18,7 @@ pub(crate) mod increment;
 pub mod links;
 pub mod lookup;
 pub mod machines;
+pub(crate) mod member_batch;
 pub(crate) mod missing_key;
 pub(crate) mod name_lists;
 pub(crate) mod newcomers;

@@ -354,6 +354,20 @@ pub struct RosterOutlook {
     /// What would remain after the removal of a delegate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) departure: Option<Box<super::seats::Departure>>,
+    /// For a batch, the seconds from one of its changes to the next. Otherwise 0.
+    #[serde(default)]
+    pub(crate) seal_interval: u32,
+    /// For a batch of removals that is too long to check name by name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) not_vanished: Option<NotVanished>,
+}
+
+/// The members whom a batch removes although they have not vanished.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct NotVanished {
+    /// The members who carry the most votes.
+    pub named: Vec<PublicKey>,
+    pub count: usize,
 }
 
 /// The threshold of each track before and after a change. `None` if it cannot be reached, or does not matter yet.

@@ -27,8 +27,12 @@ pub enum SeatRequest {
         #[serde(default)]
         loss: Loss,
     },
-    /// The first members who have vanished.
-    Vanished { page: PageSelector },
+    /// The members who have vanished. With an author, all whose removal she has not approved yet, and otherwise only the first.
+    Vanished {
+        page: PageSelector,
+        #[serde(default)]
+        author: Option<PublicKey>,
+    },
     /// Lets the replacement of a lost node sign without the responses that it waits for (S5).
     AcceptForkRisk { page: PageSelector },
 }

@@ -15,7 +15,7 @@ use crate::{
     api::request::PageSelector,
     client::{
         AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
-        PublicKey, Question, Result, key_prefix, propose::members::BATCH_PEOPLE_MAX, text::short,
+        PublicKey, Question, Result, key_prefix, text::short,
     },
     text::{change::second_member, shell_word::typed_page},
     util::plural::counted,
@@ -27,8 +27,8 @@ use crate::{
 /// invitation can send a request under any name, so compare the key with the key that `djdns join` showed your friend.
 ///
 /// While you found a page, your confirmation is enough. Later, this command proposes the person and casts your vote, and the
-/// person joins when participants with 70 % of the vote power have approved. Up to 64 people become one batch, which
-/// takes one vote of each member.
+/// person joins when participants with 70 % of the vote power have approved. Several people become one batch, which
+/// takes one vote of each member. Each person takes one of your slots.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns admit ourclub\n  djdns admit ourclub ben cleo\n  djdns admit ourclub --done"
@@ -43,7 +43,7 @@ pub struct Admit {
     /// A file with a name or key on each line; `-` is standard input
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Admit everyone who requested to join. This replaces no lost key
+    /// Admit everyone who requested to join, as far as you have free slots. This replaces no lost key
     #[arg(long, conflicts_with_all = ["names", "file"])]
     all: bool,
     /// Approve a request to replace a member's lost key without a question. Check the new key in person first
@@ -147,15 +147,9 @@ impl Admit {
             }
         }
         if self.all
-            && chosen.len() > BATCH_PEOPLE_MAX
-            && context.founding_state(&self.page)? == FoundingState::Ended
+            && let Some(waiting) = context.fit_applicants(&self.page, &mut chosen, &options)?
         {
-            context.warn(format!(
-                "one vote admits at most {BATCH_PEOPLE_MAX} people, so {} more have to wait\n\
-                 Run this command again when these admissions are final",
-                chosen.len() - BATCH_PEOPLE_MAX
-            ));
-            chosen.truncate(BATCH_PEOPLE_MAX);
+            context.advise(waiting);
         }
         if !chosen.is_empty() || self.done {
             return admit(context, &self.page, &chosen, &options);

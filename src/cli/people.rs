@@ -90,7 +90,7 @@ enum Action {
     },
     /// Propose to remove one or many members.
     ///
-    /// Up to 64 members become one batch, which takes one vote of each member.
+    /// Several members become one batch, which takes one vote of each member. Each removal takes one of your slots.
     ///
     /// The member's vote, machines, passes and gateways end with the removal. Names, services and agents need further
     /// proposals, which the command offers.
@@ -113,7 +113,8 @@ enum Action {
     /// Propose to remove the members who have vanished.
     ///
     /// Such a member has not been heard for 30 days, also by the other machines, and no present member signs and
-    /// votes for her. On a terminal the command names them and asks first. Up to 50 removals become one batch.
+    /// votes for her. On a terminal the command names them and asks first. The removals become one batch, as large
+    /// as your free slots allow, and of at most 2,000 members. Removals that are proposed already get your vote.
     #[command(after_help = "EXAMPLE\n  djdns people prune")]
     Prune {
         #[command(flatten)]

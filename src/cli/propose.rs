@@ -245,7 +245,7 @@ pub struct RecordArgs {
 enum Participant {
     /// Add a participant, who agreed with `djdns page accept`.
     ///
-    /// With --file, up to 64 people become one batch, which takes one vote of each participant.
+    /// With --file, the people become one batch, which takes one vote of each participant.
     #[command(
         override_usage = "djdns propose <PAGE> participant add [OPTIONS] --acceptance <CODE> <KEY[=POWER]>\n       \
                           djdns propose <PAGE> participant add [OPTIONS] --file <FILE>",
@@ -268,7 +268,7 @@ enum Participant {
         after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice"
     )]
     Remove {
-        /// The participants. Up to 64 become one batch
+        /// The participants. Several become one batch
         #[arg(value_name = "KEY", required = true)]
         keys: Vec<String>,
     },

@@ -5,11 +5,13 @@ use crate::{
     api::seats::Departure,
     client::{
         ClientError, DelegateOptions, JoinRequest, ProposeOptions, Question, Result, TrustedPage,
+        propose::batch_size::Pruning,
         seats::{Leaver, planned::LoanChoice, seat_delegate},
         signing::{self, Acquaintances},
     },
     key::PublicKey,
-    text::{seats as text, shell_word::typed_page},
+    limits::REVIEW_PARTS_MAX,
+    text::{member_batch, seats as text, shell_word::typed_page},
     util::plural::texts,
 };
 
@@ -94,10 +96,8 @@ pub(super) fn before_departure(
     let mut question = format!("{advice}\nContinue?");
     if has_vanished {
         if context.confirm(&format!("{advice}\nPropose to remove them first?"))? {
-            let mut vanished = context.vanished_members(page)?;
-            vanished.retain(|member| departure.vanished.contains(member));
-
-            let summary = remove_vanished(context, page, &vanished, key)?;
+            let pruning = context.plan_pruning(page, key, &departure.members)?;
+            let summary = remove_vanished(context, page, pruning.as_ref(), key)?;
             context.note(format!("{summary}\nRun this command again once that is final"));
             return Ok(false);
         }
@@ -112,38 +112,59 @@ pub(super) fn before_departure(
 
 /// `djdns people prune`.
 pub(super) fn prune(context: &mut Context, page: &str, key: Option<&str>) -> Result<()> {
-    let vanished = context.vanished_members(page)?;
-    if !vanished.is_empty() && context.may_ask(Question::Dialogue) {
-        let question = text::removal_question(&vanished, Acquaintances::of(context).people());
+    let pruning = context.plan_pruning(page, key, &[])?;
+    if let Some(Pruning { members, size }) = &pruning
+        && !members.is_empty()
+        && context.may_ask(Question::Dialogue)
+    {
+        let known = Acquaintances::of(context);
+        let question = member_batch::removal_question(members, size.seal_interval, known.people());
         if !context.confirm(&question)? {
             return Err(ClientError::refused("nothing was changed"));
         }
     }
 
-    let summary = remove_vanished(context, page, &vanished, key)?;
+    let summary = remove_vanished(context, page, pruning.as_ref(), key)?;
     if context.json {
-        let report = serde_json::json!({ "proposed": vanished.len(), "members": texts(&vanished) });
+        let members = pruning.map(|pruning| pruning.members).unwrap_or_default();
+        let report = serde_json::json!({ "proposed": members.len(), "members": texts(&members) });
         return output::print_json(&report);
     }
-    output::print(&format!("{}\n", output::clean(&summary)))
+
+    for line in summary.lines() {
+        output::print(&format!("{}\n", output::clean(line)))?;
+    }
+    Ok(())
 }
 
-/// Proposes the removals as one batch, and returns a sentence that names the members.
+/// Proposes the removals as one batch, and returns a sentence about the members.
 fn remove_vanished(
     context: &mut Context,
     page: &str,
-    vanished: &[PublicKey],
+    pruning: Option<&Pruning>,
     key: Option<&str>,
 ) -> Result<String> {
-    let summary = text::removals_proposed(vanished, Acquaintances::of(context).people());
-    if vanished.is_empty() {
+    let Some(Pruning { members, size }) = pruning else {
+        return Ok(member_batch::NONE_VANISHED.to_owned());
+    };
+    let summary =
+        member_batch::removals_proposed(members, size.open, Acquaintances::of(context).people());
+    if members.is_empty() {
         return Ok(summary);
     }
 
     let options = ProposeOptions { key: key.map(str::to_owned), ..ProposeOptions::default() };
-    let proposed = context.remove_members(page, vanished, &options)?;
-    if !context.json {
-        members::describe(context, page, &proposed.vote_on)?;
+    let mut described = context.remove_members(page, members, &options)?.vote_on;
+
+    // The removals that were open are approved one by one, and the new removals come last.
+    if described.len() > REVIEW_PARTS_MAX {
+        described = Vec::from_iter(described.pop().filter(|_| size.new > 0));
+    }
+    if !context.json && !described.is_empty() {
+        members::describe(context, page, &described)?;
+    }
+    if let Some(waiting) = &size.waiting {
+        context.advise(waiting.clone());
     }
     Ok(summary)
 }

@@ -5,7 +5,12 @@ use super::{
     keys::ring::{Keyring, StoredKey},
     signing,
 };
-use crate::{clock, control::calls, key::SecretKey, limits::CONTROL_IDLE};
+use crate::{
+    clock,
+    control::calls,
+    key::{PublicKey, SecretKey},
+    limits::CONTROL_IDLE,
+};
 
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
 ///
@@ -24,6 +29,15 @@ pub(crate) fn signer(client: &mut Client, page: &str, name: Option<&str>) -> Res
         client.disconnect();
     }
     Ok(key)
+}
+
+/// The public half of [`signer`], which needs no passphrase.
+pub(crate) fn identity(client: &mut Client, page: &str, name: Option<&str>) -> Result<PublicKey> {
+    let found = match name {
+        Some(_) => None,
+        None => only_participant(client, page)?,
+    };
+    signing::identity(client, name.or(found.as_deref()))
 }
 
 /// The user's keys that are participants of a page.

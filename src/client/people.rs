@@ -25,6 +25,16 @@ use crate::{
 struct Member {
     key: PublicKey,
     names: Vec<String>,
+    /// The forms in which the key and the names are compared. A list from a file searches all members for each line.
+    short_key: String,
+    lowercase_names: Vec<String>,
+}
+
+impl Member {
+    fn new(key: PublicKey, names: Vec<String>) -> Member {
+        let lowercase_names = names.iter().map(|name| name.to_lowercase()).collect();
+        Member { key, names, short_key: key.short_form(), lowercase_names }
+    }
 }
 
 impl Client {
@@ -181,7 +191,7 @@ impl Client {
         let mut members = Vec::new();
         for seat in &report.roster {
             let key = field::key(&seat.key)?;
-            members.push(Member { key, names: known.remove(&key).unwrap_or_default() });
+            members.push(Member::new(key, known.remove(&key).unwrap_or_default()));
         }
         Ok((members, typed_page(&report.summary.name)))
     }
@@ -197,8 +207,8 @@ fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
     let prefix = key_prefix::beginning(name);
     let lowercase = name.to_lowercase();
     let matches = |member: &&Member| match prefix {
-        Some(prefix) => member.key.short_form().starts_with(prefix),
-        None => member.names.iter().any(|known| known.to_lowercase() == lowercase),
+        Some(prefix) => member.short_key.starts_with(prefix),
+        None => member.lowercase_names.contains(&lowercase),
     };
     match members.iter().filter(matches).collect::<Vec<_>>()[..] {
         [member] => Ok(member.key),
@@ -231,9 +241,9 @@ mod tests {
 
     #[test]
     fn a_name_has_to_mean_one_member() {
-        let member = |n: u8, names: &[&str]| Member {
-            key: SecretKey::from_seed(&[n; 32]).public(),
-            names: names.iter().map(|name| (*name).to_owned()).collect(),
+        let member = |n: u8, names: &[&str]| {
+            let names = names.iter().map(|name| (*name).to_owned()).collect();
+            Member::new(SecretKey::from_seed(&[n; 32]).public(), names)
         };
         let members = [member(1, &["Ann"]), member(2, &["boss", "ben"]), member(3, &["ben"])];
         let found = |name: &str| select(&members, name, "club").map_err(|error| error.to_string());

@@ -3,6 +3,7 @@
 pub(crate) mod apply;
 mod base;
 pub(crate) mod batch;
+pub(crate) mod batch_size;
 pub(super) mod change;
 pub(crate) mod diff;
 pub(crate) mod entry;

@@ -15,8 +15,11 @@ use crate::{
         vote_flow::Standing,
     },
     key::PublicKey,
-    limits::LOAN_NAMES_MAX,
-    text::absence::{STRANDED_SEATS, UNLENT_SEATS, absent_removal_command},
+    limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
+    text::{
+        absence::{STRANDED_SEATS, UNLENT_SEATS, absent_removal_command},
+        member_batch::URGENT_REMOVAL,
+    },
 };
 
 pub fn notice(
@@ -28,6 +31,9 @@ pub fn notice(
     let page_id = standing.page_id.to_string();
     let whole = warning.advice(&standing.page, console.people);
     let step = match &warning.step {
+        LockStep::Remove(members) if !seats.is_empty() && members.len() >= ABSENT_REMOVED_MAX => {
+            pruning_form(console, standing, members, seats)
+        }
         LockStep::Remove(members) if !seats.is_empty() => {
             removal_form(console, standing, members, seats)
         }
@@ -61,6 +67,27 @@ pub fn silence_notice(console: &Console<'_>, standing: &Standing, voters: &Silen
         }
     };
     ui::notice(Tone::Notice, "Members have stopped voting", body)
+}
+
+/// The form for more members than a warning lists.
+fn pruning_form(
+    console: &Console<'_>,
+    standing: &Standing,
+    members: &[PublicKey],
+    seats: &[OwnKey],
+) -> Markup {
+    html! {
+        p {
+            "If they are permanently gone, remove them while that is still possible. The members then vote on it. "
+            "They leave one by one, so the last of many leaves after hours. " (URGENT_REMOVAL) "."
+        }
+        form method="post" action="do" {
+            (hidden("page", &standing.page_id.to_string()))
+            (signature(seats))
+            button .danger name="act" value="remove-vanished" { "Propose their removal" }
+        }
+        (ui::command_toggle(&absent_removal_command(&standing.page, members, console.people)))
+    }
 }
 
 fn removal_form(

@@ -14,14 +14,24 @@ use crate::{
         petition::Origin,
         report::{PageSummary, Participant},
     },
-    client::{Petition, Result, propose::members::BATCH_PEOPLE_MAX},
+    client::{Petition, Result},
     governance::petition::is_namesake,
     key::PublicKey,
+    limits::ROSTER_BATCH_MAX,
     text::change::second_member,
+    util::plural::joined,
 };
 
-/// The most requests that are shown: as many as one vote can admit. Anyone who has the invitation can send a request.
-const REQUESTS_SHOWN: usize = BATCH_PEOPLE_MAX;
+/// The most requests that get their own buttons (choice: a few screens). Anyone who has the invitation can send a request.
+const REQUESTS_SHOWN: usize = 64;
+
+/// The letters of a key that name a further person in the form (choice: too many to forge, and a whole batch fits into a form).
+const KEY_LETTERS: usize = 20;
+
+/// The word for a person in the form's field `further-people`.
+pub(super) fn key_word(key: &PublicKey) -> String {
+    key.short_form().chars().take(KEY_LETTERS).collect()
+}
 
 /// The card next to the invitation.
 pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
@@ -77,8 +87,8 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
                 @for one in asking.iter().take(REQUESTS_SHOWN) { (asks(one, &deciders, roster)) }
             }
         }
+        (further_requests(asking.get(REQUESTS_SHOWN..).unwrap_or_default()))
         (admit_all(id, &asking, &deciders, roster))
-        @if asking.len() > REQUESTS_SHOWN { p .dim { "And " (counted(asking.len() - REQUESTS_SHOWN, "more request")) "." } }
         @if !asking.is_empty() {
             p .dim .small {
                 @if is_closing { "More people can be admitted when the founding has ended." }
@@ -96,6 +106,22 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     Ok(ui::card(if founder.is_some() { "Your friends" } else { "Requests to join" }, aside, body))
 }
 
+/// The names and keys of the people who have no row of their own.
+fn further_requests(requests: &[Petition]) -> Markup {
+    if requests.is_empty() {
+        return html! {};
+    }
+
+    let list = html! {
+        ul {
+            @for request in requests {
+                li { (plain(request.joins_as.as_deref().unwrap_or_default())) " " (founding::code(&request.author)) }
+            }
+        }
+    };
+    ui::fold(&format!("And {}", counted(requests.len(), "more request")), list)
+}
+
 /// The button that admits everyone who is shown. A request with a warning needs its own decision.
 fn admit_all(
     page: &str,
@@ -103,7 +129,7 @@ fn admit_all(
     deciders: &[OwnKey],
     roster: &[Participant],
 ) -> Markup {
-    let shown = asking.iter().take(REQUESTS_SHOWN);
+    let shown = asking.iter().take(ROSTER_BATCH_MAX);
     let ordinary: Vec<&Petition> = shown
         .filter(|request| !request.replaces_key() && !has_taken_name(request, roster))
         .collect();
@@ -111,10 +137,13 @@ fn admit_all(
         return html! {};
     }
 
+    let (first, further) = ordinary.split_at(ordinary.len().min(REQUESTS_SHOWN));
+    let further = joined(further.iter().map(|request| key_word(&request.author)), " ");
     html! {
         form .buttons method="post" action="do" {
             (hidden("page", page))
-            @for request in &ordinary { (hidden("person", &request.author.to_string())) }
+            @for request in first { (hidden("person", &request.author.to_string())) }
+            @if !further.is_empty() { (hidden("further-people", &further)) }
             (signature(deciders))
             button .secondary name="act" value="admit-all" { "Let these " (ordinary.len()) " people join" }
         }

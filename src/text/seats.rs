@@ -16,7 +16,6 @@ use crate::{
         sentence::Description,
     },
     governance::lent_seats::Risk,
-    key::PublicKey,
     page::name::Name,
     util::plural::{agree, counted, joined, percent},
 };
@@ -362,24 +361,6 @@ pub(crate) fn note_departure(departure: &Departure, description: &mut Descriptio
         );
     }
     description.warn(text);
-}
-
-/// Counts and names vanished members: `2 vanished members: dan, eve`.
-fn vanished(members: &[PublicKey], people: &People) -> String {
-    let names = joined(members.iter().map(|key| people.brief(key)), ", ");
-    format!("{}: {names}", counted(members.len(), "vanished member"))
-}
-
-pub(crate) fn removal_question(members: &[PublicKey], people: &People) -> String {
-    format!("{}\nPropose to remove them?", vanished(members, people))
-}
-
-/// The result of the proposal to remove vanished members.
-pub(crate) fn removals_proposed(members: &[PublicKey], people: &People) -> String {
-    match members {
-        [] => "no member has vanished".to_owned(),
-        _ => format!("you proposed to remove {}", vanished(members, people)),
-    }
 }
 
 /// For a delegate who has given up a machine that has borrowed seats.

@@ -1,6 +1,6 @@
 //! Admits people who requested to join a page, and ends its founding (G14).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     api::{
@@ -23,12 +23,14 @@ use crate::{
     governance::{
         ballot::Choice,
         operation::{Change, NewParticipant, Power, RosterChange, SetRoster},
-        petition::{Joining, is_namesake},
+        petition::Joining,
         statement::Statement,
     },
     id::Id,
     key::{PublicKey, SecretKey},
     page::{genesis::Parameters, name::Name},
+    text::advice::Advice,
+    util::{collect::CollectTree as _, folding::lookalike},
 };
 
 /// A person who requested to join a page.
@@ -130,6 +132,10 @@ impl Client {
             return Ok(Vec::new());
         }
         let (roster, own) = (self.page_report(page)?.roster, participant::members(self, page)?);
+        let members: BTreeSet<&str> = roster.iter().map(|seat| seat.key.as_str()).collect_tree();
+        let names = roster.iter().filter_map(|seat| seat.name.as_deref());
+        let taken_names: BTreeSet<String> = names.map(lookalike).collect_tree();
+
         let mut applicants: Vec<Applicant> = Vec::new();
         // Only a petition, which the applicant has signed, gives a name to a key.
         for petition in petitions {
@@ -138,7 +144,7 @@ impl Client {
             if petition.replaces_key() {
                 lost_key = self.signed_petition(&petition.id.to_string())?.1.lost_key();
             }
-            let is_member = |key: PublicKey| roster.iter().any(|seat| seat.key == key.to_string());
+            let is_member = |key: PublicKey| members.contains(key.to_string().as_str());
             let is_done = is_member(key)
                 || lost_key.is_some_and(|lost| !is_member(lost))
                 || applicants.iter().any(|other| other.key == key);
@@ -168,8 +174,7 @@ impl Client {
                     (None, _) => continue,
                 };
             let name = petition.joins_as.unwrap_or_default();
-            let mut names = roster.iter().filter_map(|seat| seat.name.as_deref());
-            let has_taken_name = lost_key.is_none() && names.any(|own| is_namesake(own, &name));
+            let has_taken_name = lost_key.is_none() && taken_names.contains(&lookalike(&name));
             applicants.push(Applicant { name, key, request, lost_key, has_taken_name });
         }
         Ok(applicants)
@@ -202,10 +207,36 @@ impl Client {
         Ok(founding_state(&self.page_report(page)?, &admissions))
     }
 
+    /// Leaves out the last applicants, for whom one vote has no room. Returns what the user has to be told of them.
+    pub(crate) fn fit_applicants(
+        &mut self,
+        page: &str,
+        applicants: &mut Vec<Applicant>,
+        options: &AdmitOptions,
+    ) -> Result<Option<Advice>> {
+        if applicants.len() < 2 || self.founding_state(page)? != FoundingState::Ended {
+            return Ok(None);
+        }
+
+        let is_open = |applicant: &Applicant| matches!(applicant.request, JoinStep::Operation(_));
+        let open = applicants.iter().filter(|applicant| is_open(applicant)).count();
+        let author = participant::identity(self, page, options.key.as_deref())?;
+        let mut size = self.size_batch(page, &author, open, applicants.len() - open)?;
+
+        applicants.retain(|applicant| {
+            let room = if is_open(applicant) { &mut size.open } else { &mut size.new };
+            let fits = *room > 0;
+            *room -= usize::from(fits);
+            fits
+        });
+        Ok(size.waiting)
+    }
+
     /// Proposes and approves these [applicants](Client::applicants), or approves the proposals that other participants made.
     ///
     /// A founder's approval is enough. With the last expected friend, or with [`AdmitOptions::done`], this also proposes
-    /// the end of the founding. After the founding, up to 64 applicants become one [batch](Admitted::batch).
+    /// the end of the founding. After the founding, up to 2,000 applicants become one [batch](Admitted::batch).
+    /// Each of them takes one of the user's slots.
     ///
     /// # Errors
     /// [`ClientError::NotParticipant`], or if the page is being founded and there are more applicants than places.
@@ -235,6 +266,7 @@ impl Client {
         let mut together = Together::default();
         if before == FoundingState::Ended && new > 1 {
             together = self.admit_together(id, applicants, &key)?;
+            self.remember_names(applicants, &report);
         }
 
         let mut proposals = Vec::new();
@@ -252,8 +284,8 @@ impl Client {
                     operation
                 }
             });
-            if applicant.lost_key.is_none() {
-                self.remember_name(applicant, &report);
+            if !together.proposals.contains_key(&applicant.key) {
+                self.remember_names(std::slice::from_ref(applicant), &report);
             }
         }
         let founding = match self.founding_state(id)? {
@@ -331,27 +363,37 @@ impl Client {
         Ok(())
     }
 
-    /// Lets the applicant's name stand for the key in later commands, unless the name or the key is already in use.
-    fn remember_name(&self, applicant: &Applicant, page: &PageReport) {
-        let Applicant { name, key, .. } = applicant;
+    /// Lets the name of each newcomer stand for her key in later commands, unless the name or the key is already in use.
+    fn remember_names(&self, applicants: &[Applicant], page: &PageReport) {
         let own = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
-        let mut taken = own.iter().chain(page.roster.iter().filter_map(|seat| seat.name.as_ref()));
-        if taken.any(|taken| taken.to_lowercase() == name.to_lowercase()) {
-            return self.warn(format!(
-                "the name {name} is already in use. In commands, name this person by the key {}",
-                key.stub()
-            ));
+        let taken = own.iter().chain(page.roster.iter().filter_map(|seat| seat.name.as_ref()));
+        let taken: BTreeSet<String> = taken.map(|name| name.to_lowercase()).collect_tree();
+
+        let mut rows = Vec::new();
+        for Applicant { name, key, .. } in
+            applicants.iter().filter(|applicant| applicant.lost_key.is_none())
+        {
+            if taken.contains(&name.to_lowercase()) {
+                self.warn(format!(
+                    "the name {name} is already in use. In commands, name this person by the key {}",
+                    key.stub()
+                ));
+            } else {
+                rows.push((*key, name.clone()));
+            }
         }
-        let Ok(mut people) = People::open(self) else { return };
-        if people.rows.iter().any(|(known, _)| known == key) {
+        if rows.is_empty() {
             return;
         }
-        match people.name(*key, name) {
-            Ok(()) => copies::change(self, |state| {
+
+        let Ok(mut people) = People::open(self) else { return };
+        match people.add_rows(rows) {
+            Ok(added) if added.is_empty() => {}
+            Ok(added) => copies::change(self, |state| {
                 state.admitted.retain(|row| people.rows.contains(row));
-                state.admitted.push((*key, name.clone()));
+                state.admitted.extend(added);
             }),
-            Err(error) => tracing::debug!("the name of {key} is not stored: {error}"),
+            Err(error) => tracing::debug!("the names of the newcomers are not stored: {error}"),
         }
     }
 

@@ -3,7 +3,7 @@
 //! Participants name themselves on their pages, and two may choose the same name. Only a name from this file works in
 //! place of a key. Each line is a key and its name.
 
-use std::{io, path::PathBuf};
+use std::{collections::BTreeMap, io, path::PathBuf};
 
 use super::{copies, ring::check_name};
 use crate::{
@@ -50,13 +50,14 @@ impl People {
         }
 
         let admitted = copies::read(client).admitted;
+        let mut chosen_names: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (key, name) in chosen {
+            chosen_names.entry(key).or_default().push(name);
+        }
+
         rows.retain(|row| {
-            if !admitted.contains(row) {
-                return true;
-            }
-            let key = row.0.to_string();
-            let mut names = chosen.iter().filter(|(other, _)| *other == key).peekable();
-            names.peek().is_none() || names.any(|(_, name)| *name == row.1)
+            let names = chosen_names.get(row.0.to_string().as_str());
+            names.is_none_or(|names| names.contains(&row.1.as_str())) || !admitted.contains(row)
         });
         rows
     }
@@ -71,15 +72,32 @@ impl People {
     /// # Errors
     /// When the file cannot be written.
     pub(crate) fn add(&mut self, text: &str) -> Result<()> {
+        self.add_rows(read(text)).map(drop)
+    }
+
+    /// Adds the valid names for which both the name and the key are new, and returns them.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub(crate) fn add_rows(
+        &mut self,
+        rows: Vec<(PublicKey, String)>,
+    ) -> Result<Vec<(PublicKey, String)>> {
         let _lock = self.lock()?;
-        let before = self.rows.len();
-        for (key, name) in read(text) {
+
+        let mut added = Vec::new();
+        for (key, name) in rows {
             let is_new = self.rows.iter().all(|(known, other)| *known != key && *other != name);
-            if is_new && self.rows.len() < PEOPLE_MAX {
-                self.rows.push((key, name));
+            if is_new && self.rows.len() < PEOPLE_MAX && check_name(&name).is_ok() {
+                self.rows.push((key, name.clone()));
+                added.push((key, name));
             }
         }
-        if self.rows.len() > before { self.save() } else { Ok(()) }
+
+        if !added.is_empty() {
+            self.save()?;
+        }
+        Ok(added)
     }
 
     /// The key with this name.

@@ -214,15 +214,6 @@ impl Client {
         client.departure(page, member, None).ok()?
     }
 
-    /// The first members who have vanished, without the user's keys.
-    pub(crate) fn vanished_members(&mut self, page: &str) -> Result<Vec<PublicKey>> {
-        let mut vanished = self.call(calls::seats::vanished(page))?;
-        let (own, _) = Keyring::open(self)?.all()?;
-
-        vanished.retain(|member| own.iter().all(|key| key.file.public() != *member));
-        Ok(vanished)
-    }
-
     /// Warns a delegate if seats are lent to a node that she has just given up.
     pub(crate) fn warn_of_borrowed_seats(&mut self, page: &str, node: PublicKey, is_lost: bool) {
         let Ok(overview) = self.call(calls::seats::overview(page, Vec::new())) else { return };

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::proposer::Proposer;
 use crate::{
-    api::report::effect::fingerprint,
+    api::{error::action::MoreSlots, report::effect::fingerprint, request::Draft},
     client::{Client, ClientError, ProposeOptions, Result, participant, signing},
     control::calls,
     governance::{
@@ -17,14 +17,11 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::SOFT_CHAIN_MAX,
+    limits::ROSTER_BATCH_MAX,
     page::name::Name,
     text::bare,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
-
-/// The most people in one batch. A longer chain of operations is not open (G10).
-pub(crate) const BATCH_PEOPLE_MAX: usize = SOFT_CHAIN_MAX;
 
 /// One person's change.
 pub(crate) struct MemberChange {
@@ -64,10 +61,11 @@ impl Client {
         let name = bare(&report.summary.name);
 
         // The page has to keep its quorum at each step. A proposer's operations end with her removal (G10).
+        let seats: BTreeMap<&str, _> =
+            report.roster.iter().map(|seat| (seat.key.as_str(), seat)).collect_tree();
         let mut ranked = Vec::new();
         for member in members {
-            let text = member.to_string();
-            let seat = report.roster.iter().find(|seat| seat.key == text).ok_or_else(|| {
+            let seat = seats.get(member.to_string().as_str()).ok_or_else(|| {
                 ClientError::not_found(format!("{} is not a member of {name}", member.stub()))
             })?;
             let rank = (*member == key.public(), seat.node.is_some(), seat.there != Some(false));
@@ -102,6 +100,9 @@ impl Client {
         let id = signing::draft(self, page, &key.public(), Vec::new(), 0)?.page;
         let report = self.page_report(page)?;
 
+        let members: BTreeSet<&str> =
+            report.roster.iter().map(|seat| seat.key.as_str()).collect_tree();
+
         // An impossible operation would hold up all operations after it.
         let mut seen = BTreeSet::new();
         let mut changes = Vec::new();
@@ -112,7 +113,7 @@ impl Client {
 
             let fault = if !seen.insert(person) {
                 "is listed twice"
-            } else if report.roster.iter().any(|seat| seat.key == text) {
+            } else if members.contains(text.as_str()) {
                 "is already a member"
             } else if change.check_acceptance(&id).is_err() {
                 "has an acceptance code of another key or page"
@@ -152,10 +153,7 @@ impl Proposer {
     ) -> Result<ProposedMembers> {
         check_count(changes.len())?;
 
-        let fingerprints = changes.iter().map(|member| {
-            let set = SetRoster { parent: Id::ZERO, change: member.change.clone() };
-            fingerprint(&Change::SetRoster(set))
-        });
+        let fingerprints = changes.iter().map(|member| roster_fingerprint(member.change.clone()));
         let mut open = client.call(calls::open_already(&self.page, fingerprints.collect()))?;
         if self.is_independent {
             open.operations.fill(None);
@@ -201,9 +199,10 @@ impl Proposer {
         if draft.slots.len() < changes.len() {
             return Err(ClientError::refused(format!(
                 "you can open only {} more proposals, and each of the {} people takes one\n\
-                 Name fewer people, or wait until your other proposals are final",
+                 Name fewer people, wait until your other proposals are final, or propose more slots: {}",
                 draft.slots.len(),
-                changes.len()
+                changes.len(),
+                slots_for_batch(&self.page, &draft, changes.len())
             )));
         }
 
@@ -244,13 +243,25 @@ impl Proposer {
     }
 }
 
+/// The proposal of enough slots for a batch of so many people, and for the slot that stays free.
+pub(super) fn slots_for_batch(page: &str, draft: &Draft, people: usize) -> MoreSlots {
+    let needed = (people.min(ROSTER_BATCH_MAX) as u32 + 1).next_power_of_two();
+    let doubled = signing::parameter(draft, "open_operations_max").saturating_mul(2);
+    signing::more_slots(page, draft, needed.max(doubled))
+}
+
+/// The [`fingerprint`] of every operation that makes this change.
+pub(super) fn roster_fingerprint(change: RosterChange) -> Id {
+    fingerprint(&Change::SetRoster(SetRoster { parent: Id::ZERO, change }))
+}
+
 fn check_count(people: usize) -> Result<()> {
     match people {
         0 => Err(ClientError::invalid("no person is named")),
-        1..=BATCH_PEOPLE_MAX => Ok(()),
+        1..=ROSTER_BATCH_MAX => Ok(()),
         _ => Err(ClientError::invalid(format!(
-            "{people} people are named, but one vote covers at most {BATCH_PEOPLE_MAX}\n\
-             Propose the first {BATCH_PEOPLE_MAX} now, and the rest when that is final"
+            "{people} people are named, but one vote covers at most {ROSTER_BATCH_MAX}\n\
+             Propose the first {ROSTER_BATCH_MAX} now, and the rest when that is final"
         ))),
     }
 }

@@ -23,7 +23,7 @@ declare_calls! {
     accept_fork_risk(page: &str) -> bool
         = InternalRequest::Seats(SeatRequest::AcceptForkRisk { page: page.to_owned() }),
         InternalAnswer::Seats(SeatAnswer::ForkRiskAccepted(was_waiting)) => was_waiting;
-    vanished(page: &str) -> Vec<PublicKey>
-        = InternalRequest::Seats(SeatRequest::Vanished { page: page.to_owned() }),
+    vanished(page: &str, author: Option<PublicKey>) -> Vec<PublicKey>
+        = InternalRequest::Seats(SeatRequest::Vanished { page: page.to_owned(), author }),
         InternalAnswer::Seats(SeatAnswer::Vanished(members)) => members;
 }

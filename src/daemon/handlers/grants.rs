@@ -40,8 +40,17 @@ pub(crate) fn list(api: Api<'_>, of: &GrantsOf) -> Grants {
 
 /// [`list`] without the pages that have more than `size_max` entries and members.
 pub(super) fn list_within(api: Api<'_>, of: &GrantsOf, size_max: usize) -> Grants {
-    let mut search = GrantSearch::new(api.node, of, size_max);
+    run(api, GrantSearch::new(api.node, of, size_max))
+}
 
+/// The grants of members who are to be removed from the selected page, without their votes and machines there. These end
+/// with the removal, and would fill the list.
+pub(super) fn list_lasting(api: Api<'_>, of: &GrantsOf) -> Grants {
+    let search = GrantSearch::new(api.node, of, ROUTINE_SEARCH_MAX);
+    run(api, GrantSearch { left_page: of.page, ..search })
+}
+
+fn run(api: Api<'_>, mut search: GrantSearch<'_>) -> Grants {
     for page in search.pages() {
         search.add_seats(&page);
         search.add_borrowed_seats(&page);
@@ -75,6 +84,8 @@ pub(crate) struct GrantSearch<'a> {
     replaced: BTreeMap<Id, Vec<(PublicKey, PublicKey)>>,
     /// The subpages whose links were found.
     linked: BTreeSet<Id>,
+    /// The page in which the seats of the selected keys are not listed.
+    left_page: Option<Id>,
     found: Grants,
 }
 
@@ -102,6 +113,7 @@ impl<'a> GrantSearch<'a> {
             former_listing: None,
             replaced: BTreeMap::new(),
             linked: BTreeSet::new(),
+            left_page: None,
             found,
         }
     }
@@ -180,7 +192,14 @@ impl<'a> GrantSearch<'a> {
         }
 
         let roster = page.page().roster();
-        for key in &self.selected_members(page) {
+        let mut members = self.selected_members(page);
+        if self.left_page == Some(page.page().id()) {
+            for key in &self.of.keys {
+                members.remove(key);
+            }
+        }
+
+        for key in &members {
             let Some(power) = roster.power(key) else { continue };
             self.add_certain(page, Right::Vote { power }, Holder::Key(*key), *key);
 

@@ -1,5 +1,7 @@
 //! Finds what a member holds, and what of it outlasts a removal.
 
+use std::collections::BTreeMap;
+
 use super::{Api, grants, survey::Survey};
 use crate::{
     api::{
@@ -18,18 +20,37 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: MemberRequest) -> Result<MemberAnswer, Failure> {
     Ok(match request {
         MemberRequest::Holdings { page, member } => {
-            MemberAnswer::Holdings(holdings(api, &api.node.select(&page)?, member, usize::MAX))
+            MemberAnswer::Holdings(holdings(api, &api.node.select(&page)?, member))
         }
         MemberRequest::Left { page } => MemberAnswer::Left(left(api, &api.node.select(&page)?)),
     })
 }
 
-/// What a member would still hold after her removal, and whether a page was too large to search.
-pub(super) fn lasting(api: Api<'_>, page: &Governance, member: RawKey) -> (Vec<Grant>, bool) {
-    let Ok(member) = PublicKey::admit(member) else { return (Vec::new(), false) };
+/// What members would still hold after their removal.
+#[derive(Default)]
+pub(super) struct LastingGrants {
+    pub by_member: BTreeMap<RawKey, Vec<Grant>>,
+    /// Whether a page was too large to search, or had too many grants.
+    pub is_incomplete: bool,
+}
 
-    let holdings = holdings(api, page, member, ROUTINE_SEARCH_MAX);
-    (holdings.lasting(), holdings.grants.has_skipped_page)
+/// One search serves all members, because one vote can remove thousands.
+pub(super) fn lasting(api: Api<'_>, page: &Governance, members: &[RawKey]) -> LastingGrants {
+    let keys: Vec<PublicKey> =
+        members.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
+    if keys.is_empty() {
+        return LastingGrants::default();
+    }
+
+    let nodes = keys.iter().flat_map(|key| machines(api, page, key)).collect();
+    let found = grants::list_lasting(api, &selection(api, page, keys.clone(), nodes));
+
+    let mut by_member = BTreeMap::new();
+    for key in keys.into_iter().filter(|_| !found.listed.is_empty()) {
+        let of = selection(api, page, vec![key], machines(api, page, &key));
+        by_member.insert(key.raw(), share_of(page, key, &of, &found).lasting());
+    }
+    LastingGrants { by_member, is_incomplete: found.has_skipped_page || found.unlisted > 0 }
 }
 
 /// A problem for each removed member who still holds something that this machine's user can end.
@@ -53,17 +74,20 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn holdings(api: Api<'_>, page: &Governance, member: PublicKey, size_max: usize) -> Holdings {
-    let takes_part = page.page().roster().power(&member).is_some();
-    let nodes = if takes_part {
-        grants::presence_of(page, &member).map(Presence::machines)
+fn holdings(api: Api<'_>, page: &Governance, member: PublicKey) -> Holdings {
+    let of = selection(api, page, vec![member], machines(api, page, &member));
+    share_of(page, member, &of, &grants::list(api, &of))
+}
+
+/// The machines of a present or former member.
+fn machines(api: Api<'_>, page: &Governance, member: &PublicKey) -> Vec<PublicKey> {
+    let machines = if page.page().roster().power(member).is_some() {
+        grants::presence_of(page, member).map(Presence::machines)
     } else {
         let mut former = api.node.former_members(page).into_iter();
-        former.find(|former| former.key == member).map(|former| former.machines)
+        former.find(|former| former.key == *member).map(|former| former.machines)
     };
-
-    let of = selection(api, page, vec![member], nodes.unwrap_or_default());
-    share_of(page, member, &of, &grants::list_within(api, &of, size_max))
+    machines.unwrap_or_default()
 }
 
 fn selection(
@@ -108,7 +132,7 @@ fn left(api: Api<'_>, page: &Governance) -> Vec<LeftGrants> {
         return Vec::new();
     }
 
-    // One search serves all, because one vote can remove fifty members.
+    // One search serves all, because one vote can remove many members.
     let keys = recent.iter().map(|former| former.key).collect();
     let nodes = recent.iter().flat_map(|former| former.machines.iter().copied()).collect();
     let found = grants::list_within(api, &selection(api, page, keys, nodes), ROUTINE_SEARCH_MAX);

@@ -58,8 +58,8 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
         SeatRequest::AcceptForkRisk { page } => SeatAnswer::ForkRiskAccepted(
             api.node.accept_fork_risk(&api.select(&page)?.page().id())?,
         ),
-        SeatRequest::Vanished { page } => {
-            SeatAnswer::Vanished(departure::vanished(api, &api.select(&page)?))
+        SeatRequest::Vanished { page, author } => {
+            SeatAnswer::Vanished(departure::vanished(api, &api.select(&page)?, author))
         }
     })
 }

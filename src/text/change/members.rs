@@ -3,15 +3,16 @@
 use super::{key_text, name, roster::note_outlook};
 use crate::{
     api::{
-        change::{Change, Effect},
+        change::{Change, Effect, NotVanished},
         sentence::{Clause, Description, Text, Word},
     },
     governance::operation::RosterChange,
     page::name::Owner,
     text::{
-        grants, seats,
+        grants, member_batch, seats,
         sentence::{number, words},
     },
+    util::plural::agree,
 };
 
 /// The most people that the sentence itself names (choice: one line). More people are listed below it.
@@ -51,6 +52,12 @@ pub(super) fn describe(change: &Change, effects: &[Effect]) -> Option<Descriptio
 
     let Some((_, first)) = outlooks.first() else { return Some(description) };
     description.note("One vote covers all of them. They become final one after the other.");
+    if let Some(duration) = member_batch::duration(people.len(), first.seal_interval) {
+        description.note(duration + ".");
+    }
+    if let Some(not_vanished) = &first.not_vanished {
+        note_not_vanished(not_vanished, &mut description);
+    }
     if !admitted.is_empty() {
         description.note("Anyone can choose any name. If in doubt, compare the keys.");
     }
@@ -65,4 +72,20 @@ pub(super) fn describe(change: &Change, effects: &[Effect]) -> Option<Descriptio
     }
     note_outlook(first, &mut description);
     Some(description)
+}
+
+fn note_not_vanished(NotVanished { named, count }: &NotVanished, description: &mut Description) {
+    if *count == 0 {
+        description.note("As far as this machine knows, all of them have vanished.");
+        return;
+    }
+
+    let names = named.iter().map(|key| Text::from(Word::Person(key.to_string())));
+    let names = Text::list(names, count.saturating_sub(named.len()), "and");
+    let verb = agree(*count, "has", "have");
+    description.warn(words![
+        format!("As far as this machine knows, {} of them {verb} not vanished: ", number(*count)),
+        names,
+        "."
+    ]);
 }

@@ -33,7 +33,7 @@ class FiftyKeys(lab.Test):
         self.assertIn("line 2 of the list is not valid", add(lines[0] + "nonsense\n"))
         self.assertIn("is listed twice, so nothing was proposed", add(lines[0] * 2))
         self.assertIn("another key or page", add(f"{keys[0]} {lines[1].split()[1]}\n"))
-        self.assertIn("at most 64", add("".join(lines * 2)))
+        self.assertIn("at most 2000", add("".join(lines * 41)))
         self.assertIn("the list of people is empty", add("# later\n"))
         self.assertEqual(ann.json("proposals", "board")["operations"], [])
 

@@ -4,6 +4,7 @@ use crate::{
     api::seats::Departure,
     client::{
         Client,
+        propose::batch_size::Pruning,
         seats::{Leaver, planned::LoanChoice},
         signing::{self, Acquaintances},
     },
@@ -13,7 +14,8 @@ use crate::{
         server::submission::{AtField, Parsed, Refusal, Submission, action},
     },
     key::PublicKey,
-    text::{capitalized, seats as text},
+    text::{capitalized, member_batch, seats as text},
+    util::plural::joined,
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -26,12 +28,24 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
     form.back = link("page", &[("id", &page), ("show", "people")]);
     form.command.arguments(&["people", &page_word, "prune"]);
     action(move |client, form| {
-        let vanished = client.vanished_members(&page)?;
-        let summary = text::removals_proposed(&vanished, Acquaintances::of(client).people());
-        if !vanished.is_empty() {
-            client.remove_members(&page, &vanished, &form.propose_options())?;
+        let options = form.propose_options();
+        let Some(Pruning { members, size }) =
+            client.plan_pruning(&page, options.key.as_deref(), &[])?
+        else {
+            return Ok(capitalized(member_batch::NONE_VANISHED) + ".");
+        };
+
+        let known = Acquaintances::of(client);
+        let mut sentences =
+            vec![member_batch::removals_proposed(&members, size.open, known.people())];
+        if !members.is_empty() {
+            client.remove_members(&page, &members, &options)?;
         }
-        Ok(capitalized(&summary) + ".")
+
+        sentences.extend(member_batch::duration(members.len(), size.seal_interval));
+        sentences.extend(size.waiting.map(|waiting| waiting.to_string()));
+        let lines = sentences.iter().flat_map(|sentence| sentence.lines());
+        Ok(joined(lines.map(|line| capitalized(line) + "."), "\n"))
     })
 }
 

@@ -1,5 +1,7 @@
 //! Actions of the first steps: keys, the daemon, founding, joining, admitting, trusting and hosting a page.
 
+use std::collections::BTreeSet;
+
 use super::autostart;
 use crate::{
     beacon::{Invitation, InvitationRefusal},
@@ -13,6 +15,7 @@ use crate::{
         signing,
     },
     console::{
+        applicants::key_word,
         link,
         server::{
             command_line::abbreviated,
@@ -22,7 +25,7 @@ use crate::{
     },
     governance::founding::FRIENDS_MAX,
     page::icann,
-    text::{advice::Advice, bare, founding::no_https, links::parent_of, page_title},
+    text::{advice::Advice, bare, capitalized, founding::no_https, links::parent_of, page_title},
     util::plural::counted,
 };
 
@@ -356,29 +359,46 @@ fn admit_all(form: &mut Submission<'_>) -> Parsed {
     let page = form.page()?;
     let people: Vec<String> = form.fields.all("person").map(str::to_owned).collect();
 
+    let further: BTreeSet<String> =
+        form.fields.get("further-people").split_whitespace().map(str::to_owned).collect();
+
     form.command.arguments(&["admit", &abbreviated(&page)]);
-    for person in &people {
-        form.command.arguments(&[person]);
+    if further.is_empty() {
+        for person in &people {
+            form.command.arguments(&[person]);
+        }
     }
+    form.command.flag("all", !further.is_empty());
     form.back = invitation_view(&page);
 
     action(move |client, form| {
         let mut applicants = client.applicants(&page)?;
-        applicants.retain(|applicant| people.contains(&applicant.key.to_string()));
+        // Only a request's own row warns of a taken name.
+        applicants.retain(|applicant| {
+            people.contains(&applicant.key.to_string())
+                || further.contains(&key_word(&applicant.key)) && !applicant.has_taken_name
+        });
         if applicants.is_empty() {
             return Err(Refusal::new("these requests are already decided"));
         }
 
         let options = AdmitOptions { key: form.key(), done: false };
+        let waiting = client.fit_applicants(&page, &mut applicants, &options)?;
+        let waiting = waiting.map(|waiting| format!("\n{}.", capitalized(&waiting.to_string())));
+        let waiting = waiting.unwrap_or_default();
+
         let admitted = client.admit(&page, &applicants, &options)?;
         if let Some(batch) = admitted.batch {
-            return Ok(outcome::proposed(client, &page, batch));
+            return Ok(outcome::proposed(client, &page, batch) + &waiting);
         }
 
         let verb =
             if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
         let friends = counted(applicants.len(), "friend");
-        Ok(format!("You {verb} {friends}.\n{}", next_step(&admitted.page, admitted.founding)))
+        Ok(format!(
+            "You {verb} {friends}.\n{}{waiting}",
+            next_step(&admitted.page, admitted.founding)
+        ))
     })
 }
 

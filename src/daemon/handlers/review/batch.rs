@@ -91,6 +91,12 @@ pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -
         Found::Entry(entry) => (*kind, Some(entry.owner.wire().get(1..).unwrap_or_default())),
         _ => (*kind, None),
     });
+    // A batch of people lists everyone, with one outlook for all.
+    let everyone = members::effects(reviewer, all);
+    if everyone.is_some() {
+        ranked.clear();
+    }
+
     let (listed, unlisted) = ranked.split_at(ranked.len().min(REVIEW_PARTS_MAX));
     let listed = listed.iter().filter_map(|(_, found)| match found {
         Found::Entry(entry) => Some(Effect::Entry(entry_effect(reviewer, author, entry))),
@@ -99,16 +105,12 @@ pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -
     });
     let mut operations = Operations {
         count: counted.count(),
-        listed: listed.collect(),
+        listed: everyone.unwrap_or_else(|| listed.collect()),
         unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),
         music: Default::default(),
         unknown: all.iter().filter(|found| matches!(found, Found::Unknown)).count(),
         foreign: 0,
     };
-    if let Some(everyone) = members::effects(reviewer, all) {
-        operations.listed = everyone;
-        operations.unlisted.clear();
-    }
     Features::summarize(reviewer.page, &Vec::from_iter(entries), &mut operations);
     operations
 }

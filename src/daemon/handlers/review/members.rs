@@ -1,19 +1,23 @@
 //! Lists every person of a batch that only admits people, or only removes them (G4).
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::{Found, Reviewer, roster};
 use crate::{
-    api::change::{Effect, RosterEffect, RosterOutlook},
+    api::change::{Effect, NotVanished, RosterEffect, RosterOutlook},
     daemon::handlers::member_grants,
     governance::operation::{Change, RosterChange, SetRoster},
     id::Id,
-    limits::SOFT_CHAIN_MAX,
+    key::{PublicKey, RawKey},
+    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, ROSTER_CHAIN_MAX},
+    util::collect::CollectTree as _,
 };
 
 /// An effect for each operation. The first effect has the outlook of the whole batch.
 ///
 /// `None` unless there are several operations, which all add a participant with power 1, or all remove a participant.
 pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effect>> {
-    if !(2..=SOFT_CHAIN_MAX).contains(&all.len()) {
+    if !(2..=ROSTER_CHAIN_MAX).contains(&all.len()) {
         return None;
     }
 
@@ -24,16 +28,21 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
         return None;
     }
 
+    let open = operations.iter().filter(|(id, _)| reviewer.page.proposal(id).is_some());
+    let removed: Vec<RawKey> = open.filter_map(|(_, set)| removed_member(&set.change)).collect();
+    let mut lasting = member_grants::lasting(reviewer.api, reviewer.page, &removed);
+
     let mut effects = Vec::new();
     for (id, set) in &operations {
         let outlook = reviewer.page.proposal(id).map(|_| {
             let mut outlook = RosterOutlook::default();
             if effects.is_empty() {
                 outlook = roster::outlook_of_all(reviewer, set.parent, &changes);
+                outlook.not_vanished = not_vanished(reviewer, &removed);
             }
             if let RosterChange::Remove(key) = &set.change {
-                (outlook.lasting, outlook.has_skipped_page) =
-                    member_grants::lasting(reviewer.api, reviewer.page, *key);
+                outlook.lasting = lasting.by_member.remove(key).unwrap_or_default();
+                outlook.has_skipped_page = lasting.is_incomplete;
             }
             outlook
         });
@@ -49,6 +58,32 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
     Some(effects)
 }
 
+fn removed_member(change: &RosterChange) -> Option<RawKey> {
+    match change {
+        RosterChange::Remove(key) => Some(*key),
+        _ => None,
+    }
+}
+
+/// Finds the members who could be hidden in a long list of vanished members. `None` for a short list.
+fn not_vanished(reviewer: &Reviewer<'_>, removed: &[RawKey]) -> Option<NotVanished> {
+    if removed.len() <= REVIEW_PARTS_MAX {
+        return None;
+    }
+
+    let page = reviewer.page;
+    let vanished: BTreeSet<PublicKey> =
+        reviewer.absences().vanished(page).into_iter().collect_tree();
+    let mut others: Vec<PublicKey> =
+        removed.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
+    others.retain(|key| !vanished.contains(key));
+
+    Some(NotVanished {
+        count: others.len(),
+        named: page.strongest(others.into_iter(), REVIEW_PEOPLE_MAX),
+    })
+}
+
 fn roster_operation(found: &Found) -> Option<(Id, &SetRoster)> {
     let Found::Other(statement) = found else { return None };
 
@@ -59,16 +94,12 @@ fn roster_operation(found: &Found) -> Option<(Id, &SetRoster)> {
 }
 
 /// The operations in the order in which they build on each other. `None` unless they form one chain.
-fn in_order(mut rest: Vec<(Id, &SetRoster)>) -> Option<Vec<(Id, &SetRoster)>> {
-    let mut parents = rest.iter().map(|(_, set)| set.parent);
-    let mut parent = parents.find(|parent| rest.iter().all(|(id, _)| id != parent))?;
+fn in_order(operations: Vec<(Id, &SetRoster)>) -> Option<Vec<(Id, &SetRoster)>> {
+    let ids: BTreeSet<Id> = operations.iter().map(|(id, _)| *id).collect_tree();
+    let by_parent: BTreeMap<Id, (Id, &SetRoster)> =
+        operations.iter().map(|(id, set)| (set.parent, (*id, *set))).collect_tree();
 
-    let mut chain = Vec::new();
-    while !rest.is_empty() {
-        let position = rest.iter().position(|(_, set)| set.parent == parent)?;
-        let next = rest.swap_remove(position);
-        parent = next.0;
-        chain.push(next);
-    }
-    Some(chain)
+    let (_, first) = by_parent.iter().find(|(parent, _)| !ids.contains(*parent))?;
+    let chain = std::iter::successors(Some(*first), |(id, _)| by_parent.get(id).copied());
+    Some(chain.collect::<Vec<_>>()).filter(|chain| chain.len() == operations.len())
 }

@@ -1,9 +1,14 @@
 //! Finds what changes of participants and rules do to the number of votes that changes need (G4).
 
+use std::collections::BTreeMap;
+
 use super::{Reviewer, power::Powers};
 use crate::{
     api::change::{Effect, RosterEffect, RosterOutlook, Threshold, Thresholds},
-    daemon::handlers::{member_grants, seats},
+    daemon::handlers::{
+        member_grants::{self, LastingGrants},
+        seats,
+    },
     governance::{
         founding,
         operation::{Change, RosterChange, SetRoster, Track},
@@ -11,7 +16,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, RawKey},
-    limits::REVIEW_ROSTER_STEPS_MAX,
+    limits::{REVIEW_ROSTER_STEPS_MAX, ROSTER_CHAIN_MAX},
     page::{genesis::Parameters, origin_roster_version},
 };
 
@@ -63,8 +68,8 @@ pub(super) fn with_newcomer(reviewer: &Reviewer<'_>, key: &PublicKey) -> Option<
 struct Club {
     powers: Powers,
     parameters: Parameters,
-    /// The powers that differ from the sealed roster, oldest first. `None`: the key is removed.
-    changed: Vec<(RawKey, Option<u32>)>,
+    /// The powers that differ from the sealed roster. `None`: the key is removed.
+    changed: BTreeMap<RawKey, Option<u32>>,
     /// The number of open operations that lead to this version.
     earlier: usize,
 }
@@ -75,20 +80,21 @@ impl Club {
         let mut changes = Vec::new();
         while let Some(Change::SetRoster(set)) =
             page.proposal(&version).map(|proposal| &proposal.operation().change)
-            && changes.len() < REVIEW_ROSTER_STEPS_MAX
+            && changes.len() < ROSTER_CHAIN_MAX
         {
             changes.push(&set.change);
             version = set.parent;
         }
         let (powers, parameters) = (reviewer.powers().clone(), page.page().parameters().clone());
-        let mut club = Club { powers, parameters, changed: Vec::new(), earlier: changes.len() };
+        let mut club =
+            Club { powers, parameters, changed: BTreeMap::new(), earlier: changes.len() };
         changes.iter().rev().for_each(|change| club.apply(reviewer, change));
         club
     }
 
     fn power(&self, reviewer: &Reviewer<'_>, key: RawKey) -> Option<u32> {
-        match self.changed.iter().rfind(|(changed, _)| *changed == key) {
-            Some((_, power)) => *power,
+        match self.changed.get(&key) {
+            Some(power) => *power,
             None => reviewer.page.page().roster().power(&PublicKey::admit(key).ok()?),
         }
     }
@@ -100,7 +106,7 @@ impl Club {
         if let Some(power) = power {
             self.powers.add(power);
         }
-        self.changed.push((key, power));
+        self.changed.insert(key, power);
     }
 
     fn apply(&mut self, reviewer: &Reviewer<'_>, change: &RosterChange) {
@@ -141,19 +147,20 @@ fn outlook(reviewer: &Reviewer<'_>, before: &Club, change: &RosterChange) -> Ros
         let thousandths = u128::from(power) * 1000 / after.powers.total().max(1);
         (key, thousandths as u16 * 10)
     });
-    let (lasting, has_skipped_page) = match change {
-        RosterChange::Remove(key) => member_grants::lasting(reviewer.api, reviewer.page, *key),
-        _ => (Vec::new(), false),
+    let lasting = match change {
+        RosterChange::Remove(key) => member_grants::lasting(reviewer.api, reviewer.page, &[*key]),
+        _ => LastingGrants::default(),
     };
     RosterOutlook {
         earlier,
         founder: None,
         share,
         thresholds: thresholds(before, &after),
-        lasting,
-        has_skipped_page,
+        has_skipped_page: lasting.is_incomplete,
+        lasting: lasting.by_member.into_values().flatten().collect(),
         departure: seats::departure::by_changes(reviewer.api, reviewer.page, &[change]),
         is_held_back: is_held_back(reviewer, change),
+        ..RosterOutlook::default()
     }
 }
 
@@ -172,6 +179,7 @@ pub(super) fn outlook_of_all(
     RosterOutlook {
         earlier: before.earlier,
         thresholds: thresholds(&before, &after),
+        seal_interval: before.parameters.seal_interval,
         is_held_back: changes.first().is_some_and(|first| is_held_back(reviewer, first)),
         departure: seats::departure::by_changes(reviewer.api, reviewer.page, changes),
         ..RosterOutlook::default()

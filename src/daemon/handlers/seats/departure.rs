@@ -10,18 +10,35 @@ use crate::{
     daemon::handlers::{
         Api, absences::Absences, grants::presence_of, operations, quorum::Attendance,
     },
-    governance::{Governance, operation::RosterChange, presence::Presence},
+    governance::{Governance, ballot::Choice, operation::RosterChange, presence::Presence},
     key::{PublicKey, RawKey},
     limits::{ABSENT_REMOVED_MAX, BASIS_POINTS, LOAN_NAMES_MAX, POWER_UNITS},
     util::collect::CollectTree as _,
 };
 
-/// The first members who have vanished.
-pub(super) fn vanished(api: Api<'_>, page: &Governance) -> Vec<PublicKey> {
+/// The members who have vanished, without those whose removal the author has approved.
+///
+/// A released client names no author, and refuses a long batch. So it gets only the first members.
+pub(super) fn vanished(
+    api: Api<'_>,
+    page: &Governance,
+    author: Option<PublicKey>,
+) -> Vec<PublicKey> {
     let absences = Absences::find(page, &Attendance::of(api), api.node.timestamp());
-
     let mut vanished = absences.vanished(page);
-    vanished.truncate(ABSENT_REMOVED_MAX);
+
+    let Some(author) = author else {
+        vanished.truncate(ABSENT_REMOVED_MAX);
+        return vanished;
+    };
+
+    let mut approved = BTreeSet::new();
+    for (member, removal) in page.pending_removals() {
+        if removal.cast_of(&author).is_some_and(|cast| cast.choice == Choice::Approve) {
+            approved.insert(member);
+        }
+    }
+    vanished.retain(|member| !approved.contains(&member.raw()));
     vanished
 }
 

@@ -1,0 +1,117 @@
+//! Chooses the people for one vote when a command means "all": as many as the author has free slots (G4, P5).
+
+use super::members::{roster_fingerprint, slots_for_batch};
+use crate::{
+    client::{Client, ProposalState, Result, keys::ring::Keyring, participant, signing},
+    control::calls,
+    governance::operation::RosterChange,
+    key::PublicKey,
+    limits::ROSTER_BATCH_MAX,
+    text::{advice::Advice, member_batch},
+};
+
+/// How many people one vote covers.
+pub(crate) struct BatchSize {
+    /// The people whose change is proposed already, and only gets the author's vote.
+    pub open: usize,
+    /// The people who take a slot each.
+    pub new: usize,
+    /// Says how many people have to wait, if any.
+    pub waiting: Option<Advice>,
+    /// The seconds from one change to the next.
+    pub seal_interval: u32,
+}
+
+/// The vanished members whom the next vote removes.
+pub(crate) struct Pruning {
+    /// Empty if the author has approved the removal of all of them.
+    pub members: Vec<PublicKey>,
+    pub size: BatchSize,
+}
+
+impl Client {
+    /// Chooses among the vanished members, without the user's keys and the `spared`. `None` if no member has vanished.
+    pub(crate) fn plan_pruning(
+        &mut self,
+        page: &str,
+        key: Option<&str>,
+        spared: &[PublicKey],
+    ) -> Result<Option<Pruning>> {
+        let (own, _) = Keyring::open(self)?.all()?;
+        let may_go = |member: &PublicKey| {
+            !spared.contains(member) && own.iter().all(|key| key.file.public() != *member)
+        };
+
+        // This answer needs no key.
+        if !self.call(calls::seats::vanished(page, None))?.iter().any(may_go) {
+            return Ok(None);
+        }
+
+        let author = participant::identity(self, page, key)?;
+        let mut vanished = self.call(calls::seats::vanished(page, Some(author)))?;
+        vanished.retain(may_go);
+
+        // Another member's removals get her vote, so that her own removals build on them and are no rivals.
+        let removals =
+            vanished.iter().map(|key| roster_fingerprint(RosterChange::Remove(key.raw())));
+        let found = self.call(calls::open_already(page, removals.collect()))?;
+        let mut members = Vec::new();
+        let mut new = Vec::new();
+        for (member, operation) in vanished.into_iter().zip(found.operations) {
+            match operation {
+                Some(_) => members.push(member),
+                None => new.push(member),
+            }
+        }
+
+        let size = self.size_batch(page, &author, members.len(), new.len())?;
+        members.truncate(size.open);
+        members.extend(new.into_iter().take(size.new));
+        Ok(Some(Pruning { members, size }))
+    }
+
+    /// Fits `open` proposed changes and `new` changes into one vote.
+    ///
+    /// The author keeps her last slot, because she needs it to propose more slots or an urgent change.
+    ///
+    /// # Errors
+    /// [`ClientError::NoFreeSlot`](crate::client::ClientError::NoFreeSlot) if no change fits.
+    pub(crate) fn size_batch(
+        &mut self,
+        page: &str,
+        author: &PublicKey,
+        open: usize,
+        new: usize,
+    ) -> Result<BatchSize> {
+        let all = open + new;
+        let open = open.min(ROSTER_BATCH_MAX);
+        let wanted = new.min(ROSTER_BATCH_MAX - open);
+
+        let draft = signing::drafted(self, page, author, Vec::new(), wanted + 1)?;
+        signing::require_participant(self, page, author, &draft)?;
+        let mut room = signing::usable(&draft);
+
+        // The proposer causes the seal that frees the slots of withdrawn operations. Her vote may reopen some of them.
+        let withdrawn =
+            draft.occupied.iter().find(|(state, _)| state == ProposalState::Withdrawn.word());
+        if let Some((_, withdrawn)) = withdrawn
+            && self.call(calls::plan::next_seal(draft.page, *author))?.frees_slots
+        {
+            room = (draft.slots.len() + withdrawn.saturating_sub(open)).saturating_sub(1).max(room);
+        }
+
+        let new = wanted.min(room);
+        if all > 0 && open + new == 0 {
+            return Err(signing::full(self, page, &draft)?);
+        }
+
+        let more_slots = (new < wanted).then(|| slots_for_batch(page, &draft, wanted));
+        let left = all - open - new;
+        Ok(BatchSize {
+            open,
+            new,
+            waiting: (left > 0).then(|| member_batch::waiting(left, more_slots.as_ref())),
+            seal_interval: signing::parameter(&draft, "seal_interval"),
+        })
+    }
+}

@@ -1,0 +1,109 @@
+//! The sentences about a batch that admits or removes many members: how long it takes, and who has to wait (G4).
+
+use super::{
+    advice::{Advice, advice},
+    people::People,
+    sentence::{count, number},
+};
+use crate::{
+    api::error::action::MoreSlots,
+    key::PublicKey,
+    limits::{ABSENT_REMOVED_MAX, REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
+    time::lasted,
+    util::plural::{agree, joined},
+};
+
+const HOUR: u64 = 3600;
+/// Up to this duration, hours are counted (choice: "1 day" would hide most of a second day).
+const HOURS_COUNTED_MAX: u64 = 72 * HOUR;
+
+/// What a long batch means for the changes after it.
+pub(crate) const URGENT_REMOVAL: &str = "An urgent removal has to wait until then, unless the members end this \
+    batch by taking back their votes";
+
+/// How long so many changes of members take. `None` for a batch that is too short to hold anything up.
+pub(crate) fn duration(changes: usize, seal_interval: u32) -> Option<String> {
+    if changes <= REVIEW_PARTS_MAX || seal_interval == 0 {
+        return None;
+    }
+
+    let seconds = changes as u64 * u64::from(seal_interval);
+    let time = match seconds {
+        HOUR..HOURS_COUNTED_MAX => count((seconds / HOUR) as usize, "hour"),
+        _ => lasted(seconds),
+    };
+    Some(format!("These {} changes take at least {time}. {URGENT_REMOVAL}", number(changes)))
+}
+
+/// Counts and names vanished members: `2 vanished members: dan, eve`.
+fn vanished(members: &[PublicKey], people: &People) -> String {
+    let names = joined(members.iter().map(|key| people.brief(key)), ", ");
+    format!("{}: {names}", count(members.len(), "vanished member"))
+}
+
+pub(crate) fn removal_question(
+    members: &[PublicKey],
+    seal_interval: u32,
+    people: &People,
+) -> String {
+    let duration = duration(members.len(), seal_interval).map(|duration| duration + "\n");
+    let duration = duration.unwrap_or_default();
+    format!("{}\n{duration}Propose to remove them?", vanished(members, people))
+}
+
+pub(crate) const NONE_VANISHED: &str = "no member has vanished";
+
+/// The result of the proposal to remove vanished members. `open` of these removals were proposed before.
+pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &People) -> String {
+    let whom = match members.len() {
+        0 => {
+            return "the removal of all vanished members is proposed, and has your vote".to_owned();
+        }
+        1..=ABSENT_REMOVED_MAX => vanished(members, people),
+        many => count(many, "vanished member"),
+    };
+
+    match open {
+        0 => format!("you proposed to remove {whom}"),
+        _ if open == members.len() => format!("you approved the proposed removal of {whom}"),
+        _ => format!(
+            "you proposed to remove {whom}\n{} of these removals {} open already, and got your vote",
+            number(open),
+            agree(open, "was", "were")
+        ),
+    }
+}
+
+/// Says that a batch has no room for some people. With `more_slots`, the author's slots are the reason.
+pub(crate) fn waiting(people: usize, more_slots: Option<&MoreSlots>) -> Advice {
+    let who = format!("{} more {} to wait", number(people), agree(people, "has", "have"));
+    let again = "Do this again when these changes are final";
+
+    match more_slots {
+        Some(more_slots) => advice!(
+            "each person takes one of your free slots, so {who}";
+            "{again}. For larger batches, propose more slots: {more_slots}"
+        ),
+        None => advice!(
+            "one vote covers at most {} people, so {who}", number(ROSTER_BATCH_MAX);
+            "{again}"
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_batch_says_how_long_it_takes() {
+        let said = |changes, seal_interval| duration(changes, seal_interval).unwrap_or_default();
+
+        assert!(
+            said(2000, 60).starts_with("These 2,000 changes take at least 33 hours. An urgent")
+        );
+        assert!(said(50, 60).contains("at least 50 minutes"));
+        assert!(said(2000, 600).contains("at least 13 days"));
+        assert_eq!(said(REVIEW_PARTS_MAX, 60), "");
+    }
+}
