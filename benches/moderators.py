@@ -1,7 +1,8 @@
 #!/usr/bin/python3 -B
 """Measures what a page with very many members costs its hosts, a member and its readers.
 
-    DJDNS=PROGRAM benches/moderators.py [MEMBERS...]        1000, 10000 and 100000 members, and then `grown`
+    DJDNS=PROGRAM benches/moderators.py [MEMBERS...]        1000, 10000 and 100000 members, and then `batch` and `grown`
+    DJDNS=PROGRAM benches/moderators.py batch               only the commands on a page of 10,000 members with 2,000 open removals
     DJDNS=PROGRAM benches/moderators.py grown               only a page that grew to 300 members, and had five years of churn
 
 Five hosts seal the page. Its members have presences of the real size, and lend their votes to 30 delegates. 5 % vote themselves.
@@ -31,8 +32,10 @@ import lab
 from histories import History, Key
 from moderated import DELEGATES, PAGE, PARENT, PATIENCE, Moderators, Node, Town, did, settle
 
-SIZES = ["1000", "10000", "100000", "grown"]
+SIZES = ["1000", "10000", "100000", "batch", "grown"]
 OPEN_CHANGES = 64
+BATCH_MEMBERS = 10_000
+BATCH_CHANGES = 2000
 GROWN_MEMBERS = 300
 # A fifth of the members leave in each of five years.
 GROWN_DEPARTURES = 300
@@ -67,6 +70,14 @@ def host_cost(what: str, town: Town) -> Iterator[None]:
 
     seconds = sorted(host.processor_seconds() - earlier for host, earlier in zip(hosts, before, strict=True))
     report(what, f"{seconds[len(seconds) // 2]:.1f} s for a host; final after {waited:.0f} s")
+
+
+@contextlib.contextmanager
+def command_cost(what: str, node: Node) -> Iterator[None]:
+    """Reports the processor time of a command and of its daemon."""
+    before = node.processor_seconds() + command_seconds()
+    yield
+    report(what, f"{node.processor_seconds() + command_seconds() - before:.2f} s")
 
 
 def new_reader(name: str, host: Node, parent: History, settings: str = "") -> tuple[Node, int]:
@@ -127,6 +138,13 @@ def measure_readers(town: Town) -> None:
         reader.stop()
 
 
+def propose_removals(town: Town, count: int) -> str:
+    """The first host proposes to remove so many lenders. Returns the id of the batch."""
+    proposer = town.hosts[0]
+    (proposer.folder / "gone").write_text("".join(f"{did(key)}\n" for key in town.members[-count - 1 : -1]))
+    return str(proposer.run("people", town.id, "remove", "--file", "gone", "-q", timeout=PATIENCE).split()[0])
+
+
 def measure_commands(town: Town) -> None:
     """A member who has lent her vote looks at a batch of removals, and votes herself."""
     member = Node("member", town.members[DELEGATES])
@@ -134,19 +152,43 @@ def measure_commands(town: Town) -> None:
     member.run("page", "join", PAGE, town.id, timeout=PATIENCE)
     member.wait_for_final("www", "192.0.2.3")
 
-    proposer = town.hosts[0]
-    (proposer.folder / "gone").write_text("".join(f"{did(key)}\n" for key in town.members[-OPEN_CHANGES - 1 : -1]))
-    proposal = proposer.run("people", town.id, "remove", "--file", "gone", "-q", timeout=PATIENCE).split()[0]
+    proposal = propose_removals(town, OPEN_CHANGES)
     lab.wait_for(lambda: proposal[:8] in member.run("proposals", town.id, timeout=PATIENCE), "the removals", PATIENCE, pause=2)
 
     for node, role in [(town.hosts[1], "a delegate"), (member, "a lender")]:
         for words in (["status"], ["inbox"], ["vote", town.id, proposal]):
             settle([*town.hosts, member])
-            before = node.processor_seconds() + command_seconds()
-            node.run(*words, check=words[0] == "vote", timeout=PATIENCE)
-            seconds = node.processor_seconds() + command_seconds() - before
-            report(f"`{words[0]}` of {role}, with {OPEN_CHANGES} open removals", f"{seconds:.2f} s")
+            with command_cost(f"`{words[0]}` of {role}, with {OPEN_CHANGES} open removals", node):
+                node.run(*words, check=words[0] == "vote", timeout=PATIENCE)
     member.stop()
+
+
+def measure_batch() -> None:
+    """The author of the longest batch, and a delegate, look at it. The delegate votes, and then proposes a rival."""
+    print(f"{BATCH_MEMBERS:,} members, with a batch of {BATCH_CHANGES:,} removals", flush=True)
+    town = Town(BATCH_MEMBERS, parameters={"open_operations_max": 2048})
+    town.make_first_seal()
+    author, delegate = town.hosts[:2]
+
+    settle(town.hosts)
+    with command_cost("proposing the batch", author):
+        proposal = propose_removals(town, BATCH_CHANGES)
+    lab.wait_for(lambda: proposal[:8] in delegate.run("proposals", town.id, timeout=PATIENCE), "the removals", PATIENCE, pause=2)
+
+    def measure(role: str, node: Node, *commands: list[str]) -> None:
+        for words in commands:
+            settle(town.hosts)
+            with command_cost(f"`{words[0]}` of {role}", node):
+                node.run(*words, check=words[0] == "vote", timeout=PATIENCE)
+
+    measure("a delegate", delegate, ["status"], ["inbox"], ["vote", town.id, proposal])
+    measure("the author", author, ["status"], ["inbox"])
+
+    town.hosts[2].run("people", town.id, "remove", did(town.members[DELEGATES]), "-q", timeout=PATIENCE)
+    measure("the author, beside a rival removal", author, ["status"], ["inbox"])
+
+    for host in town.hosts:
+        host.stop()
 
 
 def measure_founded(members: int) -> None:
@@ -232,6 +274,8 @@ def main() -> None:
     for size in sys.argv[1:] or SIZES:
         if size == "grown":
             measure_grown()
+        elif size == "batch":
+            measure_batch()
         else:
             measure_founded(int(size))
 

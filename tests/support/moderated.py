@@ -37,6 +37,14 @@ def did(key):
     return "did:key:z" + "".join(reversed(digits))
 
 
+def increment(history, node, now, statements):
+    """An incremental bundle (S10) from this node, with statements but without seals or votes on seals."""
+    place = [history.id, history.height + 1, history.head]
+    envelopes = [statement.envelope for statement in statements]
+    fields = [history.height, node.public, now, [], [], envelopes, [place, b"", [], [], [], [], []], []]
+    return histories.write_bundle([(INCREMENTAL, histories.pack(fields))])
+
+
 class Node(popular.Node):
     """A machine with the default settings. With `member` it has her key, and her machine's key. `log` is its log filter."""
 
@@ -136,8 +144,8 @@ class Moderators:
 class Town(Moderators):
     """A page of moderators with running hosts. `programs` has the program of each host that does not run the tested program."""
 
-    def __init__(self, count, programs=()):
-        super().__init__(count, created=int(time.time()) - 600)
+    def __init__(self, count, programs=(), parameters=None):
+        super().__init__(count, created=int(time.time()) - 600, parameters=parameters)
         self.history.add(*map(self.presence, range(count)))
 
         programs = [*programs, *[None] * HOSTS]
@@ -175,12 +183,7 @@ class Town(Moderators):
         self.deliver(operation, *(self.history.ballot(voter, operation) for voter in voters))
 
     def deliver(self, *statements):
-        # The fields of an incremental bundle (S10), without seals or votes on seals.
-        height = self.history.height
-        place = [self.history.id, height + 1, self.history.head]
-        envelopes = [statement.envelope for statement in statements]
-        fields = [height, self.author.node.public, int(time.time()), [], [], envelopes, [place, b"", [], [], [], [], []], []]
-        self.hosts[0].carry(histories.write_bundle([(INCREMENTAL, histories.pack(fields))]))
+        self.hosts[0].carry(increment(self.history, self.author.node, int(time.time()), statements))
 
     def set_name(self, label, address, voters):
         self.catch_up()

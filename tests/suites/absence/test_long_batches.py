@@ -1,0 +1,196 @@
+"""One vote removes or admits as many members as its author has slots.
+
+With DJDNS_RELEASED=PROGRAM, two of the five machines in the last story have a released version.
+"""
+
+import json
+import os
+import pathlib
+import re
+import unittest
+
+import lab
+import people
+from moderated import PAGE, did
+from towns import Machine, Person, Town
+
+RELEASED = os.environ.get("DJDNS_RELEASED")
+
+
+def batches(town, machine):
+    return machine.json("proposals", town.id)["batches"]
+
+
+def wait_for_text(read, text):
+    return lab.wait_for(lambda: text in (said := read()) and said, repr(text), pause=1)
+
+
+class Pruning(lab.Test):
+    """The tests run in order. One of five delegates has gone with 159 lenders, and each member has 101 slots."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.town = Town("pruner", 800, [1] * 5, {"open_operations_max": 101, "seal_interval": 2})
+        cls.ann, cls.ben, cls.cleo, cls.dan, cls.eve = cls.town.delegates
+        cls.gone = {did(member) for member in cls.town.members if member.delegate is cls.eve}
+        cls.eve.machine.stop()
+        cls.town.pass_days(40)
+
+    @classmethod
+    def tearDownClass(cls):
+        cls.town.stop()
+
+    def test_the_warning_names_one_short_command(self):
+        wait_for_text(lambda: self.ann.machine.says("status"), f"`djdns people {PAGE} prune`")
+
+    def test_prune_leaves_one_slot_free(self):
+        done = self.ann.execute("people", PAGE, "prune", "--json")
+        pruned = json.loads(done.stdout)
+        self.assertEqual(pruned["proposed"], 100)
+        self.assertLess(set(pruned["members"]), self.gone)
+        self.assertIn("60 more have to wait", done.stderr)
+        self.assertIn("open_operations_max=256", done.stderr)
+
+        self.assertIn("all but 1", self.ann.says("people", PAGE, "prune"))
+        self.ann.execute("propose", PAGE, "params", "open_operations_max=256", "--no-vote")
+
+    def test_a_voter_reads_all_of_the_batch(self):
+        inbox = wait_for_text(lambda: self.ben.says("inbox"), "wants to remove 100 people")
+        named = set(re.findall(r"\bpruner\d+\b", inbox))
+        self.assertEqual(len(named & {member.name for member in self.town.members if did(member) in self.gone}), 100)
+
+        self.assertIn("These 100 changes take at least 3 minutes. An urgent removal has to wait", inbox)
+        self.assertIn("all of them have vanished", inbox)
+        self.assertNotIn("Not listed here", inbox)
+        self.assertEqual(batches(self.town, self.ben.machine)[0]["states"], [["open", 100]])
+
+    def test_the_console_shows_it_and_prunes_the_rest(self):
+        ben = people.Person(self.ben.machine)
+        self.addCleanup(ben.leave)
+        ben.go("inbox")
+        ben.sees("wants to remove 100 people", "take at least 3 minutes", self.eve.name)
+
+        ben.go(f"page?id={self.town.id}&show=people")
+        ben.sees("An urgent removal has to wait")
+        ben.click("Propose their removal")
+        ben.sees("You proposed to remove 160 vanished members", "100 of these removals were open already")
+        self.assertEqual(sorted(batch["operations"] for batch in batches(self.town, self.ben.machine)), [60, 100])
+
+    def test_a_second_prune_proposes_nothing_twice(self):
+        self.assertIn("the removal of all vanished members is proposed", self.ben.says("people", PAGE, "prune"))
+
+        lab.wait_for(lambda: len(batches(self.town, self.cleo.machine)) == 2, "both batches")
+        self.assertIn("you approved the proposed removal of 160 vanished members", self.cleo.says("people", PAGE, "prune"))
+        self.assertEqual(len(batches(self.town, self.cleo.machine)), 2)
+
+    def test_both_batches_become_final(self):
+        for batch in batches(self.town, self.cleo.machine):
+            self.town.vote(batch["id"], [self.ann, self.dan])
+        self.town.wait_for_members(640)
+        self.assertIn("no member has vanished", self.ann.says("people", PAGE, "prune"))
+
+
+class UrgentRemoval(lab.Test):
+    """The tests run in order. A seal takes an hour, and a batch of 90 removals has a delegate among its lenders."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.town = Town("urgent", 500, [2, 2, 1], {"seal_interval": 3600})
+        cls.ann, cls.ben, cls.cleo, cls.dan, cls.eve = cls.town.delegates
+        cls.voters = [cls.ann, cls.ben, cls.cleo, cls.dan]
+
+        listed = [*cls.town.members[-89:], cls.eve]
+        done = cls.ann.execute("people", PAGE, "remove", "--file", "-", input="\n".join(map(did, listed)))
+        cls.batch = done.stdout.strip()
+
+    @classmethod
+    def tearDownClass(cls):
+        cls.town.stop()
+
+    def test_a_delegate_cannot_be_hidden_in_a_long_list(self):
+        inbox = wait_for_text(lambda: self.cleo.says("inbox"), "wants to remove 90 people")
+        self.assertIn(f"90 of them have not vanished: {self.eve.name},", inbox)
+        self.assertIn("take at least 3 days", inbox)
+
+    def test_a_removal_waits_for_the_whole_batch(self):
+        self.town.vote(self.batch, self.voters[1:])
+        said = self.cleo.says("people", PAGE, "remove", "urgent20")
+        self.assertIn("only after 90 earlier changes", said)
+
+    def test_taking_votes_back_ends_the_batch(self):
+        self.town.vote(self.batch, [self.cleo, self.dan], "--withdraw")
+        removal = self.dan.execute("people", PAGE, "remove", "urgent21", "-q").stdout.strip()
+        self.town.vote(removal, self.voters[:3])
+
+        self.town.pass_time(3600)
+        self.town.wait_for_members(499)
+        self.assertNotIn("urgent21", [seat["name"] for seat in self.ann.machine.json("page", "participants", PAGE)])
+        self.assertEqual(self.ann.says("inbox").count("djdns retry"), 1)
+
+
+class Admitting(lab.Test):
+    """The tests run in order. 80 people ask to join, and each member has 71 slots."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.town = Town("host", 400, [1, 1], {"open_operations_max": 71})
+        cls.ann, cls.ben = cls.town.delegates
+        invitation = cls.ann.machine.run("page", "invite", PAGE)
+
+        # A host takes 16 requests from one address.
+        cls.visitors = [Machine(cls.town, f"visitors{n}") for n in range(5)]
+        for number in range(80):
+            guest, machine = Person(f"guest{number}"), cls.visitors[number % 5]
+            machine.store_key(guest)
+            machine.run("join", invitation, "--replace", "--as", guest.name)
+
+        for delegate in cls.town.delegates:
+            lab.wait_for(lambda machine=delegate.machine: len(machine.json("admit", PAGE)["waiting"]) == 80, "the requests", pause=2)
+        for machine in cls.visitors:
+            machine.stop()
+
+    @classmethod
+    def tearDownClass(cls):
+        cls.town.stop()
+
+    def test_the_console_fills_the_free_slots(self):
+        ann = people.Person(self.ann.machine)
+        self.addCleanup(ann.leave)
+        ann.go(f"page?id={self.town.id}&show=invite")
+        ann.sees("And 16 more requests")
+        ann.click("Let these 80 people join")
+        ann.sees("You proposed to admit 70 people", "10 more have to wait")
+
+    def test_admit_all_approves_them_and_proposes_the_rest(self):
+        wait_for_text(lambda: self.ben.says("inbox"), "wants to admit 70 people")
+        admitted = self.ben.machine.json("admit", PAGE, "--all")
+        self.assertEqual(len(admitted["admitted"]), 80)
+
+        self.town.vote(admitted["batch"], [self.ann])
+        self.town.wait_for_members(480)
+
+
+@unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+class ReleasedNodes(lab.Test):
+    def test_they_vote_on_a_long_batch_and_seal_it(self):
+        released = pathlib.Path(RELEASED).resolve()
+        town = Town("mixed", 750, [1] * 5, programs=[released, released])
+        self.addCleanup(town.stop)
+        old, other_old, ann, ben, gone = town.delegates
+        gone.machine.stop()
+        town.pass_days(40)
+
+        # No seal has its quorum without both released nodes.
+        wait_for_text(lambda: ann.machine.says("status"), "prune`")
+        self.assertIn("you proposed to remove 150 vanished members", ann.says("people", PAGE, "prune"))
+        [batch] = batches(town, ann.machine)
+
+        wait_for_text(lambda: old.says("inbox"), "Not listed here: 140 changes of members")
+        town.vote(batch["id"], [old, other_old, ben])
+        town.wait_for_members(600)
+
+        self.assertEqual(len({machine.json("page", "show", PAGE)["state_root"] for machine in town.running()}), 1)
+        old.machine.run("page", "verify", PAGE, "--full", timeout=300)
+
+
+lab.main()
