@@ -81,13 +81,14 @@ class LockWarning(lab.Test):
         ben.sees(absent, "can no longer be changed")
         ben.leave()
 
+        # A new page with Max would need his machine.
         self.club.pass_days(23)
-        self.club.wait_for_notice("ben", "locked", "`djdns page renew ourclub --without dan --without cleo`")
+        self.club.wait_for_notice("ben", "locked", "`djdns page renew ourclub --only-active`")
         ben = Person(self.club["ben"])
         self.addCleanup(ben.leave)
         ben.go("inbox")
         ben.click("What to do", near="can no longer be changed")
-        ben.sees("djdns page renew ourclub --without dan --without cleo")
+        ben.sees("djdns page renew ourclub --only-active")
 
     def test_a_change_of_a_name_can_still_pass(self):
         outcome = self.club["ben"].execute("djdns", "propose", CLUB, "set", "www", "A", "192.0.2.80")

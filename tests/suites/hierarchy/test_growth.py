@@ -1,5 +1,6 @@
 """Subpages that have only grown ask for a newer known seal, and a parent with 500 links approves all their requests at once."""
 
+import base64
 import time
 
 import histories
@@ -44,10 +45,19 @@ class Growth(lab.Test):
         cls.grown = list(cls.pages.values())[:GROWN]
         for page in cls.grown:
             admit(page, Key.named("second"))
-            admit(page, cls.member)
+            admit(page, cls.add_key(page.id.hex()[:8]))
         for page in cls.pages.values():
             cls.ida.carry(page.bundle())
         cls.ida.meet(cls.tom)
+
+    @classmethod
+    def add_key(cls, name):
+        """Another key on ida's machine, because a parent takes only four requests of one key."""
+        key = Key.named(name)
+        key.node = cls.member.node
+        secret = base64.urlsafe_b64encode(key.seed).decode().rstrip("=")
+        cls.ida.write_secret(f".config/djdns/keys/k{name}.key", f"djdns-key 1\npublic {moderated.did(key)}\nsecret {secret}\n")
+        return key
 
     def run(self, result):
         """Each step needs the steps before it."""
