@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, sync::OnceLock};
 use super::{
     operation::{Change, RosterChange},
     operation_tree::{OperationTree, chain_max},
-    seal_date::AgeBy,
     *,
 };
 use crate::key::RawKey;
@@ -258,15 +257,5 @@ impl Governance {
     pub(crate) fn has_failed_parent(&self, proposal: &Proposal) -> bool {
         self.operations.contains_key(&proposal.operation().change.parent())
             && matches!(self.hindrance(proposal), Some(Hindrance::FailedParent(_)))
-    }
-
-    /// The time by the clock from which a seal ends this operation (G10, S6).
-    pub(crate) fn expiry(&self, proposal: &Proposal) -> u64 {
-        let (base, life) = (proposal.base_time, OPERATION_LIFE.as_secs());
-        let id = proposal.statement.id();
-
-        let is_spared = self.is_recent(&(base, id), base + life, AgeBy::Arrival);
-        let proposed_at = self.proposed_at(&id, base + life, AgeBy::Arrival);
-        proposed_at.filter(|_| is_spared).unwrap_or(base).saturating_add(life)
     }
 }

@@ -88,6 +88,16 @@ impl Governance {
         proposed_at.is_some_and(|time| !history::has_expired(time, clock))
     }
 
+    /// The time by the clock from which a seal ends this operation (G10, S6).
+    pub(crate) fn expiry(&self, proposal: &Proposal) -> u64 {
+        let (base, life) = (proposal.base_time, OPERATION_LIFE.as_secs());
+        let id = proposal.statement.id();
+
+        let is_spared = self.is_recent(&(base, id), base + life, AgeBy::Arrival);
+        let proposed_at = self.proposed_at(&id, base + life, AgeBy::Arrival);
+        proposed_at.filter(|_| is_spared).unwrap_or(base).saturating_add(life)
+    }
+
     /// Whether a seal with this date would expire an operation that is recent at `clock`. A seal that only expires
     /// operations has to wait until that operation is decided or old.
     pub(crate) fn would_expire_recent(&self, date: u64, clock: u64, by: AgeBy) -> bool {
