@@ -12,6 +12,9 @@ use crate::{
 
 /// The headers of the column of powers.
 const POWER_HEADERS: [&str; 4] = ["power", "weight", "votes", "vote"];
+/// What English spreadsheets show for a failed formula.
+const FORMULA_ERRORS: [&str; 7] =
+    ["#N/A", "#REF!", "#NAME?", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!"];
 /// The characters of a cell that an error shows (choice: more than a key).
 const CELL_CHARS_MAX: usize = 80;
 
@@ -105,7 +108,7 @@ impl Row {
     }
 }
 
-/// Watches the cells that are not read, in a file without a column `power`.
+/// Watches the cells that are not read.
 #[derive(Default)]
 struct OtherCells {
     has_powers: bool,
@@ -128,8 +131,11 @@ impl OtherCells {
         }
 
         let is_unused = |column: &usize| *column != key_column && Some(*column) != power_column;
-        let mut unused = (0..cells.len()).filter(is_unused).map(|column| &cells[column]);
-        if let Some(cell) = unused.find(|cell| mentions_number(cell)) {
+        self.note_unused((0..cells.len()).filter(is_unused).map(|column| &cells[column]), line);
+    }
+
+    fn note_unused<'c>(&mut self, mut cells: impl Iterator<Item = &'c String>, line: usize) {
+        if let Some(cell) = cells.find(|cell| mentions_number(cell)) {
             let warning = || FoundersWarning::UnusedNumber { line, cell: shown(cell) };
             self.unused_number.get_or_insert_with(warning);
         }
@@ -161,6 +167,7 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Founders, FoundersRefusal> {
     let mut members = Vec::new();
     let mut lines: HashMap<PublicKey, usize> = HashMap::new();
     let mut other_cells = OtherCells::default();
+    let named_columns = header.as_ref().map_or(0, |header| header.cells.len());
     for Row { line, cells, .. } in rows {
         let (key, key_column) = key_in(&cells, line)?;
         if let Some(first) = lines.insert(key, line) {
@@ -168,6 +175,8 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Founders, FoundersRefusal> {
         }
         if let Some(column) = power_column {
             members.push((key, power_in(cells.get(column), line)?));
+            // A decimal comma can push a part of the power beyond the named columns.
+            other_cells.note_unused(cells.iter().skip(named_columns.max(key_column + 1)), line);
             continue;
         }
 
@@ -201,12 +210,17 @@ fn power_column(header: &Row, warnings: &mut Vec<FoundersWarning>) -> Option<usi
     Some(column)
 }
 
-/// A first line with no name above the keys may be a founder whose key is missing.
+/// A first line that does not name the keys may be a founder whose key is missing.
 fn doubtful_header(header: &Row, first: &Row) -> Option<FoundersWarning> {
     let key_column = first.cells.iter().position(|cell| looks_like_key(cell))?;
-    let lacks_name =
-        header.cells.get(key_column).is_none_or(|cell| cell.is_empty() || is_formula_error(cell));
-    lacks_name.then_some(FoundersWarning::RowAsHeader { line: header.line })
+
+    // In a plain list, the name `Public key` has become two cells.
+    let name =
+        if first.cells.len() == 1 { header.cells.last() } else { header.cells.get(key_column) };
+    let name = name.map(|name| name.to_lowercase()).unwrap_or_default();
+
+    let names_keys = name.contains("key") || name.contains("did");
+    (!names_keys).then_some(FoundersWarning::RowAsHeader { line: header.line })
 }
 
 /// The rows that are not empty.
@@ -240,7 +254,7 @@ fn rows(text: &str) -> Vec<Row> {
         let is_comment = first.starts_with("sep=")
             || first.starts_with('#')
                 && (first.len() > 1 || cells.len() == 1)
-                && !is_formula_error(first);
+                && !begins_with_formula_error(&cells);
 
         // A plain list has `KEY=POWER`, or `KEY POWER`.
         if let [only] = &cells[..] {
@@ -252,10 +266,16 @@ fn rows(text: &str) -> Vec<Row> {
     rows
 }
 
-/// Whether a cell has what a spreadsheet shows for a failed formula, such as `#N/A`, `#NV`, `#REF!` or `#NAME?`.
-fn is_formula_error(cell: &str) -> bool {
-    let is_capitals = !cell.contains(|letter: char| letter.is_lowercase() || letter == ' ');
-    is_capitals && (cell.starts_with("#N/") || cell == "#NV" || cell.ends_with(['!', '?']))
+/// Whether a row begins with what a spreadsheet shows for a failed formula.
+fn begins_with_formula_error(cells: &[String]) -> bool {
+    let [first, rest @ ..] = cells else { return false };
+
+    // Other languages have such as `#NV` and `#BEZUG!`. Without a key, that may be the comment `#TODO!`.
+    let is_capitals = !first.contains(|letter: char| letter.is_lowercase() || letter == ' ');
+    let is_like_error = first.starts_with("#N/") || first == "#NV" || first.ends_with(['!', '?']);
+    let has_key = rest.iter().any(|cell| looks_like_key(cell));
+
+    FORMULA_ERRORS.contains(&first.as_str()) || is_capitals && is_like_error && has_key
 }
 
 fn looks_like_key(cell: &str) -> bool {
@@ -286,7 +306,9 @@ fn unnamed_power_column(
 
     // Any other number may be meant as the power, and a page is founded only once.
     let others = if is_power { &cells[next + 1..] } else { cells };
-    if let Some(cell) = others.iter().find(|cell| is_number(cell)) {
+    // Beside a power, a percentage only restates it.
+    let is_doubtful = |cell: &&String| is_number(cell) && !(is_power && cell.ends_with('%'));
+    if let Some(cell) = others.iter().find(is_doubtful) {
         return Err(FoundersRefusal::UnknownColumn { line, cell: shown(cell) });
     }
     Ok(is_power.then_some(next))
@@ -341,6 +363,7 @@ mod tests {
     fn lists_and_spreadsheets_give_the_same_founders() {
         for text in [
             "@1\n@2=2\n",
+            "@1\n#TODO!\n#???,\n@2=2\n",
             "# founders, of 2027\n@1 1 ann\n\n@2\t2\tben",
             "\u{feff}key,power\r\n@1,1\r\n@2,2\r\n,\r\n",
             "sep=;\nName;Key;Weight\nLee, Ann;@1;1,00\nBen;@2;2,0\n",
@@ -367,6 +390,9 @@ mod tests {
             ("key,share\n@1,50 shares", "line 2 has `50 shares`, which is not read"),
             ("key,share\n@1,€50", "line 2 has `€50`"),
             ("key,share\n@1,1/3", "line 2 has `1/3`"),
+            ("Ben,pending\nAnn,@1", "line 1 has no key, and is read as the names"),
+            ("name,key,power\nAnn,@1,1,5", "line 2 has `5`"),
+            ("Ann,@1,1,50%", "line 1 has `50%`"),
             ("7,@1,1", "line 1 has `7`"),
             ("key,Votes,weight\n@1,1,5", "the powers are read from the column `Votes`, and not"),
         ] {
@@ -385,6 +411,7 @@ mod tests {
                 [FoundersWarning::MissingPower { line: 1, cell: cell.to_owned() }]
             );
         }
+        assert_eq!(read_text("Public key\n@1").unwrap().warnings, []);
         assert_eq!(read_text("@1,Ann\n@2,Ben").unwrap().warnings, []);
     }
 
