@@ -96,12 +96,13 @@ fn a_free_text_may_begin_with_a_minus_sign() {
         "people remove dan --reason",
         "request ct set a A 192.0.2.1 --words",
         "names --find",
-        "agent send a.ct",
     ] {
         for text in ["-1, too early", "-1", "- first point", "--yes is too hasty"] {
             assert!(parses(line, text), "{line} {text}");
         }
     }
+
+    assert!(parses("agent send a.ct --", "-1, too early") && !parses("agent send a.ct", "--jsno"));
 
     // A forgotten text must not swallow the next option.
     for option in ["--reject", "--as=alice", "-q", "--"] {

@@ -157,8 +157,7 @@ enum Action {
         /// Its name in a page, or its key
         #[arg(value_name = "AGENT")]
         to: String,
-        /// The text; `-` reads it from standard input
-        #[arg(allow_hyphen_values = true)]
+        /// The text; `-` reads it from standard input. Write `--` before a text that begins with a minus sign
         text: String,
         #[command(flatten)]
         from: From,
