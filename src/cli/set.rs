@@ -20,7 +20,7 @@ use crate::{
 /// The value replaces the name's values of the same kind. In a club this is a proposal with your vote, and in another
 /// group's page it is a request.
 ///
-/// A text after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. The escapes of a zone
+/// One argument after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. The escapes of a zone
 /// file, such as \; and \065, count in both forms, but a backslash before a letter stays.
 #[derive(Args)]
 #[command(

@@ -162,6 +162,7 @@ fn parse(client: &Client, words: &[String], page: &Name) -> Result<Vec<Record>> 
         if typed::is_text(rtype, &data) {
             return Ok((rtype, typed::noted_text(client, rtype, &data)?));
         }
+        typed::warn_of_lost_backslash(client, rtype, &data);
         Ok((rtype, entry::data(rtype, &data, page)?))
     };
 
@@ -175,7 +176,12 @@ fn parse(client: &Client, words: &[String], page: &Name) -> Result<Vec<Record>> 
         // Readers join the strings of a text without spaces.
         let is_sentence = data.len() > 1 && !data.iter().any(|word| typed::text::is_quoted(word));
         if rtype == RecordType::TXT && is_sentence {
-            return Ok(vec![(rtype, Rdata(text_data(data.join(" ")).into()))]);
+            let sentence = data.join(" ");
+            // Released versions have read escapes in several words only beside a quote.
+            if sentence.contains('"') {
+                return Ok(vec![record(rtype, &[sentence])?]);
+            }
+            return Ok(vec![(rtype, Rdata(text_data(sentence).into()))]);
         }
         return Ok(vec![record(rtype, data)?]);
     }

@@ -15,7 +15,8 @@ use crate::{
         rdata::{self, Token},
         record::RecordType,
     },
-    util::text_file::look_alike,
+    text::advice::advice,
+    util::text_file::{LookAlike, look_alike},
 };
 
 /// Who wrote a record.
@@ -60,6 +61,7 @@ pub(crate) fn noted_data(
     }
     let data = entry::data(rtype, &words, page)?;
 
+    warn_of_lost_backslash(client, rtype, &words);
     if let Some(doubt) =
         rdata::tokens_of(&words).ok().and_then(|tokens| rdata::doubt(rtype, &tokens, page))
     {
@@ -87,6 +89,29 @@ pub(crate) fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -
         client.hint(hint);
     }
     Ok(data)
+}
+
+/// Other data than a text is read as in a zone file, which drops a backslash before a letter.
+pub(crate) fn warn_of_lost_backslash(client: &Client, rtype: RecordType, words: &[String]) {
+    let is_lost = |word: &&String| {
+        let single = word.replace(r"\\", "");
+        single.split('\\').skip(1).any(|after| after.starts_with(char::is_alphabetic))
+    };
+    if let Some(word) = words.iter().find(is_lost) {
+        client.advise(advice!(
+            "{rtype} data loses a backslash before a letter, as in `{word}`";
+            "To keep a backslash, write it twice"
+        ));
+    }
+}
+
+/// A sentence may have any characters. But curly quotes around a text, or an odd space in `v=spf1 mx`, come from a word processor.
+fn look_alike_in(rtype: RecordType, words: &[String]) -> Option<LookAlike> {
+    let first_word = words.first()?.split(' ').next()?;
+    if is_text(rtype, words) && !first_word.contains('=') {
+        return look_alike(first_word.chars().next()?.to_string().as_bytes());
+    }
+    words.iter().find_map(|word| look_alike(word.as_bytes()))
 }
 
 /// Refuses a record that could never answer.
@@ -124,7 +149,7 @@ pub(crate) fn with_whole_targets(
     page: &Name,
     typist: Typist,
 ) -> Result<Vec<String>, String> {
-    if let Some(found) = words.iter().find_map(|word| look_alike(word.as_bytes())) {
+    if let Some(found) = look_alike_in(rtype, words) {
         return Err(found.to_string());
     }
 
@@ -248,6 +273,16 @@ mod tests {
         ] {
             assert_eq!(read(record, Typist::Person).as_deref(), meant, "{record}");
             assert_eq!(read(record, Typist::Script).as_deref(), meant, "{record}");
+        }
+    }
+
+    #[test]
+    fn a_sentence_may_have_any_characters() {
+        for text in ["at the “Red Lion”", "we 👨\u{200d}👩", "7\u{a0}pm"] {
+            assert!(read(&format!("TXT {text}"), Typist::Person).is_some(), "{text}");
+        }
+        for record in ["TXT “hello”", "TXT v=spf1\u{a0}mx", "CAA 0 issue example.org”"] {
+            assert_eq!(read(record, Typist::Person), None, "{record}");
         }
     }
 

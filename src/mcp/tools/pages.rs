@@ -100,7 +100,7 @@ pub const TOOLS: &[Tool] = &[
             optional(
                 "data",
                 Kind::Text,
-                "The record's data as in a zone file, such as 192.0.2.1 or `10 mail`",
+                "The record's data as in a zone file, such as 192.0.2.1 or `10 mail`. A TXT text needs no quotes",
             ),
             optional("ttl", Kind::Number(i32::MAX as u64), "The time to live in seconds"),
         ],

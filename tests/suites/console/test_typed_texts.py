@@ -13,7 +13,8 @@ from people import Person
 PIECES = ["We", "meet", "ü", "日本", "v=spf1", "-all", "x" * 130, " ", " ", "  ", '"', '"Red Lion"', "'", ";", "(", ")", ",", "#", "@", "$HOME", "%41", "+",
           "&amp;", "<b>", "\\share", "\\Übung", "\\1x"]
 ESCAPES = {r"\;": ";", r"\"": '"', r"\065": "A", "\\\\": "\\"}
-KNOWN = ['We meet at the "Red Lion" on Thursdays', r"C:\share\new", "C:\\share\\", "-1, too early", " spaces around "]
+KNOWN = ['We meet at the "Red Lion" on Thursdays', r"C:\share\new", "C:\\share\\", "-1, too early", " spaces around ",
+         "at 7\xa0pm in the “Red Lion”"]
 RANDOM = random.Random(int(os.environ.get("SEED", 1)))
 
 
@@ -77,6 +78,16 @@ class TypedTexts(lab.Test):
     def test_words_after_a_quote_are_joined_with_a_note(self):
         said = self.home.execute("djdns", "set", "pub.ourclub", "TXT", '"Red Lion" at 7').stderr
         self.assertIn(f"joined without spaces, as `{self.served('pub.ourclub')}`", said)
+
+    def test_an_escaped_quote_counts_in_several_words(self):
+        said = self.home.execute("djdns", "set", "words.ourclub", "TXT", r'\"a\"', "b").stderr
+        self.assertEqual(self.served("words.ourclub"), '"a" b')
+        self.assertIn("an escape has changed the text", said)
+
+    def test_other_types_lose_a_backslash_with_a_warning(self):
+        for command in ["set", "pc1.ourclub"], ["propose", "ourclub", "set", "pc2"]:
+            self.assertIn("loses a backslash", self.home.execute("djdns", *command, "HINFO", r"C:\share", "x").stderr)
+        self.assertNotIn("loses", self.home.execute("djdns", "set", "pc3.ourclub", "HINFO", r"C:\\share", "x").stderr)
 
     def test_a_text_is_deleted_as_it_was_typed(self):
         self.home.run("set", "gone.ourclub", "TXT", KNOWN[0])

@@ -38,12 +38,15 @@ impl TypedText {
         let mut text = TypedText::default();
         for argument in arguments {
             if !is_quoted(argument) {
+                // A long argument is a part of a key.
+                text.has_bare_word |= argument.len() < rdata::WORD_BYTES_MAX;
                 text.push(argument.as_bytes(), false);
                 continue;
             }
 
             text.has_lost_brackets |= !argument.starts_with('"');
             for token in rdata::tokens_of(&[argument])? {
+                text.has_bare_word |= !token.quoted;
                 text.push(token.raw, token.quoted);
             }
         }
@@ -65,7 +68,6 @@ impl TypedText {
 
         // In quotes an escape is intended, unless the text is a path such as "\\server\share".
         self.has_doubtful_escape |= string != typed && (!is_in_quotes || has_plain_backslash);
-        self.has_bare_word |= !is_in_quotes && string.len() < rdata::WORD_BYTES_MAX;
         self.strings.push(string);
     }
 
@@ -175,6 +177,7 @@ mod tests {
         assert!(key.warning().is_some());
 
         assert!(read(r#""Red Lion" at 7"#).hint().unwrap().contains("`Red Lionat7`"));
+        assert!(read(&format!("\"see\" {}", "x".repeat(100))).hint().is_some());
         assert!(TypedText::read(&[r#""open"#.to_owned()]).is_err());
     }
 

@@ -6,7 +6,8 @@ use crate::{
     client::{
         Client, Name, RecordType,
         propose::typed::{
-            Typist, explain, host_text, is_text, noted_text, target, with_whole_targets,
+            Typist, explain, host_text, is_text, noted_text, target, warn_of_lost_backslash,
+            with_whole_targets,
         },
     },
     console::server::submission::{AtField, Refusal, Submission},
@@ -98,6 +99,7 @@ pub fn record(
             let data = if is_text(rtype, &words) && !words[0].starts_with("\\# ") {
                 noted_text(client, rtype, &words).at("data")?.0.to_vec()
             } else {
+                warn_of_lost_backslash(client, rtype, &words);
                 rdata::parse_text(rtype, &words[0], page).at("data")?
             };
             (rtype, data, "data")
