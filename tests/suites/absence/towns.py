@@ -13,6 +13,7 @@ import histories
 import lab
 import laptops
 import moderated
+import nodes
 import popular
 from histories import History, Key
 from moderated import PAGE, did
@@ -20,6 +21,7 @@ from moderated import PAGE, did
 DAY = 24 * 3600
 # Seconds for a command, or for one step of the daemons.
 PATIENCE = 300
+SEAL_PATIENCE = 90
 # While the calendar hurries, one of its seconds passes in this many real seconds.
 HURRIED_SECOND = 0.03
 
@@ -185,14 +187,22 @@ class Town(laptops.Laptops):
             is_over.set()
             ticking.join()
 
-    def wait_for_members(self, count, machines=None):
-        """Waits for as long as seals follow each other."""
+    def wait_for_members(self, count, in_pause=lambda: None):
+        """Waits for as long as seals follow each other. `in_pause` is called if they stop for some seconds."""
+
+        def seals(machine, height, seconds):
+            return nodes.poll(lambda: machine.summary(self.id)["height"] > height, seconds)
+
         with self.hurrying():
-            for machine in machines or self.running():
+            for machine in self.running():
                 while (row := machine.summary(self.id))["participants"] != count:
-                    what = f"a seal at {machine.name}, which has {row['participants']} members and not {count}"
-                    lab.wait_for(lambda m=machine, r=row: m.summary(self.id)["height"] > r["height"], what, PATIENCE, pause=1)
-                    time.sleep(1)
+                    time.sleep(2)
+                    if not seals(machine, row["height"], 3):
+                        in_pause()
+                        assert seals(machine, row["height"], SEAL_PATIENCE), f"{count} members are not reached:\n{self.diagnosis(machine)}"
+
+    def diagnosis(self, machine):
+        return "\n".join(machine.says(*words) for words in (["status"], ["proposals", self.id]))
 
     def wait_for_seats(self, members):
         """Waits until the machines of their delegates sign for these members."""
