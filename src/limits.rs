@@ -605,6 +605,8 @@ pub const LOG_ENTRIES_CHUNK_BYTES: usize = MIB;
 pub const CONTROL_MESSAGE_BYTES_MAX: usize = 64 * MIB;
 /// Silence after which a client of the control socket is disconnected (choice).
 pub const CONTROL_IDLE: Duration = Duration::from_secs(60);
+/// The same during an upload or a download in parts (choice: longer than a slow disk or a program in a pipe pauses).
+pub(crate) const CONTROL_TRANSFER_IDLE: Duration = Duration::from_hours(24);
 /// Interval at which a node confirms on the control socket that it still works on a request
 /// (choice: so short that a busy machine does not reach [`CONTROL_SILENCE`]).
 pub const CONTROL_ALIVE: Duration = Duration::from_secs(2);

@@ -76,13 +76,9 @@ impl Context {
         if is_whole { Listing::All } else { Listing::Short }
     }
 
-    /// Shows text, through a pager if it is long. Reading takes time, so this first disconnects if the reader can hold it up.
+    /// Shows text, through a pager if it is long. Other commands can use the data directory while the user reads.
     pub fn print_paged(&mut self, text: &str) -> Result<()> {
         self.release_data_dir();
-        if output::may_wait_for_reader(text) {
-            self.disconnect();
-        }
-
         output::print_paged(text)
     }
 }

@@ -161,16 +161,6 @@ pub fn reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
     values.iter().map(R::from).collect()
 }
 
-/// Whether [`print_paged`] starts a pager for this text, or could fill a pipe with it.
-pub fn may_wait_for_reader(text: &str) -> bool {
-    /// The smallest capacity of a pipe (pipe(7)).
-    const PIPE_BYTES: usize = 4096;
-
-    let stdout = io::stdout();
-    let fits = stdout.size().is_some_and(|size| fitted(text, &stdout).lines().count() < size.rows);
-    text.len() > PIPE_BYTES || (stdout.is_terminal() && !fits)
-}
-
 /// Prints text, through `$PAGER` when it is longer than the terminal is high.
 pub fn print_paged(text: &str) -> Result<()> {
     let stdout = io::stdout();

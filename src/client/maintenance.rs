@@ -43,8 +43,6 @@ impl Client {
 
     fn signal_daemon(&mut self, request: signals::Request, verb: &str) -> Result<Connection> {
         let data_dir = self.data_dir()?;
-        // A new connection is not about to be closed as idle.
-        self.disconnect();
         self.require_daemon()?;
         let daemon = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
         daemon.signal(&data_dir, request).map_err(|error| {

@@ -6,10 +6,8 @@ use super::{
     signing,
 };
 use crate::{
-    clock,
     control::calls,
     key::{PublicKey, SecretKey},
-    limits::CONTROL_IDLE,
 };
 
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
@@ -22,13 +20,7 @@ pub(crate) fn signer(client: &mut Client, page: &str, name: Option<&str>) -> Res
         None => only_participant(client, page)?,
     };
 
-    // The user may take long to type a passphrase, and the daemon closes an idle connection.
-    let asked = clock::tick();
-    let key = signing::signer(client, name.or(found.as_deref()))?;
-    if clock::tick().since(asked) > CONTROL_IDLE / 2 {
-        client.disconnect();
-    }
-    Ok(key)
+    signing::signer(client, name.or(found.as_deref()))
 }
 
 /// The public half of [`signer`], which needs no passphrase.
@@ -69,8 +61,6 @@ fn only_participant(client: &mut Client, page: &str) -> Result<Option<String>> {
         return Ok(None);
     }
     let mut members: Vec<String> = members(client, page)?.into_iter().map(|key| key.name).collect();
-    // A passphrase may be asked for next, and other commands should not wait for it.
-    client.release_data_dir();
     match &members[..] {
         [_] => Ok(members.pop()),
         [] => Err(ClientError::refused(format!(

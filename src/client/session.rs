@@ -1,5 +1,7 @@
 //! The client and its connection to the node.
 
+mod daemon_link;
+
 use std::{
     ffi::OsString,
     io,
@@ -8,12 +10,13 @@ use std::{
     time::Duration,
 };
 
+use self::daemon_link::DaemonLink;
 use super::{
     OutputMode, Question,
     error::{ClientError, Result},
     location::{self, Location, Source, service_dir},
     options::Options,
-    ui::{Progress, Silent, Ui},
+    ui::{Passphrase, Progress, Silent, Ui},
 };
 use crate::{
     api::{
@@ -40,14 +43,14 @@ use crate::{
     store::StoreError,
     text::error::client::OLDER_DAEMON,
     time::Tick,
-    util::{mutex::lock, version::is_older},
+    util::mutex::lock,
 };
 
 /// A handle to the node of one data directory, and to the user's identity keys.
 ///
 /// The client connects with its first request: to the daemon if one runs, or else by opening the data directory in this
-/// process. In that case it holds the directory's lock until it is dropped or [`Client::disconnect`] is called. All methods
-/// block.
+/// process. In that case it holds the directory's lock until it is dropped or [`Client::disconnect`] is called. If the daemon
+/// has closed the connection during a pause, the next request connects again. No request is sent twice. All methods block.
 pub struct Client {
     options: Options,
     ui: Arc<dyn Ui>,
@@ -121,12 +124,8 @@ fn nothing_in(dir: &Path) -> ClientError {
 
 /// The node that answers requests.
 enum Link {
-    /// The daemon of the data directory, before its version is checked.
-    Unchecked(Connection),
     /// The daemon of the data directory.
-    Daemon(Connection),
-    /// A daemon of an earlier version, which has not been restarted since an update.
-    Older { connection: Connection, version: String },
+    Daemon(DaemonLink),
     /// This process, which opened the data directory itself or is the daemon.
     Direct(Box<dyn Session>),
 }
@@ -304,11 +303,9 @@ impl Client {
         let mut progress = self.progress();
         let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
         match &mut *lock(&self.link) {
-            Some(Link::Daemon(connection) | Link::Older { connection, .. }) => {
-                Ok(connection.ask(&request, on_progress)?)
-            }
+            Some(Link::Daemon(daemon)) => Ok(daemon.ask(&request, on_progress)?),
             Some(Link::Direct(session)) => Ok(session.handle(request, on_progress)?),
-            Some(Link::Unchecked(_)) | None => Err(ClientError::UnexpectedResponse),
+            None => Err(ClientError::UnexpectedResponse),
         }
     }
 
@@ -339,10 +336,8 @@ impl Client {
     fn connect_to_at_least(&self, needed: &str) -> Result<()> {
         self.connect_to_node()?;
 
-        let is_too_old = |link: &mut Link| match link {
-            Link::Older { version, .. } => is_older(version, needed),
-            _ => false,
-        };
+        let is_too_old =
+            |link: &mut Link| matches!(link, Link::Daemon(daemon) if daemon.is_before(needed));
         // The connection is closed, because the user restarts that daemon next.
         match lock(&self.link).take_if(is_too_old) {
             Some(_) => Err(ClientError::OlderDaemon),
@@ -352,8 +347,10 @@ impl Client {
 
     /// Connects to the node, and checks the version of a daemon once for each connection.
     fn connect_to_node(&self) -> Result<()> {
+        self.drop_closed_connection();
+
         let mut slot = lock(&self.link);
-        let link = match slot.take() {
+        let mut link = match slot.take() {
             Some(link) => link,
             None => {
                 let mut progress = self.progress();
@@ -361,22 +358,24 @@ impl Client {
             }
         };
 
-        *slot = Some(match link {
-            Link::Unchecked(connection) => self.check_version(connection)?,
-            link => link,
-        });
+        if let Link::Daemon(daemon) = &mut link
+            && !daemon.greet_once()?
+        {
+            // A daemon that is ending closes the connection too, but does not report its status afterwards.
+            return self.status_of_any_version().and(Err(ClientError::OlderDaemon));
+        }
+
+        *slot = Some(link);
         Ok(())
     }
 
-    fn check_version(&self, mut connection: Connection) -> Result<Link> {
-        match connection.greet()? {
-            Some(version) if !is_older(&version, env!("CARGO_PKG_VERSION")) => {
-                Ok(Link::Daemon(connection))
-            }
-            Some(version) => Ok(Link::Older { connection, version }),
-            // A daemon that is ending closes the connection too, but does not report its status afterwards.
-            None => self.status_of_any_version().and(Err(ClientError::OlderDaemon)),
-        }
+    /// Forgets a connection that the daemon has closed, so that the client connects again.
+    fn drop_closed_connection(&self) {
+        let is_closed = |link: &mut Link| match link {
+            Link::Daemon(daemon) => !daemon.is_usable(clock::tick()),
+            Link::Direct(_) => false,
+        };
+        lock(&self.link).take_if(is_closed);
     }
 
     /// The released report of the daemon, which all versions send.
@@ -415,14 +414,11 @@ impl Client {
     /// # Errors
     /// When a daemon listens, but cannot be reached.
     pub fn daemon_runs(&mut self) -> Result<bool> {
-        if !self.is_in_daemon
-            && !matches!(
-                *lock(&self.link),
-                Some(Link::Unchecked(_) | Link::Daemon(_) | Link::Older { .. })
-            )
-        {
-            let Some(client) = self.connect_to_daemon()? else { return Ok(false) };
-            *lock(&self.link) = Some(Link::Unchecked(client));
+        self.drop_closed_connection();
+
+        if !self.is_in_daemon && !matches!(*lock(&self.link), Some(Link::Daemon(_))) {
+            let Some(connection) = self.connect_to_daemon()? else { return Ok(false) };
+            *lock(&self.link) = Some(Link::Daemon(DaemonLink::new(connection)));
         }
         Ok(true)
     }
@@ -465,7 +461,7 @@ impl Client {
     fn open_link(&self, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
         let location = self.location()?;
         if let Some(connection) = self.connect_at(&location)? {
-            return Ok(Link::Unchecked(connection));
+            return Ok(Link::Daemon(DaemonLink::new(connection)));
         }
 
         // Other users cannot open the service's files, and root would leave files that the service cannot open.
@@ -496,7 +492,7 @@ impl Client {
             }
             clock::pause(LOCK_PAUSE);
             match Connection::connect(dir) {
-                Ok(Some(client)) => return Ok(Link::Unchecked(client)),
+                Ok(Some(connection)) => return Ok(Link::Daemon(DaemonLink::new(connection))),
                 Err(error) if client::is_silence(&error) => {
                     return Err(unreachable(dir, &error));
                 }
@@ -515,18 +511,16 @@ impl Client {
     }
 
     /// Lets other commands use a data directory that this process has opened. A connection to the daemon stays.
-    pub(crate) fn release_data_dir(&mut self) {
-        if matches!(*lock(&self.link), Some(Link::Direct(_))) {
-            self.disconnect();
+    pub(crate) fn release_data_dir(&self) {
+        if !self.is_in_daemon {
+            lock(&self.link).take_if(|link| matches!(link, Link::Direct(_)));
         }
     }
 
     /// Takes the connection to the daemon out of this client. The next request connects again.
     pub(crate) fn take_daemon_connection(&mut self) -> Option<Connection> {
         match lock(&self.link).take()? {
-            Link::Unchecked(connection)
-            | Link::Daemon(connection)
-            | Link::Older { connection, .. } => Some(connection),
+            Link::Daemon(daemon) => Some(daemon.into_connection()),
             Link::Direct(_) => None,
         }
     }
@@ -556,10 +550,16 @@ impl Client {
         suits_output && self.ui().can_confirm()
     }
 
-    /// Asks the user a yes-or-no question. Disconnects first, because the reply may take long.
+    /// Asks the user a yes-or-no question. The reply may take long, so other commands can use the data directory meanwhile.
     pub(crate) fn confirm(&mut self, question: &str) -> Result<bool> {
-        self.disconnect();
+        self.release_data_dir();
         self.ui.confirm(question)
+    }
+
+    /// Asks the user for the passphrase of a key. Other commands can use the data directory meanwhile.
+    pub(crate) fn ask_passphrase(&self, key: &str) -> Result<Passphrase> {
+        self.release_data_dir();
+        self.ui.passphrase(key)
     }
 
     /// Begins to report the progress of a task.
@@ -620,7 +620,8 @@ mod tests {
         });
 
         let mut client = Client::in_daemon(Box::new(Flushing));
-        *lock(&client.link) = Connection::connect(dir.path()).unwrap().map(Link::Unchecked);
+        let connection = Connection::connect(dir.path()).unwrap().unwrap();
+        *lock(&client.link) = Some(Link::Daemon(DaemonLink::new(connection)));
         match client.ask(Request::Internal(request)) {
             Ok(_) => true,
             Err(ClientError::OlderDaemon) => false,

@@ -77,7 +77,7 @@ pub(crate) fn signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
         if let Some(key) = stored.file.secret() {
             return Ok(key);
         }
-        let phrase = client.ui().passphrase(&stored.name)?;
+        let phrase = client.ask_passphrase(&stored.name)?;
         return stored.file.unlock(&phrase).map_err(|refusal| match refusal {
             KeyFileRefusal::WrongPassphrase => ClientError::WrongPassphrase { path: stored.path },
             _ => ClientError::refused(format!("{}: {refusal}", stored.path.display())),

@@ -39,6 +39,10 @@ impl Session for CompatSession {
         self.inner.set_user(user);
     }
 
+    fn is_transferring(&self) -> bool {
+        self.inner.is_transferring()
+    }
+
     fn takeover(&mut self) -> Option<Takeover> {
         self.inner.takeover()
     }

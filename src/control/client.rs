@@ -23,6 +23,8 @@ use crate::{
 /// A connection to a running daemon.
 pub struct Client {
     stream: Stream,
+    /// Whether a request has stayed without its answer, which could still arrive in place of the next answer.
+    is_lost: bool,
 }
 
 impl Client {
@@ -37,12 +39,17 @@ impl Client {
     /// [`Client::connect`] with a timeout for each read and write.
     fn connect_within(data_dir: &Path, silence: Duration) -> io::Result<Option<Client>> {
         let stream = control_socket::connect(&socket_path(data_dir), silence)?;
-        Ok(stream.map(|stream| Client { stream }))
+        Ok(stream.map(|stream| Client { stream, is_lost: false }))
     }
 
     /// The connection after the daemon has answered the request for a pipe.
     pub(crate) fn into_stream(self) -> Stream {
         self.stream
+    }
+
+    /// Whether the connection has failed during a request, and can carry no further request.
+    pub(crate) fn is_lost(&self) -> bool {
+        self.is_lost
     }
 
     /// Signals the daemon to which this client has connected for a data directory.
@@ -73,9 +80,7 @@ impl Client {
         request: &Request,
         progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<Answer, Failure> {
-        write_message(&mut self.stream, request).map_err(send_failure)?;
-
-        match self.read_answer(progress).map_err(read_failure)? {
+        match self.exchange(request, progress)? {
             Some(answer) => answer,
             None => Err(connection_lost(io::ErrorKind::ConnectionReset.into())),
         }
@@ -87,14 +92,27 @@ impl Client {
     pub(crate) fn greet(&mut self) -> Result<Option<String>, Failure> {
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let hello = Request::Internal(InternalRequest::Hello { version });
-        write_message(&mut self.stream, &hello).map_err(send_failure)?;
 
-        let answer = self.read_answer(&mut |_, _, _| {}).map_err(read_failure)?;
+        let answer = self.exchange(&hello, &mut |_, _, _| {})?;
         match answer.transpose()? {
             Some(Answer::Internal(InternalAnswer::Hello { version })) => Ok(Some(version)),
             Some(_) => Err(UnexpectedAnswer.into()),
             None => Ok(None),
         }
+    }
+
+    /// Sends a request and reads its answer. Returns `None` if the daemon closes the connection instead.
+    fn exchange(
+        &mut self,
+        request: &Request,
+        progress: &mut dyn FnMut(&str, u64, u64),
+    ) -> Result<Option<Result<Answer, Failure>>, Failure> {
+        let answer = write_message(&mut self.stream, request)
+            .map_err(send_failure)
+            .and_then(|()| self.read_answer(progress).map_err(read_failure));
+
+        self.is_lost |= !matches!(answer, Ok(Some(_)));
+        answer
     }
 
     /// Reads replies until the final reply. Returns `None` if the daemon closes the connection before that.

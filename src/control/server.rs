@@ -19,7 +19,7 @@ use crate::{
         error::daemon::DaemonError,
         request::{Answer, Failure, Request},
     },
-    limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE},
+    limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE, CONTROL_TRANSFER_IDLE},
     os::{
         control_socket::{self, AsyncListener, Listener, Stream},
         scheduling,
@@ -43,6 +43,11 @@ pub trait Session: Send {
         request: Request,
         progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<Answer, Failure>;
+
+    /// Whether the client has begun an upload or a download in parts, which would be lost with its connection.
+    fn is_transferring(&self) -> bool {
+        false
+    }
 
     /// The work to which the last request has handed the connection, if any.
     fn takeover(&mut self) -> Option<Takeover> {
@@ -201,7 +206,7 @@ fn converse(
 ) -> io::Result<Option<Takeover>> {
     let out = Mutex::new(Some(stream.try_clone()?));
     let mut is_first = true;
-    while let Some(request) = read_message(stream)? {
+    while let Some(request) = next_request(stream, session)? {
         // Windows names the user only after a read. An unknown user gets no response.
         if std::mem::take(&mut is_first) {
             session.set_user(stream.peer_user()?);
@@ -236,6 +241,18 @@ fn converse(
         }
     }
     Ok(None)
+}
+
+/// Waits for a request. An idle client can connect again, but a client in a transfer cannot, so it gets more time.
+fn next_request(stream: &mut Stream, session: &dyn Session) -> io::Result<Option<Request>> {
+    if !session.is_transferring() {
+        return read_message(stream);
+    }
+
+    stream.set_timeout(CONTROL_TRANSFER_IDLE)?;
+    let request = read_message(stream)?;
+    stream.set_timeout(CONTROL_IDLE)?;
+    Ok(request)
 }
 
 /// Runs `work` and sends keep-alive replies meanwhile. Much of the long work has no steps to count, and
@@ -366,6 +383,41 @@ mod tests {
 
         check(Request::Status, || STATUS_DISK_TIMEOUT / 2);
         check(Request::Pages, || DISK_TIMEOUT / 2);
+    }
+
+    /// Is in a transfer or not, and gets no request.
+    struct Paused {
+        is_transferring: bool,
+    }
+
+    impl Session for Paused {
+        fn is_transferring(&self) -> bool {
+            self.is_transferring
+        }
+
+        fn handle(
+            &mut self,
+            _: Request,
+            _: &mut dyn FnMut(&str, u64, u64),
+        ) -> Result<Answer, Failure> {
+            Ok(Answer::Staged)
+        }
+    }
+
+    #[test]
+    fn only_a_transfer_outlasts_the_idle_timeout() {
+        let idle = Duration::from_millis(1);
+        let (mut client, mut served) = control_socket::pair();
+        served.set_timeout(idle).unwrap();
+        assert!(next_request(&mut served, &Paused { is_transferring: false }).is_err());
+
+        let server =
+            thread::spawn(move || next_request(&mut served, &Paused { is_transferring: true }));
+        // The client pauses by waiting for a reply that does not come.
+        client.set_timeout(idle * 100).unwrap();
+        assert!(read_message::<Reply>(&mut client).is_err());
+        write_message(&mut client, &Request::Commit).unwrap();
+        assert!(matches!(server.join().unwrap(), Ok(Some(Request::Commit))));
     }
 
     #[test]

@@ -32,6 +32,10 @@ use crate::{
 impl HandlerHooks for Features {
     type SessionState = music::handlers::import::Importing;
 
+    fn is_uploading(session: &FeatureSession) -> bool {
+        session.state.is_unfinished()
+    }
+
     fn handle(
         api: Api<'_>,
         session: &mut FeatureSession,

@@ -1,4 +1,4 @@
-//! Commands and a daemon of another version, the restart, and the number of requests that a vote takes.
+//! Commands and a daemon of another version, the restart, long pauses, and the number of requests that a vote takes.
 
 use std::{
     fs::{self, File},
@@ -7,16 +7,18 @@ use std::{
     process::{Output, Stdio},
     sync::{Arc, Mutex},
     thread,
+    time::Duration,
 };
 
 use djdns::{
     client::{Client, ClientError, Options, ProblemKind},
     control::request::Request,
+    page::entry::Rdata,
 };
 use serde_json::Value;
 
 use super::commands::{command, run, terminal, text};
-use crate::support::daemon::{Home, program};
+use crate::support::daemon::{Home, ask, program};
 
 type Requests = Arc<Mutex<Vec<Request>>>;
 
@@ -202,4 +204,70 @@ fn a_vote_takes_at_most_five_requests() {
         let sent = std::mem::take(&mut *requests.lock().unwrap());
         assert!(sent.len() <= 5, "{sent:#?}");
     }
+}
+
+/// Returns when a command has sent requests, and then none for longer than a connection is trusted.
+#[expect(clippy::disallowed_methods, reason = "the command's pause is what is tested")]
+fn wait_for_pause(requests: &Requests) {
+    let mut count = 0;
+    for _ in 0..30 {
+        thread::sleep(Duration::from_secs(2));
+        let before = std::mem::replace(&mut count, requests.lock().expect("it is intact").len());
+        if count > 0 && count == before {
+            return;
+        }
+    }
+    panic!("the command has not paused after {count} requests");
+}
+
+#[test]
+fn a_command_connects_again_after_a_pause() {
+    let home = Home::new();
+    let daemon = home.start();
+    succeed(&home, &["key", "new", "ann"]);
+    let page = succeed(&home, &["page", "create", "club.ct", "--participant", "ann"]);
+    let page = page.trim();
+    let requests = intercept(&home, false);
+
+    let mut import = command(&home, &["names", "import", "-"]);
+    let mut import = import.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    wait_for_pause(&requests);
+    daemon.terminate();
+    let _daemon = home.start();
+
+    import.stdin.take().unwrap().write_all(b"nas A 192.0.2.20\n").unwrap();
+    let output = import.wait_with_output().unwrap();
+    assert!(output.status.success(), "{}", text(&output.stderr));
+    let history = succeed(&home, &["page", "history", page]);
+    assert_eq!(history.matches("(proposal ").count(), 1, "{history}");
+}
+
+fn stage(genesis: Option<&[u8]>) -> Request {
+    let genesis = genesis.map(|bytes| Rdata(bytes.into()));
+    Request::Stage { genesis, entries: Vec::new(), said: Vec::new() }
+}
+
+#[test]
+fn an_upload_does_not_go_on_in_a_new_connection() {
+    let home = Home::new();
+    let daemon = home.start();
+    daemon.ask(&stage(Some(b"genesis"))).unwrap();
+
+    let failure = daemon.ask(&stage(None)).unwrap_err();
+    assert!(failure.message.contains("was interrupted"), "{failure}");
+}
+
+#[test]
+#[ignore = "waits for the daemon's idle timeout of a minute: tests/run heavy"]
+#[expect(clippy::disallowed_methods, reason = "the client's pause is what is tested")]
+fn only_an_upload_keeps_an_idle_connection() {
+    let home = Home::new();
+    let daemon = home.start();
+    let mut idle = daemon.client();
+    let mut uploading = daemon.client();
+    ask(&mut uploading, &stage(Some(b"genesis"))).unwrap();
+
+    thread::sleep(djdns::limits::CONTROL_IDLE + Duration::from_secs(5));
+    assert!(ask(&mut idle, &Request::Status).is_err());
+    ask(&mut uploading, &stage(None)).unwrap();
 }

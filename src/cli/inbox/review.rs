@@ -77,7 +77,7 @@ pub(super) fn run(
     // A key is unlocked at its first decision, and only once.
     let mut unlocked: Option<SecretKey> = None;
     // Other commands can use the data directory while the user reads.
-    context.disconnect();
+    context.release_data_dir();
     review(&items, &mut output::print_paged, &mut terminal::prompt, &mut |item, decision| {
         let key = match unlocked.take().filter(|key| key.public() == item.key) {
             Some(key) => Ok(key),
@@ -85,7 +85,7 @@ pub(super) fn run(
         };
         let result =
             key.and_then(|key| submit(context, item, decision, unlocked.insert(key), view.known));
-        context.disconnect();
+        context.release_data_dir();
         result.inspect_err(|error| {
             if error.kind() != ErrorKind::Cancelled {
                 output::note(&format!("error: {error}"));

@@ -87,12 +87,11 @@ impl History {
         if !parts.has_more() {
             return context.print_paged(&first);
         }
-        // The user may read for longer than the daemon keeps an idle connection.
-        context.disconnect();
         let rest = std::iter::from_fn(|| {
             let events = parts.has_more().then(|| parts.next(context))?;
             let part = events.and_then(|events| render(context, events, !parts.has_more()));
-            context.disconnect();
+            // The daemon may have ended while the user was reading.
+            context.release_data_dir();
             Some(part)
         });
         output::print_paged_parts(std::iter::once(Ok(first)).chain(rest))

@@ -143,7 +143,6 @@ pub(super) fn remove(
     let certain: Vec<String> = certain.map(|grant| describe(grant, known.people())).collect();
     if !ends_grants && !certain.is_empty() && context.may_ask(Question::Dialogue) {
         let list: String = certain.iter().map(|line| list_item(line)).collect();
-        context.disconnect();
         ends_grants = context.confirm(&format!("{list}End these once the removal is final?"))?;
     }
 
@@ -206,7 +205,6 @@ pub(super) fn end(
         } else if grant.is_sure {
             true
         } else if context.may_ask(Question::Dialogue) {
-            context.disconnect();
             context.confirm(&format!("It is unsure whether {what} is {person}'s. End it?"))?
         } else {
             context.note(format!(

@@ -94,8 +94,7 @@ impl Client {
 
         let mut passphrase = None;
         if old.file.is_encrypted() {
-            self.disconnect();
-            passphrase = Some(self.ui().passphrase(&old.name)?);
+            passphrase = Some(self.ask_passphrase(&old.name)?);
         }
         let unlock = |stored: &StoredKey| {
             let phrase = passphrase.as_ref().map_or("", |phrase| phrase.as_str());

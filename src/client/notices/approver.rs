@@ -63,7 +63,6 @@ impl Approver {
     pub fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<Approver> {
         let key = participant::signer(client, page, key)?;
         let draft = signing::draft(client, page, &key.public(), Vec::new(), 0)?;
-        client.disconnect();
         Ok(Approver {
             page: draft.page,
             name: draft.name,
@@ -88,7 +87,6 @@ impl Approver {
         let was_failing = std::mem::replace(&mut self.is_failing, result.is_err());
         result.unwrap_or_else(|error| {
             self.handled.clear();
-            client.disconnect();
             if !was_failing {
                 client.warn(format!(
                     "{error}\nOwners' requests are approved again when that is solved"

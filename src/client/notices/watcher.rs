@@ -73,10 +73,6 @@ impl<'c> Watcher<'c> {
         channels: Vec<Channel>,
     ) -> Result<Watcher<'c>> {
         let outlets = outlets(client, &settings, channels)?;
-        if settings.club.is_some() {
-            client.disconnect();
-        }
-
         let program = ProgramFile::current();
         Ok(Watcher { client, settings, outlets, login: None, program, approver: None })
     }
@@ -146,7 +142,7 @@ impl<'c> Watcher<'c> {
                             cause: health::cause(&error),
                         }]);
                     }
-                    self.client.disconnect();
+                    self.client.release_data_dir();
                     clock::pause(CONNECT_PAUSE);
                 }
             }

@@ -124,18 +124,13 @@ impl Client {
         let mut changes = Vec::new();
         loop {
             let has_daemon = self.daemon_runs()?;
-            if !has_daemon {
-                self.disconnect();
-            }
+            self.release_data_dir();
             if changes.drain(..).try_for_each(&mut report).is_break() {
                 return Ok(());
             }
             clock::pause(if has_daemon { DAEMON_PAUSE } else { DIRECT_PAUSE });
-            let event = newest_event(self, &page).or_else(|_| {
-                // The daemon may have restarted, or closed the connection during a slow callback.
-                self.disconnect();
-                newest_event(self, &page)
-            })?;
+            // The daemon may have ended just now. This request only reads, so it can be repeated.
+            let event = newest_event(self, &page).or_else(|_| newest_event(self, &page))?;
             if event.is_none() || event != newest {
                 let now = Snapshot::read(self, &page)?;
                 changes = now.changes_since(&known);

@@ -22,8 +22,8 @@ use crate::{
         plan::{EntryDraft, Place},
     },
     client::{
-        Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result,
-        keys::ring::Keyring, participant, signing,
+        Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result, participant,
+        signing,
     },
     control::calls,
     governance::petition::request::{PARTS_MAX, Wanted},
@@ -129,12 +129,6 @@ impl Plan {
     fn choose_way(client: &mut Client, page: Place, options: &ProposeOptions) -> Result<Plan> {
         if page.is_claimed {
             return Ok(Plan::new(page, options, Way::NameKey));
-        }
-
-        // Other commands should not wait while the user types a passphrase.
-        let (keys, _) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
-        if keys.iter().any(|key| key.file.is_encrypted()) {
-            client.release_data_dir();
         }
 
         let key = participant::signer(client, &page.selector, options.key.as_deref())?;

@@ -91,8 +91,6 @@ impl Client {
             _ => None,
         };
         let reason = name.map(|name| Joining::vote_reason(&name, "")).unwrap_or_default();
-        // A passphrase may be asked for next, and no connection should be open meanwhile.
-        self.disconnect();
         let key = signing::signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
         let is_independent = failed.setback == Setback::Blocked;
         let proposer = Proposer { is_independent, ..Proposer::of(self, &page, key, Some(reason))? };

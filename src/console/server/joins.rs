@@ -135,7 +135,7 @@ impl Joins {
                 Ok(Some(())) | Err(ClientError::PassphraseRequired { .. }) => break,
                 Ok(None) => {}
                 // The daemon may be restarting.
-                Err(error) if error.kind() == ErrorKind::Unreachable => client.disconnect(),
+                Err(error) if error.kind() == ErrorKind::Unreachable => {}
                 Err(error) => return Err(error),
             }
             clock::pause(POLL_INTERVAL);

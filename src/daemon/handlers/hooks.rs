@@ -33,6 +33,9 @@ pub(crate) trait HandlerHooks {
         progress: Progress,
     ) -> Result<Answer, Failure>;
 
+    /// Whether the client has begun to send files, and has not finished.
+    fn is_uploading(session: &FeatureSession) -> bool;
+
     /// The problems of the features, for `djdns status`, `/health` and the console.
     fn problems(api: Api<'_>) -> Vec<Problem>;
 

@@ -71,6 +71,14 @@ impl Session for NodeSession {
         self.features.user = user;
     }
 
+    fn is_transferring(&self) -> bool {
+        !self.staged.raw.genesis.is_empty()
+            || self.reading.is_some()
+            || self.exporting.is_some()
+            || self.bundled_log.is_some()
+            || Features::is_uploading(&self.features)
+    }
+
     fn takeover(&mut self) -> Option<Takeover> {
         self.features.takeover.take()
     }
@@ -378,7 +386,8 @@ impl NodeSession {
                 "the page's log was rewritten while it was exported\nRun the command again",
             ));
         }
-        self.bundled_log = Some(first);
+        let has_more = matches!(part, Ok(Answer::Bundle { next: Some(_), .. }));
+        self.bundled_log = has_more.then_some(first);
         part
     }
 
@@ -409,6 +418,11 @@ impl NodeSession {
         if let Some(genesis) = genesis {
             self.staged = PageLog::default();
             self.staged.raw.genesis = genesis.0.into();
+        } else if self.staged.raw.genesis.is_empty() {
+            // The first parts went to another connection.
+            return Err(Failure::refused(
+                "the connection to the daemon was interrupted while the page was being sent\nRun the command again",
+            ));
         }
         let staged = &mut self.staged;
         staged.raw.entries.extend(entries.into_iter().map(|entry| entry.0));

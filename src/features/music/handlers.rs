@@ -178,7 +178,7 @@ pub(crate) fn carry_keep(api: Api<'_>, old: &Id, new: &Id) -> Result<(), Failure
 
 fn no_file() -> Failure {
     Failure::refused(
-        "the daemon received part of a file, but the command had not started to add one",
+        "the connection to the daemon was interrupted while a file was being stored\nRun the command again",
     )
 }
 

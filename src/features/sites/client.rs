@@ -131,7 +131,7 @@ impl Client {
         let place = self.site_place(name)?;
         check_records(self, name, &place)?;
         // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
-        self.disconnect();
+        self.release_data_dir();
         let findings =
             Findings::of(&folder.files, &mut |file, range, bytes| folder.read(file, range, bytes));
         let findings = findings.map_err(ClientError::refused)?;
@@ -141,7 +141,7 @@ impl Client {
             true => None,
             false => Some(Plan::for_name(self, name, &options.propose)?),
         };
-        self.disconnect();
+        self.release_data_dir();
         let layout = hash(self, &folder)?;
         let mut published = PublishedSite {
             version: layout.record.root,

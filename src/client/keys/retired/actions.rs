@@ -129,8 +129,7 @@ impl Client {
 
         let mut passphrase = None;
         if new.file.is_encrypted() || old.as_ref().is_some_and(|old| old.file.is_encrypted()) {
-            self.disconnect();
-            passphrase = Some(self.ui().passphrase(&new.name)?);
+            passphrase = Some(self.ask_passphrase(&new.name)?);
         }
 
         let phrase = passphrase.as_ref().map_or("", |phrase| phrase.as_str());

@@ -75,9 +75,7 @@ pub(super) fn attach(
     };
     let limit = Limit { bytes, of: "the input of this task", remedy };
     input.check(total, limit)?;
-    // A pipe that is too long for an agent with the default limit is refused before anything is stored. It may be slow, so
-    // no connection is open meanwhile.
-    client.disconnect();
+    // A pipe that is too long for an agent with the default limit is refused before anything is stored.
     total += input.append(&mut part, bytes.min(JOB_OUTPUT))?;
     input.check(total, limit)?;
     let key: Zeroizing<[u8; 32]> = Zeroizing::new(random::bytes());

@@ -15,9 +15,16 @@ pub struct Importing {
     batch: Batch,
     /// The complete files of this import, stored or in the batch.
     count: u64,
+    /// The files that the client has asked to commit.
+    committed: u64,
 }
 
 impl Importing {
+    /// Whether a further request of the client depends on what it has sent.
+    pub(crate) fn is_unfinished(&self) -> bool {
+        self.incoming.is_some() || self.count > self.committed
+    }
+
     /// Answers a request. After a failure the files that are not stored yet are removed.
     ///
     /// # Errors
@@ -55,6 +62,7 @@ impl Importing {
             }
             ImportRequest::Commit { files } if files == self.count => {
                 store.commit(&mut self.batch, node.now()).map_err(Failure::refused)?;
+                self.committed = files;
                 Ok(ContentAnswer::Done)
             }
             ImportRequest::Commit { .. } => Err(interrupted()),

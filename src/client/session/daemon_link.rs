@@ -1,0 +1,78 @@
+//! A client's connection to the daemon, and whether it can carry another request.
+//!
+//! The daemon closes a connection that is idle, or when it ends. A request that fails is never sent again, because it may have been
+//! executed. So after a pause the client first repeats its greeting, which changes nothing. That also restarts the daemon's timeout, and
+//! it keeps a connection that is still open, with the upload that is tied to it.
+
+use std::time::Duration;
+
+use crate::{
+    api::request::{Answer, Failure, Request},
+    clock,
+    control::client::Client as Connection,
+    time::Tick,
+    util::version::is_older,
+};
+
+/// The pause after which a connection is tested before it is used (choice: shorter than a restart of the daemon).
+const TESTED_AFTER: Duration = Duration::from_secs(1);
+
+pub(super) struct DaemonLink {
+    connection: Connection,
+    /// The daemon's version. `None` before the greeting.
+    version: Option<String>,
+    used_at: Tick,
+}
+
+impl DaemonLink {
+    pub fn new(connection: Connection) -> DaemonLink {
+        DaemonLink { connection, version: None, used_at: clock::tick() }
+    }
+
+    pub fn into_connection(self) -> Connection {
+        self.connection
+    }
+
+    /// Exchanges the versions, unless that is done. Returns false if the daemon closes the connection instead.
+    pub fn greet_once(&mut self) -> Result<bool, Failure> {
+        if self.version.is_none() {
+            self.version = self.connection.greet()?;
+            self.used_at = clock::tick();
+        }
+        Ok(self.version.is_some())
+    }
+
+    /// Whether the daemon was not restarted since an update, and is from before the version `needed`.
+    pub fn is_before(&self, needed: &str) -> bool {
+        self.version.as_deref().is_some_and(|version| {
+            is_older(version, env!("CARGO_PKG_VERSION")) && is_older(version, needed)
+        })
+    }
+
+    /// Whether the daemon will read the next request. Asks it after a pause.
+    pub fn is_usable(&mut self, now: Tick) -> bool {
+        if self.connection.is_lost() {
+            return false;
+        }
+        if now.since(self.used_at) < TESTED_AFTER {
+            return true;
+        }
+
+        // A connection without a greeting has carried nothing, so a new connection is as good.
+        let is_open = self.version.is_some() && matches!(self.connection.greet(), Ok(Some(_)));
+        if is_open {
+            self.used_at = now;
+        }
+        is_open
+    }
+
+    pub fn ask(
+        &mut self,
+        request: &Request,
+        progress: &mut dyn FnMut(&str, u64, u64),
+    ) -> Result<Answer, Failure> {
+        let answer = self.connection.ask(request, progress);
+        self.used_at = clock::tick();
+        answer
+    }
+}
