@@ -24,6 +24,7 @@ const RECOVER: Tip =
 const SET_RECORD: Tip = ("to propose an address for a name", "djdns set NAME ADDRESS");
 const PUBLISH: Tip = ("to publish a folder as a site", "djdns site publish FOLDER NAME");
 const INBOX: Tip = ("to see what waits for your vote", "djdns inbox");
+const STATUS: Tip = ("to see what needs attention", "djdns status");
 const CONSOLE: Tip = ("to open the console in a browser", "djdns open");
 const AUTOSTART: Tip = ("to start djdns now and at each login", "djdns autostart");
 const SETTINGS: Tip = ("to see how to change that setting", "djdns config set --help");
@@ -121,6 +122,21 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         ],
     ),
     (&["reject"], &[INBOX, ("to reject a proposal", "djdns vote PAGE PROPOSAL --reject")]),
+    (
+        &["show", "view", "proposal"],
+        &[
+            ("to show one proposal", "djdns proposals PROPOSAL"),
+            ("to show a name and its last change", "djdns explain NAME"),
+            ("to show a page", "djdns page show PAGE"),
+        ],
+    ),
+    (
+        &["revert", "rollback", "withdraw", "cancel"],
+        &[
+            ("to take back your proposal, or to revert a change", "djdns undo PROPOSAL"),
+            ("to take back your vote", "djdns vote PROPOSAL --withdraw"),
+        ],
+    ),
     (&["lookup", "query", "dig"], &[("to look up a name", "djdns resolve NAME")]),
     // This machine.
     (
@@ -151,30 +167,57 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         &[AUTOSTART, ("to make djdns this machine's nameserver", "djdns system enable")],
     ),
     (&["settings"], &[("to show the settings", "djdns config show")]),
-    (&["info", "doctor"], &[("to see what needs attention", "djdns status")]),
+    (&["info", "doctor"], &[STATUS]),
     (&["console", "ui", "gui"], &[CONSOLE]),
     (&["version"], &[("to print the version", "djdns --version")]),
 ];
 
-/// Adds the tips to the error about an unknown command, if the command is a known guess. `command` is the whole program.
+/// The guessed options of some commands, with their tips. clap would advise to pass such an option as a value.
+const OPTION_GUESSES: &[(&[&str], &str, &[Tip])] = &[
+    (&["proposals"], "--mine", &[("to see your latest proposal", "djdns undo --dry-run"), STATUS]),
+    (
+        &["set", "add", "delete"],
+        "--dry-run",
+        &[
+            ("to preview the changes of a zone file", "djdns names import FILE --dry-run"),
+            ("to take a proposal back", "djdns undo"),
+        ],
+    ),
+];
+
+/// Adds the tips to the error about an unknown command or option, if it is a known guess. `command` is the whole program.
 pub(super) fn add_tips(
     mut error: clap::Error,
     command: Command,
     arguments: &[OsString],
 ) -> clap::Error {
-    if error.kind() != ErrorKind::InvalidSubcommand {
-        return error;
-    }
-    let Some(word) = unknown_command(command, arguments) else { return error };
-    let word = word.to_ascii_lowercase();
-    let Some((_, tips)) = GUESSES.iter().find(|(words, _)| words.contains(&word.as_str())) else {
-        return error;
+    let tips = match error.kind() {
+        ErrorKind::InvalidSubcommand => command_tips(command, arguments),
+        ErrorKind::UnknownArgument => option_tips(&error, arguments),
+        _ => None,
     };
+    let Some(tips) = tips else { return error };
 
     let line = |(purpose, command): &Tip| StyledStr::from(format!("{purpose}: `{command}`"));
     error.remove(ContextKind::SuggestedSubcommand);
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips.iter().map(line).collect()));
     error
+}
+
+fn command_tips(command: Command, arguments: &[OsString]) -> Option<&'static [Tip]> {
+    let word = unknown_command(command, arguments)?.to_ascii_lowercase();
+    let (_, tips) = GUESSES.iter().find(|(words, _)| words.contains(&word.as_str()))?;
+    Some(tips)
+}
+
+fn option_tips(error: &clap::Error, arguments: &[OsString]) -> Option<&'static [Tip]> {
+    let ContextValue::String(unknown) = error.get(ContextKind::InvalidArg)? else { return None };
+    let word = arguments.get(1)?.to_str()?;
+
+    let mut guesses = OPTION_GUESSES.iter();
+    let (.., tips) =
+        guesses.find(|(words, option, _)| words.contains(&word) && option == unknown)?;
+    Some(tips)
 }
 
 /// The word in the place of the command, or after `help`. The error does not say at which level its unknown word stands.
@@ -202,6 +245,7 @@ mod tests {
     #[test]
     fn every_named_command_parses() {
         let tips = GUESSES.iter().flat_map(|(_, tips)| tips.iter());
+        let tips = tips.chain(OPTION_GUESSES.iter().flat_map(|(.., tips)| tips.iter()));
 
         for (_, command) in tips {
             let line = command.replace("PROPOSAL", "1f2e3d4c").replace("ADDRESS", "192.0.2.1");

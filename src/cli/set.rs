@@ -13,6 +13,7 @@ use crate::{
         Client, ProposeOptions, Result, SetOptions, Submitted, participant, propose::plan::Plan,
     },
     page::name::Name,
+    text::bare,
 };
 
 /// Make a name point to an address, or to another name.
@@ -46,7 +47,7 @@ struct NewValue {
     /// The whole name, such as nas.ourclub
     #[arg(value_parser = args::name)]
     name: Name,
-    /// Addresses, or a name, or a record type with its data
+    /// Addresses, or a name, or a record type with its data. To change only the TTL, repeat the present value
     #[arg(required = true, value_parser = args::data_word)]
     value: Vec<String>,
     /// Time to live: seconds, or 1h30m [default: the TTL of the current records, or one hour]
@@ -97,8 +98,16 @@ impl Delete {
             return propose::removal::run(context, &page.selector, whole, below, &options);
         }
 
-        let submitted = context.delete(&name, &words(&value), &casting.options())?;
-        show(context, &page.selector, submitted)
+        let submitted = context.delete(&name, &words(&value), &casting.options());
+
+        // A second name is read as the target of an alias.
+        let ending = format!(".{}", bare(&page.name));
+        if submitted.is_err() && value.first().is_some_and(|word| bare(word).ends_with(&ending)) {
+            context.hint(
+                "`djdns delete` takes one name, and then its values. Run it once for each name",
+            );
+        }
+        show(context, &page.selector, submitted?)
     }
 }
 

@@ -7,12 +7,18 @@ use crate::{
         error::page::{PageError, WholeReason},
         report::peers::ARE_OFF,
     },
+    id::Id,
     limits::{TREES_MAX, WISHES_MAX},
-    text::shell_word::typed,
+    text::shell_word::{typed, typed_page},
 };
 
 const ROOT_IS_A_DOT: &str = "there is no page `root` here\n\
                              The root page is written `.`, as in `djdns page show .`";
+
+/// Whether a word has the form of the id on a card.
+fn is_like_short_id(word: &str) -> bool {
+    word.len() == Id::ZERO.short().len() && word.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
 
 impl Display for PageError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -20,6 +26,11 @@ impl Display for PageError {
         match self {
             Unknown { selector } if selector == "root" => f.write_str(ROOT_IS_A_DOT),
             NotLinked { name } if crate::text::bare(name) == "root" => f.write_str(ROOT_IS_A_DOT),
+            Unknown { selector } if is_like_short_id(selector) => write!(
+                f,
+                "there is no page `{selector}` here\n\
+                 `djdns page list` shows all pages. If this is the id of a proposal: `djdns proposals {selector}`"
+            ),
             Unknown { selector } => write!(
                 f,
                 "there is no page `{selector}` here\n\
@@ -28,8 +39,10 @@ impl Display for PageError {
             NotLinked { name } => write!(
                 f,
                 "there is no page `{}` here\n\
-                 No link leads to such a page. `djdns page list --tree` shows the linked pages",
-                crate::text::bare(name)
+                 No link leads to such a page. `djdns page list --tree` shows the linked pages\n\
+                 For a name and its last change: `djdns explain {}`",
+                crate::text::bare(name),
+                typed_page(name)
             ),
             OnlyNamesake { selector, page } => write!(
                 f,
