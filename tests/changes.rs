@@ -16,6 +16,7 @@ mod changes {
     pub mod club;
     mod corrections;
     mod history;
+    mod ids;
     mod library;
     mod members;
     mod name_lists;

@@ -56,6 +56,8 @@ pub enum InternalRequest {
     MembershipNews(Vec<crate::key::PublicKey>),
     /// The rejections of the proposals that these keys have open.
     Objections(Vec<crate::key::PublicKey>),
+    /// The rejections of these keys' recent proposals that have passed nevertheless.
+    OutvotedObjections(Vec<crate::key::PublicKey>),
     /// The recent changes that became final by an approval that one of these keys had taken back.
     OverriddenVotes(Vec<crate::key::PublicKey>),
     /// A step of a change of names.
@@ -80,6 +82,11 @@ pub enum InternalRequest {
     Tree(TreeRequest),
     /// The unserved entries of a root page, after the user's answer about its reverse names is stored.
     RootNames(Id, Option<bool>),
+    /// The step that undoes one proposal.
+    UndoProposal {
+        page: Id,
+        id: Id,
+    },
     /// A step of a vote.
     Vote(VoteRequest),
     /// Where lent votes go, and which absences endanger a page.
@@ -96,7 +103,13 @@ impl InternalRequest {
     /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
     pub(crate) fn since(&self) -> &'static str {
         match self {
-            InternalRequest::Plan(super::plan::PlanRequest::AddedTypes { .. })
+            InternalRequest::OutvotedObjections(_)
+            | InternalRequest::UndoProposal { .. }
+            | InternalRequest::Timeline(
+                super::timeline::TimelineRequest::Find { .. }
+                | super::timeline::TimelineRequest::Card { .. },
+            )
+            | InternalRequest::Plan(super::plan::PlanRequest::AddedTypes { .. })
             | InternalRequest::Seats(super::seats::SeatRequest::AcceptForkRisk { .. }) => "0.9.0",
             InternalRequest::Successors(
                 SuccessorRequest::IsLockedBySilence { .. }

@@ -67,7 +67,8 @@ pub enum NewsKind {
     Membership(MembershipEvent),
     /// A seal has counted an approval that the reader had taken back. Only [`crate::control::calls::overridden_votes`] returns this.
     Overridden,
-    /// A member has rejected the reader's proposal, which can still pass. Only [`crate::control::calls::objections`] returns this.
+    /// A member has rejected the reader's proposal, which can still pass or has passed. Only [`crate::control::calls::objections`] and
+    /// [`crate::control::calls::outvoted_objections`] return this.
     Objection { ballot: Id, voter: PublicKey, reason: String },
     /// On a large page, the summary that takes the place of each [`NewsKind::Objection`].
     Objections { voters: usize },

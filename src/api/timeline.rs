@@ -1,12 +1,12 @@
-//! Requests for parts of a page's timeline: the last change of a name, the proposals of events, the changes that a member has
-//! not seen, and the changes that a proposal would undo.
+//! Requests for parts of a page's timeline: the last change of a name, one proposal, the proposals of events, the changes that
+//! a member has not seen, and the changes that a proposal would undo.
 
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::{Change, UndoneWork},
     proposal::ProposalState,
-    review::{FinalChange, ReplacedKey},
+    review::{FinalChange, Group, ReplacedKey},
     sentence::Review,
 };
 use crate::{
@@ -16,12 +16,17 @@ use crate::{
         entry::RecordSet,
         name::{Name, Owner},
     },
+    time::Timestamp,
 };
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum TimelineRequest {
     /// The final change to which a name of a page owes its records, or its absence.
     LastChange(Id, Owner),
+    /// The proposal whose id begins with these digits, in one page or by default in the user's pages.
+    Find { page: Option<String>, digits: String },
+    /// One proposal with its votes, in any state.
+    Card { page: Id, id: Id },
     /// The proposals that these events of a page's history are about. The events come newest first.
     Events(String, Vec<Id>),
     /// The final changes that these keys have not seen, up to about `count` for each page.
@@ -34,9 +39,33 @@ pub enum TimelineRequest {
 pub enum TimelineAnswer {
     /// `None` if the name is as the page was founded.
     LastChange(Option<Box<LastChange<Change>>>),
+    Found(ProposalPlace),
+    Card(Box<ProposalCard>),
     Events(EventCards),
     Unseen(Vec<Unseen<Change>>),
     Undone(Vec<UndoneWork>),
+}
+
+/// An operation or a batch, with its page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ProposalPlace {
+    pub page: Id,
+    /// The page as commands name it.
+    pub selector: String,
+    pub id: Id,
+}
+
+/// An operation or a batch with its votes, open or ended.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ProposalCard {
+    pub change: Change,
+    /// `None` for a batch whose changes are in several states.
+    pub state: Option<ProposalState>,
+    /// Whether it still takes votes.
+    pub is_open: bool,
+    pub final_since: Option<Timestamp>,
+    pub not_voted: Group,
+    pub(crate) replaced_keys: Vec<ReplacedKey>,
 }
 
 /// The proposals of some events, in sentences, whose size is bounded.

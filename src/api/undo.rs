@@ -1,4 +1,4 @@
-//! The effect of undoing a member's latest proposal, as plain data.
+//! The effect of undoing a proposal, as plain data.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ use crate::{id::Id, key::RawKey};
 /// The reason in the ballot with which `undo` reverts a change. Logs have these bytes since 0.4, so they must not change.
 pub(crate) const UNDO_MARK: &str = "This undoes my earlier proposal";
 
-/// A member's latest proposal or batch, and the step that undoes it.
+/// A proposal or batch, and the step that undoes it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Undo {
     pub page: Id,

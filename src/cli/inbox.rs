@@ -9,11 +9,11 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{
-    args::Author,
+    args::{self, Author},
     context::Context,
     output::{self, Paint, Style},
     page::successors::{self, SuccessionJson},
-    proposals::{self, cards::Cards},
+    proposals::{self, cards::Cards, single},
     requests, retry,
 };
 use crate::{
@@ -54,7 +54,9 @@ mod unseen;
 /// Also lists requests by people who are not participants. It lists your open proposals that a member has rejected,
 /// and for some days your proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
 /// or given to another page, and when a name was taken from you. On a terminal it lists, once, the changes that other
-/// members have made since you last looked.
+/// members have made since you last looked, and your changes that have passed despite an objection.
+///
+/// With the id of a proposal, it shows only that proposal, open or ended, and who has not voted. It casts no vote.
 ///
 /// While your vote is lent, nothing waits for you. The inbox says where your vote ends up, which votes you carry, and when
 /// absent members endanger a page.
@@ -72,10 +74,20 @@ mod unseen;
 /// pages that list you as a participant but that only peers have. Before you fetch such a page, compare its id
 /// with the other participants: anyone can found a page with any name and any keys.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns inbox --as alice")]
+#[command(after_help = "EXAMPLE\n  djdns inbox --as alice\n  djdns inbox 1f2e3d4c")]
 pub struct Inbox {
+    /// Show only this proposal: its id, or its first six or more digits
+    #[arg(value_name = "ID", value_parser = proposal_id)]
+    id: Option<String>,
     #[command(flatten)]
     author: Author,
+}
+
+/// Reads an id. A name in its place is probably a club.
+fn proposal_id(text: &str) -> Result<String, String> {
+    args::prefix(text).map_err(|error| {
+        format!("{error}\nThe inbox covers all your clubs. For one club: `djdns proposals CLUB`")
+    })
 }
 
 /// The JSON output.
@@ -91,6 +103,11 @@ struct WithNotices {
 
 impl Inbox {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if let Some(id) = &self.id {
+            let place = context.locate_proposal(None, id)?;
+            return single::show(context, &place);
+        }
+
         equal_grants::add_up(context);
 
         let mut inboxes = context.inbox(self.author.key.as_deref())?;

@@ -41,6 +41,7 @@ use crate::{
 };
 
 pub mod cards;
+pub mod single;
 
 use cards::Cards;
 
@@ -50,14 +51,20 @@ use cards::Cards;
 /// one item: its id votes on all of them. Proposals expire after 30 days. This time does not pass while the page's
 /// changes cannot become final.
 ///
+/// With the id of a proposal, in place of the page or after it, the command shows only that proposal, open or ended, and
+/// who has not voted.
+///
 /// --details prints a table with the changed records, and with the tracks and states below. Its YES and NO count
 /// power, the weight of each participant's vote.
 #[derive(Args)]
 #[command(after_help = STATES)]
 pub struct Proposals {
-    /// The page: its name, or the first digits of its id
+    /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
+    /// Show only this proposal of the page: its id, or its first six or more digits
+    #[arg(value_name = "ID", value_parser = args::prefix, conflicts_with = "batch")]
+    id: Option<String>,
     /// Also show operations that have ended
     #[arg(long)]
     all: bool,
@@ -69,6 +76,7 @@ pub struct Proposals {
 const STATES: &str = "\
 EXAMPLE
   djdns proposals ff.ct --all
+  djdns proposals 1f2e3d4c
   djdns proposals ff.ct --batch 24269c
 
 TRACKS
@@ -104,10 +112,16 @@ struct Listing {
 impl Proposals {
     /// The open proposals of a page.
     pub fn open(page: PageSelector) -> Proposals {
-        Proposals { page, all: false, batch: None }
+        Proposals { page, id: None, all: false, batch: None }
     }
 
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if self.batch.is_none()
+            && let Some(place) = context.named_proposal(&self.page, self.id.as_deref())?
+        {
+            return single::show(context, &place);
+        }
+
         let ProposalList { page, batches, proposals, more } = match &self.batch {
             Some(id) => context.batch(&self.page, id)?,
             None if context.json => context.proposals(&self.page, self.all)?,

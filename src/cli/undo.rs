@@ -1,4 +1,4 @@
-//! `djdns undo`: takes back the user's latest proposal, or proposes to revert it.
+//! `djdns undo`: takes back a proposal, or proposes to revert it.
 
 use std::io::{self, IsTerminal};
 
@@ -13,22 +13,37 @@ use super::{
 };
 use crate::{
     api::{request::PageSelector, sentence::Review},
-    client::{ClientError, Id, Question, Result, signing::Acquaintances},
+    client::{
+        ClientError, Id, Question, Result,
+        signing::Acquaintances,
+        undo::{UndoPlan, UndoRequest},
+    },
 };
 
-/// Take back your latest proposal, or propose to revert it.
+/// Take back your proposal, or propose to revert a change.
 ///
 /// It first shows the proposal with its changes, says what it will do, and asks. An open proposal is taken back. If other members have already voted yes, your
 /// vote becomes no. If the proposal has passed, the opposite is proposed, which needs votes like any change. A site or a batch
 /// of names is undone as a whole.
 ///
-/// Proposals that you have taken back or undone are skipped, so the next `djdns undo` is about the proposal before.
+/// With the id of a proposal, it takes back that open proposal of yours, or proposes to revert that change of any member.
+///
+/// Without an id it is about your latest proposal. Proposals that you have taken back or undone are skipped, so the next
+/// `djdns undo` is about the proposal before. But a revert with an id or a reason counts as your latest proposal.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns undo --dry-run")]
+#[command(
+    after_help = "EXAMPLE\n  djdns undo --dry-run\n  djdns undo 1f2e3d4c --reason 'that address is not theirs'"
+)]
 pub struct Undo {
-    /// The club [default: the club of your latest proposal]
+    /// The club, or the id of a proposal [default: the club of your latest proposal]
     #[arg(value_name = "CLUB", value_parser = args::page)]
     page: Option<PageSelector>,
+    /// The proposal in that club: its id, or its first six or more digits [default: your latest proposal]
+    #[arg(value_name = "ID", value_parser = args::prefix)]
+    id: Option<String>,
+    /// A reason, for the other members
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
     /// Only say what would be done
     #[arg(long)]
     dry_run: bool,
@@ -41,11 +56,27 @@ pub struct Undo {
 
 impl Undo {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let key = self.author.key.as_deref();
-        let undo = context.plan_undo(self.page.as_deref(), key)?;
+        let place = match &self.page {
+            Some(page) => context.named_proposal(page, self.id.as_deref())?,
+            None => None,
+        };
+        let request = UndoRequest {
+            page: self.page.as_deref(),
+            proposal: place.as_ref(),
+            key: self.author.key.as_deref(),
+            reason: self.reason.as_deref(),
+        };
+        let UndoPlan { undo, is_own } = context.plan_undo(request)?;
+
         let people = Acquaintances::of(context);
         let reader = people.reader();
-        let (subject, plan) = (undo.subject().line(reader), undo.plan().line(reader));
+        let subject = if place.is_some() { undo.subject_by_id() } else { undo.subject() };
+        let subject = subject.line(reader);
+        if let Some(obstacle) = undo.obstacle(is_own).filter(|_| place.is_some()) {
+            return Err(ClientError::refused(format!("nothing was undone\n{subject}\n{obstacle}")));
+        }
+
+        let plan = undo.plan().line(reader);
         let Some(action) = undo.step.action() else {
             let lines = ["nothing was undone".to_owned(), subject, plan];
             let lines: Vec<String> = lines.into_iter().chain(undo.remedy()).collect();
@@ -69,7 +100,7 @@ impl Undo {
         let (page, id, step) = (undo.page.to_string(), undo.proposal.id, undo.step.word());
         let mut proposals = Vec::new();
         if !self.dry_run {
-            let undone = context.undo((id, step), &page, key)?;
+            let undone = context.undo((id, step), UndoRequest { page: Some(&page), ..request })?;
             context.note(undone.message);
             proposals = undone.proposals.iter().map(Id::to_string).collect();
         }

@@ -36,6 +36,9 @@ use crate::{
 /// exits with 1. It counts for nothing if the rest removes a name, or may be half of a rename. If a correction has replaced
 /// the batch, --withdraw also takes back your vote on the correction.
 ///
+/// The page can be left out. If the change is final already, --reject and --withdraw print the command that proposes to undo
+/// it, with your reason.
+///
 /// If its author has taken a proposal back, a terminal asks before you approve it. With --json or -q, and in a script,
 /// you get a warning instead.
 ///
@@ -48,10 +51,10 @@ use crate::{
 #[command(
     group = ArgGroup::new("choice").multiple(false),
     after_help = "EXAMPLE\n  djdns vote ff.ct 1f2e3d4c 5b6a7988 --as bob\n  \
-                  djdns vote ff.ct 1f2e3d4c --reject --reason 'that address is not theirs'"
+                  djdns vote 1f2e3d4c --reject --reason 'that address is not theirs'"
 )]
 pub struct Vote {
-    /// The page: its name, or the first digits of its id
+    /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
     /// Id of an operation or batch, or its first six or more digits; `-` reads ids from standard input [default: list
@@ -79,13 +82,10 @@ pub struct Vote {
 
 impl Vote {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
-        // An id that names no page is a proposal in one of the user's pages. A whole id before further ids is a page.
-        if let Ok(id) = args::prefix(&self.page)
-            && (id.len() < 64 || self.operations.is_empty())
-            && context.page_name(&self.page).is_err_and(|error| error.kind() == ErrorKind::NotFound)
-            && let Ok(club) = context.page_with_proposal(&id)
-        {
-            self.operations.push(std::mem::replace(&mut self.page, club));
+        // A whole id before further ids is nearly always a page, so a script does not pay for the search.
+        let is_searched = self.page.len() < 64 || self.operations.is_empty();
+        if is_searched && let Some(page) = page_of_proposal(context, &self.page)? {
+            self.operations.push(std::mem::replace(&mut self.page, page));
         }
 
         let choice = match (self.reject, self.withdraw) {
@@ -102,12 +102,21 @@ impl Vote {
             return Err(ClientError::invalid("name the proposal to vote on, by its id"));
         }
 
-        let prefixes = prefixes(self.operations)?;
+        let mut prefixes = prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
         let names = if context.details { NameScope::All } else { NameScope::Mentioned };
         let voting = Voting { names: (!context.json).then_some(names), asks: !self.yes };
 
-        let voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting)?;
+        let mut voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting);
+        if !is_searched
+            && voted.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
+            && let Ok(Some(place)) = context.named_proposal(&self.page, None)
+        {
+            prefixes.push(std::mem::replace(&mut self.page, place.selector));
+            voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting);
+        }
+
+        let voted = voted?;
         if context.json {
             print_json(&voted.tally)?;
         } else {
@@ -119,6 +128,16 @@ impl Vote {
             return Err(ClientError::refused(standing::partly_approved(&voted.partial)));
         }
         Ok(())
+    }
+}
+
+/// The page in which a word is a proposal. `None` if the word is meant as a page.
+fn page_of_proposal(context: &mut Context, word: &str) -> Result<Option<String>> {
+    match context.named_proposal(word, None) {
+        Ok(place) => Ok(place.map(|place| place.selector)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Err(error),
+        // A daemon before 0.9 cannot search the pages. For a request, the vote names the command that decides it.
+        Err(error) => context.club(None).map(Some).map_err(|_| error),
     }
 }
 

@@ -13,7 +13,6 @@ use super::{
 };
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
-    control::calls,
     governance::presence::is_name,
     key::PublicKey,
     page::name::Name,
@@ -77,26 +76,6 @@ impl Client {
                 let pages = clubs.iter().map(|club| typed_page(&club.name)).collect();
                 Err(ActionError::SeveralClubs { pages }.into())
             }
-        }
-    }
-
-    /// The page of the user that has a proposal whose id begins with these digits, or else her only club.
-    pub(crate) fn page_with_proposal(&mut self, digits: &str) -> Result<String> {
-        let club = self.club(None);
-        let pages = self.own_page_ids()?;
-        if pages.len() < 2 {
-            return club;
-        }
-
-        let mut found = Vec::new();
-        for page in pages {
-            if self.call(calls::proposal(&page, digits)).is_ok() {
-                found.push(page);
-            }
-        }
-        match &found[..] {
-            [page] => Ok(bare_ascii(self.page_name(page)?)),
-            _ => club,
         }
     }
 

@@ -1,7 +1,15 @@
 //! Lists proposals and batches with their votes.
 
-use super::{Client, ClientError, Proposal, ProposalList, Result, parse};
-use crate::{control::calls, id::Id};
+use super::{Client, ClientError, ErrorKind, Proposal, ProposalList, Result, parse};
+use crate::{
+    api::{
+        error::page::PageError,
+        timeline::{ProposalCard, ProposalPlace},
+    },
+    control::calls,
+    id::Id,
+    text::review::standing,
+};
 
 impl Client {
     /// Lists the open proposals of a page. With `all`, also the proposals that have ended.
@@ -43,6 +51,60 @@ impl Client {
     /// The proposal whose id begins with these digits, or the batch with some of its proposals.
     pub(crate) fn find_proposal(&mut self, page: &str, prefix: &str) -> Result<ProposalList> {
         self.call(calls::proposal(page, prefix))
+    }
+
+    /// The proposal that the arguments `PAGE [ID]` name. Without `id`, digits that name no page mean a proposal.
+    ///
+    /// `None` if only a page is meant, which may be missing.
+    pub(crate) fn named_proposal(
+        &mut self,
+        page: &str,
+        id: Option<&str>,
+    ) -> Result<Option<ProposalPlace>> {
+        if let Some(id) = id {
+            return self.locate_proposal(Some(page), id).map(Some);
+        }
+        if parse::prefix(page).is_err() {
+            return Ok(None);
+        }
+
+        // A page that is awaited, damaged or a light copy keeps its precedence too.
+        let unknown = PageError::Unknown { selector: page.to_owned() }.to_string();
+        let is_unknown =
+            |error: ClientError| error.to_string().lines().next() == unknown.lines().next();
+        if !self.page_name(page).is_err_and(is_unknown) {
+            return Ok(None);
+        }
+
+        match self.locate_proposal(None, page) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                Err(ClientError::not_found(format!("there is no page `{page}` here, and {error}")))
+            }
+            found => found.map(Some),
+        }
+    }
+
+    /// The proposal or batch whose id begins with these digits, in any state. Without a page, in the user's pages.
+    pub(crate) fn locate_proposal(
+        &mut self,
+        page: Option<&str>,
+        id: &str,
+    ) -> Result<ProposalPlace> {
+        let digits = parse::prefix(id).map_err(ClientError::invalid)?;
+        let found = self.call(calls::timeline::find(page, digits));
+
+        // The card of a request ends in an id too.
+        if found.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
+            && let Ok(petition) = self.petition(id)
+        {
+            return Err(ClientError::refused(standing::request_instead(&petition)));
+        }
+        found
+    }
+
+    /// A proposal or batch with its votes, in any state.
+    pub(crate) fn proposal_card(&mut self, place: &ProposalPlace) -> Result<ProposalCard> {
+        Ok(*self.call(calls::timeline::card(place.page, place.id))?)
     }
 
     /// The proposal with this id.

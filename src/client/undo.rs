@@ -1,4 +1,4 @@
-//! Undoes the user's latest proposal.
+//! Undoes the user's latest proposal, or a proposal that she names.
 
 use super::{
     Choice, Client, ClientError, ProposeOptions, Result, Reverted, SignOptions,
@@ -8,6 +8,7 @@ use super::{
 use crate::{
     api::{
         review::Votes,
+        timeline::ProposalPlace,
         undo::{UNDO_MARK, Undo, UndoStep},
     },
     control::calls,
@@ -28,18 +29,42 @@ pub(crate) struct Undone {
     pub message: String,
 }
 
+/// The proposal that the user wants to undo, and how she signs.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct UndoRequest<'a> {
+    /// The page of her latest proposal. `None` is any page.
+    pub page: Option<&'a str>,
+    /// A proposal in place of her latest proposal.
+    pub proposal: Option<&'a ProposalPlace>,
+    /// The name of her key. `None` is any of her keys.
+    pub key: Option<&'a str>,
+    pub reason: Option<&'a str>,
+}
+
+/// The step that undoes a proposal.
+pub(crate) struct UndoPlan {
+    pub undo: Undo,
+    /// Whether the user is the proposal's author.
+    pub is_own: bool,
+}
+
 impl Client {
-    /// Finds the latest proposal of the key with this name, or of any of the user's keys. Changes nothing.
-    pub(crate) fn plan_undo(&mut self, page: Option<&str>, key: Option<&str>) -> Result<Undo> {
-        let authors = match key {
-            Some(_) => vec![signing::identity(self, key)?.raw()],
+    /// Finds the step that undoes a proposal. Changes nothing.
+    pub(crate) fn plan_undo(&mut self, request: UndoRequest<'_>) -> Result<UndoPlan> {
+        let authors = match request.key {
+            Some(_) => vec![signing::identity(self, request.key)?.raw()],
             None => self.keys()?.iter().map(|identity| identity.key.raw()).collect(),
         };
-        self.latest_undo(page, authors)?
-            .ok_or_else(|| ClientError::not_found(NO_PROPOSAL.to_lowercase()))
+
+        let undo = match request.proposal {
+            Some(place) => self.call(calls::undo_proposal(place.page, place.id))?.map(|undo| *undo),
+            None => self.latest_undo(request.page, authors.clone())?,
+        };
+        let undo = undo.ok_or_else(|| ClientError::not_found(NO_PROPOSAL.to_lowercase()))?;
+        Ok(UndoPlan { is_own: authors.contains(&undo.proposal.author), undo })
     }
 
-    /// [`Client::plan_undo`] for these keys. `None` if they have no proposal to undo.
+    /// The step that undoes the latest proposal of these keys. `None` if they have no proposal to undo.
     pub(crate) fn latest_undo(
         &mut self,
         page: Option<&str>,
@@ -49,22 +74,20 @@ impl Client {
         Ok(self.call(call)?.map(|undo| *undo))
     }
 
-    /// Takes the step of a plan, unless the votes or the user's proposals have changed since. `key` names the author's key.
-    pub(crate) fn undo(
-        &mut self,
-        plan: (Id, &str),
-        page: &str,
-        key: Option<&str>,
-    ) -> Result<Undone> {
-        let undo = self.plan_undo(Some(page), key)?;
+    /// Takes the step of a plan, unless the votes or the user's proposals have changed since.
+    pub(crate) fn undo(&mut self, plan: (Id, &str), request: UndoRequest<'_>) -> Result<Undone> {
+        let UndoPlan { undo, is_own } = self.plan_undo(request)?;
         if (undo.proposal.id, undo.step.word()) != plan {
-            return Err(ClientError::refused(
-                "nothing was undone, because your latest proposal or its votes have just changed\n\
-                 Look at the proposal again",
-            ));
+            let proposal = if request.proposal.is_some() { "the" } else { "your latest" };
+            return Err(ClientError::refused(format!(
+                "nothing was undone, because {proposal} proposal or its votes have just changed\n\
+                 Look at the proposal again"
+            )));
         }
+
         let author = PublicKey::admit(undo.proposal.author).map_err(ClientError::refused)?;
-        let key = Some(key.map_or_else(|| author.to_string(), str::to_owned));
+        let key = request.key.map(str::to_owned).or_else(|| is_own.then(|| author.to_string()));
+        let page = &undo.page.to_string();
         let id = undo.proposal.id.to_string();
         let (choice, message) = match undo.step {
             UndoStep::Withdraw => (Choice::Withdraw, "You took the proposal back."),
@@ -72,32 +95,33 @@ impl Client {
                 Choice::Reject,
                 "You voted no on your proposal. The other members can still pass it.",
             ),
-            UndoStep::Revert { .. } => return self.propose_revert(page, &id, key, &author),
+            UndoStep::Revert { .. } => {
+                // The mark makes the next undo skip the latest proposal, so it must stand on no other revert.
+                let mark = request.proposal.is_none().then_some(UNDO_MARK);
+                let reason = request.reason.or(mark).map(str::to_owned);
+                let options = ProposeOptions { key, reason, ..ProposeOptions::default() };
+                return self.propose_revert(page, &id, &options);
+            }
             UndoStep::Impossible(_) => {
                 return Err(ClientError::refused("the proposal cannot be undone"));
             }
         };
-        self.vote(page, &[id], choice, &SignOptions { key, reason: Some(TAKEN_BACK.to_owned()) })?;
+
+        let reason = Some(request.reason.unwrap_or(TAKEN_BACK).to_owned());
+        self.vote(page, &[id], choice, &SignOptions { key, reason })?;
         Ok(Undone { proposals: Vec::new(), message: message.to_owned() })
     }
 
-    fn propose_revert(
-        &mut self,
-        page: &str,
-        id: &str,
-        key: Option<String>,
-        author: &PublicKey,
-    ) -> Result<Undone> {
-        let options = ProposeOptions { key, ..ProposeOptions::default() }.reason(UNDO_MARK);
-        let (proposals, left_out) = match revert::without_notes(self, page, id, &options)? {
+    fn propose_revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Undone> {
+        let (proposals, left_out) = match revert::without_notes(self, page, id, options)? {
             Reverted::Proposal(proposal) => (vec![proposal.id], 0),
             Reverted::Batch(batch) => (batch.vote_on, batch.left_out),
         };
-        let (people, own) = (Acquaintances::of(self), author.to_string());
-        let reader = Reader { people: people.people(), own: Some(&own) };
+        let people = Acquaintances::of(self);
         let reviews = self.reviews(page, proposals.clone())?;
         let mut lines = Vec::new();
         for review in proposals.iter().filter_map(|id| reviews.get(*id)) {
+            let reader = Reader { people: people.people(), own: Some(&review.author) };
             lines.push(format!("You proposed {}.", review.description.aim().line(reader)));
             let outlook = review.votes.as_ref().map(Votes::outlook).unwrap_or_default();
             lines.extend(outlook.iter().map(|text| text.line(reader)));

@@ -206,9 +206,8 @@ impl Client {
             Ok(ballot) => Ok(*ballot),
             Err(NotVotable::Petition(petition)) => Err(instead_of(&petition).into()),
             Err(NotVotable::Closed { id, state }) => {
-                let id = id.short();
-                let state = standing::state(state, None);
-                Err(ClientError::refused(format!("the proposal {id} is closed: it {state}")))
+                let Vote { page, choice, reason, .. } = *vote;
+                Err(ClientError::refused(standing::closed(id, state, page, choice, reason)))
             }
         }
     }
@@ -294,8 +293,10 @@ impl Client {
         }
 
         let known = Acquaintances::of(self);
+        let reviews = self.reviews(vote.page, targets.iter().map(|(id, _)| *id))?;
         for (id, author) in targets {
-            let warning = standing::taken_back(*id, &known.person(author));
+            let author = known.person(author);
+            let warning = standing::taken_back(*id, &author, reviews.get(*id), known.reader());
             if !vote.asks || !self.may_ask(Question::Optional) {
                 self.warn(warning);
             } else if !self.confirm(&format!("{warning}\nApprove it anyway?"))? {

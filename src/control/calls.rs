@@ -236,6 +236,8 @@ declare_calls! {
     /// Replies with `None` if these keys have no proposal to undo.
     undo(page: Option<String>, authors: Vec<RawKey>) -> Option<Box<crate::api::undo::Undo>>
         = Request::Undo { page, authors }, Answer::Undo(undo) => undo;
+    undo_proposal(page: Id, id: Id) -> Option<Box<crate::api::undo::Undo>>
+        = Request::Internal(InternalRequest::UndoProposal { page, id }), Answer::Undo(undo) => undo;
     open_already(page: &str, changes: Vec<Id>) -> OpenAlready
         = Request::OpenAlready { page: page.into(), changes }, Answer::OpenAlready(open) => open;
     admissions(page: &str) -> Admissions = Request::Admissions { page: page.into() }, Answer::Admissions(open) => open;
@@ -276,6 +278,8 @@ declare_calls! {
         = Request::Internal(InternalRequest::MembershipNews(keys)), Answer::News(clubs) => clubs;
     objections(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews>
         = Request::Internal(InternalRequest::Objections(keys)), Answer::News(clubs) => clubs;
+    outvoted_objections(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews>
+        = Request::Internal(InternalRequest::OutvotedObjections(keys)), Answer::News(clubs) => clubs;
     overridden_votes(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews>
         = Request::Internal(InternalRequest::OverriddenVotes(keys)), Answer::News(clubs) => clubs;
 }

@@ -13,12 +13,10 @@ use super::{
 };
 use crate::{
     api::{
-        change::Diff,
         news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
         review::Votes,
         sentence::{Review, Text, Word},
     },
-    page::entry::RecordSets,
     text::contested_key::contested_key,
     util::plural::agree,
 };
@@ -184,7 +182,7 @@ fn sentences(
     let votes = review.and_then(|review| review.votes.as_ref());
     let objections = || votes.map(|votes| cut(votes.objections())).unwrap_or_default();
     let undo_hint = || {
-        if !review.is_some_and(changes_names) {
+        if !review.is_some_and(Review::changes_names) {
             return String::new();
         }
         let page = typed_page(&club.page);
@@ -266,12 +264,23 @@ fn sentences(
                 true => ", without a reason.".to_owned(),
                 false => format!(": {}", cut(Word::Quoted(reason.clone()).into())),
             };
-            words![proposal, " has an objection from ", Word::Person(voter.to_string()), why]
+            let voter = Word::Person(voter.to_string());
+            if review.is_some_and(Review::has_passed) {
+                return words![
+                    proposal,
+                    " has passed despite an objection from ",
+                    voter,
+                    why,
+                    undo_hint()
+                ];
+            }
+            words![proposal, " has an objection from ", voter, why]
         }
-        NewsKind::Objections { voters } => words![
-            proposal,
-            format!(" has {}. `djdns inbox` shows reasons.", count(*voters, "objection"))
-        ],
+        NewsKind::Objections { voters } => {
+            let objections = count(*voters, "objection");
+            let reasons = format!("`djdns inbox {}` shows reasons.", item.id.short());
+            words![proposal, format!(" has {objections}. {reasons}")]
+        }
         NewsKind::ContestedKey { member } => {
             let advice = contested_key(&club.page, member, reader.people);
             format!("Alarm: {}. {}.", advice.fact, advice.remedy).into()
@@ -311,11 +320,4 @@ fn sentences(
             }
         }
     }
-}
-
-/// Whether `revert` undoes a proposal. It undoes no change of members, rules or links.
-fn changes_names(review: &Review) -> bool {
-    let linked = |sets: &RecordSets| sets.page_link().map(|link| link.page);
-    let keeps_link = |diff: &Diff| linked(diff.entry.known_before()) == linked(&diff.entry.after);
-    !review.diffs.is_empty() && review.diffs.iter().all(keeps_link)
 }

@@ -13,6 +13,7 @@ use crate::{
         sentence::{Review, Text, Word},
     },
     id::Id,
+    page::entry::RecordSets,
     time::lasted,
 };
 
@@ -45,6 +46,19 @@ impl Review {
     /// The diff of this operation or petition, or of one of the first operations of this batch.
     pub fn diff(&self, id: Id) -> Option<&Diff> {
         self.diffs.iter().find(|diff| diff.id == id)
+    }
+
+    /// Whether it has enough votes, or is final.
+    pub(crate) fn has_passed(&self) -> bool {
+        self.tense == Tense::Done || self.votes.as_ref().is_some_and(|votes| votes.is_accepted)
+    }
+
+    /// Whether `revert` undoes it. It undoes no change of members, rules or links.
+    pub(crate) fn changes_names(&self) -> bool {
+        let linked = |sets: &RecordSets| sets.page_link().map(|link| link.page);
+        let keeps_link =
+            |diff: &Diff| linked(diff.entry.known_before()) == linked(&diff.entry.after);
+        !self.diffs.is_empty() && self.diffs.iter().all(keeps_link)
     }
 
     /// See [`Votes::viewer_decides`].

@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     api::{
+        change::Withdrawal,
         sentence::{Review, Text, Word},
         undo::{Hindrance, Undo, UndoStep},
     },
@@ -23,13 +24,23 @@ fn person(key: RawKey) -> Word {
 impl Undo {
     /// "Your latest proposal in ourclub is to …".
     pub fn subject(&self) -> Text {
+        self.subject_after("Your latest proposal".into())
+    }
+
+    /// "ann's proposal 1f2e3d4c in ourclub is to …".
+    pub(crate) fn subject_by_id(&self) -> Text {
+        let noun = Review::of(self.proposal.clone()).noun();
+        self.subject_after(words![noun, self.proposal.id.short()])
+    }
+
+    fn subject_after(&self, noun: Text) -> Text {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
         let (club, verb) =
             (super::page_title(&self.proposal.page.name), if is_open { "is" } else { "was" });
         let place =
             if club.is_empty() { Text::default() } else { words![" in ", Word::Name(club)] };
         let aim = Review::of(self.proposal.clone()).description.aim();
-        words!["Your latest proposal", place, " ", verb, " ", aim, "."]
+        words![noun, place, " ", verb, " ", aim, "."]
     }
 
     /// The effect of undoing it, or why that is impossible.
@@ -58,6 +69,33 @@ impl Undo {
                 }
                 Hindrance::NotNames => "It has passed. Only changes of names, sites and music are undone: propose the opposite change instead.".into(),
             },
+        }
+    }
+
+    /// Why the user cannot take a proposal back that has not passed, with what she can do instead. `is_own`: she is its author.
+    pub(crate) fn obstacle(&self, is_own: bool) -> Option<String> {
+        let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
+        if !is_open && self.step != UndoStep::Impossible(Hindrance::NeverPassed) {
+            return None;
+        }
+
+        let id = self.proposal.id.short();
+        let club = typed_page(&self.proposal.page.name);
+        match self.proposal.withdrawal {
+            Some(Withdrawal::Replaced) => Some(format!(
+                "Its author has replaced it by a correction.\n`djdns proposals {club}` shows the open proposals"
+            )),
+            Some(Withdrawal::TakenBack) if is_own => {
+                Some("You have already taken it back.".to_owned())
+            }
+            Some(Withdrawal::TakenBack) if self.proposal.votes.is_some() => Some(format!(
+                "Its author has already taken it back.\nTo vote against it: `djdns vote {id} --reject`"
+            )),
+            _ if is_open && !is_own => Some(format!(
+                "It is still open, and only its author can take it back.\n\
+                 To vote against it: `djdns vote {id} --reject`. To take back your vote: `djdns vote {id} --withdraw`"
+            )),
+            _ => None,
         }
     }
 

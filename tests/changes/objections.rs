@@ -45,6 +45,33 @@ fn the_author_reads_each_objection_once() {
 }
 
 #[test]
+fn an_outvoted_objection_is_shown_once() {
+    for is_sealed in [false, true] {
+        let mut club = Club::new(4, NAS, "");
+        club.run("set tv.ourclub 192.0.2.30 --as ann");
+        club.approve_all("host", "ben");
+        let id = club.run("set nas.ourclub 192.0.2.66 --as ann");
+        club.run(WATCH);
+
+        reject(&mut club, &id, "ben", "that is the boiler");
+        club.run(&format!("vote {id} --as cleo"));
+        if is_sealed {
+            club.seal();
+        }
+        let notices = objection_notices(&mut club);
+        let words = "has passed despite an objection from ben: “that is the boiler” To undo it";
+        assert!(matches!(&notices[..], [only] if only.contains(words)), "{notices:?}");
+
+        club.seal();
+        assert_eq!(objection_notices(&mut club), [""; 0]);
+
+        let shown = club.at_terminal("inbox --as ann");
+        assert!(shown.contains("ben: “that is the boiler”") && !shown.contains("tv."), "{shown}");
+        assert!(!club.at_terminal("inbox --as ann").contains("boiler"));
+    }
+}
+
+#[test]
 fn a_defeat_has_its_reasons() {
     let mut club = Club::new(3, NAS, "");
     let id = club.run("set nas.ourclub 192.0.2.66 --as ann");

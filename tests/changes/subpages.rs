@@ -20,6 +20,7 @@ fn the_club_stays_the_default() {
 
     for name in ["nas.ourclub", "chess.games.ourclub"] {
         let proposal = club.run(&format!("set {name} 10.0.0.1 --as ann"));
+        club.says(&format!("inbox {}", &proposal[..8]), 0, name);
         club.run(&format!("vote {} --as ben", &proposal[..8]));
         club.says(&format!("resolve {name}"), 0, "10.0.0.1");
     }

@@ -13,6 +13,8 @@ pub(crate) enum ProposalError {
     NoOperation { page: Name, prefix: String },
     /// No operation or batch in the log has this prefix.
     NotInHistory { page: Name, prefix: String },
+    /// None of the user's pages has an operation or a batch with these first digits.
+    InNoPage { prefix: String },
     /// The prefix names a single operation.
     NoBatch { page: Name, prefix: String },
     /// An operation to undo is still open. `change` describes it.
@@ -43,7 +45,7 @@ impl From<ProposalError> for Failure {
     fn from(error: ProposalError) -> Failure {
         use ProposalError::*;
         match error {
-            NoOperation { .. } | NotInHistory { .. } | NoPetition { .. } => {
+            NoOperation { .. } | NotInHistory { .. } | InNoPage { .. } | NoPetition { .. } => {
                 Failure::not_found(error)
             }
             _ => Failure::refused(error),

@@ -18,7 +18,7 @@ use crate::{
         args,
         context::Context,
         output::{self, Paint, Style, clean},
-        proposals::{cards::Cards, diff_line},
+        proposals::{cards::Cards, diff_line, single},
         sentences,
         table::{Table, text},
     },
@@ -38,12 +38,12 @@ use crate::{
 /// Show the history of a page, newest first.
 ///
 /// Each proposal stands once, with its changes and votes, at the time of its newest event.
-/// `djdns propose PAGE revert ID` undoes the proposal with this id. --details prints a table with the id of every
+/// `djdns page history ID` shows one proposal, and `djdns undo ID` undoes it. --details prints a table with the id of every
 /// event. A seal there is the signed record that makes changes final; its height is its number.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff --limit 20")]
 pub struct History {
-    /// The page: its name, or the first digits of its id
+    /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
     /// Show the records that each change removed and added
@@ -56,6 +56,10 @@ pub struct History {
 
 impl History {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if let Some(place) = context.named_proposal(&self.page, None)? {
+            return single::show(context, &place);
+        }
+
         // Without a daemon, each connection would open the data directory again.
         let in_parts = context.daemon_runs()? && !context.json;
         let mut parts =

@@ -200,6 +200,11 @@ impl<'a> Cards<'a> {
         format!("- {}{}", self.change(review), self.lines(Paint::Dim, &last_line))
     }
 
+    /// Lines below a card.
+    pub fn footer(&self, text: &str) -> String {
+        self.lines(Paint::Dim, text)
+    }
+
     /// The text that a person wrote with a request.
     fn remark(&self, key: &str, text: &str) -> String {
         let remark = words![Word::Person(key.to_owned()), ": ", quoted(text)];

@@ -222,6 +222,8 @@ impl<'c> Watcher<'c> {
         clubs.extend(self.client.flow_news(&keys)?);
         if !keys.is_empty() {
             clubs.extend(self.client.objection_news(&keys));
+            let outvoted = self.client.call_if_possible(calls::outvoted_objections(keys.clone()));
+            clubs.extend(outvoted.unwrap_or_default());
             clubs.extend(self.client.membership_news(&keys)?);
             clubs.extend(self.client.renewal_news()?);
         }

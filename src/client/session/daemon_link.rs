@@ -76,3 +76,53 @@ impl DaemonLink {
         answer
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::thread;
+
+    use super::*;
+    use crate::{
+        api::internal::{InternalAnswer, InternalRequest},
+        control::{Reply, read_message, socket_path, write_message},
+        os::control_socket,
+    };
+
+    /// A link to a daemon that responds to so many greetings. It closes the connection then, or at any other request.
+    fn greeted_link(greetings: usize) -> (DaemonLink, thread::JoinHandle<()>) {
+        let dir = tempfile::tempdir().unwrap();
+        let listener = control_socket::bind(&socket_path(dir.path())).unwrap();
+        let daemon = thread::spawn(move || {
+            let mut stream = control_socket::accept(&listener).unwrap();
+            for _ in 0..greetings {
+                let request = read_message(&mut stream).unwrap();
+                let Some(Request::Internal(InternalRequest::Hello { version })) = request else {
+                    return;
+                };
+                let hello = Answer::Internal(InternalAnswer::Hello { version });
+                write_message(&mut stream, &Reply::Done(Box::new(Ok(hello)))).unwrap();
+            }
+        });
+
+        let mut link = DaemonLink::new(Connection::connect(dir.path()).unwrap().unwrap());
+        assert_eq!(link.greet_once(), Ok(true));
+        (link, daemon)
+    }
+
+    #[test]
+    fn a_connection_is_tested_only_after_a_pause() {
+        let (mut link, daemon) = greeted_link(2);
+        assert!(link.is_usable(link.used_at));
+        assert!(link.is_usable(link.used_at + TESTED_AFTER));
+
+        daemon.join().unwrap();
+        assert!(!link.is_usable(link.used_at + TESTED_AFTER));
+    }
+
+    #[test]
+    fn a_request_without_an_answer_ends_the_link() {
+        let (mut link, _daemon) = greeted_link(2);
+        assert!(link.ask(&Request::Commit, &mut |_, _, _| {}).is_err());
+        assert!(!link.is_usable(link.used_at));
+    }
+}

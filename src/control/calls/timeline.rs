@@ -5,7 +5,8 @@ use crate::{
         change::{Change, UndoneWork},
         internal::{InternalAnswer, InternalRequest},
         timeline::{
-            EventCards, LastChange, ProposedEntry, Seen, TimelineAnswer, TimelineRequest, Unseen,
+            EventCards, LastChange, ProposalCard, ProposalPlace, ProposedEntry, Seen,
+            TimelineAnswer, TimelineRequest, Unseen,
         },
     },
     control::calls::declare_calls,
@@ -19,6 +20,12 @@ declare_calls! {
     last_change(page: Id, owner: Owner) -> Option<Box<LastChange<Change>>>
         = InternalRequest::Timeline(TimelineRequest::LastChange(page, owner)),
         InternalAnswer::Timeline(TimelineAnswer::LastChange(change)) => change;
+    find(page: Option<&str>, digits: String) -> ProposalPlace
+        = InternalRequest::Timeline(TimelineRequest::Find { page: page.map(str::to_owned), digits }),
+        InternalAnswer::Timeline(TimelineAnswer::Found(place)) => place;
+    card(page: Id, id: Id) -> Box<ProposalCard>
+        = InternalRequest::Timeline(TimelineRequest::Card { page, id }),
+        InternalAnswer::Timeline(TimelineAnswer::Card(card)) => card;
     events(page: &str, events: Vec<Id>) -> EventCards
         = InternalRequest::Timeline(TimelineRequest::Events(page.into(), events)),
         InternalAnswer::Timeline(TimelineAnswer::Events(cards)) => cards;

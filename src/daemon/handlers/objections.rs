@@ -1,50 +1,110 @@
-//! Finds the rejections of a member's open proposals, which she can still correct.
+//! Finds the rejections of a member's proposals: of those that she can still correct, and of those that have passed.
 
 use std::collections::BTreeMap;
 
-use super::survey;
+use super::{review::past::proposal::outvoted_ballots, survey};
 use crate::{
-    api::news::{ClubNews, NewsItem, NewsKind},
-    governance::{
-        Governance, Proposal,
-        agenda::{self, AgendaItem},
-        ballot::Choice,
-        petition::citation::Citation,
-        statement::Statement,
+    api::{
+        news::{ClubNews, NewsItem, NewsKind},
+        request::Failure,
     },
+    governance::{
+        Governance, Proposal, State, agenda, ballot::Choice, history::Outcome,
+        petition::citation::Citation, statement::Statement,
+    },
+    id::Id,
     key::PublicKey,
     node::Node,
 };
 
 /// The largest page on which each objection is news by itself (choice: a club whose members know each other).
 const SINGLE_OBJECTIONS_ROSTER_MAX: usize = 30;
+/// The newest seals of a page whose objections are read from the log, and the operations of each (choice: a few milliseconds).
+const SEALS_MAX: usize = 4;
+const OPERATIONS_MAX: usize = 32;
 
 /// The objections to the proposals of these keys that still wait for votes. A defeat is a setback instead.
 pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     let mut clubs = Vec::new();
-    for page in survey::in_order(node) {
-        let is_member = keys.iter().any(|key| page.page().roster().power(key).is_some());
-        if !is_member || !node.role(page.page()).has_votes() {
-            continue;
-        }
-
+    for page in clubs_of(node, keys) {
         let mut items = Vec::new();
         for item in agenda::of(&page) {
-            let kinds = news_of(&page, &rejections(&item, keys));
+            let correctable = item.viable().filter(|operation| !item.strands(operation));
+            let kinds = news_of(&page, &rejections(correctable, keys));
             items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
         }
-
-        if !items.is_empty() {
-            let name = page.page().name().clone();
-            clubs.push(ClubNews { page: name, page_id: page.page().id(), items });
-        }
+        clubs.extend(club_news(&page, items));
     }
     clubs
 }
 
-/// The ballot of each member who rejects a part of an item that one of these keys has proposed, and still approves.
+/// The objections to the recent proposals of these keys that have enough votes, or are final.
+pub(super) fn collect_outvoted(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
+    let mut clubs = Vec::new();
+    for page in clubs_of(node, keys) {
+        let has_passed = |operation: &&Proposal| {
+            matches!(page.state(operation), State::Ratified | State::Passed)
+        };
+
+        let mut items = Vec::new();
+        for item in agenda::of(&page) {
+            let passed = item.operations.iter().copied().filter(has_passed);
+            let kinds = news_of(&page, &rejections(passed, keys));
+            items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
+        }
+
+        for operations in disputed_operations(&page, keys).values() {
+            for (id, ballots) in outvoted_ballots(node, &page, operations)? {
+                let kinds = news_of(&page, &ballots.iter().collect());
+                items.extend(kinds.into_iter().map(|kind| NewsItem { id, kind }));
+            }
+        }
+        clubs.extend(club_news(&page, items));
+    }
+    Ok(clubs)
+}
+
+/// The pages in which one of these keys votes.
+fn clubs_of(node: &Node, keys: &[PublicKey]) -> Vec<Governance> {
+    let mut pages = survey::in_order(node);
+    pages.retain(|page| {
+        let is_member = keys.iter().any(|key| page.page().roster().power(key).is_some());
+        is_member && node.role(page.page()).has_votes()
+    });
+    pages
+}
+
+fn club_news(page: &Governance, items: Vec<NewsItem>) -> Option<ClubNews> {
+    let name = page.page().name().clone();
+    (!items.is_empty()).then(|| ClubNews { page: name, page_id: page.page().id(), items })
+}
+
+/// The operations of these keys that became final against a rejection in the last 30 days, by the height of their seal.
+fn disputed_operations(page: &Governance, keys: &[PublicKey]) -> BTreeMap<u64, Vec<Id>> {
+    let lowest = page.known_seals().map(|head| head.height).min().unwrap_or(0);
+
+    let mut disputed: BTreeMap<u64, Vec<Id>> = BTreeMap::new();
+    for (id, ended) in page.closed().take_while(|(_, ended)| ended.outcome.height() >= lowest) {
+        let Outcome::Sealed(height) = ended.outcome else { continue };
+        let is_own = ended.author.is_some_and(|author| keys.contains(&author));
+        if !is_own || ended.tally.is_none_or(|tally| tally.reject == 0) {
+            continue;
+        }
+        if disputed.len() == SEALS_MAX && !disputed.contains_key(&height) {
+            break;
+        }
+
+        let operations = disputed.entry(height).or_default();
+        if operations.len() < OPERATIONS_MAX {
+            operations.push(*id);
+        }
+    }
+    disputed
+}
+
+/// The ballot of each member who rejects one of the operations that one of these keys has proposed, and still approves.
 fn rejections<'p>(
-    item: &AgendaItem<'p>,
+    operations: impl Iterator<Item = &'p Proposal>,
     keys: &[PublicKey],
 ) -> BTreeMap<&'p PublicKey, &'p Statement> {
     let is_own = |operation: &&Proposal| {
@@ -53,7 +113,7 @@ fn rejections<'p>(
     };
 
     let mut ballots = BTreeMap::new();
-    for operation in item.viable().filter(is_own).filter(|operation| !item.strands(operation)) {
+    for operation in operations.filter(is_own) {
         for (voter, cast) in operation.cast().filter(|(_, cast)| cast.choice == Choice::Reject) {
             ballots.entry(voter).or_insert(&cast.ballot);
         }

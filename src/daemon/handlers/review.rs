@@ -3,7 +3,7 @@
 mod batch;
 mod lent;
 mod members;
-mod past;
+pub(super) mod past;
 mod power;
 mod remarks;
 mod requests;

@@ -287,6 +287,13 @@ fn respond_internal(
         InternalRequest::Objections(keys) => {
             return Ok(Answer::News(super::objections::collect(api.node, &keys)));
         }
+        InternalRequest::OutvotedObjections(keys) => {
+            return Ok(Answer::News(super::objections::collect_outvoted(api.node, &keys)?));
+        }
+        InternalRequest::UndoProposal { page, id } => {
+            let page = api.node.select(&page.to_string())?;
+            return Ok(Answer::Undo(super::undo::by_id(api, &page, id, progress)?));
+        }
         InternalRequest::OverriddenVotes(keys) => {
             return Ok(Answer::News(super::overridden_votes::collect(api.node, &keys)));
         }

@@ -1,4 +1,4 @@
-//! Finds a member's latest proposal, and the step that undoes it.
+//! Finds a member's latest proposal, and the step that undoes a proposal.
 
 use std::collections::HashSet;
 
@@ -7,7 +7,6 @@ use crate::{
     api::{
         report::effect::{ChangedEntry, undo},
         request::Failure,
-        review::{ReviewAnswer, ReviewRequest},
         undo::{Hindrance, UNDO_MARK, Undo, UndoStep},
     },
     governance::{
@@ -56,11 +55,33 @@ pub(super) fn latest(
     let Some((_, page, statement)) = found.into_iter().max_by_key(|(time, ..)| *time) else {
         return Ok(None);
     };
-    let (id, ids) = (page.page().id(), vec![statement.id()]);
-    let request = ReviewRequest::Describe { page: id.to_string(), ids, viewers: vec![] };
-    let ReviewAnswer::Reviews(mut changes) = review::handle(api, request)? else { return Ok(None) };
-    let step = step(node, page, &statement, progress)?;
-    Ok(changes.pop().map(|proposal| Box::new(Undo { page: id, proposal, step })))
+    plan(api, page, &statement, progress)
+}
+
+/// The step that undoes one operation or batch, by any author.
+pub(super) fn by_id(
+    api: Api<'_>,
+    page: &Governance,
+    id: Id,
+    progress: Progress,
+) -> Result<Option<Box<Undo>>, Failure> {
+    match api.node.stored_statement(&page.page().id(), &id) {
+        Some(statement) => plan(api, page, &statement, progress),
+        None => Ok(None),
+    }
+}
+
+fn plan(
+    api: Api<'_>,
+    page: &Governance,
+    statement: &Statement,
+    progress: Progress,
+) -> Result<Option<Box<Undo>>, Failure> {
+    let Some(proposal) = review::describe(api, page, vec![statement.id()], &[])?.pop() else {
+        return Ok(None);
+    };
+    let step = step(api.node, page, statement, progress)?;
+    Ok(Some(Box::new(Undo { page: page.page().id(), proposal, step })))
 }
 
 /// The newest operation or batch of these members that is not taken back, with the time at which this node stored it.

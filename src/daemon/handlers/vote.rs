@@ -4,13 +4,15 @@ mod coverage;
 
 use self::coverage::Coverage;
 use super::{
-    Api, keys, machines, petitions, problems, proposal_list, proposals, review, statements,
+    Api, keys, machines, petitions, problems, proposal_list, proposals,
+    review::{self, past},
+    statements,
     survey::Survey,
 };
 use crate::{
     api::{
         decisions::ProposalAnswer,
-        proposal::{self, Proposal, ProposalList},
+        proposal::{self, Proposal, ProposalList, ProposalState},
         report::machines::MachinesOf,
         request::{Failure, FailureKind},
         sentence::Review,
@@ -66,16 +68,13 @@ fn prepare(
     for prefix in prefixes {
         let found = match proposal_list::proposal(api, page, prefix) {
             Err(unknown) if unknown.kind == FailureKind::NotFound => {
-                return petition(api, prefix).map(Err).ok_or(unknown);
+                let obstacle = petition(api, prefix).or_else(|| forgotten(api, page, prefix));
+                return obstacle.map(Err).ok_or(unknown);
             }
             found => found?,
         };
-
-        // Among several targets, an ended operation is refused when the ballot is submitted.
-        if let ([], [only], [_]) = (&found.batches[..], &found.proposals[..], prefixes)
-            && only.ended_at().is_some()
-        {
-            return Ok(Err(NotVotable::Closed { id: only.id, state: only.state }));
+        if let Some(closed) = closed(page, &found) {
+            return Ok(Err(closed));
         }
 
         let id = proposal::ids(&found.batches, &found.proposals).next();
@@ -112,6 +111,28 @@ fn prepare(
         marks: coverage.marks,
         draft,
     })))
+}
+
+/// The operation or batch that was found, if it has ended. A batch counts as final if one of its changes is.
+fn closed(page: &Governance, found: &ProposalList) -> Option<NotVotable> {
+    let id = proposal::ids(&found.batches, &found.proposals).next()?;
+    if page.proposal(&id).is_some() || page.batch(&id).is_some() {
+        return None;
+    }
+
+    let states = match found.batches.first() {
+        Some(batch) => Vec::from_iter(batch.states.iter().map(|(state, _)| *state)),
+        None => Vec::from_iter(found.proposals.iter().map(|proposal| proposal.state)),
+    };
+    let state = states.iter().find(|state| **state == ProposalState::Sealed).or(states.first())?;
+    Some(NotVotable::Closed { id, state: *state })
+}
+
+/// An ended proposal that only the log has.
+fn forgotten(api: Api<'_>, page: &Governance, prefix: &str) -> Option<NotVotable> {
+    let id = past::proposal::find(api.node, Some(page), prefix).ok()?.id;
+    let state = past::proposal::card(api, page, id).ok()?.state;
+    Some(NotVotable::Closed { id, state: state.unwrap_or(ProposalState::Unknown) })
 }
 
 /// The petition that a voter has taken for a proposal.

@@ -18,6 +18,11 @@ impl Display for ProposalError {
                 "no operation or batch of {page} starts with `{prefix}`: `djdns page history {}` shows all",
                 typed(page)
             ),
+            InNoPage { prefix } => write!(
+                f,
+                "no proposal in your pages starts with `{prefix}`\n\
+                 It may not have arrived yet, or be older than the history on this machine. `djdns page history PAGE` shows that history"
+            ),
             NoBatch { page, prefix } => write!(
                 f,
                 "`{prefix}` is an operation, not a batch. `djdns proposals {}` lists the batches",

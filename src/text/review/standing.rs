@@ -6,12 +6,16 @@ use std::time::Duration;
 
 use crate::{
     api::{
+        change::Tense,
+        petition::Petition,
         proposal::ProposalState,
         quorum::{NextSigner, Obstacle, Participants, QuorumWarning, SealProgress},
         report::machines::NextSeal,
-        sentence::{Text, Word},
+        review::Group,
+        sentence::{Review, Text, Word},
         vote::Caution,
     },
+    governance::ballot::Choice,
     id::Id,
     key::PublicKey,
     text::{
@@ -19,7 +23,7 @@ use crate::{
         bare,
         people::People,
         sentence::{Reader, words},
-        shell_word::typed_page,
+        shell_word::{typed, typed_page},
     },
     time::{Timestamp, lasted, left},
     util::plural::{agree, counted, joined},
@@ -118,12 +122,84 @@ pub fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
 }
 
 /// The warning about an approval of a proposal that its author has taken back.
-pub fn taken_back(id: Id, author: &str) -> String {
-    format!(
-        "{author} has taken the proposal {} back\n\
-         With your approval it can still take effect, and the members read that you want it",
-        id.short()
-    )
+pub fn taken_back(id: Id, author: &str, review: Option<&Review>, reader: Reader<'_>) -> String {
+    let mut lines = vec![format!("{author} has taken the proposal {} back", id.short())];
+    if let Some(review) = review {
+        lines.push(words!["It is ", review.description.aim(), "."].line(reader));
+        let parts = review.description.parts(Tense::Wants);
+        lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
+    }
+
+    lines.push(
+        "With your approval it can still take effect, and the members read that you want it"
+            .to_owned(),
+    );
+    lines.join("\n")
+}
+
+/// The error of a vote that comes too late, with what the voter can still do.
+pub(crate) fn closed(
+    id: Id,
+    ending: ProposalState,
+    page: &str,
+    choice: Choice,
+    reason: &str,
+) -> String {
+    let id = id.short();
+    if ending == ProposalState::Unknown {
+        return format!("the proposal {id} is closed");
+    }
+
+    let fact = format!("the proposal {id} is closed: it {}", state(ending, None));
+    match (ending == ProposalState::Sealed, choice == Choice::Approve) {
+        (true, true) => fact,
+        (true, false) => {
+            let mut command = format!("djdns propose {} revert {id}", typed_page(page));
+            if !reason.is_empty() {
+                command += &format!(" --reason {}", typed(reason));
+            }
+            format!("{fact}\nTo propose to undo it: `{command}`")
+        }
+        (false, true) => format!("{fact}\nIts author can propose it again with `djdns retry`"),
+        (false, false) => format!("{fact}\nIt has not taken effect, so there is nothing to undo"),
+    }
+}
+
+/// The error for the id of a request, where a proposal is expected.
+pub(crate) fn request_instead(petition: &Petition) -> String {
+    let id = petition.id.short();
+    let page = typed_page(&petition.page);
+    format!("`{id}` is a request, not a proposal\nTo read it: `djdns requests {page} {id}`")
+}
+
+/// The line about the members without a vote, if there are any.
+pub(crate) fn not_voted(members: &Group, is_open: bool, reader: Reader<'_>) -> Option<String> {
+    let label = if is_open { "Not voted yet: " } else { "Did not vote: " };
+    (!members.is_empty()).then(|| words![label, members.text("and"), "."].line(reader))
+}
+
+/// The line about an operation that is shown without the rest of its batch.
+pub(crate) fn part_of_batch(batch: Id) -> String {
+    format!("This is one change of a batch. To read all of it: `djdns proposals {}`", batch.short())
+}
+
+/// The last line of an ended proposal whose outcome this machine does not know.
+pub(crate) fn forgotten(id: Id) -> String {
+    format!("{} has ended. This machine has no seal that made all of it final", id.short())
+}
+
+/// The command that goes on from the card of one proposal.
+pub(crate) fn next_step(review: &Review, state: Option<ProposalState>) -> Option<String> {
+    let id = review.id.short();
+    match state? {
+        ProposalState::Open if !review.is_taken_back => {
+            Some(format!("To approve it: `djdns vote {id}`. To reject it, add --reject"))
+        }
+        ProposalState::Sealed if review.changes_names() => {
+            Some(format!("To undo it: `djdns undo {id}`"))
+        }
+        _ => None,
+    }
 }
 
 /// Whose machine the accepted changes of a page wait for. `None` before signing begins.

@@ -2,7 +2,7 @@
 
 use crate::{
     api::uninstall::Deleting,
-    client::{Id, SystemOptions},
+    client::{Id, SystemOptions, undo::UndoRequest},
     console::{
         server::submission::{Parsed, Refusal, Submission, action},
         uninstall::PATH,
@@ -16,7 +16,13 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             let id = Id::from_hex(form.get("id")).ok_or_else(|| Refusal::new("reload the page"))?;
             form.command.arguments(&["undo"]);
             action(move |client, form| {
-                Ok(client.undo((id, &step), &page, form.key().as_deref())?.message)
+                let key = form.key();
+                let request = UndoRequest {
+                    page: Some(&page),
+                    key: key.as_deref(),
+                    ..UndoRequest::default()
+                };
+                Ok(client.undo((id, &step), request)?.message)
             })
         }
         "uninstall" => {

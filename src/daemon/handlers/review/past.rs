@@ -4,6 +4,7 @@
 
 pub(super) mod events;
 pub(super) mod last_change;
+pub(in crate::daemon::handlers) mod proposal;
 mod replaced_keys;
 pub(super) mod unseen;
 

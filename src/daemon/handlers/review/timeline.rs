@@ -2,7 +2,7 @@
 
 use super::{
     Reviewer,
-    past::{events, last_change, unseen},
+    past::{events, last_change, proposal, unseen},
     undoing::{self, Proposed},
 };
 use crate::{
@@ -30,6 +30,14 @@ pub(in crate::daemon::handlers) fn handle(
         TimelineRequest::LastChange(page, owner) => {
             let page = api.node.select(&page.to_string())?;
             TimelineAnswer::LastChange(last_change::of(api, &page, &owner)?.map(Box::new))
+        }
+        TimelineRequest::Find { page, digits } => {
+            let page = page.map(|page| api.node.select(&page)).transpose()?;
+            TimelineAnswer::Found(proposal::find(api.node, page.as_ref(), &digits)?)
+        }
+        TimelineRequest::Card { page, id } => {
+            let page = api.node.select(&page.to_string())?;
+            TimelineAnswer::Card(Box::new(proposal::card(api, &page, id)?))
         }
         TimelineRequest::Events(page, ids) => {
             TimelineAnswer::Events(events::cards(api, &api.node.select(&page)?, &ids)?)

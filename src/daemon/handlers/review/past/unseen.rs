@@ -8,7 +8,7 @@ use crate::{
         timeline::{Seen, Unseen},
     },
     daemon::handlers::{Api, absences, news::decisions::owner_of, review::pages_of},
-    governance::{Governance, petition::citation::Citation},
+    governance::{Governance, ballot::Choice, petition::citation::Citation},
     id::Id,
     key::PublicKey,
     limits::{REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
@@ -125,11 +125,17 @@ impl Member<'_> {
         tail.heights.last().filter(|lowest| **lowest <= self.height).map(|_| self.height)
     }
 
-    /// Her own proposals are no news, and neither are the updates that owners have requested for their own names.
+    /// Her own proposals are news only if a member has objected. The updates that owners have requested for their own names are
+    /// no news.
     fn is_news(&self, reviewer: &Reviewer<'_>, tail: &Tail, id: &Id, operations: &[Id]) -> bool {
         let Some(author) = reviewer.statement(id).map(|statement| statement.author()) else {
             return false;
         };
+        if self.own.contains(&author) {
+            let mut cast = tail.cast_on(id).into_iter();
+            return cast
+                .any(|(voter, (_, choice, _))| *choice == Choice::Reject && *voter != author);
+        }
 
         let is_update = |operation: &Id| {
             let approvals = tail.approvals(std::slice::from_ref(operation), &author);
@@ -143,6 +149,6 @@ impl Member<'_> {
             let owner = || owner_of(reviewer.page, &reviewer.statement(operation)?);
             citation.from_owner == Some(true) && owner() == Some(citation.requester)
         };
-        !self.own.contains(&author) && !operations.iter().all(is_update)
+        !operations.iter().all(is_update)
     }
 }

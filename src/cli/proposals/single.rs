@@ -1,0 +1,109 @@
+//! Shows one proposal, open or ended, for `inbox ID`, `proposals ID` and `page history ID`.
+
+use serde::Serialize;
+
+use super::{
+    Descriptions, Listing,
+    cards::{self, Cards},
+    list,
+};
+use crate::{
+    api::{
+        review::FinalChange,
+        sentence::Review,
+        timeline::{ProposalCard, ProposalPlace},
+    },
+    cli::{context::Context, output},
+    client::{ErrorKind, ProposalList, ProposalState, Result},
+    text::review::standing,
+};
+
+/// The JSON output. The lists are empty if the page no longer remembers the proposal.
+#[derive(Serialize)]
+struct SingleListing {
+    id: String,
+    page_id: String,
+    /// `None` for a batch whose changes are in several states.
+    state: Option<&'static str>,
+    /// The keys of the first members without a vote, and the number of the rest.
+    not_voted: Vec<String>,
+    not_voted_more: usize,
+    #[serde(flatten)]
+    listing: Listing,
+}
+
+pub fn show(context: &mut Context, place: &ProposalPlace) -> Result<()> {
+    let card = context.proposal_card(place)?;
+    let page = place.page.to_string();
+    let report = match context.find_proposal(&page, &place.id.to_string()) {
+        Err(error) if error.kind() == ErrorKind::NotFound => None,
+        found => Some(found?),
+    };
+
+    if context.json {
+        return print_json(place, card, report);
+    }
+    let text = render(context, place, card, report)?;
+    context.print_paged(&text)
+}
+
+fn print_json(
+    place: &ProposalPlace,
+    card: ProposalCard,
+    report: Option<ProposalList>,
+) -> Result<()> {
+    let ProposalList { page, batches, proposals, more } = report.unwrap_or_else(|| ProposalList {
+        page: card.change.page.name.to_string(),
+        batches: Vec::new(),
+        proposals: Vec::new(),
+        more: 0,
+    });
+    let batches = output::reports(&batches);
+    let operations = output::reports(&proposals);
+
+    output::print_json(&SingleListing {
+        id: place.id.to_string(),
+        page_id: place.page.to_string(),
+        state: card.state.map(ProposalState::word),
+        not_voted: card.not_voted.named.into_iter().map(|voter| voter.key).collect(),
+        not_voted_more: card.not_voted.more,
+        listing: Listing { page, batches, operations, more },
+    })
+}
+
+fn render(
+    context: &mut Context,
+    place: &ProposalPlace,
+    card: ProposalCard,
+    report: Option<ProposalList>,
+) -> Result<String> {
+    let ProposalCard { change, state, is_open, final_since, not_voted, replaced_keys } = card;
+    let review = Review::of(change);
+    let known = context.people().with_replaced(&replaced_keys);
+    let cards = Cards::new(&known, context.style);
+
+    let operation =
+        report.iter().flat_map(|report| &report.proposals).find(|found| found.id == place.id);
+    let batch = operation.and_then(|operation| operation.batch);
+
+    let mut footer = Vec::new();
+    footer.extend(standing::not_voted(&not_voted, is_open, known.reader()));
+    footer.extend(batch.map(standing::part_of_batch));
+    footer.extend(standing::next_step(&review, state));
+    let footer = cards.footer(&footer.join("\n"));
+
+    let card = match (final_since, report) {
+        (Some(time), report) if !context.details || report.is_none() => {
+            cards.final_change(&FinalChange { review, time, can_undo: false, replaced_keys })
+        }
+        (_, Some(ProposalList { batches, mut proposals, .. })) => {
+            // The card of a batch has its changes.
+            proposals.retain(|proposal| proposal.id == place.id);
+            let next_seal = cards::next_seal(context, &place.selector, &batches, &proposals)?;
+            let descriptions = Descriptions { known, reviews: vec![review].into(), next_seal };
+            list(context, &place.selector, &batches, &proposals, &descriptions)
+        }
+        (_, None) => cards.change(&review) + &cards.footer(&standing::forgotten(place.id)),
+    };
+    Ok(card + &footer)
+}
