@@ -17,7 +17,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::ROSTER_BATCH_MAX,
+    limits::{BALLOT_ROWS_MAX, ROSTER_BATCH_MAX},
     page::name::Name,
     text::bare,
     util::{collect::CollectTree as _, sort::Order as _},
@@ -232,7 +232,9 @@ impl Proposer {
             ballots.entry(Joining::vote_reason(name, reason)).or_default().push(id);
         }
 
-        let ballots = ballots.into_iter().map(|(reason, ids)| (ids, reason));
+        let ballots = ballots.iter().flat_map(|(reason, ids)| {
+            ids.chunks(BALLOT_ROWS_MAX).map(move |part| (part.to_vec(), reason.clone()))
+        });
         statements.extend(signing::ballots_in_sequence(
             &draft,
             &self.key,

@@ -128,6 +128,23 @@ class UrgentRemoval(lab.Test):
         self.assertEqual(self.ann.says("inbox").count("djdns retry"), 1)
 
 
+class LongestBatch(lab.Test):
+    def test_one_vote_covers_two_thousand_removals(self):
+        town = Town("longest", 3000, [3, 2], {"open_operations_max": 2048})
+        self.addCleanup(town.stop)
+        ann, *_, eve = town.delegates
+        listed = town.members[-2000:]
+        batch = ann.json("people", PAGE, "remove", "--file", "-", input="\n".join(map(did, listed)))["batch"]
+
+        inbox = wait_for_text(lambda: eve.says("inbox"), "wants to remove 2,000 people")
+        self.assertLessEqual({member.name for member in listed}, set(re.findall(r"\w+", inbox)))
+
+        # The author's ballots and this vote each count on all removals.
+        town.vote(batch, [eve])
+        lab.wait_for(lambda: batches(town, eve.machine)[0]["approve_least"] == 1200, "both votes on every removal", pause=2)
+        self.assertEqual(batches(town, eve.machine)[0]["states"], [["open", 2000]])
+
+
 class Admitting(lab.Test):
     """The tests run in order. 80 people ask to join, and each member has 71 slots."""
 
