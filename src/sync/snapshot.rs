@@ -559,8 +559,14 @@ impl Download {
             return;
         }
 
-        let peers = page.available(manager.now.tick(), |_| true);
+        let now = manager.now.tick();
+        let peers = page.available(now, |_| true);
+        let has_peer = !peers.is_empty();
         let Some(peer) = manager.best(self.genesis_asked.without_late(peers, manager)) else {
+            // Other pages may have taken all requests to the peer, and their responses wake only these pages.
+            if has_peer {
+                page.wake(now + BUSY_PEER_RETRY);
+            }
             return;
         };
         let late_at = manager.late_at(&peer);
