@@ -26,6 +26,13 @@ fn problem_since(problem: &Problem) -> &'static str {
         (_, Some(InternalProblem::SilentVoters { .. }))
         | (_, Some(InternalProblem::SubpagesLeftOut { .. })) => "0.9.0",
 
+        // An older client would put these warnings into the wrong words.
+        (_, Some(InternalProblem::Absences { warning, .. }))
+            if warning.lenders_needed > 0 || warning.has_margin =>
+        {
+            "0.9.0"
+        }
+
         (_, Some(InternalProblem::Stop(stop))) => stop_since(stop).unwrap_or("0.8.0"),
         (_, Some(InternalProblem::Seats(seat)))
             if matches!(**seat, SeatProblem::OnLaterMachine { .. }) =>

@@ -23,6 +23,12 @@ use crate::{
 
 /// The characters of a command that names members (choice: a line of a terminal).
 const COMMAND_CHARS_MAX: usize = 80;
+/// The members whom a renewal names (choice: about a line). It is a count, so that every form of a warning advises the same page.
+pub(crate) const RENEWAL_NAMES_MAX: usize = 3;
+
+const ONLY_ACTIVE: &str = "--only-active";
+const WHO_IS_KEPT: &str = "Loans do not carry over, so that keeps only the members whose own machines were on in the last week\n\
+    When the others return, djdns shows them how to join again";
 
 /// The word that means a member in a command: her name, or the first letters of her key if that name is unclear.
 pub(crate) fn member_word(key: &PublicKey, people: &People) -> String {
@@ -55,18 +61,20 @@ pub(crate) fn absent_removal_command(
     format!("djdns people {} prune", typed_page(page))
 }
 
-/// The command that renews a page without these absent members. It names them if they fit on a line.
+/// The command that renews a page without these absent members. It names them if they are few.
 pub(crate) fn renewal_command(page: &Name, without: &[PublicKey], people: &People) -> String {
+    if without.len() > RENEWAL_NAMES_MAX {
+        return active_renewal_command(page);
+    }
+
     let options =
         without.iter().map(|key| format!(" --without {}", typed(member_word(key, people))));
-    let command = format!("djdns page renew {}{}", typed_page(page), options.collect::<String>());
-
-    if without.len() == 1 || fits_line(&command) { command } else { active_renewal_command(page) }
+    format!("djdns page renew {}{}", typed_page(page), options.collect::<String>())
 }
 
 /// The command that renews a page with the members who can sign and vote.
 pub(crate) fn active_renewal_command(page: impl Display) -> String {
-    format!("djdns page renew {} --only-active", typed_page(page))
+    format!("djdns page renew {} {ONLY_ACTIVE}", typed_page(page))
 }
 
 /// Names the first of `count` members.
@@ -111,9 +119,10 @@ pub(crate) fn fact(
 /// The remedy of a page that is locked, or is not yet. `command` is in backquotes.
 pub(crate) fn remedy(is_locked: bool, command: &str) -> String {
     if is_locked {
-        format!(
+        let step = format!(
             "If they are permanently gone, renew the page with the remaining members: {command}"
-        )
+        );
+        if command.contains(ONLY_ACTIVE) { format!("{step}\n{WHO_IS_KEPT}") } else { step }
     } else {
         format!("If a member is permanently gone, remove them now: {command}")
     }
@@ -126,10 +135,9 @@ impl LockWarning {
             LockStep::Remove(members) => {
                 remedy(false, &format!("`{}`", absent_removal_command(page, members, people)))
             }
-            LockStep::Renew(_) if self.lenders_needed > 0 => format!(
-                "{}\nLoans do not carry over, so that leaves out the lenders too. When they return, djdns shows them how to join again",
+            LockStep::Renew(_) if self.lenders_needed > 0 => {
                 remedy(true, &format!("`{}`", active_renewal_command(page)))
-            ),
+            }
             LockStep::Renew(without) => {
                 remedy(true, &format!("`{}`", renewal_command(page, without, people)))
             }
@@ -192,7 +200,7 @@ impl SilentVoters {
             return advice;
         }
         advice.then(&format!(
-            "If nothing else helps, move to a new page without them, and without the lenders: `{}`",
+            "If nothing else helps, move to a new page without them: `{}`\n{WHO_IS_KEPT}",
             active_renewal_command(page)
         ))
     }
@@ -285,7 +293,8 @@ mod tests {
         assert!(removal.remedy.ends_with("`djdns people club prune`"), "{removal}");
 
         let command = "`djdns page renew club --only-active`";
-        assert!(advice(LockStep::Renew(keys.clone()), 0).remedy.contains(command));
+        let renewal = advice(LockStep::Renew(keys[..4].to_vec()), 0);
+        assert!(renewal.remedy.contains(command) && renewal.remedy.ends_with(WHO_IS_KEPT));
         assert!(advice(LockStep::Renew(keys[..2].to_vec()), 1).remedy.contains(command));
         assert!(advice(LockStep::Renew(keys[..2].to_vec()), 0).remedy.contains("--without"));
     }

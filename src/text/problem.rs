@@ -586,9 +586,6 @@ impl Display for Outage {
     }
 }
 
-/// The members whom the command of a remedy names by their keys (choice: a small club's absent members).
-const KEYS_IN_COMMAND_MAX: usize = 4;
-
 impl Display for Remedy {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         use Remedy::*;
@@ -600,7 +597,7 @@ impl Display for Remedy {
             CarryPage => write!(f, "djdns page carry FILE"),
             ConfirmPage { page } => write!(f, "djdns page confirm {}", typed(page)),
             ChooseSeal { page } => write!(f, "djdns page choose {} SEAL", page.short()),
-            RenewPage { selector, without } if without.len() > KEYS_IN_COMMAND_MAX => {
+            RenewPage { selector, without } if without.len() > absence::RENEWAL_NAMES_MAX => {
                 f.write_str(&absence::active_renewal_command(selector))
             }
             RenewPage { selector, without } => {

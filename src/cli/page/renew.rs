@@ -84,14 +84,18 @@ struct Renewed {
 
 impl Renew {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let options = RenewOptions {
-            without: context.members_to_leave_out(&self.page, &self.without, self.only_active)?,
+        let mut options = RenewOptions {
+            without: context.members_or_keys(&self.page, &self.without)?,
             replace: self.replace,
             key: self.author.key.clone(),
             rename: self.rename.clone(),
             accept_leftovers: self.yes,
             refuse_few_signers: false,
         };
+        if self.only_active {
+            context.leave_out_inactive(&self.page, &mut options)?;
+        }
+
         let RenewedPage { page, previous, link } = context.renew_page(&self.page, &options)?;
         let name = &page.name;
         if !context.json {

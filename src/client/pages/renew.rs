@@ -4,6 +4,7 @@ use std::{cmp::Reverse, collections::BTreeSet};
 
 use crate::{
     api::{
+        absence::LockStep,
         error::{action::ActionError, successor::SuccessorError},
         report::PageReport,
         shares::Shares,
@@ -129,42 +130,50 @@ impl Client {
             || self.call_if_possible(calls::successors::is_locked_by_silence(id)).unwrap_or(false)
     }
 
-    /// The members with these names or keys, and with `only_active` also the inactive members.
+    /// Also leaves out the members who cannot sign or have stopped voting. The user is never among them.
     ///
     /// # Errors
-    /// If a name is unclear, or this machine cannot tell yet whose machines are on.
-    pub(crate) fn members_to_leave_out(
+    /// If this machine cannot tell yet whose machines are on, or the page needs no renewal.
+    pub(crate) fn leave_out_inactive(
         &mut self,
         page: &str,
-        names: &[String],
-        only_active: bool,
-    ) -> Result<Vec<PublicKey>> {
-        let mut members = self.members_or_keys(page, names)?;
-        if only_active {
-            let mut inactive = self.inactive_members(page)?;
-            inactive.retain(|key| !members.contains(key));
-            members.extend(inactive);
-        }
-        Ok(members)
-    }
-
-    /// The members whom a renewal has to leave out, so that the new page can seal and vote. The user is never among them.
-    fn inactive_members(&mut self, page: &str) -> Result<Vec<PublicKey>> {
-        let id = field::id(&self.page_report(page)?.summary.page_id)?;
-        let Some(mut members) = self.call(calls::successors::inactive_members(id))? else {
+        options: &mut RenewOptions,
+    ) -> Result<()> {
+        let old = self.page_report(page)?;
+        let id = field::id(&old.summary.page_id)?;
+        let Some(mut inactive) = self.call(calls::successors::inactive_members(id))? else {
             return Err(ClientError::refused(
                 "this machine cannot tell yet which members are active, so nothing was changed\n\
-                 Keep djdns running for ten minutes, or until it has met another member's machine, and try again",
+                 Try again while it is online with the machines of most members, or once it has run on seven days",
             ));
         };
 
+        // A healthy page has lenders too, so leaving them out is no reason for a renewal.
+        if !self.is_renewal_advised(id)? && !self.has_stopped(&old) {
+            left(&old, options, clock::now(), false)?;
+        }
+
         let own = self.readable_keys();
-        members.retain(|key| !own.contains(key));
-        Ok(members)
+        inactive.retain(|key| !own.contains(key) && !options.without.contains(key));
+        options.without.extend(inactive);
+        Ok(())
+    }
+
+    /// Whether absences have locked a page for so long that its members are told to renew it.
+    fn is_renewal_advised(&mut self, page: Id) -> Result<bool> {
+        let standings = self.call(calls::vote_flow::standings(Vec::new()))?;
+        let standing = standings.into_iter().find(|standing| standing.page_id == page);
+        let warning = standing.and_then(|standing| standing.lock);
+
+        Ok(warning.is_some_and(|warning| matches!(warning.step, LockStep::Renew(_))))
     }
 
     /// The members with these names or keys. Fails if a name means no member, or several.
-    fn members_or_keys(&mut self, page: &str, names: &[String]) -> Result<Vec<PublicKey>> {
+    pub(crate) fn members_or_keys(
+        &mut self,
+        page: &str,
+        names: &[String],
+    ) -> Result<Vec<PublicKey>> {
         let member = |name: &String| match PublicKey::parse(name) {
             Ok(key) => Ok(key),
             // Of several namesakes, the member whose name the user has confirmed is meant.

@@ -90,7 +90,7 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
     let unknown = || Hearing::unknown(total_power, parameters);
     let hearing = report.map_or_else(unknown, |report| node.light_hearing(copy, report));
 
-    let endorsed = report.map(|report| report.endorsed(&id)).unwrap_or_default();
+    let endorsed = hearing.rank(report.map(|report| report.endorsed(&id)).unwrap_or_default());
     let successor = |it: &Endorsed| Successor {
         page: it.page,
         endorsers: Sample::new(it.endorsers.iter().copied(), ITEMS_MAX),

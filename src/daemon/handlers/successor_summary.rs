@@ -24,13 +24,19 @@ pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
         Candidate { page: endorsed.page, power: endorsed.power, compared }
     };
 
+    let hearing = node.hearing(old);
     ReaderNews {
         page: page.id(),
         name: page.name().clone(),
         selector: node.name_selector(page),
         shares: Shares::of(page.roster().iter().map(|(_, power)| power)),
-        hearing: node.hearing(old),
-        successors: old.successors().iter().take(SUCCESSORS_MAX).map(candidate).collect(),
+        hearing,
+        successors: hearing
+            .rank(old.successors())
+            .iter()
+            .take(SUCCESSORS_MAX)
+            .map(candidate)
+            .collect(),
     }
 }
 
@@ -44,14 +50,15 @@ pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &Report) -> R
         Candidate { page: endorsed.page, power: endorsed.power, compared }
     };
 
+    let hearing = node.light_hearing(copy, report);
     ReaderNews {
         page: copy.id(),
         name: copy.name.clone(),
         selector: selector(node, copy),
         shares: shares(report),
-        hearing: node.light_hearing(copy, report),
-        successors: report
-            .endorsed(&copy.id())
+        hearing,
+        successors: hearing
+            .rank(report.endorsed(&copy.id()))
             .iter()
             .take(SUCCESSORS_MAX)
             .map(candidate)

@@ -188,10 +188,12 @@ pub(crate) fn succession(
         heard: heard_members(api, old),
         attendance: Attendance::of(api),
     };
-    let shown = endorsed
-        .iter()
-        .enumerate()
-        .filter(|(rank, it)| *rank < SUCCESSORS_MAX || switched_to == Some(it.page));
+    let hearing = node.hearing(old);
+    let shown = endorsed.iter().enumerate().filter(|(rank, new)| {
+        *rank < SUCCESSORS_MAX
+            || switched_to == Some(new.page)
+            || hearing.has_majority(new.page, new.power)
+    });
     let first = shown.map(|(_, it)| reader.successor(it)).collect();
 
     // Only a member of the successor can propose there.
@@ -208,7 +210,7 @@ pub(crate) fn succession(
         total_power: roster.total(),
         track1_power: quorum(page.parameters().track1_bp, roster.total()),
         track2_power: quorum(page.parameters().track2_bp, roster.total()),
-        hearing: node.hearing(old),
+        hearing,
         is_light: false,
         successors: Sample { first, count: endorsed.len() },
         switched_to,
@@ -236,10 +238,11 @@ fn heard_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
     old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect_tree()
 }
 
-/// The members who would not sign for a successor, or would not vote there. `None` while a lost node would still count as heard.
+/// The members who would not sign for a successor, or would not vote there. `None` while this node may have missed them.
 fn inactive_members(api: Api<'_>, old: &Governance) -> Option<Vec<PublicKey>> {
     let attendance = Attendance::of(api);
     attendance.listening_since(old)?;
+    attendance.gone_after(old)?;
 
     let now = api.node.timestamp();
     let heard = heard_members(api, old);

@@ -3,17 +3,18 @@
 //! Endorsements are signed, but silence proves nothing: the reader may have been offline, or may reach only a minority. So
 //! silence counts only up to her last contact with the page. A minority also has to wait until she has searched for other nodes.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    governance::{presence::Presence, seal::quorum},
+    governance::{presence::Presence, seal::quorum, seat_table::Endorsed},
     id::Id,
     key::PublicKey,
     limits::{HEARD_LISTENED_MIN, NODE_LOST_AFTER},
     page::genesis::Parameters,
     time::Timestamp,
+    util::sort::Order as _,
 };
 
 /// The last signatures for one seat of the old page.
@@ -24,7 +25,7 @@ pub(crate) struct SeatSignatures {
     successor: Option<Id>,
     /// The successor that the member endorses whose machine has borrowed the seat.
     borrowers_successor: Option<Id>,
-    /// When the participant last signed a presence.
+    /// When the participant last signed a presence or a ballot.
     by_participant: Timestamp,
     /// When a node of the seat last signed, or was named. `None` if the seat has no node.
     by_node: Option<Timestamp>,
@@ -144,6 +145,11 @@ impl SeatSignatures {
         }
         seat
     }
+
+    /// Adds the time of the participant's last ballot.
+    pub(crate) fn with_ballot(self, signed: Timestamp) -> SeatSignatures {
+        SeatSignatures { by_participant: self.by_participant.max(signed), ..self }
+    }
 }
 
 /// The successor that a lender's delegate endorses, if the seat is on the delegate's machine.
@@ -232,6 +238,19 @@ impl Hearing {
         borrowed.map_or(0, |borrowed| borrowed.power)
     }
 
+    /// Whether the endorsers of a successor hold most of the heard power, with the seats that they have borrowed.
+    pub(crate) fn has_majority(&self, successor: Id, power: u64) -> bool {
+        power + self.borrowed_power(successor) > self.heard_power / 2
+    }
+
+    /// Orders successors for a reader, so that a few ordinary members cannot hide the successor of the delegates.
+    pub(crate) fn rank(&self, mut successors: Vec<Endorsed>) -> Vec<Endorsed> {
+        successors.order_by_key(|new| {
+            (!self.has_majority(new.page, new.power), Reverse(new.power), new.page)
+        });
+        successors
+    }
+
     /// The support of a successor whose endorsers hold this power of their own.
     pub(crate) fn support(&self, successor: Id, power: u64) -> Support {
         if power >= self.track2_power {
@@ -241,7 +260,7 @@ impl Hearing {
         // No withheld signature can take the lead from most of all power.
         let needed = if power > self.total_power / 2 { Search::Settled } else { Search::Complete };
         let has_searched = self.search >= needed;
-        let has_majority = power + self.borrowed_power(successor) > self.heard_power / 2;
+        let has_majority = self.has_majority(successor, power);
 
         let doubt = if !has_majority {
             Doubt::NoMajority

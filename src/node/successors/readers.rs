@@ -111,6 +111,7 @@ impl Node {
             SeatSignatures::new(power, presences, last_signed, |key| {
                 page.presence(key)?.as_presence()
             })
+            .with_ballot(page.last_voted(key))
         };
 
         Signatures {

@@ -4,6 +4,7 @@ Ann has 31 % of the power herself, so the reader is told of her page at once, an
 """
 
 import lab
+import moderated
 from delegates import TOWN, Town
 from successors import Story, report, wait_until_says
 
@@ -18,8 +19,8 @@ class BorrowedSeats(Story):
 
     def test_49_percent_cannot_take_the_readers(self):
         self.town.pass_days(8)
-        renew = "djdns", "page", "renew", TOWN, "--only-active", "--without", "ben", "--without", "cleo"
-        lab.wait_for(lambda: self.ann.execute(*renew, check=False).returncode == 0, "the renewal", pause=1)
+        others = [f"--without={moderated.did(key)}" for name, key in self.town.keys.items() if name != "ann"]
+        self.ann.run("page", "renew", TOWN, *others)
         lab.wait_for(lambda: report(self.ann, "page", "show", TOWN)["height"], "the first seal of ann's page", pause=1)
 
         # Ann's machine no longer attests the old page, which has then lacked a quorum for a week.

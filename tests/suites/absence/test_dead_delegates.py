@@ -4,6 +4,7 @@ TOWN=3000 is the long form, without the removals.
 """
 
 import os
+import time
 
 import lab
 from delegates import TOWN, WATCH, Town, approve, printed_command, wait_for_members
@@ -23,12 +24,12 @@ class DeadDelegates(Story):
 
     def test_stranded_seats_are_a_notice_after_a_month(self):
         self.town.pass_days(10, self.ann, self.ben, self.cleo, self.dan, self.eve)
-        self.assertNotIn("no machine has signed", wait_until_says(self.ann, ["people", TOWN, "lending"], "fay has not been seen"))
+        wait_until_says(self.ann, ["people", TOWN, "lending"], "has not been seen for 10 days")
         self.assertNotIn("no machine has signed", says(self.ann, "status"))
 
         self.town.pass_days(21)
         for command in (WATCH, ["status"], ["inbox"]):
-            text = wait_until_says(self.ann, command, f"has signed for {FEW} lent seats", "fay (not seen for 31 days)", "restore --same-node")
+            text = wait_until_says(self.ann, command, f"has signed for {FEW} lent seats", "(not seen for 31 days)", "restore --same-node")
             self.assertEqual(printed_command(text, "people"), ["people", TOWN, "prune"])
 
     def test_the_printed_command_removes_them(self):
@@ -40,6 +41,14 @@ class DeadDelegates(Story):
 
         wait_for_members(self.ann, self.town.id, 5 * (MANY + 1))
         self.assertNotIn("lent seats in", says(self.ann, "status"))
+
+    def test_a_machine_that_was_off_renews_nothing(self):
+        self.town.pass_days(8, self.ann, self.ben)
+
+        # The machines have listened for each other after five seconds.
+        for _ in range(10):
+            self.assertNotEqual(self.ann.execute("djdns", "page", "renew", TOWN, "--only-active", check=False).returncode, 0)
+            time.sleep(1)
 
     def test_the_advised_renewal_seals(self):
         self.town.pass_days(35, self.ann, self.ben, self.cleo)

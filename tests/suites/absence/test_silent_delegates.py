@@ -25,6 +25,7 @@ class SilentDelegates(Story):
 
     def test_a_healthy_page_is_not_renewed(self):
         self.assertIn("needs no renewal", says(self.ann, "page", "renew", TOWN))
+        wait_until_says(self.ann, ["page", "renew", TOWN, "--only-active"], "needs no renewal")
         self.assertNotIn("cast no vote", says(self.ann, "status"))
 
     def test_an_expired_change_names_the_silent_delegates(self):

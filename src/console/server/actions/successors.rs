@@ -123,10 +123,13 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
 
     action(move |client, form| {
         let page = old.to_string();
-        let without = client.members_to_leave_out(&page, &names, only_active)?;
+        let without = client.members_or_keys(&page, &names)?;
         let key = form.key();
-        let options =
+        let mut options =
             RenewOptions { without, replace, key, rename, accept_leftovers, refuse_few_signers };
+        if only_active {
+            client.leave_out_inactive(&page, &mut options)?;
+        }
         let renewed = client.renew_page(&page, &options)?.page;
 
         form.back = link("page", &[("id", &renewed.id.to_string())]);

@@ -201,7 +201,7 @@ fn borrowed_seats_count_only_against_the_heard() {
 fn a_lender_who_is_heard_speaks_for_herself() {
     let mut town = town(39, 20);
     for seat in &mut town.seats[1..=10] {
-        seat.by_participant = ago(1);
+        *seat = seat.with_ballot(ago(1));
     }
 
     let hearing = town.hearing(ONLINE, NOW);
@@ -228,4 +228,13 @@ fn only_the_lender_says_who_has_her_seat() {
     assert_eq!(counts_for(1, 101), Some(NEW));
     assert_eq!(counts_for(2, 101), None);
     assert_eq!(counts_for(1, 102), None);
+}
+
+#[test]
+fn a_few_members_cannot_hide_the_delegates_page() {
+    let endorsed = |page, power| Endorsed { page, endorsers: Vec::new(), power };
+    let by_power = vec![endorsed(Id::hash(&[b"rival"]), 3), endorsed(NEW, 1)];
+
+    assert_eq!(town(39, 20).hearing(ONLINE, NOW).rank(by_power.clone())[0].page, NEW);
+    assert_eq!(town(9, 20).hearing(ONLINE, NOW).rank(by_power.clone()), by_power);
 }
