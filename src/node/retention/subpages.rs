@@ -13,7 +13,12 @@ use crate::{
     id::Id,
     limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
     node::{
-        Node, State, entry_index::EntryIndex, hooks::NodeHooks, links::links_of, pages_towards,
+        Node, State,
+        entry_index::EntryIndex,
+        hooks::NodeHooks,
+        links::{links_of, pages_above},
+        name_path::link_in,
+        pages_towards,
     },
     page::name::Name,
     util::{mutex::lock, sort::Order as _},
@@ -89,11 +94,23 @@ impl Node {
         let mut by_parent: BTreeMap<Name, Vec<Name>> = BTreeMap::new();
         for Lacking { page, name } in left_out {
             let is_kept = self.is_in_tree(&page) || self.page_choice(&page).is_chosen();
-            if !is_kept && let Some(parent) = name.parent() {
+            if !is_kept
+                && self.is_linked_by_users_page(&page, &name)
+                && let Some(parent) = name.parent()
+            {
                 by_parent.entry(parent).or_default().push(name);
             }
         }
         by_parent
+    }
+
+    /// False for a proposed link, and for the links of a stranger's page, which would let anyone cause a warning.
+    fn is_linked_by_users_page(&self, page: &Id, name: &Name) -> bool {
+        let state = self.state();
+        let Some(parent) = pages_above(&state, name).pop() else { return false };
+
+        self.page_choice_in(&state, &parent) == Choice::User
+            && link_in(&state, &parent, name).is_some_and(|link| link.page == *page)
     }
 
     /// The hosted pages of the last selection, by the name above them.

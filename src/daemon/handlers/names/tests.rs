@@ -235,10 +235,12 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     let one_page = Bounds { pages: 1, bytes: u64::MAX };
     assert_eq!(node.evict(one_page, &BTreeSet::new()), [large]);
 
-    let host_registry = |name: &str| {
-        let page = |n: u16| Id::hash(&[name.as_bytes(), &n.to_be_bytes()]);
+    let host_registry = |label: &str| {
+        let page = |n: u16| Id::hash(&[label.as_bytes(), &n.to_be_bytes()]);
         let links: Vec<_> = (0..500).map(|n| link(&format!("n{n}"), page(n))).collect();
-        host(&node, &found(&node, name, &links), &node.key());
+        let registry = found(&node, label, &links);
+        node.join(&name(label), &registry).unwrap();
+        host(&node, &registry, &node.key());
     };
     host_registry("registry");
     assert_eq!(choose(&[absent, large]).len(), 500);
@@ -248,7 +250,9 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     let kept = choose(&[absent, large]).len() + usize::from(node.is_kept_subpage(&small));
     let left_out: usize = node.left_out_subpages().values().map(Vec::len).sum();
     assert_eq!(kept as u64, KEPT_SUBPAGE_LOGS_BYTES_MAX / KEPT_SUBPAGE_BYTES_MIN);
-    assert_eq!(kept + left_out, 1001);
+
+    // No name leads to the small subpage, so it is not reported.
+    assert_eq!(kept + left_out, 1000 + usize::from(node.is_kept_subpage(&small)));
 }
 
 #[test]
