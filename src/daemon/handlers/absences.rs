@@ -11,7 +11,6 @@ use std::{
 use super::{
     Api,
     quorum::{Attendance, Seats},
-    silent_voters,
     survey::Survey,
 };
 use crate::{
@@ -422,7 +421,6 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         let Some(presumed) = survey.attendance.presumed(page) else {
             let absences = Absences::find(page, &survey.attendance, now);
             problems.extend(absences.warning(page).map(|warning| problem(page, warning)));
-            problems.extend(silent_voters::problem(survey, page, &absences));
             continue;
         };
 
@@ -433,8 +431,6 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         if is_doubtful {
             problems
                 .push(InternalProblem::AwaitingNews { page: page.page().name().clone() }.into());
-        } else {
-            problems.extend(silent_voters::problem(survey, page, &absences));
         }
     }
     problems

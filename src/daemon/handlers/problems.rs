@@ -49,6 +49,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     |survey| super::tree::left_out_subpages(survey.node),
     clock::problems,
     super::absences::problems,
+    super::silent_voters::problems,
     super::reader_news::problems,
     |survey| survey.node.voting_problems(),
     |survey| survey.node.fork_problems(),

@@ -66,12 +66,22 @@ pub(super) fn warning(node: &Node, page: &Governance, absences: &Absences) -> Op
     })
 }
 
-/// The warning for a page in which this node is a member's machine.
-pub(super) fn problem(
-    survey: &Survey<'_>,
-    page: &Governance,
-    absences: &Absences,
-) -> Option<Problem> {
-    let voters = warning(survey.node, page, absences)?;
-    Some(InternalProblem::SilentVoters { page: page.page().name().clone(), voters }.into())
+/// The warnings of the pages in which this node is a member's machine.
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let pages = survey.voting().filter(|page| page.seating().includes(&node.key()));
+
+    let mut problems = Vec::new();
+    for page in pages.filter(|page| turnout(node, page).is_some()) {
+        // Until this node has listened, members who seem to be away are not blamed for their votes.
+        let presumed = survey.attendance.presumed(page);
+        let attendance = presumed.as_ref().unwrap_or(&survey.attendance);
+        let absences = Absences::find(page, attendance, node.timestamp());
+
+        if let Some(voters) = warning(node, page, &absences) {
+            let page = page.page().name().clone();
+            problems.push(InternalProblem::SilentVoters { page, voters }.into());
+        }
+    }
+    problems
 }

@@ -182,7 +182,7 @@ impl Signatures {
             }
 
             // An endorser's node stops attesting the old page. Its seats stay heard, or a minority could stop the page and then
-            // look like most of those who are left.
+            // look like most of the remaining members.
             if let Some(successor) = seat.successor {
                 backings.entry(successor).or_default().own += power;
             } else if is_recent(seat.by_participant) {

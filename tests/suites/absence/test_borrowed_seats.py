@@ -28,7 +28,7 @@ class BorrowedSeats(Story):
         for reader in self.zoe, self.lia:
             wait_until_says(reader, ["status"], "is split", "with 100 % of the votes are still heard", "no majority")
 
-    def test_they_are_most_of_those_who_are_left(self):
+    def test_they_are_most_of_the_remaining_seats(self):
         # Ben's machine stays on. Its 35 % outweigh ann's own 31 %, but not the 49 % that she signs for.
         self.town.pass_days(8, self.ann, self.ben, self.zoe, self.lia)
 
