@@ -41,7 +41,7 @@ def awaiting_batches(home):
     return [batch for page in home.json("inbox").get("pages", []) for batch in page.get("batches", [])]
 
 
-class SlowLine(lab.Test):
+class ClubOfThree(lab.Test):
     @classmethod
     def setUpClass(cls):
         cls.ann, cls.ben, cls.cleo = members = [lab.Home(name) for name in ("ann", "ben", "cleo")]
@@ -60,7 +60,7 @@ class SlowLine(lab.Test):
         cls.club.change("set", "www", "A", "192.0.2.80")
         lab.wait_for(lambda: is_final(cls.ann, "www.ourclub") and is_settled(), "a seal that names all machines")
 
-    def check_arrival(self, home, line, began):
+    def check_arrival(self, home, line, began, ratio_max=2):
         def has_arrived():
             self.assertNotIn("does not catch up", home.run("status", check=False), "a slow line is reported as a stall")
             return is_final(home, LAST)
@@ -68,17 +68,32 @@ class SlowLine(lab.Test):
         lab.wait_for(has_arrived, f"the import at {home.name}'s", 3 * NEEDED_SECONDS, pause=2)
         seconds = time.monotonic() - began
         print(f"{seconds:.0f} s, {line.received_bytes() // 1000} kB on the line, ratio {seconds / NEEDED_SECONDS:.2f}", flush=True)
-        self.assertLess(seconds / NEEDED_SECONDS, 2)
+        self.assertLess(seconds / NEEDED_SECONDS, ratio_max)
 
-    def test_the_club_seals_the_import(self):
+    def import_and_approve(self):
         zone = self.ann.folder / "club.zone"
         zone.write_text("www A 192.0.2.80\n" + "".join(f"host{number} TXT {random_text()}\n" for number in range(NAMES)))
 
-        line, began = Line(self.cleo), time.monotonic()
         self.ann.run("names", "import", zone, "--yes")
         for batch in lab.wait_for(lambda: awaiting_batches(self.ben), "the import at ben's"):
             self.ben.run("vote", "ourclub", batch["id"])
 
+
+class ReturningMember(ClubOfThree):
+    def test_the_import_crosses_the_line_once(self):
+        line = Line(self.cleo)
+        self.cleo.stop()
+        self.import_and_approve()
+
+        # She also joins the DHT, and gets the list of the changes from each peer. A second copy of the import adds 1.2 to the ratio.
+        self.cleo.start()
+        self.check_arrival(self.cleo, line, time.monotonic(), ratio_max=2.3)
+
+
+class SlowLine(ClubOfThree):
+    def test_the_club_seals_the_import(self):
+        line, began = Line(self.cleo), time.monotonic()
+        self.import_and_approve()
         self.check_arrival(self.cleo, line, began)
 
     def test_a_new_reader_joins(self):
