@@ -134,8 +134,9 @@ fn make_changes(changes: usize) -> Clause {
 
 fn of_operations(change: &Change, operations: &Operations) -> Description {
     let Operations { count: total, listed, unlisted, unknown, foreign, .. } = operations;
-    let is_whole = unlisted.is_empty() && *unknown == 0 && *foreign == 0;
-    if is_whole && let Some(description) = members::describe(change, listed) {
+    let is_whole = unlisted.is_empty() && *unknown == 0;
+    if is_whole && let Some(mut description) = members::describe(change, listed) {
+        warn_of_foreign_changes(change, *foreign, &mut description);
         return description;
     }
 
@@ -169,17 +170,7 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
             number(*unknown)
         ));
     }
-    // A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
-    if *foreign > 0 {
-        description.warn(words![
-            format!(
-                "{} in this batch came from other members, not from ",
-                count(*foreign, "change")
-            ),
-            Word::Person(key_text(change.author)),
-            ". A vote on the batch counts only for its author's changes."
-        ]);
-    }
+    warn_of_foreign_changes(change, *foreign, &mut description);
     let is_partial = *unknown > 0 || !unlisted.is_empty() || feature_summary.is_some();
     description.summary = match (total, &listed[..]) {
         (1, [Effect::Link(_) | Effect::Roster(_)]) => description.summary.take(),
@@ -192,6 +183,19 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
         _ => is_partial.then(|| make_changes(*total)),
     };
     description
+}
+
+/// A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
+fn warn_of_foreign_changes(change: &Change, foreign: usize, description: &mut Description) {
+    if foreign == 0 {
+        return;
+    }
+
+    description.warn(words![
+        format!("{} in this batch came from other members, not from ", count(foreign, "change")),
+        Word::Person(key_text(change.author)),
+        ". A vote on the batch counts only for its author's changes."
+    ]);
 }
 
 fn counted(kind: EffectKind, n: usize) -> String {

@@ -87,9 +87,13 @@ pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -
     let counted = all.iter().filter(|found| is_only_bookkeeping || !is_bookkeeping(found));
     let mut ranked: Vec<(EffectKind, &Found)> =
         counted.clone().filter_map(|found| Some((kind(found, &changed)?, found))).collect();
+    // A new key or rule must not hide among many removals or admissions.
+    let is_cut = ranked.len() > REVIEW_PARTS_MAX;
     ranked.order_by_key(|(kind, found)| match found {
-        Found::Entry(entry) => (*kind, Some(entry.owner.wire().get(1..).unwrap_or_default())),
-        _ => (*kind, None),
+        Found::Entry(entry) => {
+            (*kind, false, Some(entry.owner.wire().get(1..).unwrap_or_default()))
+        }
+        _ => (*kind, is_cut && members::is_routine(found), None),
     });
     // A batch of people lists everyone, with one outlook for all.
     let everyone = members::effects(reviewer, all);

@@ -13,7 +13,7 @@ use crate::{
     util::collect::CollectTree as _,
 };
 
-/// An effect for each operation. The first effect has the outlook of the whole batch.
+/// An effect for each operation. The first open operation has the outlook of the whole batch.
 ///
 /// `None` unless there are several operations, which all add a participant with power 1, or all remove a participant.
 pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effect>> {
@@ -23,8 +23,9 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
 
     let operations = in_order(all.iter().map(roster_operation).collect::<Option<_>>()?)?;
     let changes: Vec<&RosterChange> = operations.iter().map(|(_, set)| &set.change).collect();
-    let admits = changes.iter().all(|it| matches!(it, RosterChange::Add(new) if new.power == 1));
-    if !admits && !changes.iter().all(|it| matches!(it, RosterChange::Remove(_))) {
+    let admits =
+        changes.iter().all(|change| matches!(change, RosterChange::Add(new) if new.power == 1));
+    if !admits && !changes.iter().all(|change| matches!(change, RosterChange::Remove(_))) {
         return None;
     }
 
@@ -32,12 +33,13 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
     let removed: Vec<RawKey> = open.filter_map(|(_, set)| removed_member(&set.change)).collect();
     let mut lasting = member_grants::lasting(reviewer.api, reviewer.page, &removed);
 
+    let first_open = operations.iter().position(|(id, _)| reviewer.page.proposal(id).is_some());
     let mut effects = Vec::new();
-    for (id, set) in &operations {
+    for (index, (id, set)) in operations.iter().enumerate() {
         let outlook = reviewer.page.proposal(id).map(|_| {
             let mut outlook = RosterOutlook::default();
-            if effects.is_empty() {
-                outlook = roster::outlook_of_all(reviewer, set.parent, &changes);
+            if Some(index) == first_open {
+                outlook = roster::outlook_of_all(reviewer, set.parent, &changes[index..]);
                 outlook.not_vanished = not_vanished(reviewer, &removed);
             }
             if let RosterChange::Remove(key) = &set.change {
@@ -56,6 +58,14 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
         })));
     }
     Some(effects)
+}
+
+/// Whether an operation adds a participant with power 1, or removes a participant.
+pub(super) fn is_routine(found: &Found) -> bool {
+    roster_operation(found).is_some_and(|(_, set)| match &set.change {
+        RosterChange::Add(new) => new.power == 1,
+        change => matches!(change, RosterChange::Remove(_)),
+    })
 }
 
 fn removed_member(change: &RosterChange) -> Option<RawKey> {
