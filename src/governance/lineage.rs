@@ -1,19 +1,24 @@
 //! Operations that build on each other: where a new change of the roster belongs, and what holds an operation up (G4, G10).
 
-use std::{collections::BTreeMap, sync::OnceLock};
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, OnceLock},
+};
 
 use super::{
     operation::{Change, RosterChange},
     operation_tree::{OperationTree, chain_max},
     *,
 };
-use crate::key::RawKey;
+use crate::{key::RawKey, util::mutex::lock};
 
 /// What follows from the open changes of the roster. Each part is computed at its first use after a change of the page.
 #[derive(Default)]
 pub(super) struct LineageCache {
     tree: OnceLock<OperationTree>,
     hindrances: OnceLock<BTreeMap<Id, Hindrance>>,
+    /// The same for each name with several open operations.
+    entry_hindrances: Mutex<BTreeMap<Register, BTreeMap<Id, Hindrance>>>,
     /// The operations that would bring each key into the roster.
     admissions: OnceLock<BTreeMap<RawKey, Vec<Id>>>,
 }
@@ -216,7 +221,14 @@ impl Governance {
 
         // Most names have one open operation, and an import has many thousand names.
         self.proposals_on(&register).nth(1)?;
-        self.hindrances(&register, &OperationTree::new(self, &register)).get(&id).copied()
+
+        if let Some(hindrances) = lock(&self.lineage_cache.entry_hindrances).get(&register) {
+            return hindrances.get(&id).copied();
+        }
+        let hindrances = self.hindrances(&register, &OperationTree::new(self, &register));
+        let hindrance = hindrances.get(&id).copied();
+        lock(&self.lineage_cache.entry_hindrances).insert(register, hindrances);
+        hindrance
     }
 
     /// The hindrances of all operations on a register.

@@ -33,7 +33,7 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Diff, EntryChange, Remark, Tense, Withdrawal},
+        change::{Change, Content, Diff, EntryChange, Remark, Tense, Thresholds, Withdrawal},
         links::{CheckedLink, LinkCheck, NewLink, SealChange},
         request::{Answer, Changes, Failure},
         review::{ReplacedKey, ReviewAnswer, ReviewRequest},
@@ -182,6 +182,8 @@ struct Reviewer<'a> {
     held: OnceCell<requests::Held>,
     references: OnceCell<References>,
     replaced_keys: OnceCell<Vec<ReplacedKey>>,
+    /// The same for every request to join.
+    newcomer_thresholds: OnceCell<Thresholds>,
 }
 
 impl<'a> Reviewer<'a> {
@@ -197,6 +199,7 @@ impl<'a> Reviewer<'a> {
             held,
             references: OnceCell::new(),
             replaced_keys: OnceCell::new(),
+            newcomer_thresholds: OnceCell::new(),
         }
     }
 

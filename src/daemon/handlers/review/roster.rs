@@ -57,10 +57,14 @@ pub(super) fn with_newcomer(reviewer: &Reviewer<'_>, key: &PublicKey) -> Option<
     if reviewer.page.founder().is_some() {
         return Some(Thresholds::default());
     }
-    let before = Club::at(reviewer, reviewer.page.version_for_newcomer());
-    let mut after = before.clone();
-    after.powers.add(1);
-    Some(thresholds(&before, &after))
+
+    let count_votes = || {
+        let before = Club::at(reviewer, reviewer.page.version_for_newcomer());
+        let mut after = before.clone();
+        after.powers.add(1);
+        thresholds(&before, &after)
+    };
+    Some(*reviewer.newcomer_thresholds.get_or_init(count_votes))
 }
 
 /// The participants and rules at a version of the roster.
@@ -95,7 +99,8 @@ impl Club {
     fn power(&self, reviewer: &Reviewer<'_>, key: RawKey) -> Option<u32> {
         match self.changed.get(&key) {
             Some(power) => *power,
-            None => reviewer.page.page().roster().power(&PublicKey::admit(key).ok()?),
+            // The key is only looked up, so it needs no check. A long chain has thousands.
+            None => reviewer.page.page().roster().power(&PublicKey::admitted_before(key)),
         }
     }
 
