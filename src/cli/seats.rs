@@ -97,6 +97,13 @@ pub(super) fn before_departure(
     if has_vanished {
         if context.confirm(&format!("{advice}\nPropose to remove them first?"))? {
             let pruning = context.plan_pruning(page, key, &departure.members)?;
+            if let Some(Pruning { members, size }) = &pruning
+                && let Some(duration) = member_batch::duration(members.len(), size.seal_interval)
+                && !context.confirm(&format!("{duration}\nContinue?"))?
+            {
+                return Err(ClientError::refused("nothing was changed"));
+            }
+
             let summary = remove_vanished(context, page, pruning.as_ref(), key)?;
             context.note(format!("{summary}\nRun this command again once that is final"));
             return Ok(false);
@@ -150,6 +157,7 @@ fn remove_vanished(
     let summary =
         member_batch::removals_proposed(members, size.open, Acquaintances::of(context).people());
     if members.is_empty() {
+        size.waiting.iter().for_each(|waiting| context.advise(waiting.clone()));
         return Ok(summary);
     }
 

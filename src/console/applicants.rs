@@ -17,8 +17,8 @@ use crate::{
     client::{Petition, Result},
     governance::petition::is_namesake,
     key::PublicKey,
-    limits::ROSTER_BATCH_MAX,
-    text::change::second_member,
+    limits::{REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
+    text::{change::second_member, member_batch},
     util::plural::joined,
 };
 
@@ -146,6 +146,7 @@ fn admit_all(
             @if !further.is_empty() { (hidden("further-people", &further)) }
             (signature(deciders))
             button .secondary name="act" value="admit-all" { "Let these " (ordinary.len()) " people join" }
+            @if ordinary.len() > REVIEW_PARTS_MAX { span .dim { (member_batch::DURATION_HINT) } }
         }
     }
 }

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     api::seats::{Departure, LoanTrouble},
-    text::{advice::Advice, bare, seats as text},
+    text::{advice::Advice, bare, member_batch, seats as text},
 };
 
 /// The fields at which a form is refused before a departure, with and without vanished members.
@@ -92,7 +92,10 @@ fn lines(text: &str) -> Markup {
 }
 
 fn vanished_button() -> Markup {
-    html! { button .secondary name="act" value="remove-vanished" { "Remove the vanished first" } }
+    html! {
+        button .secondary name="act" value="remove-vanished" { "Remove the vanished first" }
+        " " span .dim { (member_batch::DURATION_HINT) }
+    }
 }
 
 /// In a form that was refused before a delegate's departure: what would remain, and the user's options.

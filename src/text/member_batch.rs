@@ -21,6 +21,9 @@ const HOURS_COUNTED_MAX: u64 = 72 * HOUR;
 pub(crate) const URGENT_REMOVAL: &str = "An urgent removal has to wait until then, unless the members end this \
     batch by taking back their votes";
 
+/// Stands beside a button that proposes a batch of any length.
+pub(crate) const DURATION_HINT: &str = "Each person takes one seal, by default a minute. An urgent removal has to wait for all of them.";
+
 /// How long so many changes of members take. `None` for a batch that is too short to hold anything up.
 pub(crate) fn duration(changes: usize, seal_interval: u32) -> Option<String> {
     if changes <= REVIEW_PARTS_MAX || seal_interval == 0 {
@@ -57,7 +60,7 @@ pub(crate) const NONE_VANISHED: &str = "no member has vanished";
 pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &People) -> String {
     let whom = match members.len() {
         0 => {
-            return "the removal of all vanished members is proposed, and has your vote".to_owned();
+            return "the proposed removals of vanished members have your vote".to_owned();
         }
         1..=ABSENT_REMOVED_MAX => vanished(members, people),
         many => count(many, "vanished member"),
@@ -82,13 +85,21 @@ pub(crate) fn waiting(people: usize, more_slots: Option<&MoreSlots>) -> Advice {
     match more_slots {
         Some(more_slots) => advice!(
             "each person takes one of your free slots, so {who}";
-            "{again}. For larger batches, propose more slots: {more_slots}"
+            "{again}. For larger batches, propose more slots at that time: {more_slots}"
         ),
         None => advice!(
             "one vote covers at most {} people, so {who}", number(ROSTER_BATCH_MAX);
             "{again}"
         ),
     }
+}
+
+/// Says that the author's earlier removals take all of her slots.
+pub(crate) fn waiting_for_slots(people: usize) -> Advice {
+    advice!(
+        "your open proposals take all of your slots, so {} more {} to wait", number(people), agree(people, "has", "have");
+        "Do this again when these proposals are final"
+    )
 }
 
 #[cfg(test)]

@@ -214,7 +214,7 @@ impl Client {
         applicants: &mut Vec<Applicant>,
         options: &AdmitOptions,
     ) -> Result<Option<Advice>> {
-        if applicants.len() < 2 || self.founding_state(page)? != FoundingState::Ended {
+        if applicants.is_empty() || self.founding_state(page)? != FoundingState::Ended {
             return Ok(None);
         }
 

@@ -2,7 +2,9 @@
 
 use super::members::{roster_fingerprint, slots_for_batch};
 use crate::{
-    client::{Client, ProposalState, Result, keys::ring::Keyring, participant, signing},
+    client::{
+        Client, ClientError, ProposalState, Result, keys::ring::Keyring, participant, signing,
+    },
     control::calls,
     governance::operation::RosterChange,
     key::PublicKey,
@@ -24,7 +26,7 @@ pub(crate) struct BatchSize {
 
 /// The vanished members whom the next vote removes.
 pub(crate) struct Pruning {
-    /// Empty if the author has approved the removal of all of them.
+    /// Empty if the author has approved the removal of all of them, or of as many as she has slots.
     pub members: Vec<PublicKey>,
     pub size: BatchSize,
 }
@@ -38,18 +40,18 @@ impl Client {
         spared: &[PublicKey],
     ) -> Result<Option<Pruning>> {
         let (own, _) = Keyring::open(self)?.all()?;
-        let may_go = |member: &PublicKey| {
-            !spared.contains(member) && own.iter().all(|key| key.file.public() != *member)
-        };
+        let is_other = |member: &PublicKey| own.iter().all(|key| key.file.public() != *member);
 
         // This answer needs no key.
-        if !self.call(calls::seats::vanished(page, None))?.iter().any(may_go) {
+        let first_vanished = self.call(calls::seats::vanished(page, None))?;
+        if !first_vanished.iter().any(is_other) {
             return Ok(None);
         }
 
         let author = participant::identity(self, page, key)?;
         let mut vanished = self.call(calls::seats::vanished(page, Some(author)))?;
-        vanished.retain(may_go);
+        let has_approved_some = first_vanished.iter().any(|member| !vanished.contains(member));
+        vanished.retain(|member| is_other(member) && !spared.contains(member));
 
         // Another member's removals get her vote, so that her own removals build on them and are no rivals.
         let removals =
@@ -64,7 +66,14 @@ impl Client {
             }
         }
 
-        let size = self.size_batch(page, &author, members.len(), new.len())?;
+        let size = match self.size_batch(page, &author, members.len(), new.len()) {
+            // A script may repeat the command while its batch is open.
+            Err(ClientError::NoFreeSlot { .. }) if has_approved_some => {
+                let waiting = Some(member_batch::waiting_for_slots(new.len()));
+                BatchSize { open: 0, new: 0, waiting, seal_interval: 0 }
+            }
+            size => size?,
+        };
         members.truncate(size.open);
         members.extend(new.into_iter().take(size.new));
         Ok(Some(Pruning { members, size }))
@@ -75,7 +84,7 @@ impl Client {
     /// The author keeps her last slot, because she needs it to propose more slots or an urgent change.
     ///
     /// # Errors
-    /// [`ClientError::NoFreeSlot`](crate::client::ClientError::NoFreeSlot) if no change fits.
+    /// [`ClientError::NoFreeSlot`] if no change fits.
     pub(crate) fn size_batch(
         &mut self,
         page: &str,

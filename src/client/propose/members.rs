@@ -199,7 +199,7 @@ impl Proposer {
         if draft.slots.len() < changes.len() {
             return Err(ClientError::refused(format!(
                 "you can open only {} more proposals, and each of the {} people takes one\n\
-                 Name fewer people, wait until your other proposals are final, or propose more slots: {}",
+                 Name fewer people, or wait until your other proposals are final. You can then propose more slots: {}",
                 draft.slots.len(),
                 changes.len(),
                 slots_for_batch(&self.page, &draft, changes.len())
