@@ -34,7 +34,7 @@ use crate::{
     node,
     page::outside_use::OutsideUse,
     text::{
-        bare,
+        bare, member_batch,
         news::Notice,
         people::Describe,
         plain_text::list_item,
@@ -614,7 +614,8 @@ fn waiting_for(
         && let Some(id) = Id::from_hex(&waiting.id)
         && let Some(review) = context.reviews_for(&waiting.page, &[id], &viewers)?.get(id)
     {
-        return Ok(Cards::new(known, context.style).waiting(review));
+        return Ok(Cards::new(known, context.style)
+            .waiting(&member_batch::without_long_list(review, &waiting.page)));
     }
     let line = format!(
         "- {} waits for votes on {} ({}): {}. Not voted yet: {}",

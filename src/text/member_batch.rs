@@ -4,9 +4,13 @@ use super::{
     advice::{Advice, advice},
     people::People,
     sentence::{count, number},
+    shell_word::typed_page,
 };
 use crate::{
-    api::error::action::MoreSlots,
+    api::{
+        error::action::MoreSlots,
+        sentence::{Review, Word},
+    },
     key::PublicKey,
     limits::{ABSENT_REMOVED_MAX, REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
     time::lasted,
@@ -36,6 +40,20 @@ pub(crate) fn duration(changes: usize, seal_interval: u32) -> Option<String> {
         _ => lasted(seconds),
     };
     Some(format!("These {} changes take at least {time}. {URGENT_REMOVAL}", number(changes)))
+}
+
+/// A review for an overview, in which thousands of names would bury all else.
+pub(crate) fn without_long_list(review: &Review, page: &str) -> Review {
+    let mut review = review.clone();
+    let description = &mut review.description;
+
+    let words = description.clauses.iter().flat_map(|clause| &clause.rest.0);
+    let people = words.filter(|word| matches!(word, Word::Person(_))).count();
+    if people > ABSENT_REMOVED_MAX && description.summary.is_some() {
+        description.clauses.clear();
+        description.note(format!("`djdns proposals {}` names all of them.", typed_page(page)));
+    }
+    review
 }
 
 /// Counts and names vanished members: `2 vanished members: dan, eve`.

@@ -138,6 +138,7 @@ class LongestBatch(lab.Test):
 
         inbox = wait_for_text(lambda: eve.says("inbox"), "wants to remove 2,000 people")
         self.assertLessEqual({member.name for member in listed}, set(re.findall(r"\w+", inbox)))
+        self.assertLess(len(eve.machine.says("status")), 5000)
 
         # The author's ballots and this vote each count on all removals.
         town.vote(batch, [eve])
