@@ -83,3 +83,5 @@ jobs:
           RUSTDOCFLAGS: -D warnings
       - name: Tests
         run: tests/run rust
+      - name: Released commands and library paths
+        run: tests/suites/promises/run target/debug/djdns
