@@ -352,7 +352,7 @@ impl Network {
     /// The bytes that all sockets have received and sent.
     pub(crate) fn traffic(&self) -> (u64, u64) {
         let each = self.0.sockets.iter().map(|socket| socket.shared.traffic());
-        each.fold(self.0.found.traffic(), |sum, one| (sum.0 + one.0, sum.1 + one.1))
+        each.fold(self.0.found.traffic(), |sum, traffic| (sum.0 + traffic.0, sum.1 + traffic.1))
     }
 
     /// All peers, ordered by key.

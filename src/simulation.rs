@@ -497,8 +497,8 @@ impl<'s> World<'s> {
         self.scenario
             .expect
             .iter()
-            .filter(|one| one.at.is_none())
-            .try_for_each(|one| self.is_so(one))
+            .filter(|expectation| expectation.at.is_none())
+            .try_for_each(|expectation| self.is_so(expectation))
     }
 
     /// Checks an expectation on every honest node.

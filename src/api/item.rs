@@ -109,7 +109,7 @@ impl<'r> Item<'r> {
 
     pub fn awaits_votes(self) -> bool {
         let is_open = match self {
-            Item::Batch(batch) => batch.states.iter().any(|(it, _)| *it == ProposalState::Open),
+            Item::Batch(batch) => batch.states.iter().any(|(state, _)| *state == ProposalState::Open),
             Item::Operation(operation) => operation.state == ProposalState::Open,
             Item::Petition(_) => false,
         };

@@ -163,8 +163,8 @@ impl Succession {
             return Ok(chosen);
         }
 
-        let is_meant = |it: &&Successor| {
-            digits.map_or(self.first_equal(it) == it.page, |digits| it.page.has_hex_prefix(digits))
+        let is_meant = |successor: &&Successor| {
+            digits.map_or(self.first_equal(successor) == successor.page, |digits| successor.page.has_hex_prefix(digits))
         };
         let found: Vec<&Successor> = self.successors.first.iter().filter(is_meant).collect();
         let error = match (&found[..], digits) {
@@ -175,7 +175,7 @@ impl Succession {
             }
             (several, _) => SuccessorError::Rivals {
                 selector: self.selector.clone(),
-                successors: several.iter().map(|it| it.page).collect(),
+                successors: several.iter().map(|successor| successor.page).collect(),
             },
         };
         Err(Box::new(error))
@@ -184,7 +184,7 @@ impl Succession {
     /// Whether a compared successor differs from this page only in the members that it leaves out.
     pub(crate) fn only_leaves_out(&self, successor: &Successor) -> bool {
         let namesake = successor.stored.as_ref().filter(|stored| stored.name == self.name);
-        namesake.and_then(|stored| stored.comparison.as_ref()).is_some_and(|it| !it.has_changes())
+        namesake.and_then(|stored| stored.comparison.as_ref()).is_some_and(|comparison| !comparison.has_changes())
     }
 
     /// Whether the user stays on a page whose members' machines have stopped signing for it.
@@ -223,11 +223,11 @@ impl Succession {
     /// The page that stands for a successor and all its equals. All machines list the successors in one order.
     fn first_equal(&self, successor: &Successor) -> Id {
         // After its first seal, a page can differ from its founding.
-        let founding = |it: &Successor| it.stored.as_ref()?.founding;
+        let founding = |candidate: &Successor| candidate.stored.as_ref()?.founding;
         let is_unsealed = successor.stored.as_ref().is_some_and(|stored| stored.height == 0);
         let own = founding(successor).filter(|_| is_unsealed);
 
-        let first = self.successors.first.iter().find(|it| own.is_some() && founding(it) == own);
+        let first = self.successors.first.iter().find(|candidate| own.is_some() && founding(candidate) == own);
         first.unwrap_or(successor).page
     }
 

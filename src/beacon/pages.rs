@@ -113,7 +113,7 @@ pub fn beacons_of_node(
             }
             let Some(beacon) = verified.read(&text) else { continue };
             let older =
-                found.get(&owner).is_none_or(|one| verified.rank(one) < verified.rank(&beacon));
+                found.get(&owner).is_none_or(|best| verified.rank(best) < verified.rank(&beacon));
             if beacon.key() == *key && older {
                 found.insert(owner.clone(), beacon);
             }

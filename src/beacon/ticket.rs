@@ -58,7 +58,7 @@ impl Proof {
     ) -> bool {
         let ticket = Ticket::until(day(&self.0), inviter, page);
         // Comparing hashes reveals nothing about the expected proof through its duration.
-        let [given, expected] = [*self, ticket.proof_for(holder)].map(|it| Id::hash(&[&it.0]));
+        let [given, expected] = [*self, ticket.proof_for(holder)].map(|proof| Id::hash(&[&proof.0]));
         given == expected && ticket.is_valid(now)
     }
 }

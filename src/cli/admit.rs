@@ -266,7 +266,7 @@ pub fn admit(
         return Ok(());
     }
 
-    let subject = if chosen.iter().all(|one| one.lost_key().is_some()) { "key" } else { "member" };
+    let subject = if chosen.iter().all(|applicant| applicant.lost_key().is_some()) { "key" } else { "member" };
     context.note(match admitted.founding {
         FoundingState::Open { places } => {
             format!(

@@ -262,15 +262,15 @@ impl View<'_> {
     }
 
     fn notices(&self, inbox: &client::Inbox) -> String {
-        let obstacles = inbox.obstacles.iter().map(|one| {
+        let obstacles = inbox.obstacles.iter().map(|obstacle| {
             if self.details {
-                quorum::obstacle(one, self.known.people()).to_string()
+                quorum::obstacle(obstacle, self.known.people()).to_string()
             } else {
-                standing::obstacle(one, self.known.reader()).to_string()
+                standing::obstacle(obstacle, self.known.reader()).to_string()
             }
         });
         let reader = inbox.key.to_string();
-        let notices = (inbox.removed.iter().map(|one| removed(one, one.by == reader, self.known)))
+        let notices = (inbox.removed.iter().map(|removal| removed(removal, removal.by == reader, self.known)))
             .chain(obstacles)
             .chain(inbox.unhosted.iter().map(|page| unhosted(page).to_string()))
             .chain(inbox.offered.iter().map(offered));

@@ -182,7 +182,7 @@ pub fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> Result<
     if stdout.is_terminal() {
         let (mut taken, mut failure) = (String::new(), None);
         let paged = page_through(&mut |pager| {
-            let parts = parts.by_ref().map_while(|part| part.map_err(|it| failure = Some(it)).ok());
+            let parts = parts.by_ref().map_while(|part| part.map_err(|error| failure = Some(error)).ok());
             parts
                 .inspect(|text| taken.push_str(text))
                 .try_for_each(|text| pager.write_all(text.as_bytes()))

@@ -213,23 +213,23 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     let page = context.page_attendance(club, listing)?;
     let list = context.proposals(club, false)?;
     let mut batches = list.batches;
-    batches.retain(|batch| batch.first.iter().any(|one| matches!(one.subject, Subject::Roster(_))));
-    let open = list.proposals.into_iter().filter(|one| {
-        one.name.is_none() && matches!(one.state, ProposalState::Open | ProposalState::Passed)
+    batches.retain(|batch| batch.first.iter().any(|proposal| matches!(proposal.subject, Subject::Roster(_))));
+    let open = list.proposals.into_iter().filter(|proposal| {
+        proposal.name.is_none() && matches!(proposal.state, ProposalState::Open | ProposalState::Passed)
     });
     let proposals: Vec<_> = open.collect();
     let mut requests = context.petitions(club, false)?.petitions;
     requests.retain(|request| request.joins_as.is_some());
     if context.json {
         let members = page.participants.iter();
-        let members = members.map(|one| Person {
-            name: &one.name,
-            key: one.key.to_string(),
-            is_own: one.is_own,
+        let members = members.map(|participant| Person {
+            name: &participant.name,
+            key: participant.key.to_string(),
+            is_own: participant.is_own,
         });
-        let requests = requests.iter().map(|one| Person {
-            name: one.joins_as.as_deref().unwrap_or_default(),
-            key: one.author.to_string(),
+        let requests = requests.iter().map(|request| Person {
+            name: request.joins_as.as_deref().unwrap_or_default(),
+            key: request.author.to_string(),
             is_own: false,
         });
         return output::print_json(&Report {
@@ -261,7 +261,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     out += &table.render(style);
     out += &members::unlisted(page.participants.len(), page.members);
 
-    let ids = batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|one| one.id));
+    let ids = batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id));
     let ids: Vec<_> = ids.collect();
     let reviews = context.reviews(club, ids.iter().copied())?;
     let cards = Cards::new(&known, style);

@@ -266,11 +266,11 @@ pub fn render(
             text(operation.subject.named(known.people())),
         ]);
     }
-    let below = operations.iter().map(|one| details(one, reviews.get(one.id), known, style));
+    let below = operations.iter().map(|operation| details(operation, reviews.get(operation.id), known, style));
     let mut out = table.render_above(below, style);
     // The obstacle to a page's seal is the same for all of its operations.
     let mut missing: Vec<String> = Vec::new();
-    for operation in operations.iter().filter(|one| one.seal_due.is_none()) {
+    for operation in operations.iter().filter(|operation| operation.seal_due.is_none()) {
         missing.extend(
             operation
                 .delay

@@ -417,10 +417,10 @@ fn own(context: &mut Context) -> Result<()> {
         return Ok(());
     }
     let known = Acquaintances::of(context);
-    let pages: BTreeSet<String> = own.iter().map(|one| one.page.to_string()).collect_tree();
+    let pages: BTreeSet<String> = own.iter().map(|petition| petition.page.to_string()).collect_tree();
     let of = |page: String| -> String {
         let asked: Vec<Petition> =
-            own.iter().filter(|one| one.page.to_string() == page).cloned().collect();
+            own.iter().filter(|petition| petition.page.to_string() == page).cloned().collect();
         let head = context.style.paint(Paint::Bold, &output::clean(&bare(page)));
         head + "\n" + &requests::render(&asked, &known, context.style, true)
     };

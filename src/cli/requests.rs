@@ -186,7 +186,7 @@ impl Requests {
             petitions.retain(|petition| filter.matches(petition));
             let new = news(&mut seen, petitions);
             if context.json {
-                new.iter().try_for_each(|one| output::print_json(&Marked::from(one)))?;
+                new.iter().try_for_each(|petition| output::print_json(&Marked::from(petition)))?;
             } else if !new.is_empty() {
                 output::print_wrapped(&render(&new, &known, context.style, is_first))?;
             }

@@ -181,7 +181,7 @@ pub(super) fn client_despite_config_error(context: &Context) -> Option<Client> {
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
 fn check(context: &mut Context) -> Result<()> {
     let report = context.status_of_any_version()?;
-    let addresses: Vec<SocketAddr> = report.dns.iter().filter_map(|it| it.parse().ok()).collect();
+    let addresses: Vec<SocketAddr> = report.dns.iter().filter_map(|address| address.parse().ok()).collect();
 
     let mut answered = Vec::new();
     for (address, result) in probe::query_all(&addresses) {
@@ -582,7 +582,7 @@ fn is_only_followed(context: &mut Context, attendance: &Attendance, selector: &s
         .iter()
         .filter(|page| page.name.to_string() == selector || page.id.short() == selector)
         .flat_map(|page| &page.participants)
-        .any(|one| one.contact == NodeContact::ThisNode);
+        .any(|participant| participant.contact == NodeContact::ThisNode);
 
     !signs_here && participant::members(context, selector).is_ok_and(|keys| keys.is_empty())
 }

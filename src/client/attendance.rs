@@ -196,11 +196,11 @@ impl<'k> Observer<'k> {
         let is_ending = client.is_founding_ending(report)?;
         let seats = client.seat_overview(&report.summary.page_id)?;
 
-        let attendee = |one: &report::Participant| {
-            let key = field::key(&one.key)?;
-            let (name, is_own) = (self.known.short(&one.key), self.own_keys.contains(&key));
-            let is_lender = seats.is_lender(one);
-            let contact = match (self.contact(one), seats.last_heard(one)) {
+        let attendee = |participant: &report::Participant| {
+            let key = field::key(&participant.key)?;
+            let (name, is_own) = (self.known.short(&participant.key), self.own_keys.contains(&key));
+            let is_lender = seats.is_lender(participant);
+            let contact = match (self.contact(participant), seats.last_heard(participant)) {
                 _ if is_lender => NodeContact::SeatLent,
                 (NodeContact::LastHeard(_) | NodeContact::NotHeard, Some(time)) => {
                     NodeContact::LastHeard(time.0)

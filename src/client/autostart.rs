@@ -73,7 +73,7 @@ impl Client {
         }
 
         // Only the configured directory is remembered.
-        let is_configured = self.data_dir_marker().is_some_and(|it| it.is_for(&location.data_dir));
+        let is_configured = self.data_dir_marker().is_some_and(|marker| marker.is_for(&location.data_dir));
         if location.source == Source::Option && !is_configured {
             self.hint(late_disk_advice(&absolute(&location.data_dir)?));
         }

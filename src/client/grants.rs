@@ -216,7 +216,7 @@ impl Client {
 pub(crate) fn remove_records(sets: &mut Sets, grant: &Grant) {
     let is_agent = matches!(grant.right, Right::Agent { .. });
     let leads_there = |data: &[u8]| {
-        let node = ServiceRecord::read(data).and_then(|it| PublicKey::admit(it.node).ok());
+        let node = ServiceRecord::read(data).and_then(|record| PublicKey::admit(record.node).ok());
         node.map(Holder::Node) == Some(grant.holder)
     };
 

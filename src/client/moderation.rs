@@ -36,7 +36,7 @@ impl Filter {
         let is_named = |top: &Owner| {
             let names = request.parts.iter().map(|part| &part.owner);
             let names = names.map(|name| recorded_name(name).unwrap_or_else(|| name.clone()));
-            names.flat_map(|it| std::iter::successors(Some(it), Owner::parent)).any(|it| it == *top)
+            names.flat_map(|name| std::iter::successors(Some(name), Owner::parent)).any(|ancestor| ancestor == *top)
         };
         let text = self.text.to_lowercase();
         let mut texts = request.diff.iter().chain([&request.message, &request.summary]);
@@ -44,7 +44,7 @@ impl Filter {
             && self.mark.is_none_or(|mark| request.mark() == Some(mark))
             && self.name.as_ref().is_none_or(is_named)
             && self.author.is_none_or(|author| request.author == author)
-            && texts.any(|it| it.to_lowercase().contains(&text))
+            && texts.any(|field| field.to_lowercase().contains(&text))
     }
 
     /// Checks that each id stands for exactly one of these requests.
@@ -86,7 +86,7 @@ impl Filter {
 }
 
 fn has_prefix(request: &Petition, prefix: &str) -> bool {
-    request.id.has_hex_prefix(prefix) || request.parts.iter().any(|it| it.id.has_hex_prefix(prefix))
+    request.id.has_hex_prefix(prefix) || request.parts.iter().any(|part| part.id.has_hex_prefix(prefix))
 }
 
 impl Client {
@@ -176,7 +176,7 @@ mod tests {
             |ids: &[&str]| Filter { ids: ids.iter().map(|id| (*id).into()).collect(), ..any() };
         assert_eq!(matching(ids(&["a1", "b4"])), [true, false, false, true]);
         let checked =
-            [&["a1", "b4"][..], &["a"], &["c"]].map(|it| ids(it).check_ids(&requests()).is_ok());
+            [&["a1", "b4"][..], &["a"], &["c"]].map(|prefixes| ids(prefixes).check_ids(&requests()).is_ok());
         assert_eq!(checked, [true, false, false]);
     }
 
@@ -218,7 +218,7 @@ mod tests {
     #[test]
     fn approving_all_takes_nothing_from_a_person() {
         let included =
-            |filter: Filter, approves| requests().map(|it| filter.includes(&it, approves));
+            |filter: Filter, approves| requests().map(|request| filter.includes(&request, approves));
         assert_eq!(included(Filter::default(), true), [true, true, false, false]);
         assert_eq!(included(Filter::default(), false), [true; 4]);
         assert_eq!(

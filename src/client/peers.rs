@@ -91,10 +91,10 @@ impl Client {
             is_reachable: network.reachability.is_reachable,
             connected: peers
                 .iter()
-                .map(|one| peer(one, connections.as_ref()))
+                .map(|report| peer(report, connections.as_ref()))
                 .collect::<Result<_>>()?,
             disconnected,
-            banned: liars.iter().map(|one| field::key(&one.key)).collect::<Result<_>>()?,
+            banned: liars.iter().map(|liar| field::key(&liar.key)).collect::<Result<_>>()?,
         })
     }
 

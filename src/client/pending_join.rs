@@ -12,11 +12,11 @@ pub(crate) fn waiting(
     page: Id,
     author: Option<PublicKey>,
 ) -> Result<Option<Petition>> {
-    let waits = |one: &Petition| {
-        let is_voted_on = one.state == PetitionState::TakenUp
-            && matches!(one.proposal_state, Some(ProposalState::Open | ProposalState::Passed));
-        let is_meant = one.page_id == page && author.is_none_or(|author| author == one.author);
-        is_meant && one.joins_as.is_some() && (one.is_pending() || is_voted_on)
+    let waits = |petition: &Petition| {
+        let is_voted_on = petition.state == PetitionState::TakenUp
+            && matches!(petition.proposal_state, Some(ProposalState::Open | ProposalState::Passed));
+        let is_meant = petition.page_id == page && author.is_none_or(|author| author == petition.author);
+        is_meant && petition.joins_as.is_some() && (petition.is_pending() || is_voted_on)
     };
     Ok(client.own_petitions()?.into_iter().find(waits))
 }

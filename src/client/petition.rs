@@ -166,7 +166,7 @@ impl Client {
         wanted: &[Wanted],
     ) -> Result<Vec<SignedPetition>> {
         let links =
-            wanted.iter().filter_map(|it| NewLink::in_records(&draft.name, &it.owner, &it.sets));
+            wanted.iter().filter_map(|entry| NewLink::in_records(&draft.name, &entry.owner, &entry.sets));
         self.check_links(&draft.page.to_string(), links.collect())?;
 
         // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
@@ -193,7 +193,7 @@ impl Client {
             self.hint(format!(
                 "`{page}` is a page of the demonstration, so this request stays on this machine"
             ));
-        } else if report.as_ref().is_ok_and(|it| it.origin == Origin::Sent)
+        } else if report.as_ref().is_ok_and(|petition| petition.origin == Origin::Sent)
             && !self.daemon_runs()?
         {
             self.warn(PlanError::NotSent);
@@ -208,7 +208,7 @@ impl Client {
         loop {
             let is_searching = self.daemon_runs()? && dht_entry::permit(self, Some(page), false);
             let joining = self.call(calls::fetch_for_request(name.clone(), page))?;
-            let Some(joining) = joining.filter(|it| it.state() != JoinState::Fetched) else {
+            let Some(joining) = joining.filter(|joining| joining.state() != JoinState::Fetched) else {
                 return Ok(());
             };
             let is_expected = is_searching || joining.state() == JoinState::Fetching;

@@ -185,7 +185,7 @@ impl Client {
 
         let (keys, errors) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
         let missing = self.missing_keys().into_iter().map(InternalProblem::KeyMissing);
-        node.problems.extend(missing.map(|it| Problem::from(it).with(Remedy::RepairFromBackup)));
+        node.problems.extend(missing.map(|problem| Problem::from(problem).with(Remedy::RepairFromBackup)));
         let unusable =
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
         node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
@@ -194,8 +194,8 @@ impl Client {
                 superseded.extend(own.pages.iter().flat_map(PageInbox::superseded_rows));
                 node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
                 let author = key.file.public().to_string();
-                let own_removals = own.removed.iter().filter(|one| one.by == author);
-                left.extend(own_removals.map(|one| one.id.clone()));
+                let own_removals = own.removed.iter().filter(|removal| removal.by == author);
+                left.extend(own_removals.map(|removal| removal.id.clone()));
                 removed.extend(own.removed);
             }
         }
@@ -213,7 +213,7 @@ impl Client {
         });
         let news = removed
             .iter()
-            .map(|one: &Removed| ProblemKind::KeyRemoved { selector: one.page.clone() });
+            .map(|removal: &Removed| ProblemKind::KeyRemoved { selector: removal.page.clone() });
         let news = news.chain(setbacks.iter().map(setback_problem));
         node.problems.extend(news.map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
         let old_keys = self.old_key_problems().into_iter();

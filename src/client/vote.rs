@@ -237,7 +237,7 @@ impl Client {
             if ballot.partial.contains(target) {
                 self.warn(standing::partial_vote(*target, remainder.len()));
             } else if remainder.is_empty()
-                && ballot.cautions.iter().all(|it| it.target() != *target)
+                && ballot.cautions.iter().all(|caution| caution.target() != *target)
             {
                 self.warn(format!(
                     "{} got no vote, because a later change has replaced it",

@@ -59,5 +59,5 @@ fn fill_in(seal: &mut NextSeal) {
     let Some(SealNeeds { shares, quorum, delay, obstacle }) = seal.needs.take() else { return };
     seal.quorum = shares.members(quorum);
     seal.delay = delay.map(|problem| problem.to_string());
-    seal.obstacle = obstacle.map(|one| quorum::obstacle(&one, &People::unnamed()).to_string());
+    seal.obstacle = obstacle.map(|obstacle| quorum::obstacle(&obstacle, &People::unnamed()).to_string());
 }

@@ -55,10 +55,10 @@ impl From<Effect> for effect::Effect {
         let people = &People::unnamed();
         let (change, others) = (effect.summary(), effect.obstacles(people));
         let entries = effect.entries.into_iter().map(|(entry, later)| {
-            let later = later.iter().map(|one| Rival {
-                id: one.id.to_string(),
-                author: one.author.to_string(),
-                change: one.subject.to_string(),
+            let later = later.iter().map(|rival| Rival {
+                id: rival.id.to_string(),
+                author: rival.author.to_string(),
+                change: rival.subject.to_string(),
             });
             ChangedEntry { later: later.collect(), ..entry }
         });

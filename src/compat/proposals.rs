@@ -95,10 +95,10 @@ impl From<&Proposal> for OperationReport {
 
 impl From<&Batch> for BatchReport {
     fn from(batch: &Batch) -> BatchReport {
-        let first = batch.first.iter().map(|one| BatchChange {
-            id: one.id.to_string(),
-            change: one.subject.to_string(),
-            diff: strings(one.lines.clone()),
+        let first = batch.first.iter().map(|operation| BatchChange {
+            id: operation.id.to_string(),
+            change: operation.subject.to_string(),
+            diff: strings(operation.lines.clone()),
         });
         BatchReport {
             id: batch.id.to_string(),
@@ -109,7 +109,7 @@ impl From<&Batch> for BatchReport {
             approve_most: batch.approving[1],
             reject_least: batch.rejecting[0],
             reject_most: batch.rejecting[1],
-            needed: batch.first.iter().map(|one| one.required).max().unwrap_or_default(),
+            needed: batch.first.iter().map(|operation| operation.required).max().unwrap_or_default(),
             votes_needed: batch.votes_needed,
             expires: batch.expires_at.map(|at| at.0),
             seconds_left: batch.expires_in.map(|left| left.as_secs()),
@@ -171,7 +171,7 @@ impl From<&Inbox> for InboxReport {
         let unsealed = inbox
             .obstacles
             .iter()
-            .map(|one| text::quorum::obstacle(one, &People::unnamed()).to_string());
+            .map(|obstacle| text::quorum::obstacle(obstacle, &People::unnamed()).to_string());
         InboxReport {
             key: inbox.key.to_string(),
             pages: inbox.pages.iter().map(page).collect(),

@@ -91,11 +91,11 @@ pub(super) fn read(
         }
         Defaults::OfSystem(found) => {
             let is_local = |upstream: &&Upstream| is_nearby(upstream) || is_loopback(upstream);
-            let mut earlier = found.iter().take_while(|it| !is_local(it));
+            let mut earlier = found.iter().take_while(|upstream| !is_local(upstream));
 
             // A router that is only a spare, as behind a VPN, gets no name without djdns either.
             let is_spare = Platform::CURRENT != Platform::Windows
-                && earlier.any(|it| subnets.may_reach(it.address.ip()));
+                && earlier.any(|upstream| subnets.may_reach(upstream.address.ip()));
             if is_spare { Vec::new() } else { found.iter().filter(is_local).cloned().collect() }
         }
     };

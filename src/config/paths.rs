@@ -182,7 +182,7 @@ mod tests {
         ] {
             let (base, path) = (Path::new("/none"), Path::new(written));
             assert_eq!(resolve(base, path, &env), Path::new(meant));
-            let said = unexpanded(base, path, &env).map(|it| it.to_string()).unwrap_or_default();
+            let said = unexpanded(base, path, &env).map(|literal| literal.to_string()).unwrap_or_default();
             assert!(said.contains(reason) && said.is_empty() == reason.is_empty(), "{said}");
         }
     }

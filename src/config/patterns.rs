@@ -128,11 +128,11 @@ pub(super) fn names_of(section: &str, key: &str) -> Vec<Name> {
 fn read(section: Section, key: &str) -> Result<(Form, Vec<Name>), String> {
     let literal = match section {
         Section::Rules => Domain::try_from(key.to_owned()).map(|domain| domain.0),
-        Section::Overrides => OneName::try_from(key.to_owned()).map(|one| one.0),
+        Section::Overrides => OneName::try_from(key.to_owned()).map(|one_name| one_name.0),
     };
     let is_plain = |name: &Name| match section {
         Section::Rules => is_ordinary(name),
-        Section::Overrides if key.starts_with("*.") => name.parent().is_some_and(|it| is_host(&it)),
+        Section::Overrides if key.starts_with("*.") => name.parent().is_some_and(|parent| is_host(&parent)),
         Section::Overrides => is_host(name),
     };
     // An escape, as in `my\032printer`, is deliberate.
@@ -244,7 +244,7 @@ mod tests {
     /// The names of one key, and the message about it.
     fn of(section: &str, key: &str) -> (String, Option<String>) {
         let mut read = resolved(&format!("[{section}]\n'{key}' = ['192.0.2.1']"));
-        let names = read.rules.keys().map(|it| &it.0).chain(read.overrides.keys().map(|it| &it.0));
+        let names = read.rules.keys().map(|domain| &domain.0).chain(read.overrides.keys().map(|one_name| &one_name.0));
         let mut names: Vec<String> = names.map(Name::to_string).collect();
         names.sort();
         (names.join(" "), read.unused.pop().map(|(_, message)| message))

@@ -107,7 +107,7 @@ impl ResolvedConf {
                 ("Domains", "") => self.alone = false,
                 ("DNS", list) => self.servers.extend(servers(list)),
                 ("FallbackDNS", list) => self.fallback.extend(servers(list)),
-                ("Domains", list) => self.alone |= list.split_whitespace().any(|one| one == "~."),
+                ("Domains", list) => self.alone |= list.split_whitespace().any(|domain| domain == "~."),
                 ("DNSOverTLS", value) => {
                     self.encrypted = !["", "no", "false", "off", "0"].contains(&value);
                     self.strict = self.encrypted && value != "opportunistic";
@@ -160,7 +160,7 @@ mod tests {
         let said: Vec<String> = conf
             .servers
             .iter()
-            .map(|one| format!("{}:{}{}", one.ip, one.port, one.scope.as_deref().unwrap_or("")))
+            .map(|server| format!("{}:{}{}", server.ip, server.port, server.scope.as_deref().unwrap_or("")))
             .collect();
         let expect = ["192.0.2.1:53", "2001:db8::1:53", "192.0.2.3:5353", "2001:db8::2:5353"];
         assert_eq!(said[..4], expect);
@@ -177,7 +177,7 @@ mod tests {
         conf.take(
             "[Other]\nDNS=192.0.2.8\n[Resolve]\nDNS=\nDNS=192.0.2.2\nDomains=\nDNSOverTLS=no\n",
         );
-        let ips: Vec<String> = conf.servers.iter().map(|one| one.ip.to_string()).collect();
+        let ips: Vec<String> = conf.servers.iter().map(|server| server.ip.to_string()).collect();
         assert_eq!((ips, conf.alone, conf.encrypted), (vec!["192.0.2.2".to_owned()], false, false));
     }
 }

@@ -161,7 +161,7 @@ fn with_saved_servers(root: &Path, source: &Source, own: &[SocketAddr]) -> Optio
 
     let verdict = |server: &Nameserver| judge(root, server, own).1;
     let has_other = listed.nameservers.iter().any(|server| verdict(server).is_ok());
-    let position = listed.nameservers.iter().position(|it| verdict(it) == Err(Reason::Itself));
+    let position = listed.nameservers.iter().position(|server| verdict(server) == Err(Reason::Itself));
     if let Some(position) = position.filter(|_| has_other)
         && let Some(saved) = conf(root, &file(saved_file(root)))
     {

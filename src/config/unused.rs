@@ -68,7 +68,7 @@ impl Config {
 
     /// Whether `trust-ad = false` is set, which [`Config::trust_ad`] does not tell from the default.
     pub(super) fn distrusts_ad(&self) -> bool {
-        let written = Source::of(self).ok().and_then(|it| toml::from_str::<Written>(&it.text).ok());
+        let written = Source::of(self).ok().and_then(|source| toml::from_str::<Written>(&source.text).ok());
         written.is_some_and(|written| written.trust_ad == Some(false))
     }
 
@@ -120,7 +120,7 @@ fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<F
     for path in files.into_iter().flatten() {
         note(
             path,
-            paths::unexpanded(base, Path::new(path.get_ref()), env).map(|it| it.to_string()),
+            paths::unexpanded(base, Path::new(path.get_ref()), env).map(|literal| literal.to_string()),
         );
     }
     for prefix in written.allow.iter().chain(&transfer.allow) {

@@ -45,10 +45,10 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let is_new = |key: &str| roster.iter().all(|seat| seat.key != key);
     let coming = open.additions.iter().filter_map(|addition| PublicKey::admit(addition.key).ok());
     let coming: Vec<String> = coming.map(|key| key.to_string()).filter(|key| is_new(key)).collect();
-    asking.retain(|one| {
-        let author = one.author.to_string();
-        one.joins_as.is_some()
-            && one.origin != Origin::Sent
+    asking.retain(|petition| {
+        let author = petition.author.to_string();
+        petition.joins_as.is_some()
+            && petition.origin != Origin::Sent
             && is_new(&author)
             && !coming.contains(&author)
     });

@@ -107,8 +107,8 @@ impl Day {
 
     fn figures(&self) -> Markup {
         let microseconds =
-            self.sum(&|hour| hour.latencies.iter().map(|one| one.microseconds).sum());
-        let responses = self.sum(&|hour| hour.latencies.iter().map(|one| one.count).sum());
+            self.sum(&|hour| hour.latencies.iter().map(|latency| latency.microseconds).sum());
+        let responses = self.sum(&|hour| hour.latencies.iter().map(|latency| latency.count).sum());
         let hits = hit_rate(
             self.sum(&|hour| hour.responses(HITS)),
             self.sum(&|hour| hour.responses(MISSES)),
@@ -220,7 +220,7 @@ fn charts(day: &Day, stats: &Stats, now: Timestamp) -> Markup {
 }
 
 fn upstreams(upstreams: &[UpstreamReport]) -> Markup {
-    let state = |one: &UpstreamReport| match (one.failures, one.round_trip_seconds) {
+    let state = |upstream: &UpstreamReport| match (upstream.failures, upstream.round_trip_seconds) {
         (0, Some(seconds)) => ui::status(Tone::Good, &Unit::Microseconds.format(seconds * 1e6)),
         (0, None) => ui::status(Tone::Dim, "Not queried yet"),
         (failures, _) => {

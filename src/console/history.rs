@@ -41,7 +41,7 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
     let changes = console
         .client
         .timeline(&page.page_id, None, most, true)
-        .map_or(Vec::new(), |it| it.changes);
+        .map_or(Vec::new(), |timeline| timeline.changes);
     // Without seats, the rows offer no undo.
     let place = Place { page: &page.name, id: &page.page_id, back: "", seats: &[] };
     html! {

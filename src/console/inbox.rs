@@ -193,7 +193,7 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
     for Voted { page_id, changes, list } in pages {
         let mut items = Item::first(&list.batches, &list.proposals, &[]);
         items.retain(|item| !shown.contains(&item.id()));
-        items.sort_by_key(|item| changes.iter().position(|one| one.id == item.id()));
+        items.sort_by_key(|item| changes.iter().position(|change| change.id == item.id()));
         let (open, ended): (Vec<Item<'_>>, Vec<Item<'_>>) =
             items.into_iter().partition(|item| item.expires_in().is_some());
         let page_id = page_id.to_string();

@@ -47,7 +47,7 @@ pub fn form_view(console: &mut Console<'_>, query: &Fields) -> View {
     let hint = "Your friend finds it under “Invite” in the console.";
     let invited = form.value("line", "").split_whitespace().collect::<Vec<_>>().join(" ");
     let invited =
-        invited.parse().map_or_else(|_| String::new(), |it: Invitation| it.name.to_string());
+        invited.parse().map_or_else(|_| String::new(), |invitation: Invitation| invitation.name.to_string());
     let needs_consent = form.is_about("replace");
     let body = html! {
         form .card .start-form method="post" action="do" {
@@ -171,8 +171,8 @@ impl Joining {
             )
         } else if !draft.takes_part {
             let own = console.client.own_petitions()?;
-            let is_meant = |one: &&Petition| {
-                one.page_id == draft.page && one.author == author && one.joins_as.is_some()
+            let is_meant = |petition: &&Petition| {
+                petition.page_id == draft.page && petition.author == author && petition.joins_as.is_some()
             };
             match (Progress::of_petition(own.iter().find(is_meant)), &join.failure) {
                 (progress, Some(why)) if !progress.has_failed => {

@@ -107,7 +107,7 @@ pub struct Parts {
 
 pub fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Parts {
     let page_id = &page.summary.page_id;
-    let standing = standings(console).into_iter().find(|one| one.page_id.to_string() == *page_id);
+    let standing = standings(console).into_iter().find(|standing| standing.page_id.to_string() == *page_id);
     let carriers = console.load(|client| client.carriers(page_id));
     let console = &*console;
 
@@ -164,7 +164,7 @@ fn own_vote(
     // A large page lists only some participants, so the standing knows of more loans than the roster.
     let is_lender = |own: &&OwnKey| {
         is_summarized(own)
-            || page.roster.iter().any(|one| one.key == own.key && !one.away.is_empty())
+            || page.roster.iter().any(|participant| participant.key == own.key && !participant.away.is_empty())
     };
 
     html! {
@@ -173,7 +173,7 @@ fn own_vote(
         @for own in seats.iter().filter(is_lender) {
             form .cluster method="post" action="do" {
                 (hidden("page", &page.summary.page_id)) (signature(std::slice::from_ref(own)))
-                @if let Some(one) = page.roster.iter().find(|one| one.key == own.key && !is_summarized(own)) {
+                @if let Some(one) = page.roster.iter().find(|member| member.key == own.key && !is_summarized(own)) {
                     p { @if seats.len() == 1 { "You lend " } @else { (plain(&own.name)) " lends " } (loans(console, one)) "." }
                 }
                 button .secondary name="act" value="take-back" { "Take my vote back" }
@@ -204,7 +204,7 @@ impl LoanForm<'_, '_> {
 
     /// The members, without the user if she has only one key here.
     fn candidates(&self) -> impl Iterator<Item = &Participant> {
-        self.page.roster.iter().filter(|one| !matches!(self.seats, [only] if only.key == one.key))
+        self.page.roster.iter().filter(|participant| !matches!(self.seats, [only] if only.key == participant.key))
     }
 
     fn fold(&self) -> Markup {
@@ -244,7 +244,7 @@ impl LoanForm<'_, '_> {
     }
 
     fn suggestions(&self) -> Markup {
-        let keys = self.candidates().filter_map(|one| PublicKey::parse(&one.key).ok());
+        let keys = self.candidates().filter_map(|participant| PublicKey::parse(&participant.key).ok());
         html! {
             datalist #delegates { @for key in keys { option value=(clean(&member_word(&key, self.console.people))) {} } }
         }

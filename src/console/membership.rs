@@ -76,7 +76,7 @@ pub fn remove_several(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]
 
     let form = console.form("remove-members");
     let reason = Input::new("reason", "Reason").hint(REASON_HINT);
-    let others = page.roster.iter().filter(|one| !matches!(seats, [only] if only.key == one.key));
+    let others = page.roster.iter().filter(|participant| !matches!(seats, [only] if only.key == participant.key));
     let names =
         html! { textarea name="names" rows="5" spellcheck="false" { (form.value("names", "")) } };
 

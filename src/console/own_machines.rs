@@ -111,7 +111,7 @@ fn body(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
         p .dim { "To set up another machine, join the club there with your recovery code." }
         (adding(console, list, own))
         (always_on(console, list, own))
-        @for one in list.machines.iter().filter(|one| !(one.is_this && one.seals)) { (removing(console, list, one, own)) }
+        @for one in list.machines.iter().filter(|machine| !(machine.is_this && machine.seals)) { (removing(console, list, one, own)) }
     }
 }
 

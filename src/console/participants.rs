@@ -40,7 +40,7 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     let lending::Parts { absences, own_vote, lend, chart } = lending::parts(console, page, seats);
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
-    let is_equal = roster.iter().all(|one| one.power == roster[0].power)
+    let is_equal = roster.iter().all(|participant| participant.power == roster[0].power)
         || admissions::founder(page).is_some();
     let is_long = roster.len() > lending::LISTED_MAX;
     let invite = html! {

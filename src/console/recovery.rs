@@ -141,7 +141,7 @@ fn resume_form(console: &Console<'_>, keys: &[OwnKey], left: &[OldKeyProblem]) -
 
 fn replace_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]) -> Markup {
     let form = console.form("replace-key");
-    let machines = lists.iter().flat_map(|list| &list.machines).filter(|one| !one.is_this);
+    let machines = lists.iter().flat_map(|list| &list.machines).filter(|machine| !machine.is_this);
     let others: BTreeMap<String, &str> =
         machines.map(|machine| (machine.node.short_form(), machine.name.as_str())).collect_tree();
 

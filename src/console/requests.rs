@@ -35,7 +35,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let PetitionList { page, mut petitions } = console.client.petitions(id, false)?;
     petitions.retain(|request| request.standing.is_some());
     let filter = Filter { mark: Mark::parse(query.get("only")), text, ..Filter::default() };
-    let matching: Vec<&Petition> = petitions.iter().filter(|one| filter.matches(one)).collect();
+    let matching: Vec<&Petition> = petitions.iter().filter(|petition| filter.matches(petition)).collect();
     let shown = &matching[..matching.len().min(SHOWN)];
     let reviews = console.client.reviews(id, shown.iter().map(|request| request.id))?;
     let (seats, form, voice) = (console.seats(id), console.form("requests"), Voice::of(console));

@@ -52,7 +52,7 @@ pub(super) fn settings(console: &mut Console<'_>, page: &PageReport, seats: &[Ow
     let succession = console.load(|client| client.succession(id, Detail::Card).map(Some));
     let is_replaced = succession
         .as_ref()
-        .is_some_and(|it| it.switched_to.is_some() && it.page.to_string() == *id);
+        .is_some_and(|succession| succession.switched_to.is_some() && succession.page.to_string() == *id);
 
     html! {
         @if let Some(succession) = &succession {

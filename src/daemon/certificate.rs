@@ -288,7 +288,7 @@ fn load(
 /// Loads the operator's files.
 fn load_files(files: &CertificateFiles) -> Result<LoadedCertificate, CertificateFault> {
     let (chain, key) = (chain(&files.certificate)?, key(&files.key)?);
-    if let Some(error) = chain.first().and_then(|one| ParsedCertificate::try_from(one).err()) {
+    if let Some(error) = chain.first().and_then(|certificate| ParsedCertificate::try_from(certificate).err()) {
         return Err(CertificateFault::NotTaken(files.certificate.clone(), error));
     }
     let shown = shown(&files.certificate, &chain, false);
@@ -508,7 +508,7 @@ fn names(places: &Places) -> Vec<String> {
 /// The addresses of this machine, for `0.0.0.0` or `[::]`.
 pub(crate) fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    let of_others = interfaces.iter().filter(|one| !one.is_loopback() && !one.is_link_local());
+    let of_others = interfaces.iter().filter(|interface| !interface.is_loopback() && !interface.is_link_local());
     let addresses = of_others.map(if_addrs::Interface::ip);
     addresses.filter(|address| address.is_ipv4() == all.is_ipv4()).take(ADDRESSES_MAX).collect()
 }

@@ -215,7 +215,7 @@ impl DaemonHandle {
         problems.extend(
             self.certificate()
                 .iter()
-                .flat_map(|one| one.problems(clock::timestamp()))
+                .flat_map(|certificate| certificate.problems(clock::timestamp()))
                 .map(Problem::from),
         );
         let of_transfers = self.notifier().into_iter().flat_map(|notifier| notifier.problems());
@@ -432,7 +432,7 @@ impl UpstreamSettings {
             return vec![ProblemKind::NoUpstream { left_out }];
         }
         let defaults = servers.iter().filter(|server| self.defaults.contains(&server.upstream));
-        let (looped, asked): (Vec<&Server>, Vec<&Server>) = defaults.partition(|one| one.looped);
+        let (looped, asked): (Vec<&Server>, Vec<&Server>) = defaults.partition(|server| server.looped);
         let failing = |times| {
             let failing = asked.iter().copied();
             failing.filter(move |server| fails(server, times)).collect::<Vec<_>>()

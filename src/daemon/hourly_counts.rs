@@ -58,7 +58,7 @@ mod tests {
         // The clock is set far ahead, and back.
         for hour in [9000, 40] {
             let day = hours.note(hour * HOUR, &totals(50, 6));
-            assert_eq!(day.iter().map(|one| one.start / HOUR).collect::<Vec<_>>(), [hour]);
+            assert_eq!(day.iter().map(|report| report.start / HOUR).collect::<Vec<_>>(), [hour]);
         }
     }
 }

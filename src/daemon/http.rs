@@ -199,8 +199,8 @@ fn queries(stats: &Stats) -> Vec<Family> {
     let queries = &stats.queries;
     let spread = |times: &Times| {
         let buckets = times.buckets.iter();
-        let bounded = buckets.clone().filter_map(|one| Some((one.at_most_seconds?, one.count)));
-        let more = buckets.filter(|one| one.at_most_seconds.is_none()).map(|one| one.count).sum();
+        let bounded = buckets.clone().filter_map(|bucket| Some((bucket.at_most_seconds?, bucket.count)));
+        let more = buckets.filter(|bucket| bucket.at_most_seconds.is_none()).map(|bucket| bucket.count).sum();
         Histogram { buckets: bounded.collect(), more, sum: times.sum_seconds }
     };
     let from = |word: &str| vec![("from", word.to_owned())];
@@ -275,19 +275,19 @@ fn forwarding(stats: &Stats) -> Vec<Family> {
 
 fn upstreams(upstreams: &[UpstreamReport]) -> Vec<Family> {
     let each = |number: fn(&UpstreamReport) -> Option<f64>| {
-        upstreams.iter().filter_map(move |one| Some((one.upstream.clone(), number(one)?)))
+        upstreams.iter().filter_map(move |report| Some((report.upstream.clone(), number(report)?)))
     };
     vec![
         Family::gauge(
             "djdns_upstream_round_trip_seconds",
             "Smoothed response time of an upstream resolver.",
         )
-        .by("upstream", each(|one| one.round_trip_seconds)),
+        .by("upstream", each(|report| report.round_trip_seconds)),
         Family::gauge(
             "djdns_upstream_failures_in_a_row",
             "Queries that an upstream resolver has not answered since its last answer.",
         )
-        .by("upstream", each(|one| Some(one.failures.into()))),
+        .by("upstream", each(|report| Some(report.failures.into()))),
     ]
 }
 
@@ -379,7 +379,7 @@ fn problems(problems: &[Problem]) -> Family {
     for (severity, severity_label) in SEVERITIES {
         for (area, area_label) in AREAS {
             let matching =
-                problems.iter().filter(|it| it.severity == severity && it.area() == area);
+                problems.iter().filter(|problem| problem.severity == severity && problem.area() == area);
             let labels =
                 vec![("severity", severity_label.to_owned()), ("area", area_label.to_owned())];
             family = family.with(labels, matching.count() as f64);

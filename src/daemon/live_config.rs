@@ -355,7 +355,7 @@ impl LiveConfig {
             Err(fault) => {
                 tracing::error!("the certificate was not renewed: {fault}");
                 let certificate = self.certificate.as_ref();
-                certificate.inspect(|one| one.note(Some(&fault), clock::now()));
+                certificate.inspect(|certificate| certificate.note(Some(&fault), clock::now()));
             }
         }
     }
@@ -365,7 +365,7 @@ impl LiveConfig {
         let files = config.tls_files();
         let certificate = self.certificate.as_ref();
         let certificate = certificate.filter(|_| self.node.store.check_same_dir().is_ok());
-        certificate.map_or(Ok(false), |one| one.refresh(files.as_ref(), clock::now()))
+        certificate.map_or(Ok(false), |certificate| certificate.refresh(files.as_ref(), clock::now()))
     }
 
     /// Watches the system's own files and the clock. It first reads a large hosts file.

@@ -184,7 +184,7 @@ impl TransferService {
         let offset = self.node.serial_offset(&page.id());
         let serial_of = |height: u64| offset.wrapping_add(height as u32);
         let serial = serial_of(page.height());
-        let stood = self.node.decisions(&page.id()).into_iter().map(|one| one.stood);
+        let stood = self.node.decisions(&page.id()).into_iter().map(|decision| decision.stood);
         let other = stood.max().filter(|stood| *stood > 0).map(serial_of);
         let sealed = Sealed { serial, state: page.state().clone() };
         if transfers.put(Transfers::key_of(page.name()), page.name(), sealed, other) {

@@ -280,8 +280,8 @@ fn up() -> Vec<Interface> {
         tracing::debug!("cannot list the network interfaces: {error}");
         Vec::new()
     });
-    let is_usable = |one: &Interface| {
-        one.is_oper_up() && !is_of_gateway(Platform::CURRENT, &one.name, one.index, one.ip())
+    let is_usable = |interface: &Interface| {
+        interface.is_oper_up() && !is_of_gateway(Platform::CURRENT, &interface.name, interface.index, interface.ip())
     };
     interfaces.into_iter().filter(is_usable).collect()
 }

@@ -227,8 +227,8 @@ impl Searches {
     fn has_budget(&self, with: &PublicKey, is_guest: bool, now: Tick) -> bool {
         let recent = || self.spent.iter().filter(|spent| now < spent.at + SEARCH_BUDGET_PERIOD);
         recent().count() < SEARCHES_MAX
-            && (!is_guest || recent().filter(|it| it.is_guest).count() < SEARCHES_OF_GUESTS_MAX)
-            && recent().filter(|it| it.with == *with).count() < SEARCHES_OF_NODE_MAX
+            && (!is_guest || recent().filter(|spent| spent.is_guest).count() < SEARCHES_OF_GUESTS_MAX)
+            && recent().filter(|spent| spent.with == *with).count() < SEARCHES_OF_NODE_MAX
     }
 }
 

@@ -154,7 +154,7 @@ impl Counters {
         count: u64,
     ) {
         add(&self.transports[transport as usize], count);
-        let rcode = RCODES.iter().position(|one| *one == rcode).unwrap_or(RCODES.len());
+        let rcode = RCODES.iter().position(|counted| *counted == rcode).unwrap_or(RCODES.len());
         add(&self.rcodes[rcode], count);
         add(&self.sources[source as usize], count);
         match source {

@@ -70,9 +70,9 @@ impl Encrypted {
     pub fn bind(places: &Places) -> Result<Encrypted, ListenError> {
         type Bound<T> = Result<Vec<T>, ListenError>;
         let tcp = |places: &[SocketAddr]| -> Bound<TcpListener> {
-            places.iter().map(|one| bind::bind_tcp(*one)).collect()
+            places.iter().map(|address| bind::bind_tcp(*address)).collect()
         };
-        let udp = |one: &SocketAddr| Ok(bind::bind_one_udp(*one, false)?.0);
+        let udp = |address: &SocketAddr| Ok(bind::bind_one_udp(*address, false)?.0);
         Ok(Encrypted {
             dot: tcp(&places.dot)?,
             doh: tcp(&places.doh)?,

@@ -145,7 +145,7 @@ impl<'v, 'o> Chase<'v, 'o> {
     fn next_step(&mut self) -> Option<(QueryName, Option<Referral>)> {
         let answer = &mut self.answer;
         let referral = Referral::take(self.view, answer, &self.wanted.name);
-        let name = referral.as_ref().map(|it| it.name).or(answer.outside.take())?;
+        let name = referral.as_ref().map(|referral| referral.name).or(answer.outside.take())?;
         if self.passed.iter().any(|passed| passed.wire() == name.wire()) {
             answer.authentic = false;
             answer.add_error(EDE_OTHER, CIRCLE);
@@ -312,7 +312,7 @@ fn keep_aliases(answer: &mut Answer<'_>, asked: &QueryName, aliases: &[QueryName
         // The alias itself, or one made by a DNAME above it.
         let is_signed_dname = |rdata: &[u8]| rdata.starts_with(&RecordType::DNAME.0.to_be_bytes());
         let is_dname = part.rtype == RecordType::DNAME
-            || part.rtype == RecordType::RRSIG && part.iter().any(|it| is_signed_dname(it.rdata));
+            || part.rtype == RecordType::RRSIG && part.iter().any(|record| is_signed_dname(record.rdata));
         aliases.iter().any(|name| name.cut_at(&owner).is_some_and(|label| label == 0 || is_dname))
     });
     answer.authority.clear();

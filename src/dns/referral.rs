@@ -81,7 +81,7 @@ impl Referral {
         let (zone, mut servers) = delegation(answer, asked)?;
         let is_truncated = servers.len() > ZONE_SERVERS_MAX;
         servers.truncate(ZONE_SERVERS_MAX);
-        servers.sort_by(|one, other| one.wire().cmp(other.wire()));
+        servers.sort_by(|server, other| server.wire().cmp(other.wire()));
 
         let mut scope = zone.wire().to_vec();
         let mut targets = Vec::new();

@@ -152,8 +152,8 @@ impl Response {
         }
 
         let fitting = Section(&self.additional).emit_within(&mut encoder, limit);
-        let is_one_set = |one: &Record, other: &Record| {
-            one.name == other.name && one.record_type() == other.record_type()
+        let is_one_set = |record: &Record, other: &Record| {
+            record.name == other.name && record.record_type() == other.record_type()
         };
         let mut kept = 0;
         for set in self.additional.chunk_by(is_one_set) {
@@ -195,8 +195,8 @@ impl Response {
         let sections = [&self.answer, &self.authority, &self.additional];
         let (question, edns) = ((raw, asked.as_ref()), self.edns.as_ref());
         let written = match self.is_long {
-            true => emit(&self.metadata, question, sections.map(|it| Section(it)), edns),
-            false => emit(&self.metadata, question, sections.map(|it| it.iter()), edns),
+            true => emit(&self.metadata, question, sections.map(|records| Section(records)), edns),
+            false => emit(&self.metadata, question, sections.map(|records| records.iter()), edns),
         };
         written.unwrap_or_default()
     }

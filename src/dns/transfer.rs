@@ -271,8 +271,8 @@ impl Transfers {
         if !rules.allows(client.address) {
             self.refuse(client, query, &Refusal::NotAllowed);
             // Such a client learns nothing about the key, unless it has the key.
-            let valid = taken.ok().flatten().filter(|it| it.check(&key, &[], self.now()).is_ok());
-            let signing = valid.map_or(Signing::None, |it| Signing::Signer(it.signer(key)));
+            let valid = taken.ok().flatten().filter(|signed| signed.check(&key, &[], self.now()).is_ok());
+            let signing = valid.map_or(Signing::None, |signed| Signing::Signer(signed.signer(key)));
             let answer = refused("zone transfers are not allowed from this address");
             return Handled::Answer(answer.into(), signing);
         }

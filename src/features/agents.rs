@@ -124,12 +124,12 @@ impl Agents {
 
     /// Whether a task still needs a content as its input or result.
     fn needs(&self, content: &Id) -> bool {
-        let of_asked = self.asked.values().flat_map(|it| it.input.iter().chain(&it.result));
+        let of_asked = self.asked.values().flat_map(|task| task.input.iter().chain(&task.result));
         let of_jobs = self.jobs.values().flat_map(|job| {
             let input = Some(&job.order.input).filter(|_| !job.state.is_final());
             input.into_iter().chain(&job.result)
         });
-        of_asked.chain(of_jobs).filter_map(Attachment::content).any(|it| it.content == *content)
+        of_asked.chain(of_jobs).filter_map(Attachment::content).any(|sealed| sealed.content == *content)
     }
 
     /// The agents of this node.

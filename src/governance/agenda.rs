@@ -29,12 +29,12 @@ pub(crate) fn of(page: &Governance) -> Vec<AgendaItem<'_>> {
             // A replaced batch stays together for a co-author.
             if is_replaced {
                 item.operations.retain(|operation| !listed.contains(&operation.statement.id()));
-                if item.operations.iter().filter(|it| page.state(it) == State::Open).count() < 2 {
+                if item.operations.iter().filter(|proposal| page.state(proposal) == State::Open).count() < 2 {
                     continue;
                 }
             }
 
-            for operation in item.operations.iter().filter(|it| counts_on(page, batch, it)) {
+            for operation in item.operations.iter().filter(|proposal| counts_on(page, batch, proposal)) {
                 listed.insert(operation.statement.id());
             }
             if !item.operations.is_empty() {
@@ -113,7 +113,7 @@ impl<'p> AgendaItem<'p> {
         }
 
         for unit in units.values().filter(|unit| unit.is_broken()) {
-            for operation in unit.open.iter().filter(|it| page.state(it) != State::Ratified) {
+            for operation in unit.open.iter().filter(|proposal| page.state(proposal) != State::Ratified) {
                 item.stranded.insert(operation.statement.id());
             }
         }
@@ -199,7 +199,7 @@ impl<'p> AgendaItem<'p> {
 
     /// Whether some names of a batch are changed already, although the batch asks for one decision.
     pub fn is_partly_in_effect(&self) -> bool {
-        self.offered().any(|it| it.sets().is_some() && granting_ballot(it).is_none())
+        self.offered().any(|proposal| proposal.sets().is_some() && granting_ballot(proposal).is_none())
             && parts(self.statement).iter().any(|id| is_in_effect(self.page, id))
     }
 }
@@ -232,17 +232,17 @@ impl Unit<'_> {
             return would_split_batch(page, only);
         }
 
-        let is_new = self.open.iter().any(|it| it.operation().base == page.page.seal());
+        let is_new = self.open.iter().any(|proposal| proposal.operation().base == page.page.seal());
         if ids.iter().any(|id| self.has_ended_in_failure(id, is_new)) {
             return true;
         }
 
         // An approval reopens all of a withdrawn batch, so none of its changes may have lost meanwhile.
-        if self.open.iter().all(|it| page.is_abandoned(it)) {
-            return self.open.iter().any(|it| has_lost(page, it));
+        if self.open.iter().all(|proposal| page.is_abandoned(proposal)) {
+            return self.open.iter().any(|proposal| has_lost(page, proposal));
         }
 
-        let is_removal = |it: &Proposal| it.sets().is_some_and(RecordSets::is_empty);
+        let is_removal = |proposal: &Proposal| proposal.sets().is_some_and(RecordSets::is_empty);
         let mut has_defeated = false;
         let mut has_undecided = false;
         let mut has_withdrawn = false;
@@ -319,10 +319,10 @@ fn has_lost(page: &Governance, operation: &Proposal) -> bool {
 /// Whether the author has withdrawn an operation, or the correction that replaced it.
 fn is_given_up(page: &Governance, operation: &Proposal) -> bool {
     let author = operation.statement.author();
-    let sequence = |it: &Proposal| it.last_vote(&author).map(|vote| vote.sequence);
+    let sequence = |proposal: &Proposal| proposal.last_vote(&author).map(|vote| vote.sequence);
 
-    let own = page.proposals_on(&operation.register()).filter(|it| it.statement.author() == author);
-    own.max_by_key(|it| sequence(it))
+    let own = page.proposals_on(&operation.register()).filter(|proposal| proposal.statement.author() == author);
+    own.max_by_key(|proposal| sequence(proposal))
         .is_some_and(|last| page.is_abandoned(last) && !last.is_replaced())
 }
 

@@ -186,7 +186,7 @@ impl Attestations {
 
     /// All attestations of a node, some of them twice.
     fn held_of(&self, node: &PublicKey) -> impl Iterator<Item = &Attestation> {
-        let evidence = self.evidence.get(node).into_iter().flat_map(|(one, other)| [one, other]);
+        let evidence = self.evidence.get(node).into_iter().flat_map(|(first, other)| [first, other]);
         self.heard_of(node).chain(evidence)
     }
 
@@ -253,7 +253,7 @@ impl Attestations {
     /// The nodes with an attestation that is dated `time` or later, or a commit that is dated `sealed` or later.
     fn signers(&self, time: u64, sealed: u64) -> impl Iterator<Item = &PublicKey> {
         let attested = self.heard.keys();
-        let attested = attested.filter(move |node| self.heard_of(node).any(|it| it.time() >= time));
+        let attested = attested.filter(move |node| self.heard_of(node).any(|attestation| attestation.time() >= time));
         let certified =
             self.certified.iter().filter(move |certified| certified.head.time >= sealed);
         attested.chain(certified.flat_map(|certified| &certified.nodes))
@@ -294,7 +294,7 @@ impl Attestations {
             all.all(is_over)
         });
         let silent: Vec<PublicKey> = silent.map(|(node, _)| *node).collect();
-        let past = self.evidence.iter().filter(|(_, (one, _))| is_over(one));
+        let past = self.evidence.iter().filter(|(_, (first, _))| is_over(first));
         let past: Vec<PublicKey> = past.map(|(node, _)| *node).collect();
         for node in &silent {
             self.edit(node, |field| drop(field.heard.remove(node)));

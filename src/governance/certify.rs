@@ -65,7 +65,7 @@ impl Governance {
         let power =
             |(speaker, _): &Signer<'_>| roster.power(&speaker.participant).map_or(0, u64::from);
         signers
-            .order_by_key(|it| (it.0.unsealed.is_some(), Reverse(power(it)), enclosed_bytes(it)));
+            .order_by_key(|signer| (signer.0.unsealed.is_some(), Reverse(power(signer)), enclosed_bytes(signer)));
 
         let needed = quorum(self.page.parameters().track2_bp, roster.total());
         let mut signed = 0;

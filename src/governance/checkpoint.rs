@@ -24,7 +24,7 @@ impl Governance {
         self.past.write(to);
         write_statements(to, &mut open.iter());
         write_statements(to, &mut self.newest_ballot.values());
-        write_statements(to, &mut self.evidence.values().flat_map(|(one, other)| [one, other]));
+        write_statements(to, &mut self.evidence.values().flat_map(|(first, other)| [first, other]));
         write_statements(to, &mut self.apart.uncounted.values().flatten());
         write_statements(to, &mut self.apart.joined.iter());
         Some(())

@@ -32,7 +32,7 @@ impl Governance {
     pub(crate) fn contested_keys(&self) -> Vec<(PublicKey, Id)> {
         let mut keys: Vec<(PublicKey, Id)> = Vec::new();
         for proposal in self.proposals_on(&Register::Roster) {
-            if let Some(Ok(old)) = replacement(proposal).map(|it| PublicKey::admit(it.old))
+            if let Some(Ok(old)) = replacement(proposal).map(|keys| PublicKey::admit(keys.old))
                 && keys.iter().all(|(key, _)| *key != old)
                 && self.is_key_contested(proposal)
             {

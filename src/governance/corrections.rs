@@ -74,7 +74,7 @@ impl LastVote {
 }
 
 fn is_replacement(ballot: &Statement, choice: Option<Choice>) -> bool {
-    choice == Some(Choice::Withdraw) && ballot.as_ballot().is_some_and(|it| it.reason == REPLACED)
+    choice == Some(Choice::Withdraw) && ballot.as_ballot().is_some_and(|ballot| ballot.reason == REPLACED)
 }
 
 impl Proposal {

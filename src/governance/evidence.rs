@@ -50,7 +50,7 @@ impl Governance {
             return false;
         }
         let (one, other) = if one.id() < other.id() { (one, other) } else { (other, one) };
-        let ids = |(one, other): &(Statement, Statement)| (one.id(), other.id());
+        let ids = |(first, other): &(Statement, Statement)| (first.id(), other.id());
         let pair = (one.clone(), other.clone());
         if self.evidence.get(&one.author()).is_some_and(|kept| ids(kept) <= ids(&pair)) {
             return false;
@@ -67,7 +67,7 @@ impl Governance {
         before: Option<(Statement, Statement)>,
     ) -> bool {
         let mut is_new = self.contradict_counted(statement);
-        for other in before.into_iter().flat_map(|(one, other)| [one, other]) {
+        for other in before.into_iter().flat_map(|(first, other)| [first, other]) {
             is_new |= is_contradiction(statement, &other) && self.note_pair(statement, &other);
         }
         let author = statement.author();
@@ -110,7 +110,7 @@ impl Governance {
     /// Whether this very statement is kept as evidence.
     fn is_evidence(&self, statement: &Statement) -> bool {
         let pair = self.evidence.get(&statement.author());
-        pair.is_some_and(|(one, other)| [one.id(), other.id()].contains(&statement.id()))
+        pair.is_some_and(|(first, other)| [first.id(), other.id()].contains(&statement.id()))
     }
 
     /// Looks for counted ballots that this ballot contradicts, or that contradict each other as it

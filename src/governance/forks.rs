@@ -42,7 +42,7 @@ pub(crate) fn freezes(page: &Governance, rival: &SealRecord, now: Timestamp) -> 
 
     let commits = &rival.certificate.commits;
     let has_signed =
-        |node: &PublicKey| commits.binary_search_by_key(&node.raw(), |it| it.node).is_ok();
+        |node: &PublicKey| commits.binary_search_by_key(&node.raw(), |commit| commit.node).is_ok();
     let seats = page.seat_nodes().filter(|(_, nodes)| nodes.iter().flatten().any(has_signed));
     let signed: u64 = seats.map(|(power, _)| power).sum();
 

@@ -260,7 +260,7 @@ mod tests {
     fn a_new_seal_may_bring_no_other_change() {
         let entry = |page, ttl, beacons: &[&str]| {
             let link =
-                PageLink { page, beacons: beacons.iter().map(|&it| it.to_owned()).collect() };
+                PageLink { page, beacons: beacons.iter().map(|&beacon| beacon.to_owned()).collect() };
             let rdata = vec![crate::page::entry::Rdata(link.to_rdata().unwrap().into())];
             [RecordSet { rtype: RecordType::PAGE, ttl, rdata }]
         };

@@ -439,7 +439,7 @@ impl Turn<'_> {
             }
             Changed { who, before, after }
         };
-        changes.chunk_by(|one, other| one.0 == other.0).map(changed).collect()
+        changes.chunk_by(|first, other| first.0 == other.0).map(changed).collect()
     }
 }
 

@@ -159,7 +159,7 @@ impl Governance {
         let mut tallies = BTreeMap::new();
 
         let mut passing = Vec::new();
-        for proposal in self.proposals().filter(|it| self.state(it) == State::Open) {
+        for proposal in self.proposals().filter(|proposal| self.state(proposal) == State::Open) {
             let votes = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
             let ballots: Vec<(u32, Choice)> = votes
                 .filter_map(|(voter, cast)| Some((self.position(voter)?, cast.choice)))

@@ -132,7 +132,7 @@ pub fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
 impl KnownSeat {
     fn of(key: &PublicKey, seat: &Seat) -> KnownSeat {
         let presence = seat.presence.as_deref().and_then(|bytes| Statement::reopen(bytes).ok());
-        let sequence = presence.as_ref().and_then(Statement::as_presence).map(|it| it.sequence);
+        let sequence = presence.as_ref().and_then(Statement::as_presence).map(|presence| presence.sequence);
         KnownSeat {
             key: key.raw(),
             power: seat.power,
@@ -213,7 +213,7 @@ impl LightSeal {
 
     /// Whether the newest seal is this seal, or was proved directly from it.
     pub(crate) fn is_proved_from(&self, known: KnownSeal) -> bool {
-        [self.newest, self.foot].iter().any(|it| (it.height, it.id) == (known.height, known.id))
+        [self.newest, self.foot].iter().any(|seal| (seal.height, seal.id) == (known.height, known.id))
     }
 
     /// The height from which the newest seal is proved.
@@ -233,7 +233,7 @@ impl LightSeal {
             self.signers.seat(&seat.key).is_some_and(|then| then.joined_by == seat.joined_by)
         };
 
-        let kept: u64 = now.seats.iter().filter(has_signed).map(|it| u64::from(it.power)).sum();
+        let kept: u64 = now.seats.iter().filter(has_signed).map(|seat| u64::from(seat.power)).sum();
         Some(now.total.saturating_sub(kept) < now.quorum)
     }
 

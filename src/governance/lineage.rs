@@ -137,15 +137,15 @@ impl Governance {
         while path.len() < chain_max(register) {
             let next = tree.children(&version).iter().filter_map(|id| self.operations.get(id));
             // A handover can wait for ever, and the remedy is another change of the roster (G14).
-            let next = next.filter_map(|one| match self.state(one) {
-                State::Ratified | State::Passed if !self.awaits_nodes(one) => Some((true, one)),
+            let next = next.filter_map(|proposal| match self.state(proposal) {
+                State::Ratified | State::Passed if !self.awaits_nodes(proposal) => Some((true, proposal)),
                 // An addition that is held back counts like an open addition.
-                State::Open | State::Passed if !self.is_handover(one) && !one.is_taken_back() => {
-                    (self.has_founders_approval(one) && is_expected(one)).then_some((false, one))
+                State::Open | State::Passed if !self.is_handover(proposal) && !proposal.is_taken_back() => {
+                    (self.has_founders_approval(proposal) && is_expected(proposal)).then_some((false, proposal))
                 }
                 _ => None,
             });
-            let Some((_, best)) = next.max_by_key(|(has_votes, one)| (*has_votes, preference(one)))
+            let Some((_, best)) = next.max_by_key(|(has_votes, proposal)| (*has_votes, preference(proposal)))
             else {
                 break;
             };

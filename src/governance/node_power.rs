@@ -97,7 +97,7 @@ impl Seating {
     ) -> impl Iterator<Item = (Option<PublicKey>, Bench)> + use<'_> {
         let node = *node;
         let from = self.benches.range((node, None)..);
-        from.take_while(move |((one, _), _)| *one == node)
+        from.take_while(move |((first, _), _)| *first == node)
             .map(|((_, other), bench)| (*other, *bench))
     }
 
@@ -108,7 +108,7 @@ impl Seating {
             DiffItem::Update { old, new } => (*old.0, *old.1, *new.1),
             DiffItem::Remove(speakers, bench) => (*speakers, *bench, Bench::default()),
         });
-        all.filter(|((one, other), ..)| other.is_none_or(|other| *one < other)).collect()
+        all.filter(|((first, other), ..)| other.is_none_or(|other| *first < other)).collect()
     }
 
     /// Adds a seat of this power, whose presences name these nodes.

@@ -84,7 +84,7 @@ impl Governance {
         let changed = soft.iter().map(|owner| ((*owner).clone(), self.ratified(owner).0));
         let present = sealed.chain(changed).filter(|(_, sets)| !sets.is_empty());
         let mut contents: Vec<(Owner, RecordSets)> = present.collect();
-        contents.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+        contents.sort_unstable_by(|(first, _), (other, _)| first.cmp(other));
         contents
     }
 
@@ -392,7 +392,7 @@ impl Governance {
         let ballots = rows.flat_map(|(_, rows)| rows.values());
         let takes_part = |key: &PublicKey| self.page.roster().power(key).is_some();
         let evidence = self.evidence.iter().filter(|(key, _)| takes_part(key));
-        let evidence = evidence.flat_map(|(_, (one, other))| [one, other]);
+        let evidence = evidence.flat_map(|(_, (first, other))| [first, other]);
         let all = operations.chain(self.batches.values()).chain(self.presences.values());
         all.chain(ballots).chain(evidence).collect()
     }

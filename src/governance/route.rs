@@ -145,13 +145,13 @@ impl Visits {
         let electorate = page.electorate();
         let machines = self.machines(page);
         let is_own = |member: &PublicKey| {
-            machines.get(me) == Some(member) || page.seating().listing(me).any(|it| it == *member)
+            machines.get(me) == Some(member) || page.seating().listing(me).any(|participant| participant == *member)
         };
 
         let items = agenda::of(page);
         let offered: Vec<&Proposal> = items.iter().flat_map(agenda::AgendaItem::offered).collect();
         let lacks_vote =
-            |member: &PublicKey| offered.iter().any(|it| !it.cast.contains_key(member));
+            |member: &PublicKey| offered.iter().any(|proposal| !proposal.cast.contains_key(member));
         let awaits_vote = |member: &PublicKey| lacks_vote(member) && page.asks_to_vote(member);
 
         // Each candidate has a rank, and the time of its last visit. The stick returns last to where it has just been.
@@ -225,7 +225,7 @@ impl Visits {
     fn machines(&self, page: &Governance) -> BTreeMap<PublicKey, PublicKey> {
         let mut machines = BTreeMap::new();
         for (node, seats) in page.seats_by_node() {
-            let first_seat = || Some(page.speakers().find(|it| it.node == node)?.participant);
+            let first_seat = || Some(page.speakers().find(|speaker| speaker.node == node)?.participant);
             if let Some(member) = seats.owner.or_else(first_seat) {
                 machines.insert(node, member);
             }

@@ -231,7 +231,7 @@ type Sealed<'a> = dyn Fn(&PublicKey) -> Option<NamedNode> + 'a;
 /// The nodes that presences name, by participant. Checks nothing.
 pub(super) fn named_nodes(presences: &[Rdata]) -> BTreeMap<PublicKey, NamedNode> {
     let statements = presences.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
-    statements.filter_map(|it| Some((it.author(), NamedNode::of(&it)?))).collect_tree()
+    statements.filter_map(|statement| Some((statement.author(), NamedNode::of(&statement)?))).collect_tree()
 }
 
 /// The nodes that may sign for each participant at one height (S2).

@@ -128,10 +128,10 @@ struct Budget {
 impl Budget {
     /// Takes all of these statements, or none.
     fn take<'s>(&mut self, statements: impl IntoIterator<Item = &'s Statement>) -> bool {
-        let new = statements.into_iter().filter(|it| !self.taken.contains(&it.id()));
+        let new = statements.into_iter().filter(|statement| !self.taken.contains(&statement.id()));
         let new: Vec<&Statement> = new.collect();
 
-        let bytes = self.bytes + new.iter().map(|it| it.bytes().len()).sum::<usize>();
+        let bytes = self.bytes + new.iter().map(|statement| statement.bytes().len()).sum::<usize>();
         if bytes > SEAL_STATEMENTS_BYTES_MAX || self.taken.len() + new.len() > SEAL_IDS_MAX {
             return false;
         }

@@ -64,7 +64,7 @@ impl Governance {
 
     /// The time from which the age of an operation counts at `clock`. `None` if it has no ballot, or is abandoned.
     pub(super) fn proposed_at(&self, id: &Id, clock: u64, by: AgeBy) -> Option<u64> {
-        let proposal = self.operations.get(id).filter(|it| !self.is_abandoned(it))?;
+        let proposal = self.operations.get(id).filter(|proposal| !self.is_abandoned(proposal))?;
         let ballots = proposal.cast.values().filter_map(|cast| cast.ballot.as_ballot());
         let first_vote = ballots.map(|ballot| ballot.sequence / 1000).min()?;
 
@@ -101,7 +101,7 @@ impl Governance {
     /// Whether a seal with this date would expire an operation that is recent at `clock`. A seal that only expires
     /// operations has to wait until that operation is decided or old.
     pub(crate) fn would_expire_recent(&self, date: u64, clock: u64, by: AgeBy) -> bool {
-        self.expiring(date).any(|one| self.is_recent(one, clock, by))
+        self.expiring(date).any(|proposal| self.is_recent(proposal, clock, by))
     }
 
     /// The time of a seal with these contents, made at `clock`. `is_slow`: its signatures may take days, in which more
@@ -118,7 +118,7 @@ impl Governance {
             contents.operations.iter().chain(&contents.batches).copied().collect();
         let mut open = self.expiring(clock).filter(|(_, id)| !applied.contains(id));
         let spared =
-            open.find(|one| self.is_recent(one, clock, AgeBy::Arrival)).map(|(base, _)| *base);
+            open.find(|proposal| self.is_recent(proposal, clock, AgeBy::Arrival)).map(|(base, _)| *base);
         let unknown = is_slow && history::has_expired(newest, clock);
         let Some(base) = spared.or(unknown.then_some(newest)) else { return clock.max(newest + 1) };
 

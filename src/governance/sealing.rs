@@ -170,11 +170,11 @@ impl Governance {
     /// does not apply.
     pub fn would_end(&self, proposal: &SealProposal, clock: u64) -> bool {
         let is_applied = |id: &Id| proposal.contents.operations.contains(id);
-        let is_spared = |one: &(u64, Id)| {
-            !history::has_expired(one.0, proposal.seal.time)
-                && self.is_recent(one, clock, AgeBy::Arrival)
+        let is_spared = |expiring: &(u64, Id)| {
+            !history::has_expired(expiring.0, proposal.seal.time)
+                && self.is_recent(expiring, clock, AgeBy::Arrival)
         };
-        let mut old = self.expiring(clock).filter(|one| !is_spared(one));
+        let mut old = self.expiring(clock).filter(|expiring| !is_spared(expiring));
         self.ends.get_min().is_some_and(|(until, _)| *until <= clock)
             || old.any(|(_, id)| !is_applied(id) && self.operations.contains_key(id))
     }

@@ -175,7 +175,7 @@ impl SeatTable {
             let named_at = self.named_at.entry(node).or_default();
             *named_at = signed_at.max(*named_at);
         }
-        self.delegates.extend(newest.into_iter().flat_map(|it| &it.away).map(|(to, _)| *to));
+        self.delegates.extend(newest.into_iter().flat_map(|presence| &presence.away).map(|(to, _)| *to));
 
         let further = further.iter().copied().map(PublicKey::admitted_before);
         let machines = chosen.and_then(own).into_iter().chain(further).collect();

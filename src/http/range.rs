@@ -59,7 +59,7 @@ impl EntityTag {
             let list = value.as_bytes().trim_ascii();
             list == b"*" || list.split(|byte| *byte == b',').map(<[u8]>::trim_ascii).any(is_same)
         });
-        lists.reduce(|one, other| one || other)
+        lists.reduce(|is_listed, other| is_listed || other)
     }
 }
 

@@ -113,7 +113,7 @@ fn request(reply: Reply, method: &str, params: &Value, tools: &dyn Fn() -> Value
     let capabilities = json!({ "tools": {} });
     Step::Send(match method {
         "initialize" => {
-            let offered = REVISIONS[1..].iter().find(|it| params["protocolVersion"] == **it);
+            let offered = REVISIONS[1..].iter().find(|revision| params["protocolVersion"] == **revision);
             reply.result(json!({
                 "protocolVersion": offered.unwrap_or(&REVISIONS[1]),
                 "capabilities": capabilities,

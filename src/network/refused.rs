@@ -74,16 +74,16 @@ impl Network {
     pub(crate) fn refusal(&self, is_meant: impl Fn(SocketAddr) -> bool) -> Option<Refusal> {
         self.0.sockets.iter().find_map(|socket| {
             let suspects = socket.shared.suspects();
-            let is_suspect = |ip: IpAddr| suspects.iter().any(|one| one.address.ip() == ip);
+            let is_suspect = |ip: IpAddr| suspects.iter().any(|suspect| suspect.address.ip() == ip);
             let is_link_open = || {
                 let mut direct =
                     self.peers().into_iter().filter(|peer| Way::of(peer.address) == Way::Udp);
                 direct.any(|peer| !is_suspect(peer.address.ip()) && is_on_link(peer.address.ip()))
             };
-            suspects.iter().filter(|one| is_meant(one.address)).find_map(|one| {
-                let refusal = socket.shared.confirm_refusal(one.address)?;
+            suspects.iter().filter(|suspect| is_meant(suspect.address)).find_map(|suspect| {
+                let refusal = socket.shared.confirm_refusal(suspect.address)?;
                 let is_open =
-                    if refusal.is_on_link { is_link_open() } else { one.is_internet_open };
+                    if refusal.is_on_link { is_link_open() } else { suspect.is_internet_open };
                 (!is_open).then_some(refusal)
             })
         })

@@ -60,7 +60,7 @@ impl FoundSockets {
     pub fn traffic(&self) -> (u64, u64) {
         let found = lock(&self.0);
         let each = found.open.values().map(|socket| socket.shared.traffic());
-        each.fold(found.closed_traffic, |sum, one| (sum.0 + one.0, sum.1 + one.1))
+        each.fold(found.closed_traffic, |sum, traffic| (sum.0 + traffic.0, sum.1 + traffic.1))
     }
 }
 
@@ -102,10 +102,10 @@ impl Network {
         (address, key): (SocketAddr, PublicKey),
     ) -> Result<Peer, ConnectError> {
         let unreachable = |why: String| ConnectError::Unreachable { address, why };
-        let (_, server) = quic(own, &self.0.bounds).map_err(|it| unreachable(it.to_string()))?;
+        let (_, server) = quic(own, &self.0.bounds).map_err(|error| unreachable(error.to_string()))?;
         sockets::enlarge_buffers(&socket2::SockRef::from(&socket));
         let socket = Listening::on(socket, own, server, self.0.clock)
-            .map_err(|it| unreachable(it.to_string()))?;
+            .map_err(|error| unreachable(error.to_string()))?;
         let (endpoint, identity) = (socket.endpoint.clone(), socket.shared.clone());
         {
             let mut found = lock(&self.0.found.0);

@@ -156,7 +156,7 @@ impl SharedSocket {
         let to = canonical(to);
         loop {
             let refused = self.refused.notified();
-            if self.suspects().iter().any(|one| one.address == to)
+            if self.suspects().iter().any(|suspect| suspect.address == to)
                 && let Some(refusal) = self.confirm_refusal(to)
             {
                 return refusal;

@@ -76,8 +76,8 @@ impl Node {
         progress: Progress,
     ) -> Result<Governance, Failure> {
         let genesis = Genesis::decode(&page_log.raw.genesis).ok();
-        let known = genesis.and_then(|it| {
-            known_seals::required_of_bundle(&self.state(), &it.id(), &it.raw().name)
+        let known = genesis.and_then(|genesis| {
+            known_seals::required_of_bundle(&self.state(), &genesis.id(), &genesis.raw().name)
         });
 
         let mut has_replayed_known = false;
@@ -103,7 +103,7 @@ impl Node {
         }
 
         if let Some(known) =
-            known.filter(|it| !has_replayed_known && !reopened.ladder.has_seal(*it))
+            known.filter(|seal| !has_replayed_known && !reopened.ladder.has_seal(*seal))
         {
             let page = reopened.page.page();
             let fault = TrustFault::NotInBundle(known);

@@ -201,7 +201,7 @@ impl State {
         let held = self.pages.get(page)?;
         let proposed = held.sealing.open_height().and_then(|height| height.listed(id));
         let pairs = held.governance.iter().flat_map(Governance::evidence);
-        let mut evidence = pairs.flat_map(|(_, (one, other))| [one, other]);
+        let mut evidence = pairs.flat_map(|(_, (first, other))| [first, other]);
         let salvaged = || held.recovery.salvaged_statement(id);
         let is_wanted = |found: &&Statement| found.id() == *id;
         let late = || held.late.iter().find(is_wanted);

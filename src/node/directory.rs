@@ -118,7 +118,7 @@ impl Node {
 /// The names that the participants of a page give themselves there.
 fn chosen_names(page: &Governance) -> Vec<(RawKey, String)> {
     let presences = page.presences().filter_map(Statement::as_presence);
-    presences.filter_map(|it| Some((it.participant, it.name()?.to_owned()))).collect()
+    presences.filter_map(|presence| Some((presence.participant, presence.name()?.to_owned()))).collect()
 }
 
 #[cfg(test)]

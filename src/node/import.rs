@@ -421,7 +421,7 @@ pub(super) fn has_no_effect(
 ) -> bool {
     let Some(ballot) = statement.as_ballot() else { return false };
     let is_open = |id: &Id| page.proposal(id).is_some() || page.batch(id).is_some();
-    let is_proof = |(one, other): &(Statement, Statement)| one == statement || other == statement;
+    let is_proof = |(first, other): &(Statement, Statement)| first == statement || other == statement;
     !ballot.rows.iter().any(|(id, _)| is_open(id) || to_come.contains(id))
         && !page.evidence().any(|(_, pair)| is_proof(pair))
 }

@@ -68,7 +68,7 @@ pub(super) fn required_of_bundle(state: &State, page: &Id, name: &Name) -> Optio
 
     let above = name.parent()?;
     let parents = state.named(&above).map(|parent| parent.page().id());
-    let mut imported = parents.filter(|id| state.pages.get(id).is_some_and(|it| !it.is_fetched));
+    let mut imported = parents.filter(|id| state.pages.get(id).is_some_and(|parent| !parent.is_fetched));
     imported.find_map(|parent| seal_in(link_in(state, &parent, name)?, page))
 }
 
@@ -164,7 +164,7 @@ pub(crate) fn is_proved_here(node: &Node, page: &Id, known: KnownSeal) -> bool {
 
 /// Whether the stored history has another seal at that height. Without a peer's proof, either may be false.
 pub(crate) fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
-    let Some(page) = node.page(id).filter(|it| it.page().height() >= known.height) else {
+    let Some(page) = node.page(id).filter(|page| page.page().height() >= known.height) else {
         return false;
     };
 
@@ -211,7 +211,7 @@ pub(crate) fn confirm(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Fa
     // The user has decided for the stored history, against the seals that contradict it.
     let row = node.state().known_seals.row(page);
     let fits = |seal: &KnownSeal| !is_contradicted(node, page, *seal);
-    let later = row.required.filter(|it| it.height > known.height).filter(fits);
+    let later = row.required.filter(|seal| seal.height > known.height).filter(fits);
 
     let row = Row { required: later.or(Some(known)), offered: None, floor: row.floor.filter(fits) };
     save(node, &mut node.state(), page, row)

@@ -40,7 +40,7 @@ impl Node {
     pub(crate) fn serve_heard(&self, request: &[u8]) -> Option<Vec<u8>> {
         let (request, mut state) = (Request::decode(request)?, self.state());
         let nothing = LastHeard::new(Timestamp::EPOCH);
-        Some(self.heard_of(&mut state, &request.page).map_or(&nothing, |it| it).response(&request))
+        Some(self.heard_of(&mut state, &request.page).map_or(&nothing, |table| table).response(&request))
     }
 
     /// Takes the response of a peer.

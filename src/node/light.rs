@@ -521,7 +521,7 @@ fn surplus(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
     if count <= LIGHT_BUCKETS_MAX && bytes <= LIGHT_BYTES_MAX {
         return None;
     }
-    let all = copies.values().flat_map(|copy| copy.buckets.iter().map(move |one| (copy, one)));
+    let all = copies.values().flat_map(|copy| copy.buckets.iter().map(move |bucket| (copy, bucket)));
     let (copy, (prefix, _)) =
         all.min_by_key(|(copy, (prefix, bucket))| (copy.buckets.is_queried(prefix), bucket.used))?;
     Some((copy.clone(), *prefix))

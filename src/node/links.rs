@@ -21,7 +21,7 @@ impl Node {
     pub(crate) fn parent_of(&self, name: &Name, page: &Id) -> Option<Id> {
         let state = self.state();
         let parent = pages_above(&state, name).pop()?;
-        let is_demonstration = state.page(&parent).is_some_and(|it| it.page().is_demonstration());
+        let is_demonstration = state.page(&parent).is_some_and(|parent| parent.page().is_demonstration());
         let link = link_in(&state, &parent, name)?;
 
         Some(parent).filter(|_| link.page == *page && !is_demonstration)

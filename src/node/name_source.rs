@@ -54,8 +54,8 @@ impl Node {
         }
         let above: Vec<Owner> = std::iter::successors(owner.parent(), Owner::parent).collect();
         let mut nodes = above.iter().filter_map(|above| page.node(above.wire()));
-        let encloser = above.iter().find(|one| one.is_apex() || page.node(one.wire()).is_some());
+        let encloser = above.iter().find(|owner| owner.is_apex() || page.node(owner.wire()).is_some());
         nodes.any(|node| node.is_delegation() || node.is_subtree_alias())
-            || encloser.is_some_and(|one| page.node(&[b"\x01*", one.wire()].concat()).is_some())
+            || encloser.is_some_and(|owner| page.node(&[b"\x01*", owner.wire()].concat()).is_some())
     }
 }

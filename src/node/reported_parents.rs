@@ -47,7 +47,7 @@ impl Node {
         let is_host = |key| PublicKey::admit(key).is_ok_and(|key| page.is_members_machine(&key));
         self.with_reported_parents(|rows| {
             let earlier = rows.get(&report.page).copied();
-            if earlier == Some(new) || !may_report(new.by, earlier.map(|it| it.by), is_host) {
+            if earlier == Some(new) || !may_report(new.by, earlier.map(|row| row.by), is_host) {
                 return;
             }
 

@@ -85,8 +85,8 @@ impl Node {
         let total = old.page().roster().total();
 
         let mut endorsed = if decision.declined.is_empty() { Vec::new() } else { old.successors() };
-        endorsed.retain(|it| decision.is_declined(&it.page, it.power, total));
-        endorsed.into_iter().map(|it| it.page).chain(decision.oversized).collect()
+        endorsed.retain(|successor| decision.is_declined(&successor.page, successor.power, total));
+        endorsed.into_iter().map(|successor| successor.page).chain(decision.oversized).collect()
     }
 
     /// Removes the unchosen successors that have outgrown their limit. The user has asked for the pages in `asked`.
@@ -113,7 +113,7 @@ impl Node {
             tracing::info!(page = %id.short(), "removed a successor that has outgrown its limit");
             self.remove_candidate(&id);
             for old in old_pages {
-                if let Err(failure) = self.decide(old.page().id(), |it| it.note_oversized(id)) {
+                if let Err(failure) = self.decide(old.page().id(), |decision| decision.note_oversized(id)) {
                     tracing::warn!("an oversized successor may be fetched again: {failure}");
                 }
             }
@@ -147,7 +147,7 @@ impl Node {
             let endorsed =
                 state.page(&id).filter(is_chosen).map(Governance::successors).unwrap_or_default();
             let strongest: Vec<Id> =
-                endorsed.iter().take(SUCCESSORS_MAX).map(|it| it.page).collect();
+                endorsed.iter().take(SUCCESSORS_MAX).map(|successor| successor.page).collect();
 
             let mut all = lock(&self.successors.endorsed);
             if strongest.is_empty() {
@@ -256,7 +256,7 @@ impl Node {
         let new_contents = (contents_id(&new, &id), new.operation_count());
         let known = lock(&self.successors.counted).get(&id).copied();
         let is_current =
-            |it: &MissedCount| it.old_contents == old_contents && it.new_contents == new_contents;
+            |missed: &MissedCount| missed.old_contents == old_contents && missed.new_contents == new_contents;
         match known.filter(is_current) {
             Some(MissedCount { count: 0, .. }) => return None,
             Some(known) if limit == 0 => {
@@ -300,7 +300,7 @@ impl Node {
         let half = page.page().roster().total() / 2;
 
         state.page(&id).is_some_and(|new| new.page().height() > 0)
-            && page.successors().iter().any(|it| it.page == id && it.power > half)
+            && page.successors().iter().any(|successor| successor.page == id && successor.power > half)
     }
 
     /// Whether this node has left a page for a successor that has a seal. It then no longer attests the page (T6).

@@ -55,7 +55,7 @@ impl Node {
         let state = self.state();
         let page = state.page(id)?;
         let is_rolled_back =
-            || state.forks_of(id).decisions().any(|one| one.stood > page.page().height());
+            || state.forks_of(id).decisions().any(|decision| decision.stood > page.page().height());
         let is_behind = self.behind_problem(&state, page).is_some() && !is_rolled_back();
         (!state.is_in_repair(id) && !is_behind).then(|| page.page().clone())
     }

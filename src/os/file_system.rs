@@ -150,7 +150,7 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 /// Whether a file manager creates files of this name in the folders that it shows or copies.
 pub(crate) fn is_file_manager_file(name: &str) -> bool {
     name.starts_with("._")
-        || [".DS_Store", "desktop.ini", "Thumbs.db"].iter().any(|it| it.eq_ignore_ascii_case(name))
+        || [".DS_Store", "desktop.ini", "Thumbs.db"].iter().any(|known_name| known_name.eq_ignore_ascii_case(name))
 }
 
 /// Renames a file, unless another file has the new name. The old name may remain as a hard link.

@@ -43,7 +43,7 @@ fn is_refusal(platform: Platform, error: ErrorKind, is_on_link: bool) -> bool {
 /// Whether an address is in the subnet of an active interface.
 pub(crate) fn is_on_link(ip: IpAddr) -> bool {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    interfaces.iter().any(|one| one.is_oper_up() && is_in_subnet(ip, &one.addr))
+    interfaces.iter().any(|interface| interface.is_oper_up() && is_in_subnet(ip, &interface.addr))
 }
 
 /// Link-local IPv6 addresses do not count, because interfaces without a network have them too.

@@ -503,9 +503,9 @@ mod tests {
     #[test]
     fn parameters_that_break_g1_are_refused() {
         use ParameterRefusal::*;
-        let check = |one, two, expect| {
-            let parameters = Parameters { track1_bp: one, track2_bp: two, ..Parameters::default() };
-            assert_eq!(parameters.check(), expect, "{one} {two}");
+        let check = |track1, two, expect| {
+            let parameters = Parameters { track1_bp: track1, track2_bp: two, ..Parameters::default() };
+            assert_eq!(parameters.check(), expect, "{track1} {two}");
         };
         check(3001, 7000, Ok(()));
         check(3335, 6666, Ok(()));

@@ -161,7 +161,7 @@ mod tests {
             (owner, sets.into_vec())
         };
 
-        rows.chunk_by(|one, other| one.0 == other.0).map(entry).collect()
+        rows.chunk_by(|row, other| row.0 == other.0).map(entry).collect()
     }
 
     fn plain(renamed: Renamed) -> Vec<(Owner, Vec<RecordSet>)> {

@@ -537,6 +537,6 @@ impl Shared {
 
     /// The content with this root, if it is being fetched.
     fn arriving(&self, root: &Id) -> Option<Arc<Transfer>> {
-        lock(&self.transfers.running).values().find(|one| one.track.root == *root).cloned()
+        lock(&self.transfers.running).values().find(|transfer| transfer.track.root == *root).cloned()
     }
 }

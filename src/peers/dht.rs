@@ -277,7 +277,7 @@ impl Shared {
             self.recall_address();
             let invitations = self.node.dht_memory().invitations;
             lock(&self.dht.state).inviters =
-                invitations.iter().map(|it| (it.page, it.inviter)).collect();
+                invitations.iter().map(|invitation| (invitation.page, invitation.inviter)).collect();
         }
         let shared = self.clone();
         self.runtime.spawn(async move {

@@ -109,15 +109,15 @@ impl Doorbell {
         }
         let mut meetings = lock(&self.meetings);
         // Anyone who knows a page can announce addresses for it. They take no capacity from nodes with a known key.
-        let running = meetings.values().filter(|one| one.is_running && one.has_key == has_key);
+        let running = meetings.values().filter(|meeting| meeting.is_running && meeting.has_key == has_key);
         let before = meetings.get(&address).copied();
         let is_covered = |before: Meeting| before.is_running && (before.is_urgent || !is_urgent);
         if running.count() >= MEETINGS_MAX || before.is_some_and(is_covered) {
             return None;
         }
         if meetings.len() >= MEETINGS_REMEMBERED_MAX {
-            let ended = meetings.iter().filter(|(_, one)| !one.is_running);
-            let oldest = ended.min_by_key(|(_, one)| one.last_at).map(|(address, _)| *address);
+            let ended = meetings.iter().filter(|(_, meeting)| !meeting.is_running);
+            let oldest = ended.min_by_key(|(_, meeting)| meeting.last_at).map(|(address, _)| *address);
             oldest.and_then(|oldest| meetings.remove(&oldest));
         }
         let is_recent = |before: &Meeting| now < before.last_at + 2 * DHT_SLOT;
@@ -192,10 +192,10 @@ impl Doorbell {
     /// The address of the latest meeting that has failed recently.
     fn last_failed(&self, now: Tick) -> Option<SocketAddrV4> {
         let since = now - 2 * DHT_SLOT;
-        let has_failed = |one: &Meeting| !one.is_running || one.first_at < one.last_at;
+        let has_failed = |meeting: &Meeting| !meeting.is_running || meeting.first_at < meeting.last_at;
         let meetings = lock(&self.meetings);
-        let failed = meetings.iter().filter(|(_, one)| has_failed(one) && one.last_at >= since);
-        failed.max_by_key(|(_, one)| one.last_at).map(|(address, _)| *address)
+        let failed = meetings.iter().filter(|(_, meeting)| has_failed(meeting) && meeting.last_at >= since);
+        failed.max_by_key(|(_, meeting)| meeting.last_at).map(|(address, _)| *address)
     }
 
     fn end(&self, address: SocketAddrV4, has_met: bool) {

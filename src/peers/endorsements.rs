@@ -103,10 +103,10 @@ impl Peers {
 
         let (page, _) = round;
         let copy = self.shared.node.light_copy(&page);
-        let signers: Vec<PublicKey> = copy.iter().flat_map(|it| it.seal.signing_nodes()).collect();
+        let signers: Vec<PublicKey> = copy.iter().flat_map(|copy| copy.seal.signing_nodes()).collect();
         let progress = self.progress(&page).into_iter();
 
-        let mut peers: Vec<PublicKey> = progress.flat_map(|it| it.peers).map(|it| it.key).collect();
+        let mut peers: Vec<PublicKey> = progress.flat_map(|progress| progress.peers).map(|peer| peer.key).collect();
         peers.sort_by_key(|peer| !signers.contains(peer));
         peers.truncate(PEERS_MAX);
         peers
@@ -148,7 +148,7 @@ impl Shared {
 
         let pages = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             pages.retain(|page| {
-                engine.progress(page).is_some_and(|it| it.peers.iter().any(|it| it.key == peer))
+                engine.progress(page).is_some_and(|progress| progress.peers.iter().any(|page_peer| page_peer.key == peer))
             });
             pages
         });
@@ -192,10 +192,10 @@ impl Shared {
     /// The peers of a light copy, first its signers.
     fn searched_peers(&self, page: Id) -> Vec<PublicKey> {
         let copy = self.node.light_copy(&page);
-        let signers: Vec<PublicKey> = copy.iter().flat_map(|it| it.seal.signing_nodes()).collect();
+        let signers: Vec<PublicKey> = copy.iter().flat_map(|copy| copy.seal.signing_nodes()).collect();
         let peers = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             let progress = engine.progress(&page).into_iter();
-            progress.flat_map(|it| it.peers).map(|it| it.key).collect::<Vec<PublicKey>>()
+            progress.flat_map(|progress| progress.peers).map(|peer| peer.key).collect::<Vec<PublicKey>>()
         });
 
         let mut peers = peers.unwrap_or_default();

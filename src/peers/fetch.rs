@@ -165,7 +165,7 @@ impl Peers {
                 return Ok(JoinProgress::Delayed { trusted_as: Some(lacking.name.clone()), cause });
             }
             let fetched = self.progress(&lacking.page).filter(|progress| progress.is_snapshot);
-            let (done, total) = fetched.map_or((0, 0), |one| (one.fetched_thousandths, 1000));
+            let (done, total) = fetched.map_or((0, 0), |fetched| (fetched.fetched_thousandths, 1000));
             progress("fetching", done.into(), total);
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
@@ -245,7 +245,7 @@ impl Peers {
             return pages;
         }
         let found = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
-            pages.retain(|page| engine.progress(page).is_none_or(|it| it.peers.is_empty()));
+            pages.retain(|page| engine.progress(page).is_none_or(|progress| progress.peers.is_empty()));
             pages
         });
         found.unwrap_or_default()

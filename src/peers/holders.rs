@@ -80,7 +80,7 @@ impl Shared {
         for held in pages.iter().take(HOLDERS_SOURCES) {
             let id = held.page().id();
             let beacons = Replica::beacons(&*self.node, &id).into_iter();
-            let mut beacons: BTreeMap<_, _> = beacons.map(|one| (one.key(), one)).collect_tree();
+            let mut beacons: BTreeMap<_, _> = beacons.map(|beacon| (beacon.key(), beacon)).collect_tree();
             holders.extend(hosts(held).into_iter().map(|key| (key, beacons.remove(&key))));
             let following = reports.iter().flatten().filter(|report| report.pages.contains(&id));
             sources.extend(following.take(HOLDERS_SOURCES).map(|report| (report.key, id)));

@@ -110,9 +110,9 @@ impl Shared {
         }
         let is_within = |since: Tick, span: Duration| now < since + span;
         let mut requested = lock(&self.buckets.requested);
-        if !requested.get(&(page, key)).is_some_and(|it| is_within(it.first, MISS_SOUGHT)) {
-            requested.retain(|(page, key), it| {
-                is_within(it.first, MISS_SOUGHT) && is_missing(&view, page, key)
+        if !requested.get(&(page, key)).is_some_and(|request| is_within(request.first, MISS_SOUGHT)) {
+            requested.retain(|(page, key), request| {
+                is_within(request.first, MISS_SOUGHT) && is_missing(&view, page, key)
             });
             if requested.len() >= LIGHT_WANTED_MAX {
                 return false;

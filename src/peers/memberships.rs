@@ -61,7 +61,7 @@ impl Peers {
 /// Each membership once, with the number of peers that know it.
 fn most_peers_first(found: Vec<ReportedMembership>) -> Vec<(ReportedMembership, usize)> {
     let mut peers: BTreeMap<ReportedMembership, usize> = BTreeMap::new();
-    found.into_iter().for_each(|one| *peers.entry(one).or_default() += 1);
+    found.into_iter().for_each(|membership| *peers.entry(membership).or_default() += 1);
     let mut found: Vec<(ReportedMembership, usize)> = peers.into_iter().collect();
     found.sort_by_key(|(_, peers)| Reverse(*peers));
     found
@@ -104,7 +104,7 @@ impl Shared {
         let bytes = question.encode();
         let answer = self.ask_newer(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
         let found = answer.await.and_then(|answer| question.read_answer(&answer));
-        let named = |one: Membership| Some((*keys.get(usize::from(one.key))?, one.page, one.name));
+        let named = |membership: Membership| Some((*keys.get(usize::from(membership.key))?, membership.page, membership.name));
         let mut found: Vec<ReportedMembership> =
             found.into_iter().flatten().filter_map(named).collect();
         // A peer counts once for each.

@@ -86,8 +86,8 @@ impl Shared {
         let mut invitations = self.node.dht_memory().invitations.into_iter();
         let is_wanted =
             |page: &Id| self.dht.is_joining(page) || self.node.page_choice(page).is_chosen();
-        let accepted = invitations.find(|it| it.inviter == *other && is_wanted(&it.page));
-        let ticket = accepted.map(|it| it.ticket);
+        let accepted = invitations.find(|invitation| invitation.inviter == *other && is_wanted(&invitation.page));
+        let ticket = accepted.map(|invitation| invitation.ticket);
         Ties { pages, has_seat, ticket }
     }
 

@@ -158,7 +158,7 @@ impl Peers {
             Some(Problem::new(ProblemKind::PageNotInSync { page: name(page)?, cause: why.clone() }))
         }));
         let beside = self.alongside();
-        let postponed = beside.iter().filter_map(|(page, one)| Some((page, one.postponed?)));
+        let postponed = beside.iter().filter_map(|(page, comparison)| Some((page, comparison.postponed?)));
         let node = &self.shared.node;
         let is_renewed =
             |id: &Id| node.page(id).and_then(|old| node.role(old.page()).successor()).is_some();
@@ -167,9 +167,9 @@ impl Peers {
         problems.extend(
             postponed.filter_map(|(page, seal)| Some(postponed_problem(name(page)?, &seal, now))),
         );
-        let followed = beside.values().filter(|one| one.peers > 0);
+        let followed = beside.values().filter(|comparison| comparison.peers > 0);
         let (pages, connected) = (followed.clone().count(), self.shared.connected_peers().len());
-        let pages_in_step = followed.filter(|one| one.in_step).count();
+        let pages_in_step = followed.filter(|comparison| comparison.in_step).count();
         (PeerSummary { network: self.network_state(), connected, pages, pages_in_step }, problems)
     }
 
@@ -195,7 +195,7 @@ impl Peers {
         let pages: Vec<Id> = self.shared.view.load().pages().map(|page| page.meta().id).collect();
         let looked = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             let progress = pages.into_iter().map(|page| (page, engine.progress(&page)));
-            progress.filter_map(|(page, one)| Some((page, one?))).collect::<Vec<_>>()
+            progress.filter_map(|(page, progress)| Some((page, progress?))).collect::<Vec<_>>()
         });
         let looked = looked.into_iter().flatten();
         let unheard = self.unheard();

@@ -208,7 +208,7 @@ impl World<'_> {
 
     /// The node that a participant uses.
     fn node_of(&self, person: &str) -> Option<usize> {
-        self.members.iter().position(|member| member.people.iter().any(|one| one == person))
+        self.members.iter().position(|member| member.people.iter().any(|name| name == person))
     }
 
     /// The same node, if it is running.
@@ -409,7 +409,7 @@ impl World<'_> {
                     &key,
                 )
             });
-            let honest: Vec<Id> = held.proposals().map(|one| one.statement().id()).collect();
+            let honest: Vec<Id> = held.proposals().map(|proposal| proposal.statement().id()).collect();
             let [first, second] = [operations[0].0, operations[1].0];
             let rows = |mine: Choice, theirs: Choice| {
                 let theirs = honest.iter().map(move |id| (*id, theirs));
@@ -491,10 +491,10 @@ pub(super) fn propose(
 fn proposed(page: &Governance, owner: &Owner, address: Ipv4Addr) -> Option<Id> {
     let register = Register::Entry(owner.clone());
     let names = |operation: &Operation| operation.change.register() == register;
-    let found = page.proposals().find(|one| {
-        names(one.operation()) && one.sets().is_some_and(|sets| people::has_address(sets, address))
+    let found = page.proposals().find(|proposal| {
+        names(proposal.operation()) && proposal.sets().is_some_and(|sets| people::has_address(sets, address))
     });
-    found.map(|one| one.statement().id())
+    found.map(|proposal| proposal.statement().id())
 }
 
 pub(super) fn sign(page: &Governance, body: Body, key: &SecretKey) -> Result<Statement, String> {

@@ -218,7 +218,7 @@ pub fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String
                 return Err(format!("{other} and {name} end with different answers"));
             }
             let open = |page: &Governance| -> BTreeSet<Id> {
-                let open = page.open_set().into_iter().filter(|it| it.as_operation().is_some());
+                let open = page.open_set().into_iter().filter(|statement| statement.as_operation().is_some());
                 open.map(Statement::id).filter(|id| page.proposal(id).is_some()).collect_tree()
             };
             if let Some(operation) = open(held).symmetric_difference(&open(&page)).next() {

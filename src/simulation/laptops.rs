@@ -265,7 +265,7 @@ mod tests {
     fn laptops_decide_every_height_once() {
         let is_full = std::env::var_os("DJDNS_FULL").is_some();
         for (participants, seeds) in [(5, 40), (20, 3)] {
-            for setting in settings(participants).into_iter().filter(|it| it.rule == Rule::Current)
+            for setting in settings(participants).into_iter().filter(|setting| setting.rule == Rule::Current)
             {
                 let report = run(setting, 1, if is_full { 10_000 } else { seeds });
                 assert!(report.forks.is_empty() && report.undecided == 0, "{report:?}");

@@ -184,7 +184,7 @@ impl Life<'_> {
             self.host(person, false)?;
         }
         let is_sealed = |life: &Life<'_>| {
-            let is_sealed = |page: Governance| page.speakers().all(|it| it.unsealed.is_none());
+            let is_sealed = |page: Governance| page.speakers().all(|speaker| speaker.unsealed.is_none());
             (0..founders).all(|person| life.page_of(person).is_some_and(is_sealed))
         };
         if !self.run_until(FOUNDING_TIME, &is_sealed)? {

@@ -274,7 +274,7 @@ pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
         _ => true,
     };
     let repaired = node.damage_problems().into_iter().filter(|problem| is_damage(&problem.kind));
-    let repairs = node.repair_problems().into_iter().chain(repaired).map(|it| it.to_string());
+    let repairs = node.repair_problems().into_iter().chain(repaired).map(|problem| problem.to_string());
     let mut faults = damaged.chain(repairs).chain(gaps);
     faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
 }

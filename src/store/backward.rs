@@ -75,7 +75,7 @@ mod tests {
             let (mut end, mut ranges) = (Cursor(store.bytes(&page).unwrap()), Vec::new());
             while end != Cursor::START {
                 let mut range = Vec::new();
-                end = store.read_before(&page, end, bytes, &mut |it| range.push(it)).unwrap();
+                end = store.read_before(&page, end, bytes, &mut |record| range.push(record)).unwrap();
                 assert!(bytes > 1 || range.len() == 1, "{} changes", range.len());
                 ranges.insert(0, range);
             }

@@ -92,6 +92,6 @@ impl Store {
 
         // A scan learns the sequence number only from a frame.
         let end = scan.place();
-        Ok(Mark(after.map(|mark| mark.0).filter(|it| it.offset == end.offset).unwrap_or(end)))
+        Ok(Mark(after.map(|mark| mark.0).filter(|position| position.offset == end.offset).unwrap_or(end)))
     }
 }

@@ -343,7 +343,7 @@ impl ContentStore {
     pub fn sync(&self, content: &Id) -> Result<(), ContentError> {
         let path = self.path(content);
         let dir = path.parent().unwrap_or(&self.dir);
-        let synced = file_system::open_to_sync(&path).and_then(|it| file_system::sync_data(&it));
+        let synced = file_system::open_to_sync(&path).and_then(|file| file_system::sync_data(&file));
         synced.and_then(|()| sync_dir(dir)).map_err(failed(&path))?;
         file_system::remove_file(&path.with_extension("have")).map_err(failed(&path))
     }

@@ -471,7 +471,7 @@ impl Book {
                 && known.tries.next <= now.tick()
                 && known.any_address().is_some_and(|at| is_wanted(Some(key), at))
             {
-                let expired = known.beacon.as_ref().is_none_or(|one| one.is_expired(now.unix));
+                let expired = known.beacon.as_ref().is_none_or(|beacon| beacon.is_expired(now.unix));
                 let addresses = known.addresses_to_try();
                 rows.push(Row {
                     key: Some(*key),

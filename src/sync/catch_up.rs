@@ -232,7 +232,7 @@ impl CatchUp {
 
         // A snapshot skips the votes, so every peer is asked for the seals first (N18).
         let may_have_seals = |peer: &PublicKey| {
-            page.peers.get(peer).is_some_and(|it| it.no_seals != Some(ours.height))
+            page.peers.get(peer).is_some_and(|state| state.no_seals != Some(ours.height))
         };
         if peers.iter().any(may_have_seals) {
             peers.retain(may_have_seals);
@@ -268,7 +268,7 @@ impl CatchUp {
     ) -> Option<Vec<Rdata>> {
         // The first response counts. Every response with a very large seal is late, so waiting for the newest request never ends.
         if items.as_ref().is_some_and(|items| !items.is_empty())
-            && let Some(batch) = self.batch.as_mut().filter(|it| it.awaits(&it.peer, above))
+            && let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits(&batch.peer, above))
             && self.overtaken.remove(peer).is_some()
         {
             self.overtaken.insert(std::mem::replace(&mut batch.peer, *peer), batch.above);

@@ -103,7 +103,7 @@ pub(crate) fn response(
     let mut keys: Vec<&PublicKey> = seats.into_iter().take(SEATS_MAX).map(|(key, _)| key).collect();
 
     let successors = successors.iter().map(|genesis| Rdata(genesis.encode().into()));
-    let successors: Vec<Rdata> = successors.filter(|it| it.0.len() <= GENESIS_BYTES_MAX).collect();
+    let successors: Vec<Rdata> = successors.filter(|genesis| genesis.0.len() <= GENESIS_BYTES_MAX).collect();
 
     loop {
         let mut presences = Vec::new();
@@ -113,14 +113,14 @@ pub(crate) fn response(
             let newer = page.presence(key).filter(|newest| Some(*newest) != sealed);
 
             presences.extend(newer.map(|newer| Rdata(newer.bytes().into())));
-            nodes.extend(sealed.into_iter().chain(newer).filter_map(|it| it.as_presence()?.node()));
+            nodes.extend(sealed.into_iter().chain(newer).filter_map(|statement| statement.as_presence()?.node()));
         }
         let attested = nodes.iter().filter_map(|node| attestations.get(node));
 
         let bytes = codec::encode(&vec![Response {
             roll: page.page().roll(keys.iter().copied()),
             presences,
-            attestations: attested.map(|it| Rdata(it.bytes().into())).collect(),
+            attestations: attested.map(|attestation| Rdata(attestation.bytes().into())).collect(),
             successors: successors.clone(),
         }]);
         if bytes.len() <= RESPONSE_BYTES_MAX || keys.is_empty() {
@@ -194,7 +194,7 @@ impl Report {
 
         for bytes in response.presences.iter().take(SEATS_MAX) {
             let statement =
-                Statement::admit(&bytes.0).ok().filter(|it| it.page() == seal.page())?;
+                Statement::admit(&bytes.0).ok().filter(|statement| statement.page() == seal.page())?;
             members.get_mut(&statement.author())?.admit(statement.as_presence()?);
         }
 
@@ -206,7 +206,7 @@ impl Report {
             }
         }
 
-        let successors = response.successors.iter().filter(|it| it.0.len() <= GENESIS_BYTES_MAX);
+        let successors = response.successors.iter().filter(|genesis| genesis.0.len() <= GENESIS_BYTES_MAX);
         let successors = successors.filter_map(|bytes| Genesis::decode(&bytes.0).ok());
         let successors = successors.filter(|genesis| !genesis.raw().demonstration);
         let successors = successors.map(|genesis| (genesis.id(), genesis)).collect_tree();
@@ -249,7 +249,7 @@ impl Report {
 
         let mut endorsed = self.endorsed(page);
         endorsed.truncate(successors_max);
-        self.successors.retain(|id, _| endorsed.iter().any(|it| it.page == *id));
+        self.successors.retain(|id, _| endorsed.iter().any(|successor| successor.page == *id));
     }
 
     /// Whether a search has ended less than `age` before the last response.

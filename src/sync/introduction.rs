@@ -134,7 +134,7 @@ impl Introduced {
 
     /// Encodes the answer to [`Request::Meet`].
     pub fn write_answer(introduced: Option<&Introduced>) -> Vec<u8> {
-        codec::encode(&introduced.iter().map(|one| one.write()).collect::<Vec<_>>())
+        codec::encode(&introduced.iter().map(|node| node.write()).collect::<Vec<_>>())
     }
 
     /// Reads the answer to [`Request::Meet`]. `None` if it is empty or malformed.

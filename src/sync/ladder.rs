@@ -111,7 +111,7 @@ impl LadderSync {
     pub fn run(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         self.interrupt_trickle(page, manager);
 
-        let Some(transfer) = self.transfer.as_mut().filter(|it| !it.is_asked) else { return };
+        let Some(transfer) = self.transfer.as_mut().filter(|transfer| !transfer.is_asked) else { return };
         let request = transfer.fetch.request().filter(|_| page.peers.contains_key(&transfer.peer));
         let Some(request) = request else { return self.end(None, page) };
 
@@ -190,13 +190,13 @@ impl LadderSync {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) {
-        let Some(transfer) = self.transfer.as_mut().filter(|it| it.number == number) else {
+        let Some(transfer) = self.transfer.as_mut().filter(|transfer| transfer.number == number) else {
             return;
         };
         transfer.is_asked = false;
 
         let memory = transfer.fetch.memory();
-        let mut taken = response.map_or(Err(LadderFailure::Gone), |it| transfer.fetch.take(it));
+        let mut taken = response.map_or(Err(LadderFailure::Gone), |bytes| transfer.fetch.take(bytes));
 
         // Bytes that were not used earn nothing.
         let bytes = response.map_or(0, <[u8]>::len).min(transfer.fetch.memory() - memory) as u64;

@@ -67,8 +67,8 @@ impl LastHeard {
 
     pub fn decode(bytes: &[u8]) -> Option<LastHeard> {
         let (since, stored): (Timestamp, Vec<Rdata>) = codec::decode(bytes, bytes.len()).ok()?;
-        let nodes = stored.iter().filter_map(|one| Attestation::admit(&one.0).ok());
-        Some(LastHeard { since, nodes: nodes.map(|one| (one.node().raw(), one)).collect_tree() })
+        let nodes = stored.iter().filter_map(|bytes| Attestation::admit(&bytes.0).ok());
+        Some(LastHeard { since, nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect_tree() })
     }
 
     /// Since when this node has listened for the nodes of the page.
@@ -119,7 +119,7 @@ impl LastHeard {
     /// The response to a request.
     pub fn response(&self, request: &Request) -> Vec<u8> {
         let newer = |(node, time): &(RawKey, Timestamp)| {
-            self.nodes.get(node).filter(|it| Timestamp(it.time()) > *time)
+            self.nodes.get(node).filter(|attestation| Timestamp(attestation.time()) > *time)
         };
         codec::encode(&envelopes(request.nodes.iter().filter_map(newer)))
     }
@@ -128,7 +128,7 @@ impl LastHeard {
 /// The attestations with valid signatures in a response.
 pub(crate) fn read_response(response: &[u8]) -> Vec<Attestation> {
     let items: Vec<Rdata> = codec::decode(response, RESPONSE_BYTES_MAX).unwrap_or_default();
-    items.iter().take(HEARD_ASKED_MAX).filter_map(|one| Attestation::admit(&one.0).ok()).collect()
+    items.iter().take(HEARD_ASKED_MAX).filter_map(|item| Attestation::admit(&item.0).ok()).collect()
 }
 
 fn envelopes<'a>(attestations: impl Iterator<Item = &'a Attestation>) -> Vec<Rdata> {

@@ -340,7 +340,7 @@ impl LightSync {
         loop {
             let (mut wants, mut is_finished) = (Vec::new(), false);
             let mut keys: Vec<(Tick, Id)> =
-                wanted.iter().map(|(key, it)| (it.until, *key)).collect();
+                wanted.iter().map(|(key, bucket)| (bucket.until, *key)).collect();
             keys.order();
             for (_, key) in keys.into_iter().take(LIGHT_FETCHED_MAX) {
                 let Some(one) = wanted.get_mut(&key) else { continue };
@@ -406,19 +406,19 @@ impl LightSync {
                 self.from_genesis.insert(*peer);
             }
         }
-        if self.in_time(now, page).any(|one| matches!(one.request, Request::Chain(_))) {
+        if self.in_time(now, page).any(|pending| matches!(pending.request, Request::Chain(_))) {
             return;
         }
         let is_asked = |peer: &PublicKey| {
             let mut pending = self.pending.iter();
-            pending.any(|one| one.peer == *peer && matches!(one.request, Request::Chain(_)))
+            pending.any(|pending| pending.peer == *peer && matches!(pending.request, Request::Chain(_)))
         };
         let mut available = page.available(now, |_| true);
         available.retain(|peer| !is_asked(peer));
         let is_ahead = |peer: &PublicKey| {
             self.missed.contains(peer)
                 || self.from_genesis.contains(peer)
-                || pulls && page.peers.get(peer).is_some_and(|it| it.standing.height > held)
+                || pulls && page.peers.get(peer).is_some_and(|state| state.standing.height > held)
         };
         let ahead: Vec<PublicKey> = available.iter().copied().filter(is_ahead).collect();
         let peers = if ahead.is_empty() && self.checks_seal { available } else { ahead };
@@ -446,8 +446,8 @@ impl LightSync {
         now: Tick,
         page: &mut PageContext,
     ) -> impl Iterator<Item = &Pending> + use<'_> {
-        let in_time = self.pending.iter().filter(move |one| one.late_at > now);
-        in_time.clone().for_each(|one| page.wake(one.late_at));
+        let in_time = self.pending.iter().filter(move |pending| pending.late_at > now);
+        in_time.clone().for_each(|pending| page.wake(pending.late_at));
         in_time
     }
 
@@ -487,7 +487,7 @@ impl LightSync {
                 // The seal is probably outdated. Other peers would only learn the prefixes.
                 Request::Chain(_) if self.missed.contains(&one.peer) => return,
                 Request::Subtrees(asked) => parts.retain(|_, part| {
-                    !asked.parts.iter().any(|it| it.hash == part.hash && it.path == part.path)
+                    !asked.parts.iter().any(|requested| requested.hash == part.hash && requested.path == part.path)
                 }),
                 _ => {}
             }
@@ -496,10 +496,10 @@ impl LightSync {
             return;
         }
         let is_late = |peer: &PublicKey| {
-            let is_subtrees = |one: &Pending| matches!(one.request, Request::Subtrees(_));
+            let is_subtrees = |pending: &Pending| matches!(pending.request, Request::Subtrees(_));
             self.pending
                 .iter()
-                .any(|one| one.peer == *peer && one.late_at <= now && is_subtrees(one))
+                .any(|pending| pending.peer == *peer && pending.late_at <= now && is_subtrees(pending))
         };
         let mut peers = page.available(now, |_| true);
         peers.retain(|peer| !self.missed.contains(peer) && !is_late(peer));
@@ -547,7 +547,7 @@ impl LightSync {
 
     /// Whether a response is for the light copy. Its request has then ended.
     pub fn claims(&mut self, peer: &PublicKey, request: &Request) -> bool {
-        let at = self.pending.iter().position(|one| one.peer == *peer && one.request == *request);
+        let at = self.pending.iter().position(|pending| pending.peer == *peer && pending.request == *request);
         at.map(|at| self.pending.swap_remove(at)).is_some()
     }
 
@@ -571,7 +571,7 @@ impl LightSync {
         }
         let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|why| why.to_string());
         let read =
-            piece.and_then(|it| it.read(&part.path, &part.hash).map_err(|why| why.to_string()));
+            piece.and_then(|piece| piece.read(&part.path, &part.hash).map_err(|why| why.to_string()));
         let ids: Vec<Id> = match read {
             Ok(read) => read.leaves.iter().map(|(id, _)| *id).take(STATEMENTS_IDS_MAX).collect(),
             Err(why) => return manager.lied(peer, format!("invalid part of the open set: {why}")),
@@ -636,9 +636,9 @@ impl LightSync {
                 self.missed.insert(*peer);
                 continue;
             };
-            let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|it| it.to_string());
+            let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|error| error.to_string());
             let taken =
-                piece.and_then(|it| trie.take(&part.path, &it).map_err(|it| it.to_string()));
+                piece.and_then(|piece| trie.take(&part.path, &piece).map_err(|error| error.to_string()));
             if let Err(why) = taken {
                 return manager
                     .lied(peer, format!("a part of the page's snapshot is invalid: {why}"));

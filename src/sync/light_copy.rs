@@ -210,7 +210,7 @@ impl LightCopy {
             attested_until: self.attested_until,
             outdated_since: self.outdated_since,
             forked: self.forked.into_iter().collect(),
-            buckets: buckets.map(|(at, it)| (*at, it.digest, it.used, it.is_current)).collect(),
+            buckets: buckets.map(|(at, bucket)| (*at, bucket.digest, bucket.used, bucket.is_current)).collect(),
         })
     }
 

@@ -91,7 +91,7 @@ impl Question {
         });
         let of_page = |page: &'p Page| {
             let marks = page.roster().iter().map(|(key, _)| mark(&self.salt, key));
-            let places = marks.filter_map(|mark| self.marks.iter().position(|one| *one == mark));
+            let places = marks.filter_map(|mark| self.marks.iter().position(|asked| *asked == mark));
             let places: BTreeSet<usize> = places.collect_tree();
             places.into_iter().zip(iter::repeat(page))
         };
@@ -108,7 +108,7 @@ impl Question {
     /// Reads an answer. `None` if it is malformed, too long, or about other keys.
     pub fn read_answer(&self, answer: &[u8]) -> Option<Vec<Membership>> {
         let found: Vec<Membership> = codec::decode(answer, MEMBERSHIP_ANSWER_BYTES_MAX).ok()?;
-        let is_asked = |one: &Membership| usize::from(one.key) < self.marks.len();
+        let is_asked = |membership: &Membership| usize::from(membership.key) < self.marks.len();
         (found.len() <= MEMBERSHIPS_MAX && found.iter().all(is_asked)).then_some(found)
     }
 }
@@ -154,7 +154,7 @@ mod tests {
         let answer = write_answer(&question.find(pages));
         assert!(answer.len() <= MEMBERSHIP_ANSWER_BYTES_MAX);
         let found = question.read_answer(&answer).unwrap();
-        found.into_iter().map(|one| (one.key, one.name.to_string())).collect()
+        found.into_iter().map(|membership| (membership.key, membership.name.to_string())).collect()
     }
 
     /// N10 accepts: a question for two keys, which finds the pages of each.
@@ -207,7 +207,7 @@ mod tests {
         for (budget, expect) in [(11, 2), (10, 1), (9, 1), (1, 0)] {
             let found = question.find_within(budget, vec![&large, &small]);
             assert_eq!(found.len(), expect, "{budget} participants");
-            assert!(found.iter().all(|one| expect == 2 || one.page == small.id()));
+            assert!(found.iter().all(|membership| expect == 2 || membership.page == small.id()));
         }
     }
 }

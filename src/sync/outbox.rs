@@ -406,7 +406,7 @@ impl Sent {
 
     /// Whether its state is final.
     pub(crate) fn is_over(&self, now: Timestamp) -> bool {
-        self.has_answer(|it| matches!(it, PetitionAnswer::TakenUp(_) | PetitionAnswer::Refused(_)))
+        self.has_answer(|answer| matches!(answer, PetitionAnswer::TakenUp(_) | PetitionAnswer::Refused(_)))
             || self.withdrawal.is_some()
             || self.fate(now.0) == SentFate::Expired
     }
@@ -423,7 +423,7 @@ impl Sent {
             !matches!(self.stage, Some(Stage::Rejected | Stage::Final))
         } else {
             // Also after a refusal: a host that has not heard of it can still take the petition up.
-            self.has_answer(|it| matches!(it, PetitionAnswer::Waiting(_)))
+            self.has_answer(|answer| matches!(answer, PetitionAnswer::Waiting(_)))
         };
 
         is_open && now.0 < self.expires()
@@ -436,7 +436,7 @@ impl Sent {
 
     /// The withdrawal, if a host has yet to get it.
     fn withdrawal_for(&self, host: &PublicKey) -> Option<&Refusal> {
-        let withdrawal = self.withdrawal.as_ref().filter(|it| !it.informed.contains(host))?;
+        let withdrawal = self.withdrawal.as_ref().filter(|withdrawal| !withdrawal.informed.contains(host))?;
 
         match self.words.get(host).map(|word| &word.answer) {
             Some(PetitionAnswer::Refused(_) | PetitionAnswer::Expired(_)) => None,
@@ -445,7 +445,7 @@ impl Sent {
     }
 
     fn is_taken_up(&self) -> bool {
-        self.has_answer(|it| matches!(it, PetitionAnswer::TakenUp(_)))
+        self.has_answer(|answer| matches!(answer, PetitionAnswer::TakenUp(_)))
     }
 
     /// Whether a host has it, and so can report its state.
@@ -527,7 +527,7 @@ impl Sent {
 
         let withdrawal = words.get(&petition.author()).and_then(|word| {
             let PetitionAnswer::Refused(bytes) = &word.answer else { return None };
-            let signed = Refusal::reopen(&bytes.0).ok().filter(|it| it.withdraws(&petition))?;
+            let signed = Refusal::reopen(&bytes.0).ok().filter(|refusal| refusal.withdraws(&petition))?;
             Some(Withdrawal { signed, at: word.at, informed: BTreeSet::new() })
         });
         if withdrawal.is_some() {

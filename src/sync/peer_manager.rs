@@ -468,7 +468,7 @@ impl PeerManager {
             .owing()
             .into_iter()
             .filter(|(_, since)| self.now.tick().since(*since) >= NETWORK_SILENT);
-        let failed = self.peers.iter().filter(|(_, one)| one.silent_of_late(self.now.tick()) > 0);
+        let failed = self.peers.iter().filter(|(_, peer)| peer.silent_of_late(self.now.tick()) > 0);
         owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect_tree()
     }
 
@@ -619,7 +619,7 @@ impl PeerManager {
 
     /// Whether a peer is asked for ladders in parts (N20).
     pub fn serves_ladder_parts(&self, key: &PublicKey) -> bool {
-        self.has_ladder_parts && self.peers.get(key).is_some_and(|it| !it.is_without_ladder_parts)
+        self.has_ladder_parts && self.peers.get(key).is_some_and(|peer| !peer.is_without_ladder_parts)
     }
 
     /// Records a failed request. Requests that were under way together and timed out count once, because a short outage

@@ -80,7 +80,7 @@ impl Request {
     pub fn read(&self, bytes: &[u8]) -> Option<Response> {
         let (mark, octets): (Id, Rdata) = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let stage =
-            |octet: &u8| Stage::ALL.get(usize::from(*octet)).map_or(Stage::Unknown, |it| *it);
+            |octet: &u8| Stage::ALL.get(usize::from(*octet)).map_or(Stage::Unknown, |stage| *stage);
         let stages: Vec<Stage> = octets.0.iter().map(stage).collect();
         (stages.len() == self.petitions.len()).then_some(Response { mark, stages })
     }

@@ -154,7 +154,7 @@ impl Sender<'_> {
         let ids = operations.iter().chain(presences).chain(batches).chain(ballots);
         let (mut found, mut left) = (Vec::new(), *free_bytes);
         for id in ids.filter(|id| only.as_ref().is_none_or(|only| only.contains(*id))) {
-            let statement = self.stored(id).filter(|it| self.has_base || !it.is_covered())?;
+            let statement = self.stored(id).filter(|statement| self.has_base || !statement.is_covered())?;
             left = left.checked_sub(statement.bytes().len() + 64)?;
             found.push(statement);
         }
@@ -177,13 +177,13 @@ impl Sender<'_> {
 
     /// Statements of a seal, without the signatures that large batches among them stand for.
     fn encode(&self, contents: &Contents, statements: &[Statement]) -> Vec<Vec<u8>> {
-        let batches = statements.iter().filter(|it| self.has_base && is_large_batch(it));
+        let batches = statements.iter().filter(|statement| self.has_base && is_large_batch(statement));
         let cover = Cover::new(contents, batches);
         // A sealed operation in the open set is evidence, which needs its signature (G11).
         let encode =
-            |it: &Statement| match cover.proves(it) && self.held.open.get(&it.id()).is_none() {
-                true => without_signature(it),
-                false => it.bytes().to_vec(),
+            |statement: &Statement| match cover.proves(statement) && self.held.open.get(&statement.id()).is_none() {
+                true => without_signature(statement),
+                false => statement.bytes().to_vec(),
             };
         statements.iter().map(encode).collect()
     }
@@ -201,7 +201,7 @@ fn is_large_batch(statement: &Statement) -> bool {
 fn replaced(statements: &[Statement], applied: &BTreeSet<&Id>) -> Versions {
     let mut versions = HashMap::new();
     let sealed = statements.iter().filter(|statement| applied.contains(&statement.id()));
-    for change in sealed.filter_map(Statement::as_operation).map(|it| &it.change) {
+    for change in sealed.filter_map(Statement::as_operation).map(|operation| &operation.change) {
         if let Register::Entry(owner) = change.register()
             && !applied.contains(&change.parent())
         {
@@ -221,7 +221,7 @@ fn bit(next: &SealsRequest, id: &Id) -> u8 {
 fn common(next: &SealsRequest, replica: &dyn Replica, bits: u8) -> (Common, u8) {
     let (mut common, mut here) = (Common::page(&next.page), 0);
     for id in next.batches.iter().filter(|id| bit(next, id) & bits != 0) {
-        if let Some(operations) = replica.stored(&next.page, id).and_then(|it| operations_of(&it)) {
+        if let Some(operations) = replica.stored(&next.page, id).and_then(|bytes| operations_of(&bytes)) {
             here |= bit(next, id);
             common = common.with_batches([(id, &operations[..])]);
         }

@@ -113,7 +113,7 @@ pub(crate) fn in_areas<'p>(
 
 /// Says that no upstream resolver is known, and why these configured resolvers are not used.
 pub(crate) fn no_upstream(left_out: &[impl Display]) -> Advice {
-    let reasons: String = left_out.iter().map(|one| format!("{one}\n")).collect();
+    let reasons: String = left_out.iter().map(|resolver| format!("{resolver}\n")).collect();
     advice!(
         "names outside the pages do not resolve, because no upstream resolver is known";
         "{reasons}Set a resolver with --upstream, or with `upstreams = [\"192.0.2.53\"]` in the configuration"

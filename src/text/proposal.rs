@@ -33,7 +33,7 @@ pub fn state(state: ProposalState) -> &'static str {
 
 /// "1999 open, 1 ratified".
 pub fn states(batch: &Batch) -> String {
-    let counts = batch.states.iter().map(|(one, count)| format!("{count} {}", state(*one)));
+    let counts = batch.states.iter().map(|(proposal_state, count)| format!("{count} {}", state(*proposal_state)));
     counts.collect::<Vec<_>>().join(", ")
 }
 

@@ -15,7 +15,7 @@ use crate::{
 /// What has happened, in one line.
 pub(crate) fn headline(news: &ReaderNews) -> String {
     let page = page_title(&news.name);
-    let endorsers = news.shares.members(news.successors.first().map_or(0, |it| it.power));
+    let endorsers = news.shares.members(news.successors.first().map_or(0, |strongest| strongest.power));
 
     match news.successors.len() {
         _ if news.is_offer() => format!("{page} has a successor, endorsed by {endorsers}"),
@@ -32,7 +32,7 @@ pub(crate) fn details(news: &ReaderNews) -> Vec<String> {
     if news.successors.len() == 1 {
         lines.push(format!("The successor {}", differences(&news.name, strongest)));
     } else {
-        lines.extend(news.successors.iter().map(|it| rival(news, it)));
+        lines.extend(news.successors.iter().map(|candidate| rival(news, candidate)));
     }
     lines
 }
@@ -54,10 +54,10 @@ pub(crate) fn notice(news: &ReaderNews) -> String {
 /// Only a successor without surprises is suggested before the reader has seen the comparison.
 fn next_step(news: &ReaderNews) -> String {
     let page = typed_page(&news.selector);
-    let is_plain = |it: &&Candidate| {
+    let is_plain = |candidate: &&Candidate| {
         let is_same =
             |(name, found): &(Name, Differences)| *name == news.name && !found.has_changes();
-        news.is_offer() && it.compared.as_ref().is_some_and(is_same)
+        news.is_offer() && candidate.compared.as_ref().is_some_and(is_same)
     };
 
     match news.successors.first().filter(is_plain) {
@@ -155,8 +155,8 @@ pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> Note {
         ));
     };
 
-    let rivals = news.successors.iter().filter(|it| it.page != new).map(|it| rival(news, it));
-    let Some(candidate) = news.successors.iter().find(|it| it.page == new) else {
+    let rivals = news.successors.iter().filter(|candidate| candidate.page != new).map(|candidate| rival(news, candidate));
+    let Some(candidate) = news.successors.iter().find(|candidate| candidate.page == new) else {
         let first = format!("No member of the linked page {old} is known to endorse the new page");
         return warning(joined([first].into_iter().chain(rivals), ". ") + ".");
     };

@@ -146,7 +146,7 @@ impl NodeStatus {
     pub fn waiting_operations(&self) -> Vec<Waiting> {
         let mut rows = Vec::new();
         for page in self.waiting.chunk_by(|a, b| a.selector == b.selector) {
-            rows.extend(page.iter().take(WAITING_MAX).map(|one| one.row(&People::unnamed())));
+            rows.extend(page.iter().take(WAITING_MAX).map(|proposal| proposal.row(&People::unnamed())));
         }
         rows
     }
@@ -184,17 +184,17 @@ impl WaitingProposal {
 
 impl PageInbox {
     pub(crate) fn superseded_rows(&self) -> Vec<Superseded> {
-        let row = |one: &inbox::Superseded| Superseded {
+        let row = |superseded: &inbox::Superseded| Superseded {
             page: self.name.to_string(),
-            id: one.id.to_string(),
-            change: one.subject.to_string(),
+            id: superseded.id.to_string(),
+            change: superseded.subject.to_string(),
             by: Rival {
-                id: one.by.to_string(),
-                author: one.by_author.map(|key| key.to_string()).unwrap_or_default(),
-                change: one.by_subject.as_ref().map(ToString::to_string).unwrap_or_default(),
+                id: superseded.by.to_string(),
+                author: superseded.by_author.map(|key| key.to_string()).unwrap_or_default(),
+                change: superseded.by_subject.as_ref().map(ToString::to_string).unwrap_or_default(),
             },
-            height: one.sealed.map(|(height, _)| height),
-            time: one.sealed.map(|(_, time)| time.0),
+            height: superseded.sealed.map(|(height, _)| height),
+            time: superseded.sealed.map(|(_, time)| time.0),
         };
         self.superseded.iter().map(row).collect()
     }

@@ -133,7 +133,7 @@ fn person(key: PublicKey) -> Word {
 
 /// How the author stands to the name, and who else has requested it.
 pub(crate) fn notes(request: &Petition) -> Vec<Note> {
-    let related = request.related.iter().map(|it| words![it.id.short(), " by ", person(it.author)]);
+    let related = request.related.iter().map(|other_request| words![other_request.id.short(), " by ", person(other_request.author)]);
     let related = (!request.related.is_empty()).then(|| Note {
         text: words!["This name has other requests: ", Text::list(related, 0, "and"), "."],
         is_warning: request.mark() == Some(Mark::Contested),

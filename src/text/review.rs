@@ -82,7 +82,7 @@ impl Review {
 
     /// The keys of its author, its voters and the people in its sentences, with repeats.
     pub(crate) fn people(&self) -> impl Iterator<Item = &str> {
-        let groups = self.votes.iter().flat_map(|it| [&it.agreed, &it.against, &it.missing]);
+        let groups = self.votes.iter().flat_map(|votes| [&votes.agreed, &votes.against, &votes.missing]);
         let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key.as_str());
         self.description.people().chain([self.author.as_str()]).chain(voters)
     }

@@ -235,7 +235,7 @@ impl CardWriter<'_> {
         ];
         for (is_voted, cause) in causes {
             let differences: Vec<&RecordDifference> =
-                records.first.iter().filter(|it| it.is_voted == is_voted).collect();
+                records.first.iter().filter(|difference| difference.is_voted == is_voted).collect();
             lines.extend((!differences.is_empty()).then(|| CardLine::Fact(cause.to_owned())));
             lines.extend(
                 differences.into_iter().flat_map(|difference| self.record_lines(difference)),

@@ -135,7 +135,7 @@ pub(crate) fn unproved_subpages(names: &[Name]) -> String {
     const NAMES_MAX: usize = 5;
 
     let shown: Vec<String> =
-        names.iter().take(NAMES_MAX).map(|it| typed_page(it).to_string()).collect();
+        names.iter().take(NAMES_MAX).map(|name| typed_page(name).to_string()).collect();
     format!(
         "readers will refuse {} of this file, and the pages below: {}{}\n\
          The stored copy does not prove the known seal in its link. It may be behind, lack that history, or have another\n\

@@ -39,7 +39,7 @@ impl FeatureSettings for Settings {
     }
 
     fn pending(&self, at_start: &Settings) -> Vec<&'static str> {
-        let [now, before] = [self, at_start].map(|it| it.public.as_ref().map(|it| it.listen));
+        let [now, before] = [self, at_start].map(|settings| settings.public.as_ref().map(|public| public.listen));
         let web = (self.web != at_start.web).then_some(gateway::config::NAME);
         web.into_iter().chain((now != before).then_some("gateway.listen")).collect()
     }

@@ -68,7 +68,7 @@ impl DaemonHooks for Features {
         let web = gateway::daemon::bind(&web, access, problems)?;
         let default_players = players.as_ref().err().cloned();
         let public =
-            settings.public.map(|it| gateway::daemon::public::bind(&it, access)).transpose()?;
+            settings.public.map(|public| gateway::daemon::public::bind(&public, access)).transpose()?;
         Ok(Sockets { players: players.ok().flatten(), default_players, web, public })
     }
 

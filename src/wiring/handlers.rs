@@ -151,7 +151,7 @@ impl CarryHooks for Features {
         found.extend(node.has_own_sites(&old.id).then_some(Binding::Sites));
         found.extend(node.chosen_keep(&old.id).map(|_| Binding::MusicCopies));
         if pages.is_renaming()
-            && node.public_settings().is_some_and(|it| it.pages.contains(&old.name))
+            && node.public_settings().is_some_and(|settings| settings.pages.contains(&old.name))
         {
             found.push(Binding::GatewaySetting);
         }

@@ -107,7 +107,7 @@ impl Petition {
 
     fn mark_by_owner(&self) -> Option<Mark> {
         Some(match self.standing? {
-            Standing::Free if self.related.iter().any(|it| it.author != self.author) => {
+            Standing::Free if self.related.iter().any(|related| related.author != self.author) => {
                 Mark::Contested
             }
             Standing::Free => Mark::New,

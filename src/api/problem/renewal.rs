@@ -53,15 +53,15 @@ impl RenewalProblem {
             0 if succession.is_deserted() => states.push(RenewalState::Deserted),
             0 => {}
             1 if let Some(rival) =
-                succession.undecided().find(|it| Some(it.power) == chosen.map(|own| own.power)) =>
+                succession.undecided().find(|rival| Some(rival.power) == chosen.map(|own| own.power)) =>
             {
                 states.push(RenewalState::EqualRival(rival.page));
             }
             _ if chosen.is_some() => states.push(RenewalState::StrongerRival),
             _ if succession.undecided().all(Successor::leaves_user_out) => {
-                let club = succession.undecided().find(|it| succession.can_rejoin(it));
+                let club = succession.undecided().find(|candidate| succession.can_rejoin(candidate));
                 states.push(
-                    club.map_or(RenewalState::LeftOut, |it| RenewalState::LeftBehind(it.page)),
+                    club.map_or(RenewalState::LeftOut, |rejoinable| RenewalState::LeftBehind(rejoinable.page)),
                 );
             }
             count => states.push(RenewalState::Offered(count)),

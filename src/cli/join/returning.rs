@@ -210,7 +210,7 @@ impl Returning {
         let club = typed_page(&trusted.name);
         let list = context.member_machines(&trusted.page.to_string(), member)?;
         let mut others: Vec<&MemberMachine> =
-            list.machines.iter().filter(|one| !one.is_this).collect();
+            list.machines.iter().filter(|machine| !machine.is_this).collect();
 
         // If the user has named the old machine in another club, the option must not mean a machine that she still has.
         let count = others.len();

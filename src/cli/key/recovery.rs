@@ -96,7 +96,7 @@ pub(crate) fn resume(context: &mut Context, answers: &TheftAnswers) -> Result<()
 }
 
 fn proposals_json(proposals: &[KeyProposal]) -> Vec<Value> {
-    let row = |one: &KeyProposal| json!({ "page": one.page.to_string(), "id": one.id.to_string() });
+    let row = |proposal: &KeyProposal| json!({ "page": proposal.page.to_string(), "id": proposal.id.to_string() });
     proposals.iter().map(row).collect()
 }
 

@@ -109,11 +109,11 @@ struct FollowedRow<'a> {
 
 impl<'a> Row<'a> {
     fn of(claimed: &'a ClaimedName) -> Row<'a> {
-        let followed = claimed.followed.iter().map(|one| FollowedRow {
-            name: one.name.to_string(),
-            scope: one.scope,
-            addresses: &one.addresses,
-            trouble: one.trouble.as_deref(),
+        let followed = claimed.followed.iter().map(|followed| FollowedRow {
+            name: followed.name.to_string(),
+            scope: followed.scope,
+            addresses: &followed.addresses,
+            trouble: followed.trouble.as_deref(),
         });
         Row {
             name: claimed.name.to_string(),
@@ -194,15 +194,15 @@ impl List {
             return Ok(());
         }
         let mut table = Table::new(["NAME", "STATE", "FOLLOWS", "ADDRESSES"]);
-        let follows = |one: &FollowedName| {
-            let scope = if one.scope == Scope::Lan { "lan" } else { "public" };
-            [text(scope), text(addresses(one))]
+        let follows = |followed: &FollowedName| {
+            let scope = if followed.scope == Scope::Lan { "lan" } else { "public" };
+            [text(scope), text(addresses(followed))]
         };
         for claimed in &names {
             let (own, below): (Vec<_>, Vec<_>) =
-                claimed.followed.iter().partition(|one| one.name == claimed.name);
+                claimed.followed.iter().partition(|followed| followed.name == claimed.name);
             let [scope, list] =
-                own.first().map_or_else(|| [text("-"), text("-")], |one| follows(one));
+                own.first().map_or_else(|| [text("-"), text("-")], |followed| follows(followed));
             table.row([text(&claimed.name), text(state_words(claimed)), scope, list]);
             for one in below {
                 let [scope, list] = follows(one);
@@ -213,7 +213,7 @@ impl List {
         for claimed in &names {
             match &claimed.trouble {
                 Some(trouble) => context.note(format!("warning: {trouble}")),
-                None => claimed.followed.iter().for_each(|one| warn(context, one)),
+                None => claimed.followed.iter().for_each(|followed| warn(context, followed)),
             }
         }
         Ok(())
@@ -227,7 +227,7 @@ impl Follow {
         if context.json {
             return output::print_json(&Row::of(&claimed));
         }
-        let Some(followed) = claimed.followed.iter().find(|one| one.name == self.name) else {
+        let Some(followed) = claimed.followed.iter().find(|followed| followed.name == self.name) else {
             return output::print(&format!(
                 "{} no longer follows this machine's addresses. Its records stay as they are\n",
                 self.name

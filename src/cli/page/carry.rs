@@ -142,7 +142,7 @@ fn rivalry(context: &mut Context, imported: &PageSummary) -> Option<String> {
     let (name, page) = name_and_id(imported).ok()?;
     let anchor = NewAnchor { name: &name, page, replaces: false };
     // The import has succeeded, with or without a comparison.
-    let comparison = anchor.compare(context).ok()?.filter(|one| one.needs_consent)?;
+    let comparison = anchor.compare(context).ok()?.filter(|comparison| comparison.needs_consent)?;
     Some(format!(
         "{}\nThe page in use stays in use.\nTo replace it: djdns page join {} {page}",
         anchor.describe(context, &comparison),

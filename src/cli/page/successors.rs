@@ -303,7 +303,7 @@ pub(in crate::cli) fn review(
 
     for succession in waiting {
         for successor in
-            succession.undecided().filter(|it| it.stored.is_some() && !it.leaves_user_out())
+            succession.undecided().filter(|successor| successor.stored.is_some() && !successor.leaves_user_out())
         {
             let question = format!(
                 "Switch {} to the new page {}?\nApprove, reject, skip or quit? [a/r/S/q]",
@@ -335,7 +335,7 @@ fn render(context: &mut Context, succession: &Succession, is_complete: bool) -> 
     let mut text = String::new();
 
     let is_compared =
-        |it: &&Successor| it.stored.as_ref().is_none_or(|stored| stored.comparison.is_some());
+        |successor: &&Successor| successor.stored.as_ref().is_none_or(|stored| stored.comparison.is_some());
     for successor in succession.successors.first.iter().filter(is_compared) {
         text += &card_text(&writer.card(succession, successor), style);
 
@@ -368,7 +368,7 @@ fn render(context: &mut Context, succession: &Succession, is_complete: bool) -> 
     }
 
     let removed = &succession.missed_removals.first;
-    let chosen = succession.chosen().and_then(|it| it.stored.as_ref());
+    let chosen = succession.chosen().and_then(|successor| successor.stored.as_ref());
     if let Some(new) = chosen.filter(|_| !removed.is_empty()) {
         text += &card_text(&writer.missed_removals(succession), style);
         text += &step(format!(

@@ -73,7 +73,7 @@ pub(super) fn unfollow(context: &mut Context, page: &str) -> Result<()> {
 }
 
 fn summaries(trees: &[TreeSummary]) -> String {
-    trees.iter().map(|one| tree::summary(one) + "\n").collect()
+    trees.iter().map(|followed_tree| tree::summary(followed_tree) + "\n").collect()
 }
 
 fn page_json(row: &TreeRow) -> Value {

@@ -187,7 +187,7 @@ pub(super) fn end(
         let word = word.trim_end_matches('.');
         word.eq_ignore_ascii_case(&grant.subject()) || word.to_lowercase() == bare(grant.subject())
     };
-    if let Some(word) = only.iter().find(|word| !grants.iter().any(|it| is_meant(it, word))) {
+    if let Some(word) = only.iter().find(|word| !grants.iter().any(|grant| is_meant(grant, word))) {
         return Err(ClientError::not_found(format!(
             "{person} holds nothing called {word}\nTo see the list: `{command} show {}`",
             typed(name)

@@ -93,7 +93,7 @@ pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Resu
     let page = context.page_attendance(club, Listing::Short)?;
     let carriers = context.carriers(club)?;
     let keys = context.reader_keys(key)?;
-    let standing = context.standings(&keys)?.into_iter().find(|one| one.page_id == page.id);
+    let standing = context.standings(&keys)?.into_iter().find(|summary| summary.page_id == page.id);
     let loans = standing.as_ref().map_or(&[][..], |standing| &standing.loans);
 
     let mut reviews = Vec::new();
@@ -104,7 +104,7 @@ pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Resu
     }
     let lent_votes: Vec<(&Review, &LentVote)> = reviews
         .iter()
-        .flat_map(|review| review.votes.iter().flat_map(|it| &it.lent).map(move |it| (review, it)))
+        .flat_map(|review| review.votes.iter().flat_map(|votes| &votes.lent).map(move |lent_vote| (review, lent_vote)))
         .collect();
 
     if context.json {

@@ -79,7 +79,7 @@ impl Decision {
                 decided: texts(&result.decided),
                 skipped: texts(skipped.iter().map(|request| request.id)),
                 failed: failed
-                    .map(|(id, it)| Failed { id: id.to_string(), error: it.to_string() })
+                    .map(|(id, error)| Failed { id: id.to_string(), error: error.to_string() })
                     .collect(),
             })?;
         } else {
@@ -143,7 +143,7 @@ impl Decision {
             context.note(format!("The other members vote with `{vote}`"));
         }
         if !skipped.is_empty() {
-            let needs_ids = skipped.iter().any(|it| it.mark() == Some(Mark::UnprovedSeal));
+            let needs_ids = skipped.iter().any(|petition| petition.mark() == Some(Mark::UnprovedSeal));
             context.note(format!(
                 "{} still {} ({})\nDecide such a request by its id{}",
                 counted(skipped.len(), "request"),

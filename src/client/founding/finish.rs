@@ -78,7 +78,7 @@ impl Client {
         }
 
         let mut synced: BTreeSet<Id> =
-            found.iter().filter(|it| it.is_from_here).map(|it| it.page).collect_tree();
+            found.iter().filter(|admission| admission.is_from_here).map(|admission| admission.page).collect_tree();
         synced.retain(|page| self.wait_for_sync(*page));
 
         // The sync may have brought the presence of another machine.

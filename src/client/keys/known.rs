@@ -156,7 +156,7 @@ impl KnownKeys {
 
         let entries = fs::read_dir(dir).into_iter().flatten().flatten();
         let mut files: Vec<_> = entries.filter_map(|entry| examine(&entry.path())).collect();
-        files.sort_by(|one, other| one.0.cmp(&other.0));
+        files.sort_by(|file, other| file.0.cmp(&other.0));
 
         (KnownKeys::with_files(stored.clone(), files), stored)
     }

@@ -44,8 +44,8 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     kept.take(PAGES_MAX).any(|page| {
         let Ok(report) = client.call(calls::page(&page.page_id)) else { return false };
         let Ok(seats) = client.seat_overview(&page.page_id) else { return false };
-        let mut hosted = report.roster.iter().filter(|one| is_hosted_without_key(one, &node, own));
-        hosted.any(|one| !seats.is_lender(one))
+        let mut hosted = report.roster.iter().filter(|participant| is_hosted_without_key(participant, &node, own));
+        hosted.any(|participant| !seats.is_lender(participant))
     })
 }
 
@@ -57,7 +57,7 @@ fn real_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
 
 fn is_hosted_without_key(participant: &Participant, node: &str, own: &[PublicKey]) -> bool {
     let is_hosted =
-        [&participant.node, &participant.voting_node].into_iter().flatten().any(|one| one == node);
+        [&participant.node, &participant.voting_node].into_iter().flatten().any(|candidate| candidate == node);
     // Demonstration keys need no file.
     let demo = demo::people().map(|(_, key)| key);
     is_hosted && own.iter().copied().chain(demo).all(|key| key.to_string() != participant.key)

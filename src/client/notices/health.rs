@@ -69,7 +69,7 @@ impl LoginLock {
 
         let state = State { version: VERSION.to_owned(), problems };
         let is_written =
-            serde_json::to_string(&state).is_ok_and(|it| self.lock.publish(&it).is_ok());
+            serde_json::to_string(&state).is_ok_and(|json| self.lock.publish(&json).is_ok());
         self.published = is_written.then_some(state.problems);
     }
 }
@@ -105,7 +105,7 @@ impl Client {
         };
         if let Some(process) = holder.process.filter(is_watcher)
             && process::terminate(process).is_ok()
-            && self.wait_for_watcher(|holder| holder.is_none_or(|it| it.process != Some(process)))
+            && self.wait_for_watcher(|holder| holder.is_none_or(|holder| holder.process != Some(process)))
         {
             return Ok(());
         }

@@ -70,7 +70,7 @@ impl Sent {
         for club in clubs {
             if self.insert(club.page_id) {
                 for item in
-                    club.items.iter().filter(|it| matches!(it.kind, NewsKind::Decided { .. }))
+                    club.items.iter().filter(|item| matches!(item.kind, NewsKind::Decided { .. }))
                 {
                     self.add(item);
                 }

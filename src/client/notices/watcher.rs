@@ -184,7 +184,7 @@ impl<'c> Watcher<'c> {
     /// Sends what is due. Returns the milliseconds until more is due.
     fn round(&mut self, show: Show<'_>) -> Result<Duration> {
         let mut timeout =
-            self.approver.as_mut().map_or(Duration::MAX, |one| one.round(self.client));
+            self.approver.as_mut().map_or(Duration::MAX, |approver| approver.round(self.client));
         // A small club makes nothing final until a new key has a machine. After a failure, the next round tries again.
         let _ = self.client.finish_key_replacements();
         let _ = self.client.finish_removals();

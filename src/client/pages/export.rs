@@ -317,7 +317,7 @@ fn export_bundle(
 fn is_short_form(kind: u8, bytes: &[u8]) -> bool {
     match Kind::from_tag(kind) {
         Some(Kind::Operation) => is_covered(bytes),
-        Some(Kind::Seal) => SealRecord::decode(bytes).is_ok_and(|it| it.certificate.is_short()),
+        Some(Kind::Seal) => SealRecord::decode(bytes).is_ok_and(|record| record.certificate.is_short()),
         _ => false,
     }
 }

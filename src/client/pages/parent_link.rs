@@ -61,7 +61,7 @@ impl Client {
         }
 
         let chosen = succession.switched_to.and_then(|id| succession.successor(id));
-        let Some((id, stored)) = chosen.and_then(|it| Some((it.page, it.stored.as_ref()?))) else {
+        let Some((id, stored)) = chosen.and_then(|successor| Some((successor.page, successor.stored.as_ref()?))) else {
             return Err(SuccessorError::NotSwitched { name: succession.name }.into());
         };
 
@@ -122,7 +122,7 @@ impl Client {
             self.note(seal_asked(&name, request.id));
         } else if asks && self.may_ask(Question::Optional) {
             if self.confirm(&new_seal_question(&link.name))? {
-                let _ = self.ask_for_known_seal(parent, link, None).inspect_err(|it| self.warn(it));
+                let _ = self.ask_for_known_seal(parent, link, None).inspect_err(|error| self.warn(error));
             } else {
                 self.note_asked(&link.into());
             }

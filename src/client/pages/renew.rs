@@ -88,7 +88,7 @@ impl Client {
         let anchor = NewAnchor { name: &name, page, replaces: options.replace };
         if options.rename.is_some() {
             check_new_name(&old_name, &name)?;
-        } else if let Some(comparison) = anchor.compare(self)?.filter(|one| one.needs_consent) {
+        } else if let Some(comparison) = anchor.compare(self)?.filter(|comparison| comparison.needs_consent) {
             anchor.get_consent(self, &comparison)?;
         }
 

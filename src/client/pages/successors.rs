@@ -104,7 +104,7 @@ impl Client {
 
         let succession = self.succession(&old.to_string(), Detail::Summary)?;
         let stored =
-            succession.successor(new).and_then(|it| it.stored.clone()).ok_or_else(unknown)?;
+            succession.successor(new).and_then(|successor| successor.stored.clone()).ok_or_else(unknown)?;
         let name = stored.name;
         check_name(&name)?;
         super::reader::check_support(&succession, new, options.accept_split)?;
@@ -114,7 +114,7 @@ impl Client {
         }
         if stored.displaces.is_some() {
             let anchor = NewAnchor { name: &name, page: new, replaces: options.replace };
-            if let Some(comparison) = anchor.compare(self)?.filter(|it| it.needs_consent) {
+            if let Some(comparison) = anchor.compare(self)?.filter(|comparison| comparison.needs_consent) {
                 anchor.get_consent(self, &comparison)?;
             }
         }
@@ -146,7 +146,7 @@ impl Client {
 
         let succession = self.succession(&old.to_string(), Detail::Summary)?;
         let accept_split = options.accept_split
-            || succession.successor(new).is_some_and(|it| succession.can_rejoin(it));
+            || succession.successor(new).is_some_and(|successor| succession.can_rejoin(successor));
         let options = SwitchOptions { key: None, replace: options.replace, accept_split };
         let switched = self.switch_to_successor(old, new, &options)?;
         if switched.member.is_none() {
@@ -163,9 +163,9 @@ impl Client {
         // The replaced page may be missing, or a light copy.
         let Ok(succession) = self.succession(&old.to_string(), Detail::Summary) else { return };
 
-        let stored = succession.successor(trusted.page).and_then(|it| it.stored.as_ref());
+        let stored = succession.successor(trusted.page).and_then(|successor| successor.stored.as_ref());
         let is_member = stored
-            .is_some_and(|it| it.own_keys.iter().any(|key| succession.own_keys.contains(key)));
+            .is_some_and(|stored| stored.own_keys.iter().any(|key| succession.own_keys.contains(key)));
         if succession.page == old && is_member {
             let options = SwitchOptions { key: key.map(str::to_owned), ..SwitchOptions::default() };
             // The page is trusted already, and a script that joins has never needed a passphrase.
@@ -256,7 +256,7 @@ impl Client {
     /// If the user has neither switched nor endorsed, or the key cannot be unlocked.
     pub(crate) fn switch_back(&mut self, succession: &Succession, key: Option<&str>) -> Result<()> {
         let old = succession.page;
-        let has_endorsed = succession.successors.first.iter().any(|it| it.is_endorsed_by_user);
+        let has_endorsed = succession.successors.first.iter().any(|successor| successor.is_endorsed_by_user);
         if succession.switched_to.is_none() && !has_endorsed {
             return Err(SuccessorError::NotSwitched { name: succession.name.clone() }.into());
         }

@@ -100,7 +100,7 @@ impl Decision {
     fn of_batch(states: &[(ProposalState, usize)]) -> Option<Decision> {
         let all: Vec<Decision> =
             states.iter().map(|(state, _)| Decision::of(*state)).collect::<Option<_>>()?;
-        all.into_iter().reduce(|one, other| if one == other { one } else { Decision::Mixed })
+        all.into_iter().reduce(|decision, other| if decision == other { decision } else { Decision::Mixed })
     }
 }
 

@@ -131,7 +131,7 @@ impl Client {
             }));
         }
 
-        problems.into_iter().map(|it| InternalProblem::Seats(Box::new(it)).into()).collect()
+        problems.into_iter().map(|problem| InternalProblem::Seats(Box::new(problem)).into()).collect()
     }
 
     /// What would remain if a member left, or lent to these delegates. `None` if nothing is lent to her.

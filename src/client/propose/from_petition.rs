@@ -105,7 +105,7 @@ impl Client {
         let results: Vec<_> = ids.iter().zip(failures).filter_map(result).collect();
 
         let batches = proposed.signed.statements.iter().filter_map(Statement::as_batch);
-        let mut seen: BTreeSet<Id> = batches.flat_map(|it| &it.operations).copied().collect();
+        let mut seen: BTreeSet<Id> = batches.flat_map(|batch| &batch.operations).copied().collect();
         let operations = results.iter().filter_map(|(_, result)| result.as_ref().ok()).flatten();
         let proposals = operations.copied().filter(|id| seen.insert(*id)).collect();
 
@@ -249,7 +249,7 @@ fn submit(
     // Any member of a linked page may ask for a newer known seal (T9).
     let is_new_seal = |name: &Owner| {
         let change = plan.changes.get(name);
-        change.is_some_and(|it| only_new_seal(registry.sets(name), &it.sets).is_some())
+        change.is_some_and(|change| only_new_seal(registry.sets(name), &change.sets).is_some())
     };
     for (request, result) in requests.iter().map(|request| request.id).zip(&plan.results) {
         if let Ok(granted) = result

@@ -133,7 +133,7 @@ fn common_ending(rows: &[Row], page: &Name) -> Option<CommonEnding> {
     }
     let common = CommonEnding::of(&left_out(rows, &endings), has_others, page)?;
     let is_new =
-        |row: &Row| row.name.relative_to(&common.ending).is_ok_and(|it| !placed.contains(&it));
+        |row: &Row| row.name.relative_to(&common.ending).is_ok_and(|relative_name| !placed.contains(&relative_name));
     rows.iter().any(is_new).then_some(common)
 }
 

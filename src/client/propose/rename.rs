@@ -141,7 +141,7 @@ impl Rename<'_> {
 
     /// Lets moved records that point to the old name point to the new name, as `*.nas` does if it is an alias of `nas`.
     fn follow_targets(&self, moves: &mut [Move]) {
-        for set in moves.iter_mut().flat_map(|it| &mut it.sets) {
+        for set in moves.iter_mut().flat_map(|record_move| &mut record_move.sets) {
             renaming::replace_name(set, &self.old, &self.new);
         }
     }

@@ -226,7 +226,7 @@ fn redo(change: &EntryChange, added: &[RecordType], present: &mut Sets) -> Vec<S
     let mut undone = Vec::new();
     for set in &earlier {
         for record in &set.rdata {
-            let has = |sets| set_of(sets, set.rtype).is_some_and(|it| it.rdata.contains(record));
+            let has = |sets| set_of(sets, set.rtype).is_some_and(|record_set| record_set.rdata.contains(record));
             if !has(before) && !has(present) {
                 let data = shortened(data_text(set.rtype, &record.0), RECORD_CHARS_MAX);
                 undone.push(format!("{} {} {data}", change.owner, set.rtype));

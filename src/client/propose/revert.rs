@@ -177,7 +177,7 @@ fn effect(client: &mut Client, page: &str, prefix: &str) -> Result<Effect> {
 fn nothing(page: String, id: &str, effect: &Effect, reversal: &Reversal) -> ClientError {
     if !reversal.kept.is_empty() {
         let newest = reversal.kept.iter().find_map(|kept| kept.later.first());
-        return ActionError::RevertOverwrites { page, newest: newest.map(|one| one.id.short()) }
+        return ActionError::RevertOverwrites { page, newest: newest.map(|change| change.id.short()) }
             .into();
     }
     ClientError::refused(match (effect.entries.is_empty(), effect.others.is_empty()) {
@@ -246,9 +246,9 @@ impl Reversal {
 
 impl Kept {
     fn describe(&self, known: &Acquaintances) -> String {
-        let by = |one: &LaterChange| {
-            let (change, author) = (one.subject.named(known.people()), known.person(&one.author));
-            format!("{} ({change}, by {author})", one.id.short())
+        let by = |later_change: &LaterChange| {
+            let (change, author) = (later_change.subject.named(known.people()), known.person(&later_change.author));
+            format!("{} ({change}, by {author})", later_change.id.short())
         };
         let later: Vec<String> = self.later.iter().map(by).collect();
         let later = match later.is_empty() {

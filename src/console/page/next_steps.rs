@@ -42,7 +42,7 @@ pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Ma
 pub fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
     let summary = &page.summary;
     let is_unnamed =
-        |own: &&OwnKey| page.roster.iter().any(|one| one.key == own.key && one.node.is_none());
+        |own: &&OwnKey| page.roster.iter().any(|participant| participant.key == own.key && participant.node.is_none());
     let unnamed: Vec<OwnKey> = seats.iter().filter(is_unnamed).cloned().collect();
     let name = bare(&summary.name);
     html! {

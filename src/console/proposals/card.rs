@@ -38,7 +38,7 @@ impl Cards<'_, '_> {
             }
             Item::Petition(one) => (one.author, one.aim(), vec![(one.id, &one.lines[..])]),
             Item::Batch(batch) => {
-                let diffs = batch.first.iter().map(|one| (one.id, &one.lines[..])).collect();
+                let diffs = batch.first.iter().map(|proposal| (proposal.id, &proposal.lines[..])).collect();
                 (batch.author, format!("{} changes", batch.size()), diffs)
             }
         };

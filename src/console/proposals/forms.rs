@@ -57,7 +57,7 @@ pub fn vote(
     own: &[(String, Choice)],
     is_taken_back: bool,
 ) -> Markup {
-    let choice = |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.key).map(|(_, it)| *it);
+    let choice = |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.key).map(|(_, choice)| *choice);
     let mut seats = place.seats.to_vec();
     seats.sort_by_key(|seat| choice(seat).is_some());
     let is_done = seats.iter().all(|seat| choice(seat).is_some());

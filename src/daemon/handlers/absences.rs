@@ -68,7 +68,7 @@ impl Absences {
 
     fn gone_after(mut self, silence: Option<Duration>) -> Absences {
         for absence in self.0.values_mut() {
-            absence.is_gone = absence.is_away && silence.is_some_and(|it| absence.time >= it);
+            absence.is_gone = absence.is_away && silence.is_some_and(|threshold| absence.time >= threshold);
         }
         self
     }
@@ -276,7 +276,7 @@ impl Absences {
         let times = members.into_iter().filter_map(|key| Some((key, self.0.get(&key)?.time)));
         let mut times: Vec<(PublicKey, Duration)> = times.collect();
 
-        let is_lender = |key: &PublicKey| self.0.get(key).is_some_and(|it| it.is_seat_lent);
+        let is_lender = |key: &PublicKey| self.0.get(key).is_some_and(|absence| absence.is_seat_lent);
         times.order_by_key(|(key, time)| (is_lender(key), Reverse(*time)));
         times
     }

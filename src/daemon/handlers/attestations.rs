@@ -40,7 +40,7 @@ pub fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness)
         coherence_bp: picture.coherence_bp,
         fresh: freshness.is_fresh(),
         freshness: String::new(),
-        candidates: candidates.map(|one| candidate(one, picture.total, &seats)).collect(),
+        candidates: candidates.map(|seal| candidate(seal, picture.total, &seats)).collect(),
         contradictions: field.evidence().take(FIELD_ROWS_MAX).map(contradiction).collect(),
     };
     (report, freshness)
@@ -106,7 +106,7 @@ fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
     let voices = &picture.candidates.first()?.voices;
     let newest = voices.iter().max_by_key(|voice| voice.time)?;
     let peers = api.peers();
-    if peers.is_some_and(|peers| voices.iter().any(|one| peers.is_connected(&one.node))) {
+    if peers.is_some_and(|peers| voices.iter().any(|voice| peers.is_connected(&voice.node))) {
         return None;
     }
     let seen = peers.and_then(|peers| peers.met(&newest.node)).map_or(0, |at| at.0);

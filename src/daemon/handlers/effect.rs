@@ -185,7 +185,7 @@ fn previous(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) 
 /// Why there is nothing to undo, and what to do instead.
 fn without_effect(page: &Governance, versions: &Versions, id: &Id) -> String {
     let (short, change) =
-        (id.short(), subject(versions, id).map(|it| it.to_string()).unwrap_or_default());
+        (id.short(), subject(versions, id).map(|subject| subject.to_string()).unwrap_or_default());
     if let Some(outcome) = page.outcome(id) {
         return format!(
             "{short} ({change}) never took effect: {outcome}. There is nothing to undo"

@@ -56,7 +56,7 @@ fn names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
         .map(|(owner, _, entry)| (owner, entry))
         .collect();
     let more = found.len().saturating_sub(of.names);
-    let by_name = |one: &(Owner, Ratified), other: &(Owner, Ratified)| canonical(&one.0, &other.0);
+    let by_name = |first: &(Owner, Ratified), other: &(Owner, Ratified)| canonical(&first.0, &other.0);
     if more > 0 {
         found.select_nth_unstable_by(of.names - 1, by_name);
     }

@@ -188,7 +188,7 @@ fn missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason
 /// Adds the state of an entry, the operations that concern it, and what their seal waits for.
 fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut Explained) {
     let on = |register: Register| {
-        page.proposals().filter(move |one| one.operation().change.register() == register)
+        page.proposals().filter(move |proposal| proposal.operation().change.register() == register)
     };
     let entry = || on(Register::Entry(owner.clone()));
     let attendance = Attendance::of(api);
@@ -204,7 +204,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
 
     let is_contested = entry().any(|proposal| matches!(page.state(proposal), State::Outvoted(_)));
     let (status, reason) = entry_state(page, owner.clone(), is_contested);
-    let is_live = |one: &Reported| matches!(one.state, ProposalState::Open | ProposalState::Passed);
+    let is_live = |operation: &Reported| matches!(operation.state, ProposalState::Open | ProposalState::Passed);
     let of_entry = operations.len();
     operations.extend(on(Register::Roster).map(report).filter(is_live));
     let reasons = &mut explained.reasons;
@@ -213,7 +213,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
         index,
         roster_of: (index >= of_entry).then(|| page.page().name().clone()),
     }));
-    if operations.iter().any(|one| one.state.awaits_seal()) {
+    if operations.iter().any(|operation| operation.state.awaits_seal()) {
         let (node, id) = (api.node, page.page().id());
         let seal = if seats.are_enough() {
             seats.progress(page).map(ProblemKind::SealPending)
@@ -224,7 +224,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
             forks::missing_seal(page, &node.decisions(&id)).or_else(|| node.held_back_problem(&id));
         reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(Reason::Problem));
     }
-    Features::complete_lines(api, operations.iter_mut().map(|one| (page, one)).collect());
+    Features::complete_lines(api, operations.iter_mut().map(|operation| (page, operation)).collect());
     (explained.status, explained.owner, explained.operations) = (status, Some(owner), operations);
 }
 

@@ -227,7 +227,7 @@ impl<'a> GrantSearch<'a> {
     }
 
     fn add_borrowed_seats(&mut self, page: &Governance) {
-        for (node, seats) in page.seats_by_node().into_iter().filter(|(_, it)| it.borrowed > 0) {
+        for (node, seats) in page.seats_by_node().into_iter().filter(|(_, seats)| seats.borrowed > 0) {
             let people = self.people_of(&node);
             self.add(Grant {
                 right: Right::BorrowedSeats { count: seats.borrowed },

@@ -22,7 +22,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         // A presence lists the machines on which the participant's key was used.
         let members = page.members_with_machine(&key);
         let presences =
-            members.iter().filter_map(|it| page.presence(it)).filter_map(Statement::as_presence);
+            members.iter().filter_map(|member| page.presence(member)).filter_map(Statement::as_presence);
         let own = presences.filter(|presence| {
             presence.own_node() == Some(key) && MachineList::of(presence).get(&key.raw()).is_some()
         });

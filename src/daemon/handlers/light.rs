@@ -110,7 +110,7 @@ fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason>
     drop(state);
     let has_peers = || {
         let progress = api.peers().and_then(|peers| peers.progress(&id));
-        progress.is_some_and(|it| it.peers.iter().any(|it| it.height >= whole.page().height()))
+        progress.is_some_and(|progress| progress.peers.iter().any(|peer| peer.height >= whole.page().height()))
     };
     Some(if whole.page().is_demonstration() {
         WholeReason::Demonstration
@@ -157,7 +157,7 @@ fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
     let (node, id) = (api.node, copy.id());
     let (newest, stale) = (copy.seal.newest, copy.staleness(node.timestamp()));
     let progress = api.peers().and_then(|peers| peers.progress(&id));
-    let entries = copy.buckets.leaves().iter().filter_map(|(_, it)| Page::entry_of(it));
+    let entries = copy.buckets.leaves().iter().filter_map(|(_, leaf)| Page::entry_of(leaf));
     let summary = PageSummary {
         name: copy.name.to_string(),
         page_id: id.to_string(),
@@ -179,7 +179,7 @@ fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
         chosen: node.light_choice(&id) == Some(true),
         stale: None,
         peers: progress.as_ref().map_or(0, |progress| progress.peers.len()),
-        whole_thousandths: progress.filter(|it| it.is_snapshot).map(|it| it.fetched_thousandths),
+        whole_thousandths: progress.filter(|progress| progress.is_snapshot).map(|progress| progress.fetched_thousandths),
     };
     let following = follow_policy::following(Some(summary.name.clone()), &id, node.wishes.of(&id));
     (LightReport { summary, light, following }, stale)

@@ -59,8 +59,8 @@ pub(super) fn handle(
         }
         SuccessorRequest::Decline { successor, .. } => {
             let endorsed = node.endorsement_report(&id).map(|report| report.endorsed(&id));
-            let endorsed = endorsed.into_iter().flatten().find(|it| it.page == *successor);
-            node.decline_successor(id, *successor, endorsed.map_or(0, |it| it.power))?;
+            let endorsed = endorsed.into_iter().flatten().find(|endorsed| endorsed.page == *successor);
+            node.decline_successor(id, *successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
             Some(SuccessorAnswer::Done)
         }
         _ => None,
@@ -73,9 +73,9 @@ pub(super) fn news(node: &Node, id: &Id) -> Option<ReaderNews> {
     let copy = node.light_copy(id)?;
     let news = of_light_copy(node, &copy, &report);
 
-    let is_news = |it: &Candidate| {
-        news.support(it) != Support::Few
-            && !node.is_declined_in_copy(id, &it.page, it.power, report.total_power())
+    let is_news = |candidate: &Candidate| {
+        news.support(candidate) != Support::Few
+            && !node.is_declined_in_copy(id, &candidate.page, candidate.power, report.total_power())
     };
     news.successors.iter().any(is_news).then_some(news)
 }
@@ -91,13 +91,13 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
     let hearing = report.map_or_else(unknown, |report| node.light_hearing(copy, report));
 
     let endorsed = hearing.rank(report.map(|report| report.endorsed(&id)).unwrap_or_default());
-    let successor = |it: &Endorsed| Successor {
-        page: it.page,
-        endorsers: Sample::new(it.endorsers.iter().copied(), ITEMS_MAX),
-        power: it.power,
+    let successor = |endorsed: &Endorsed| Successor {
+        page: endorsed.page,
+        endorsers: Sample::new(endorsed.endorsers.iter().copied(), ITEMS_MAX),
+        power: endorsed.power,
         is_endorsed_by_user: false,
-        is_declined: node.is_declined_in_copy(&id, &it.page, it.power, total_power),
-        stored: report.and_then(|report| stored(node, copy, report, &it.page)),
+        is_declined: node.is_declined_in_copy(&id, &endorsed.page, endorsed.power, total_power),
+        stored: report.and_then(|report| stored(node, copy, report, &endorsed.page)),
     };
     let first = endorsed.iter().take(SUCCESSORS_MAX).map(successor).collect();
 

@@ -53,7 +53,7 @@ fn due_link(node: &Node, page: &Governance, requests: &[Petition]) -> Option<(Id
         asked: last_asked(node, &link.page),
         own: KnownSeal::in_link(&link.beacons)?,
     };
-    let latest = requests.iter().find(|it| it.page_id == parent && it.link == Some(link.page));
+    let latest = requests.iter().find(|request| request.page_id == parent && request.link == Some(link.page));
     seals.is_due(latest).then_some((parent, link))
 }
 
@@ -76,7 +76,7 @@ impl Seals {
     fn is_due(&self, latest: Option<&Petition>) -> bool {
         let Some(asked) = self.asked else { return true };
         if asked == self.own {
-            return latest.is_some_and(|it| it.state == PetitionState::Expired || it.has_lapsed());
+            return latest.is_some_and(|request| request.state == PetitionState::Expired || request.has_lapsed());
         }
 
         // Another member's request may have overtaken the open request.

@@ -89,7 +89,7 @@ pub(super) fn check_change(
     asks_peers: bool,
 ) -> Option<SealChange> {
     let label = link.name.relative_to(parent.page().name()).ok()?;
-    let present = parent.ratified(&label).0.page_link().filter(|it| it.page == link.page)?;
+    let present = parent.ratified(&label).0.page_link().filter(|present| present.page == link.page)?;
     let old = KnownSeal::in_link(&present.beacons);
 
     let new = match KnownSeal::in_link(&link.beacons) {

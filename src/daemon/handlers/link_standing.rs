@@ -44,7 +44,7 @@ pub(super) fn add(
 ) {
     let mut new_seals = Vec::new();
 
-    for request in requests.iter_mut().filter(|it| it.state == PetitionState::Waiting) {
+    for request in requests.iter_mut().filter(|request| request.state == PetitionState::Waiting) {
         let seal = NewSeal::proved_in(api.node, parent, request);
         if seal.as_ref().is_some_and(|seal| seal.is_followed(api.node, request)) {
             request.link_standing = Some(LinkStanding::FollowedSeal);
@@ -124,7 +124,7 @@ impl NewSeal {
             return false;
         }
         let is_independent = node.page_choice(&self.page).is_chosen()
-            || known_seals::stored_since(node, &self.page).is_some_and(|it| it < request.received);
+            || known_seals::stored_since(node, &self.page).is_some_and(|stored_at| stored_at < request.received);
 
         // The link's present seal already rules out the histories that branch off below it.
         let old_height = self.old.map_or(0, |old| old.height);
@@ -150,7 +150,7 @@ fn judge_owner(
     let requested = if is_handover { Some(present.clone()) } else { link_in(&sets) };
     let moves_link = requested.as_ref().is_some_and(|link| link.page != present.page);
     let kept = requested.filter(|link| link.page == present.page);
-    let changes_seal = kept.as_ref().and_then(|it| KnownSeal::in_link(&it.beacons)) != old_seal;
+    let changes_seal = kept.as_ref().and_then(|link| KnownSeal::in_link(&link.beacons)) != old_seal;
     let drops_seal = kept.is_none() && changes_seal;
 
     let Some(linked) = linked_page(api, parent, &name, &present) else {

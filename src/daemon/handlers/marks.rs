@@ -37,10 +37,10 @@ pub(super) fn marked(
     }
     let rows = inbox::rows(node, &page.page().id(), true, now)?;
     let signed: HashMap<_, _> = rows.iter().map(|row| (row.petition.id(), &row.petition)).collect();
-    let parts = requests.iter().filter(|one| is_marked(one)).flat_map(|one| &one.parts);
+    let parts = requests.iter().filter(|request| is_marked(request)).flat_map(|request| &request.parts);
     let registry = Registry::around(page, parts.map(|part| &part.owner));
     let job = zone_sender::last_granted(page, &rows);
-    for request in requests.iter_mut().filter(|one| is_marked(one)) {
+    for request in requests.iter_mut().filter(|request| is_marked(request)) {
         let mut parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
         request.standing = registry.standing_of(parts.clone());
         request.rejected_in = parts.find_map(|part| rejection(&registry, part));
@@ -63,7 +63,7 @@ fn is_marked(request: &Petition) -> bool {
 /// Relates the requests for the same name, or for names above each other, and lists them after the earliest of them.
 fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
     let mut by_name: BTreeMap<Owner, Vec<usize>> = BTreeMap::new();
-    for (at, request) in requests.iter().enumerate().filter(|(_, one)| is_marked(one)) {
+    for (at, request) in requests.iter().enumerate().filter(|(_, request)| is_marked(request)) {
         for part in &request.parts {
             let name = recorded_name(&part.owner).unwrap_or_else(|| part.owner.clone());
             by_name.entry(name).or_default().push(at);
@@ -79,11 +79,11 @@ fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
         })
         .collect_tree();
     for (name, all) in &by_name {
-        let above = std::iter::successors(name.parent(), Owner::parent).filter(|it| !it.is_apex());
+        let above = std::iter::successors(name.parent(), Owner::parent).filter(|ancestor| !ancestor.is_apex());
         for top in above.chain([name.clone()]).filter(|top| by_name.contains_key(top)) {
             for (many, few) in [(all, &hubs[&top]), (&by_name[&top], &hubs[name])] {
                 for (one, other) in
-                    many.iter().flat_map(|one| few.iter().map(move |it| (*one, *it)))
+                    many.iter().flat_map(|position| few.iter().map(move |other| (*position, *other)))
                 {
                     related[one].insert(other);
                     related[other].insert(one);
@@ -103,7 +103,7 @@ fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
         let others =
             related[at].iter().filter(|other| **other != at).map(|other| &requests[*other]);
         let mut others: Vec<Related> =
-            others.map(|it| Related { id: it.id, author: it.author }).collect();
+            others.map(|request| Related { id: request.id, author: request.author }).collect();
         others.order_by_key(|other| other.author == requests[at].author);
         others.truncate(RELATED_MAX);
         requests[at].related = others;
@@ -123,8 +123,8 @@ mod tests {
             Petition::example_for(id, *author, name, Standing::Free)
         };
         let requests = together(requests.iter().zip(0..).map(request).collect());
-        assert!(requests.iter().all(|one| one.related.len() <= RELATED_MAX));
-        requests.iter().map(|one| (one.id.as_bytes()[0], one.mark())).collect()
+        assert!(requests.iter().all(|request| request.related.len() <= RELATED_MAX));
+        requests.iter().map(|request| (request.id.as_bytes()[0], request.mark())).collect()
     }
 
     #[test]

@@ -60,7 +60,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
 
     let (chosen, others): (Vec<_>, Vec<_>) = survey::in_order(node).into_iter().partition(|page| {
         survey::concerns_user(node, page)
-            || requests.iter().any(|it| it.page_id == page.page().id())
+            || requests.iter().any(|request| request.page_id == page.page().id())
     });
 
     let mut news = Vec::new();
@@ -68,7 +68,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
     let mut report = |page: &Name, page_id: Id, decisions: Vec<Decision>| {
         let mut items = Vec::new();
         for Decision { name, event, version, .. } in
-            decisions.into_iter().filter(|it| it.is_news(now))
+            decisions.into_iter().filter(|decision| decision.is_news(now))
         {
             // The owner of an unlinked name may be a member of its page too.
             if event != NameEvent::Removed || !reported.contains(&version) {

@@ -207,8 +207,8 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
         name.relative_to(parent.page().name()).is_ok_and(|owner| links(&parent.ratified(&owner).0))
     });
     let proposal = parent.as_ref().and_then(|parent| {
-        let mut all = parent.proposals().filter(|one| one.sets().is_some_and(links));
-        let open = all.find(|one| matches!(parent.state(one), State::Open) && !one.is_taken_back());
+        let mut all = parent.proposals().filter(|proposal| proposal.sets().is_some_and(links));
+        let open = all.find(|proposal| matches!(parent.state(proposal), State::Open) && !proposal.is_taken_back());
         Some(open?.statement().id())
     });
     let state = match () {

@@ -108,7 +108,7 @@ fn rejections<'p>(
     keys: &[PublicKey],
 ) -> BTreeMap<&'p PublicKey, &'p Statement> {
     let is_own = |operation: &&Proposal| {
-        let approves = |key| operation.cast_of(key).is_some_and(|it| it.choice == Choice::Approve);
+        let approves = |key| operation.cast_of(key).is_some_and(|vote| vote.choice == Choice::Approve);
         keys.iter().any(|key| operation.is_proposed_by(key) && approves(key))
     };
 

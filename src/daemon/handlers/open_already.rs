@@ -23,7 +23,7 @@ pub fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
             && (!is_stranded || page.state(proposal) == State::Defeated)
     });
     let open: HashMap<Id, Id> =
-        open.map(|one| (fingerprint(&one.operation().change), one.statement().id())).collect();
+        open.map(|proposal| (fingerprint(&proposal.operation().change), proposal.statement().id())).collect();
     let mut operations: Vec<Option<Id>> =
         changes.iter().map(|change| open.get(change).copied()).collect();
     leave_out_removals(page, &mut operations);
@@ -31,7 +31,7 @@ pub fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
     let all: Option<BTreeSet<Id>> = operations.iter().copied().collect();
     let is_of_these = |ids: &[Id]| all.as_ref().is_some_and(|all| all.iter().eq(ids));
     let mut batches = page.batches().filter(|batch| !page.is_batch_replaced(batch));
-    let batch = batches.find(|one| one.as_batch().is_some_and(|one| is_of_these(&one.operations)));
+    let batch = batches.find(|statement| statement.as_batch().is_some_and(|batch| is_of_these(&batch.operations)));
     OpenAlready { operations, batch: batch.map(Statement::id) }
 }
 
@@ -50,7 +50,7 @@ fn leave_out_removals(page: &Governance, operations: &mut [Option<Id>]) {
 
         if examined.iter().all(|(id, _)| *id != batch) {
             let is_whole = AgendaItem::find(page, &batch)
-                .is_some_and(|item| item.offered().all(|it| found.contains(&it.statement().id())));
+                .is_some_and(|item| item.offered().all(|proposal| found.contains(&proposal.statement().id())));
             examined.push((batch, is_whole));
         }
         if examined.contains(&(batch, false)) {

@@ -48,7 +48,7 @@ fn registry(node: &Node, page: &Governance, names: &[Owner]) -> Registry {
     let mut registry = Registry::around(page, names);
     for open in registry.open.iter_mut().filter(|open| open.is_alive) {
         let proposal = page.proposal(&open.id);
-        open.is_alive = !proposal.is_some_and(|it| objections::is_outdated_grant(node, it));
+        open.is_alive = !proposal.is_some_and(|proposal| objections::is_outdated_grant(node, proposal));
     }
     registry
 }
@@ -62,7 +62,7 @@ fn undecided(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> 
         Fate::Refused(_) | Fate::Expired => false,
     };
     let objections = objections::all(node, page, Timestamp(now));
-    let objected: HashSet<Id> = objections.iter().map(|it| it.petition.id()).collect();
+    let objected: HashSet<Id> = objections.iter().map(|objection| objection.petition.id()).collect();
     let is_refused = |row: &Row| row.refusal().is_some() || objected.contains(&row.petition.id());
     let is_from_owner =
         |row: &Row| recorded_key(page, &row.petition.asking().owner) == Some(row.petition.author());
@@ -84,7 +84,7 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
     let objections = objections::all(node, &page, now);
     let is_withdrawn = |row: &Row| {
         let withdraws = |refusal: &Refusal| refusal.withdraws(&row.petition);
-        row.refusal().is_some_and(withdraws) || objections.iter().any(|it| withdraws(&it.refusal))
+        row.refusal().is_some_and(withdraws) || objections.iter().any(|objection| withdraws(&objection.refusal))
     };
     let is_handover = |row: &Row| {
         let asking = row.petition.asking();

@@ -82,7 +82,7 @@ pub(super) fn other_parts(
             let sent = outbox::rows(node, &page.page().id(), true, now)?;
             sent.into_iter()
                 .map(|row| row.petition)
-                .filter(|it| RequestKey::of(it) == key)
+                .filter(|sibling| RequestKey::of(sibling) == key)
                 .collect()
         }
     };

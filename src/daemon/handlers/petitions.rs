@@ -101,7 +101,7 @@ pub(crate) fn draft(
     let known =
         sent.iter().map(|row| &row.petition).chain(received.iter().map(|row| &row.petition));
     let dates =
-        known.filter(|one| one.author() == author).map(|one| Timestamp(one.asking().created));
+        known.filter(|petition| petition.author() == author).map(|petition| Timestamp(petition.asking().created));
     Ok(RequestDraft { newest: dates.fold(draft.newest, Ord::max), ..draft })
 }
 
@@ -244,7 +244,7 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
     }
     for copy in hosts::petitioned_copies(node) {
         let requests =
-            request::group(outbox::rows(node, &copy.id(), true, now)?, |it| &it.petition);
+            request::group(outbox::rows(node, &copy.id(), true, now)?, |sent| &sent.petition);
         own.extend(requests.iter().map(|request| light::report(&copy, request, now)));
     }
     own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
@@ -306,7 +306,7 @@ impl Api<'_> {
             let mut waiting = if is_asked { agenda::of(&page) } else { Vec::new() };
             waiting.retain(|item| awaits(node, item, &key));
             let authors =
-                waiting.iter().map(|item| item.offered().next().map(|it| it.statement().author()));
+                waiting.iter().map(|item| item.offered().next().map(|proposal| proposal.statement().author()));
             let listed = crate::util::turns::in_turns(authors, INBOX_OPERATIONS_MAX);
             let listed = listed.into_iter().map(|position| &waiting[position]);
             let (batches, proposals) = batch::of_items(node, &page, &seats, listed);
@@ -338,7 +338,7 @@ impl Api<'_> {
 
 /// Whether the participant can vote on this item and has not. A withdrawn ballot can be replaced.
 pub(super) fn awaits(node: &Node, item: &AgendaItem<'_>, key: &PublicKey) -> bool {
-    item.offered().any(|it| it.cast_of(key).is_none() && !is_outdated_grant(node, it))
+    item.offered().any(|proposal| proposal.cast_of(key).is_none() && !is_outdated_grant(node, proposal))
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.

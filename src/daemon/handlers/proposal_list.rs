@@ -43,7 +43,7 @@ pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> Pr
     let mut alone: Vec<&Open> = Vec::new();
     if all {
         (batches, batched) = batch::all(api.node, page, &seats);
-        alone.extend(page.proposals().filter(|it| !batched.contains(&it.statement().id())));
+        alone.extend(page.proposals().filter(|proposal| !batched.contains(&proposal.statement().id())));
     } else {
         for item in agenda::of(page) {
             let Some(batch) = item.statement.as_batch() else {
@@ -82,7 +82,7 @@ pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> Pr
 /// The first names whose changes in a batch wait for votes.
 fn awaited_names(item: &AgendaItem<'_>) -> Vec<Owner> {
     let mut names = Vec::new();
-    for operation in item.offered().filter(|it| it.sets().is_some()).take(REPORTED_MAX) {
+    for operation in item.offered().filter(|proposal| proposal.sets().is_some()).take(REPORTED_MAX) {
         // The record of an owner only accompanies the change of her name (G15).
         if let Register::Entry(owner) = operation.register()
             && recorded_name(&owner).is_none()

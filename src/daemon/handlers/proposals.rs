@@ -63,25 +63,25 @@ pub(super) fn with_changes(
     mut list: ProposalList,
 ) -> Result<ProposalList, Failure> {
     let (ended, open): (Vec<&mut Proposal>, Vec<&mut Proposal>) =
-        all_mut(&mut list.batches, &mut list.proposals).partition(|one| one.ended_at().is_some());
-    let ids: Vec<Id> = ended.iter().map(|one| one.id).collect();
+        all_mut(&mut list.batches, &mut list.proposals).partition(|proposal| proposal.ended_at().is_some());
+    let ids: Vec<Id> = ended.iter().map(|proposal| proposal.id).collect();
     for (one, changed) in ended.into_iter().zip(api.node.page_changes(page.page(), &ids)?) {
         if let Some(changed) = changed {
             (one.subject, one.lines) =
                 (Subject::of_entry(&changed), diff::records(&changed, false, true));
         }
     }
-    Features::complete_lines(api, open.into_iter().map(|one| (page, one)).collect());
+    Features::complete_lines(api, open.into_iter().map(|proposal| (page, proposal)).collect());
     Ok(list)
 }
 
 fn with_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
-    let pages: Vec<_> = inbox.pages.iter().map(|one| api.node.page(&one.page_id)).collect();
+    let pages: Vec<_> = inbox.pages.iter().map(|waiting| api.node.page(&waiting.page_id)).collect();
     let mut proposals = Vec::new();
     for (waiting, page) in inbox.pages.iter_mut().zip(&pages) {
         let Some(page) = page else { continue };
         proposals
-            .extend(all_mut(&mut waiting.batches, &mut waiting.proposals).map(|one| (page, one)));
+            .extend(all_mut(&mut waiting.batches, &mut waiting.proposals).map(|proposal| (page, proposal)));
     }
     Features::complete_lines(api, proposals);
     inbox

@@ -29,10 +29,10 @@ pub(super) fn list(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
             continue;
         }
 
-        let is_declined = |it: &Endorsed| node.is_declined(page, &it.page, it.power);
+        let is_declined = |endorsed: &Endorsed| node.is_declined(page, &endorsed.page, endorsed.power);
         let hearing = node.hearing(&old);
         let is_news =
-            |it: &Endorsed| hearing.support(it.page, it.power) != Support::Few && !is_declined(it);
+            |successor: &Endorsed| hearing.support(successor.page, successor.power) != Support::Few && !is_declined(successor);
         if old.successors().iter().any(is_news) {
             all.push(of_page(node, &old));
         }
@@ -86,7 +86,7 @@ fn outdated_link(node: &Node, old: &Governance) -> Option<OutdatedLink> {
     });
     let is_requested = || {
         let own = petitions::list_own(node, node.timestamp()).map(|list| list.petitions);
-        own.unwrap_or_default().iter().any(|it| it.link == Some(successor) && it.is_undecided())
+        own.unwrap_or_default().iter().any(|petition| petition.link == Some(successor) && petition.is_undecided())
     };
     Some(OutdatedLink { name: page.name().clone(), is_asked: is_proposed || is_requested() })
 }

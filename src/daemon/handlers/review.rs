@@ -108,7 +108,7 @@ pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Fa
             let page = api.node.select(&page)?;
             let mut reviewer = Reviewer::new(api, &page);
             let statement = reviewer.statement(&batch);
-            let ids = statement.as_ref().and_then(Statement::as_batch).map(|it| &it.operations);
+            let ids = statement.as_ref().and_then(Statement::as_batch).map(|batch| &batch.operations);
             let ids = ids.ok_or_else(|| Failure::not_found("this page has no such batch"))?;
             let part: Vec<Id> =
                 ids.iter().skip(from).take(count.min(REVIEWS_MAX)).copied().collect();
@@ -394,8 +394,8 @@ impl<'a> Reviewer<'a> {
         let all = statement.as_batch().filter(|_| members.is_empty());
         let tenses =
             all.map_or(&members, |batch| &batch.operations).iter().map(|id| self.tense(id));
-        let tense = tenses.reduce(|one, other| match (one, other) {
-            _ if one == other => one,
+        let tense = tenses.reduce(|first, other| match (first, other) {
+            _ if first == other => first,
             (Tense::Wants, _) | (_, Tense::Wants) => Tense::Wants,
             _ => Tense::Wanted,
         });

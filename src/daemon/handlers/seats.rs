@@ -88,7 +88,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
             }
         });
         let found = found.take(NODES_NAMED_MAX);
-        problems.extend(found.map(|it| Problem::from(InternalProblem::Seats(Box::new(it)))));
+        problems.extend(found.map(|problem| Problem::from(InternalProblem::Seats(Box::new(problem)))));
     }
 
     problems

@@ -91,7 +91,7 @@ pub(super) fn draft(
 /// The number of an author's operations in each state. Each occupies a slot.
 fn occupied(page: &Governance, author: &PublicKey) -> Vec<(String, usize)> {
     let mut states: BTreeMap<&str, usize> = BTreeMap::new();
-    for proposal in page.proposals().filter(|one| one.statement().author() == *author) {
+    for proposal in page.proposals().filter(|proposal| proposal.statement().author() == *author) {
         let state = match page.state(proposal) {
             // Its slot is counted for the operation that took it.
             State::Displaced(_) => continue,

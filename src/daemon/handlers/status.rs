@@ -131,7 +131,7 @@ impl Api<'_> {
                 until: lending.map(|presence| presence.until).filter(|until| *until > 0),
                 contradiction: governance
                     .contradiction_of(key)
-                    .map(|(one, other)| [one.id().to_string(), other.id().to_string()]),
+                    .map(|(first, other)| [first.id().to_string(), other.id().to_string()]),
             }
         };
         let alongside = self.peers().map(Peers::alongside);

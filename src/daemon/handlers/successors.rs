@@ -100,8 +100,8 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
         }
         SuccessorRequest::Decline { page, successor } => {
             let endorsed =
-                stored(node, page)?.successors().into_iter().find(|it| it.page == successor);
-            node.decline_successor(page, successor, endorsed.map_or(0, |it| it.power))?;
+                stored(node, page)?.successors().into_iter().find(|endorsed| endorsed.page == successor);
+            node.decline_successor(page, successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
         }
         SuccessorRequest::DismissChanges { page } => {
             node.dismiss_missed_changes(&stored(node, page)?)?;
@@ -176,7 +176,7 @@ pub(crate) fn succession(
     let switched_to = node.switched_to(page);
 
     let mut endorsed = old.successors();
-    if let Some(id) = switched_to.filter(|id| endorsed.iter().all(|it| it.page != *id)) {
+    if let Some(id) = switched_to.filter(|id| endorsed.iter().all(|endorsed| endorsed.page != *id)) {
         endorsed.push(Endorsed { page: id, endorsers: Vec::new(), power: 0 });
     }
 
@@ -194,7 +194,7 @@ pub(crate) fn succession(
             || switched_to == Some(new.page)
             || hearing.has_majority(new.page, new.power)
     });
-    let first = shown.map(|(_, it)| reader.successor(it)).collect();
+    let first = shown.map(|(_, endorsed)| reader.successor(endorsed)).collect();
 
     // Only a member of the successor can propose there.
     let chosen = switched_to.and_then(|id| node.page(&id));
@@ -233,7 +233,7 @@ fn heard_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
 
     let is_heard = |key: &&PublicKey| {
         old.endorsed_by(key).is_some()
-            || old.speaker(key).is_some_and(|it| heard_nodes.contains(&it.node))
+            || old.speaker(key).is_some_and(|speaker| heard_nodes.contains(&speaker.node))
     };
     old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect_tree()
 }
@@ -268,7 +268,7 @@ fn signs_herself(old: &Governance, member: &PublicKey) -> bool {
     let seals_herself = || {
         let presence = old.presence(member).and_then(Statement::as_presence);
         presence
-            .is_some_and(|it| it.node.iter().any(|node| MachineList::of(it).get(node).is_some()))
+            .is_some_and(|presence| presence.node.iter().any(|node| MachineList::of(presence).get(node).is_some()))
     };
     let is_lender = old.is_away(member) || old.is_seat_lent(member);
 

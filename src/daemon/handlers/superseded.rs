@@ -34,12 +34,12 @@ pub(crate) fn of(
     author: &PublicKey,
     now: Timestamp,
 ) -> Vec<Superseded> {
-    let own = || page.proposals().filter(|one| one.statement().author() == *author);
-    let about_to_be = own().filter(|one| !one.is_replaced()).filter_map(|one| {
-        let by = excluded_by(page, one)?;
-        let is_settled = approves(page, author, &by) && is_alternative(node, one.statement(), &by)
-            || is_open_again(page, author, one.statement());
-        (!is_settled).then(|| row(node, page, one.statement(), &by, None))?
+    let own = || page.proposals().filter(|proposal| proposal.statement().author() == *author);
+    let about_to_be = own().filter(|proposal| !proposal.is_replaced()).filter_map(|proposal| {
+        let by = excluded_by(page, proposal)?;
+        let is_settled = approves(page, author, &by) && is_alternative(node, proposal.statement(), &by)
+            || is_open_again(page, author, proposal.statement());
+        (!is_settled).then(|| row(node, page, proposal.statement(), &by, None))?
     });
     about_to_be.chain(ended(node, page, author, now)).take(SUPERSEDED_TOLD_MAX).collect()
 }
@@ -88,11 +88,11 @@ fn approves(page: &Governance, author: &PublicKey, operation: &Id) -> bool {
 
 /// Whether another open operation of the author, which no rival excludes, proposes the same.
 fn is_open_again(page: &Governance, author: &PublicKey, before: &Statement) -> bool {
-    let is_again = |one: &Proposal| {
-        one.statement().author() == *author
-            && one.statement().id() != before.id()
-            && proposes_the_same(one.statement(), before)
-            && excluded_by(page, one).is_none()
+    let is_again = |proposal: &Proposal| {
+        proposal.statement().author() == *author
+            && proposal.statement().id() != before.id()
+            && proposes_the_same(proposal.statement(), before)
+            && excluded_by(page, proposal).is_none()
     };
     page.proposals().any(is_again)
 }
@@ -114,7 +114,7 @@ fn has_ended_again(
     });
     let later = later.take(SUPERSEDED_TOLD_MAX);
     let later = later.filter_map(|(id, _)| operations::read_statement(node, id));
-    later.into_iter().any(|one| proposes_the_same(&one, before))
+    later.into_iter().any(|statement| proposes_the_same(&statement, before))
 }
 
 fn proposes_the_same(one: &Statement, other: &Statement) -> bool {

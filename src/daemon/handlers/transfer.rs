@@ -39,8 +39,8 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
         }
         TransferRequest::UnprovedSubpages { parent, as_snapshots } => {
             let mut links = all_links(&node.select(&parent.to_string())?);
-            links.retain(|it| {
-                !known_seals::export_proves_link(node, &parent, &it.page, as_snapshots)
+            links.retain(|link| {
+                !known_seals::export_proves_link(node, &parent, &link.page, as_snapshots)
             });
             TransferAnswer::UnprovedSubpages(links.into_iter().map(|link| link.name).collect())
         }

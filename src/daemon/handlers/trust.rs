@@ -172,12 +172,12 @@ impl Signers<'_> {
     fn add(&mut self, statement: &Statement) {
         let author = statement.author();
         if self.is_sought(&author)
-            && Statement::admit(statement.bytes()).is_ok_and(|one| one.page() == self.new)
+            && Statement::admit(statement.bytes()).is_ok_and(|verified| verified.page() == self.new)
         {
             self.found.insert(author);
         }
         let Some(Change::SetRoster(SetRoster { change, .. })) =
-            statement.as_operation().map(|one| &one.change)
+            statement.as_operation().map(|operation| &operation.change)
         else {
             return;
         };

@@ -41,7 +41,7 @@ pub(super) fn latest(
     let node = api.node;
     let pages = match page {
         Some(page) => vec![node.select(&page.to_owned())?],
-        None => node.pages().into_iter().filter(|it| node.role(it.page()).has_votes()).collect(),
+        None => node.pages().into_iter().filter(|page| node.role(page.page()).has_votes()).collect(),
     };
     let mut found = Vec::new();
     for page in &pages {
@@ -49,7 +49,7 @@ pub(super) fn latest(
         let members: Vec<PublicKey> =
             keys.filter(|key| page.page().roster().power(key).is_some()).collect();
         if !members.is_empty() {
-            found.extend(newest(node, page, &members)?.map(|(time, it)| (time, page, it)));
+            found.extend(newest(node, page, &members)?.map(|(time, statement)| (time, page, statement)));
         }
     }
     let Some((_, page, statement)) = found.into_iter().max_by_key(|(time, ..)| *time) else {
@@ -110,16 +110,16 @@ fn newest(
             } else if matches!(Kind::from_tag(record.kind), Some(Kind::Operation | Kind::Batch)) {
                 let statement = Statement::reopen(&record.bytes).ok();
                 own.extend(
-                    statement.filter(|it| members.contains(&it.author())).map(|it| (time, it)),
+                    statement.filter(|statement| members.contains(&statement.author())).map(|statement| (time, statement)),
                 );
             }
         });
         end = read.map_err(sentence)?;
         let batches = own.iter().map(|(_, statement)| statement).chain(page.batches());
-        let batches = batches.filter(|it| members.contains(&it.author()));
+        let batches = batches.filter(|batch| members.contains(&batch.author()));
         let batched: HashSet<Id> =
-            batches.filter_map(Statement::as_batch).flat_map(|it| it.operations.clone()).collect();
-        let is_meant = |it: &Statement| !batched.contains(&it.id()) && !is_taken_back(page, it);
+            batches.filter_map(Statement::as_batch).flat_map(|batch| batch.operations.clone()).collect();
+        let is_meant = |statement: &Statement| !batched.contains(&statement.id()) && !is_taken_back(page, statement);
         for (time, statement) in own.into_iter().rev().filter(|(_, statement)| is_meant(statement))
         {
             let has_failed = |id: &Id| {
@@ -158,7 +158,7 @@ fn has_passed(page: &Governance, proposal: &Proposal) -> bool {
 }
 
 fn is_taken_back(page: &Governance, statement: &Statement) -> bool {
-    let is_back = |it: &Proposal| page.is_disowned(it) && !has_passed(page, it);
+    let is_back = |proposal: &Proposal| page.is_disowned(proposal) && !has_passed(page, proposal);
     operations(statement).iter().all(|id| page.proposal(id).is_some_and(is_back))
 }
 
@@ -169,9 +169,9 @@ fn step(
     progress: Progress,
 ) -> Result<UndoStep, Failure> {
     let (ids, author) = (operations(statement), statement.author());
-    let is_open = |it: &&Proposal| {
-        matches!(page.state(it), State::Open | State::Outvoted(_) | State::Waiting)
-            && !page.is_disowned(it)
+    let is_open = |proposal: &&Proposal| {
+        matches!(page.state(proposal), State::Open | State::Outvoted(_) | State::Waiting)
+            && !page.is_disowned(proposal)
     };
     let open: Vec<&Proposal> =
         ids.iter().filter_map(|id| page.proposal(id)).filter(is_open).collect();

@@ -119,7 +119,7 @@ impl<'p> PageFlows<'p> {
             return Some(LoanFault::Unseen(*delegate, time));
         }
 
-        let (_, time) = self.overdue.iter().find(|(one, _)| one.cast_of(delegate).is_none())?;
+        let (_, time) = self.overdue.iter().find(|(proposal, _)| proposal.cast_of(delegate).is_none())?;
         Some(LoanFault::NotVoting(*delegate, *time))
     }
 
@@ -204,7 +204,7 @@ impl<'p> PageFlows<'p> {
         let lenders: Vec<PublicKey> = page.lenders().collect();
         let mut lenders_of: BTreeMap<RawKey, usize> = BTreeMap::new();
         for (delegate, _) in
-            lenders.iter().filter_map(|it| page.loan_of(it)).flat_map(|it| &it.away)
+            lenders.iter().filter_map(|lender| page.loan_of(lender)).flat_map(|loan| &loan.away)
         {
             *lenders_of.entry(*delegate).or_default() += 1;
         }

@@ -71,7 +71,7 @@ impl Node {
 
     fn hear(&mut self, from: &Node, now: Tick) -> bool {
         let signed = Signed::read(&from.item, *from.place.address.ip(), &self.key.public());
-        signed.is_some_and(|signed| self.act(now, |it, ties, own| it.hear(signed, ties, own)))
+        signed.is_some_and(|signed| self.act(now, |searches, ties, own| searches.hear(signed, ties, own)))
     }
 
     /// Carries out the steps of a span of time.
@@ -136,7 +136,7 @@ fn friends_search_within_the_limits() {
         let (prober, opener) = if is_symmetric { (callee, caller) } else { (caller, callee) };
         assert!(prober.opened.is_empty() && opener.probed.is_empty());
         assert_eq!((opener.opened.len(), prober.probed.len()), (2000, 400));
-        assert_eq!([&opener.opened, &prober.probed].map(|it| most_in_a_second(it)), [100, 50]);
+        assert_eq!([&opener.opened, &prober.probed].map(|packets| most_in_a_second(packets)), [100, 50]);
         assert!(prober.probed.iter().all(|(_, to)| *to == opener.place.address));
         let (first, second) = opener.opened.split_at(SEARCH_PORTS);
         for ((at, to), (again_at, again)) in first.iter().zip(second) {
@@ -248,7 +248,7 @@ fn searches_share_the_rate_and_take_turns() {
     // The first friend has connected in another way.
     ann.searches.end(&friends[0].key.public());
     ann.run(&friends.each_ref(), Tick(1000), Tick(21_000));
-    let turns = ann.opened.chunk_by(|one, next| one.1.ip() == next.1.ip()).map(<[_]>::len);
+    let turns = ann.opened.chunk_by(|packet, next| packet.1.ip() == next.1.ip()).map(<[_]>::len);
     assert_eq!((turns.collect(), most_in_a_second(&ann.opened)), (vec![100, 1000, 1000], 100));
 }
 

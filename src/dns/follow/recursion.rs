@@ -277,7 +277,7 @@ pub(super) fn cached(
 
     while referral.depth <= REFERRALS_MAX {
         let response =
-            zones.cached(wanted, &referral.zone).filter(|it| it.source != Source::Stale)?;
+            zones.cached(wanted, &referral.zone).filter(|response| response.source != Source::Stale)?;
         match referral.next(view, &response) {
             Some(next) => referral = next,
             None => return Some(referral.finish(response)),

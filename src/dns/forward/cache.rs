@@ -271,7 +271,7 @@ mod tests {
         let mut cache = Cache::new(10_000);
         (1..=2).for_each(|n| cache.keep(key(n), kept(100), 0));
         cache.fail(key(3), 4000);
-        cache.outdate(5000, |one| *one == key(1));
+        cache.outdate(5000, |cached_key| *cached_key == key(1));
         assert_eq!(freshness(&mut cache, 5), Some(Freshness::Stale));
         assert!(cache.find(&key(2), 5000).is_none());
         assert!(!cache.has_failed(&key(3), 5000));

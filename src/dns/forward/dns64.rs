@@ -237,7 +237,7 @@ impl Forward {
         let refresh_at = self.0.ambient.tick() + lifetime;
         let known = Known { nat64: nat64.clone(), epoch, refresh_at };
         let before = lock(&self.0.dns64.known).replace(known);
-        if !nat64.prefixes.is_empty() && before.is_none_or(|it| it.nat64.prefixes != nat64.prefixes)
+        if !nat64.prefixes.is_empty() && before.is_none_or(|previous| previous.nat64.prefixes != nat64.prefixes)
         {
             let prefixes = texts(&nat64.prefixes).join(", ");
             tracing::info!("there is no IPv4 route, so DNS64 makes addresses in {prefixes}");

@@ -146,7 +146,7 @@ mod tests {
     }
 
     fn list(text: &str) -> Vec<Upstream> {
-        text.split_whitespace().map(|one| one.parse().unwrap()).collect()
+        text.split_whitespace().map(|word| word.parse().unwrap()).collect()
     }
 
     /// These upstreams, in a network that announces its router and a public resolver.

@@ -504,7 +504,7 @@ impl Network {
             return Box::pin(self.ask_home(key)).await;
         }
 
-        let validator = self.validator.as_ref().filter(|it| !it.is_ruled(self, &key.name));
+        let validator = self.validator.as_ref().filter(|validator| !validator.is_ruled(self, &key.name));
         if let Some(validator) = validator
             && !key.checking_disabled
         {

@@ -78,7 +78,7 @@ impl Servers {
     /// Takes over the addresses that were found for encrypted upstreams in the previous network.
     pub fn inherit(&self, old: &Servers) {
         for (name, protocol) in self.names.iter().zip(&self.protocols) {
-            let before = old.names.iter().position(|it| it == name).map(|n| &old.protocols[n]);
+            let before = old.names.iter().position(|old_name| old_name == name).map(|n| &old.protocols[n]);
             if let (Protocol::Secure(line), Some(Protocol::Secure(before))) = (protocol, before) {
                 line.inherit(before);
             }

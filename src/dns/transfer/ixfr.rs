@@ -63,8 +63,8 @@ impl ZoneHistory {
     /// Marks serials up to `other` as possibly from another history.
     #[must_use]
     pub fn above_other(self, other: Option<u32>) -> ZoneHistory {
-        let newer = |one: u32| self.other.is_none_or(|before| is_newer(one, before));
-        ZoneHistory { other: other.filter(|one| newer(*one)).or(self.other), ..self }
+        let newer = |serial: u32| self.other.is_none_or(|before| is_newer(serial, before));
+        ZoneHistory { other: other.filter(|serial| newer(*serial)).or(self.other), ..self }
     }
 
     /// Adds the newest state. A serial that does not increase means another history, for example after the

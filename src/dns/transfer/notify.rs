@@ -93,7 +93,7 @@ impl Notifier {
     /// Whether an answer of this secondary is expected soon.
     pub fn waits_for(&self, secondary: SocketAddr) -> bool {
         let of_it = self.pending.range((secondary, Name::root())..);
-        let mut of_it = of_it.take_while(|((one, _), _)| *one == secondary);
+        let mut of_it = of_it.take_while(|((address, _), _)| *address == secondary);
         of_it.any(|(_, pending)| !pending.is_late())
     }
 
@@ -104,7 +104,7 @@ impl Notifier {
 
     /// Cancels all notifications of a page.
     pub fn forget(&mut self, page: &Name) {
-        self.pending.retain(|(_, one), _| one != page);
+        self.pending.retain(|(_, notified_page), _| notified_page != page);
     }
 
     /// Cancels all notifications.
@@ -161,8 +161,8 @@ impl Notifier {
         let rcode = Rcode(u16::from(header[3] & 0x0f));
         let signed = tsig::take(message).ok().flatten();
         // BADTIME answers are signed (RFC 8945 section 5.2.3).
-        let is_good = |one: &tsig::Signed| {
-            one.record.error == 0 && one.check(key, &pending.mac, seconds).is_ok()
+        let is_good = |signed: &tsig::Signed| {
+            signed.record.error == 0 && signed.check(key, &pending.mac, seconds).is_ok()
         };
         if !signed.as_ref().is_some_and(is_good) {
             let (last, times) = pending.unsigned;

@@ -192,7 +192,7 @@ impl Secondaries {
     /// Records an authenticated request for a page. A silent secondary at that address is back, and is
     /// notified of the page.
     pub fn asked(&mut self, from: IpAddr, page: &Name, serial: u32, now: u64) {
-        for (address, secondary) in self.secondaries.iter_mut().filter(|(one, _)| one.ip() == from)
+        for (address, secondary) in self.secondaries.iter_mut().filter(|(address, _)| address.ip() == from)
         {
             secondary.pages.entry(page.clone()).or_default().requested = true;
             secondary.refused = secondary.refused.take().filter(|refused| refused.page != *page);
@@ -211,7 +211,7 @@ impl Secondaries {
         (reason, fault): (usize, SecondaryFault),
         now: Tick,
     ) {
-        for secondary in self.secondaries.iter_mut().filter(|(one, _)| one.ip() == from) {
+        for secondary in self.secondaries.iter_mut().filter(|(address, _)| address.ip() == from) {
             let before = secondary.1.refused.take().filter(|before| before.reason == reason);
             let since = before.map_or(now, |before| before.since);
             let (page, fault) = (page.clone(), fault.clone());
@@ -286,7 +286,7 @@ impl Secondaries {
     pub fn next(&self) -> Option<u64> {
         let is_busy = |address: &SocketAddr| self.notifier.waits_for(*address);
         let lines =
-            self.secondaries.iter().filter_map(|(one, secondary)| secondary.due(is_busy(one)));
+            self.secondaries.iter().filter_map(|(address, secondary)| secondary.due(is_busy(address)));
         lines.map(|due| due.0).chain(self.notifier.next()).min()
     }
 
@@ -297,9 +297,9 @@ impl Secondaries {
             let refused = secondary
                 .refused
                 .as_ref()
-                .filter(|one| now.tick() < one.last + MIRROR_REFUSED_TOLD);
+                .filter(|refusal| now.tick() < refusal.last + MIRROR_REFUSED_TOLD);
             let faults =
-                reported.into_iter().chain(refused.map(|one| (one.fault.clone(), one.since)));
+                reported.into_iter().chain(refused.map(|refusal| (refusal.fault.clone(), refusal.since)));
             let problems = faults.map(|(fault, since)| now.problem(*address, fault, Some(since)));
             let took = |answer: &&PageAnswer| answer.answered == Some(Rcode::NOERROR);
             let pages = secondary.pages.values().filter(took).count() as u64;

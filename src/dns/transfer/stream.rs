@@ -99,7 +99,7 @@ impl Transfer {
         if reaches_down(&old) || reaches_down(zone.now()) {
             return Transfer::whole(query, (zone, servers), signer, running);
         }
-        let both = [zone.now().serial, old.serial].map(|it| soa(&servers, zone.name(), it));
+        let both = [zone.now().serial, old.serial].map(|serial| soa(&servers, zone.name(), serial));
         let stage = Stage::Gone(old, keys, 0);
         Transfer::begin(query, (zone, servers), VecDeque::from(both), stage, signer, running)
     }

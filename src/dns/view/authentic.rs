@@ -224,7 +224,7 @@ mod tests {
         let names = ["ours", "www.ours", "hosts.ours", "a.hosts.ours", "b.hosts.ours", "x.ours"];
         let check = |owner: &str, record: Option<(RecordType, Vec<u8>)>, expect: &[&str]| {
             let soft = with(&club(), ("ours", owner), record.clone(), true);
-            let without: Vec<&str> = names.into_iter().filter(|it| !has_ad(&soft, it)).collect();
+            let without: Vec<&str> = names.into_iter().filter(|name| !has_ad(&soft, name)).collect();
             assert_eq!(without, expect, "{owner}");
             let sealed = with(&soft, ("ours", owner), record, false);
             assert!(sealed.page(&id("ours")).unwrap().trust.soft.is_empty());

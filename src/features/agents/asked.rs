@@ -127,15 +127,15 @@ impl Agents {
                 continue;
             }
             let tried =
-                |one: &Recipient| asked.attempts.iter().any(|past| past.to.agent == one.agent);
+                |recipient: &Recipient| asked.attempts.iter().any(|past| past.to.agent == recipient.agent);
             let mut next = match &asked.only {
                 Some(only) => vec![only.clone()],
                 None => offers(&asked.capability),
             };
-            next.retain(|one| !tried(one));
+            next.retain(|recipient| !tried(recipient));
             // An agent of this node gets it when its inbox has space.
-            let has_capacity = |one: &Recipient| {
-                let agent = PublicKey::admitted_before(one.agent);
+            let has_capacity = |recipient: &Recipient| {
+                let agent = PublicKey::admitted_before(recipient.agent);
                 !self.own.contains_key(&agent) || self.has_capacity_for_job(asked.from)
             };
             if !next.is_empty() && !next.iter().any(has_capacity) {
@@ -143,9 +143,9 @@ impl Agents {
             }
             next.retain(has_capacity);
             // First those whose nodes answer. Each task begins at another one, so that all get some.
-            next.sort_by_key(|one| {
-                let place = Id::hash(&[asked.id.as_bytes(), &one.agent.0]);
-                (self.is_away(&one.agent), place)
+            next.sort_by_key(|recipient| {
+                let place = Id::hash(&[asked.id.as_bytes(), &recipient.agent.0]);
+                (self.is_away(&recipient.agent), place)
             });
             let may_go_on = !next.is_empty() && asked.attempts.len() < ASKED_AGENTS_MAX;
             let last = asked.attempts.last();
@@ -333,7 +333,7 @@ impl Agents {
 
     /// The stored inputs and results of all tasks that agents of this node gave or got.
     pub(super) fn task_files(&self) -> Vec<Id> {
-        let given = self.asked.values().flat_map(|it| [it.input.as_ref(), it.result.as_ref()]);
+        let given = self.asked.values().flat_map(|task| [task.input.as_ref(), task.result.as_ref()]);
         let got = self.jobs.values().flat_map(|job| [Some(&job.order.input), job.result.as_ref()]);
         let contents = given.chain(got).flatten().filter_map(Attachment::content);
         contents.map(|content| content.content).collect()

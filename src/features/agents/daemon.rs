@@ -127,7 +127,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
         let started = thread::Builder::new().spawn(move || {
             let is_wanted = || {
                 let wanted = node.with_agents(|agents| agents.wanted_results());
-                wanted.is_ok_and(|wanted| wanted.iter().any(|one| one.asked == asked))
+                wanted.is_ok_and(|wanted| wanted.iter().any(|wanted_result| wanted_result.asked == asked))
             };
             let fetched = match fetch(&node, &peers, &content, from.as_ref(), None, &is_wanted)
             {

@@ -308,7 +308,7 @@ fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
         name: agent.name.clone(),
         agent: agent.public().to_string(),
         listed: names.get(&agent.public().raw()).cloned().unwrap_or_default(),
-        capabilities: agent.capabilities.iter().map(|one| one.name.clone()).collect(),
+        capabilities: agent.capabilities.iter().map(|capability| capability.name.clone()).collect(),
         program: agent.program.as_ref().map(|program| program.path.display().to_string()),
         unread: agents.inbox(&agent.public(), false).len(),
         on_the_way: agents.on_the_way(&agent.public()),
@@ -318,7 +318,7 @@ fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
     node.with_agents(|agents| {
         let own = agents.own().filter(|agent| user.owns(agent));
         let mut all: Vec<AgentReport> = own.map(|agent| report(agents, agent)).collect();
-        all.sort_by(|one, other| one.name.cmp(&other.name));
+        all.sort_by(|left, other| left.name.cmp(&other.name));
         all
     })
 }
@@ -333,7 +333,7 @@ fn find(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
             let key = agent.entry.agent;
             let card = agents.card_of(&key);
             let words = card.into_iter().flat_map(|card| &card.body().capabilities);
-            let words = words.map(|one| one.words.clone()).find(|words| !words.is_empty());
+            let words = words.map(|capability| capability.words.clone()).find(|words| !words.is_empty());
             Offer {
                 name: agent.name.clone(),
                 agent: key.to_string(),
@@ -344,7 +344,7 @@ fn find(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
             }
         };
         let mut offers: Vec<Offer> = listed.iter().filter(is_meant).map(offer).collect();
-        offers.sort_by(|one, other| one.name.cmp(&other.name));
+        offers.sort_by(|left, other| left.name.cmp(&other.name));
         offers
     })
 }
@@ -566,7 +566,7 @@ fn input_limit(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, F
         None => {
             let listed = node.agents_in_pages().into_iter().map(|agent| agent.entry);
             let offering =
-                listed.filter(|it| it.capabilities.iter().any(|name| name == capability));
+                listed.filter(|entry| entry.capabilities.iter().any(|name| name == capability));
             offering.map(|entry| entry.agent).collect()
         }
     };
@@ -637,7 +637,7 @@ fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
         let jobs = jobs.map(|(_, job)| received(agents, &job, &names));
         let asked = asked.map(|asked| TaskReport { result: None, ..given(node, agents, &asked) });
         let mut all: Vec<TaskReport> = asked.chain(jobs).collect();
-        all.sort_by(|one, other| (one.created, &one.id).cmp(&(other.created, &other.id)));
+        all.sort_by(|left, other| (left.created, &left.id).cmp(&(other.created, &other.id)));
         all
     })
 }

@@ -263,7 +263,7 @@ impl Node {
             return IDLE_LOOK_INTERVAL;
         }
         let opened = lock(&self.agent_state().opened);
-        let next = opened.as_ref().map_or(Some(checked), |it| it.agents.next_due(checked));
+        let next = opened.as_ref().map_or(Some(checked), |store| store.agents.next_due(checked));
         let pause = next.map_or(Duration::MAX, |next| next.since(self.timestamp()));
         pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
     }
@@ -276,7 +276,7 @@ impl Node {
         let home = self.home();
         let pages = self.pages();
         let nodes = |page: Option<&Id>| {
-            let page = pages.iter().find(|one| Some(one.page().id()) == page.copied());
+            let page = pages.iter().find(|stored_page| Some(stored_page.page().id()) == page.copied());
             let hosts = page.map(|page| self.agent_hosts_of(page)).unwrap_or_default();
             let others = hosts.into_iter().filter(|place| place.key != home.key);
             [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_OF_PAGE).collect()

@@ -210,7 +210,7 @@ impl Agents {
         }
         self.hand_on(&mut round);
         self.visit_relays(&mut round);
-        let asked: BTreeSet<PublicKey> = round.errands.iter().map(|it| it.host.key).collect_tree();
+        let asked: BTreeSet<PublicKey> = round.errands.iter().map(|errand| errand.host.key).collect_tree();
         asked.iter().for_each(|host| self.retries.asked(host, PAUSES, now));
         round.errands
     }
@@ -260,7 +260,7 @@ impl Agents {
         let mut places = vec![card.home()];
         if is_away {
             places.extend(&card.body().nodes[1..]);
-            places.extend(keepers(&hosts, &card).into_iter().filter(|it| !card.names(&it.key)));
+            places.extend(keepers(&hosts, &card).into_iter().filter(|host| !card.names(&host.key)));
         }
         for place in places {
             let host = &place.key;

@@ -141,7 +141,7 @@ impl Backend for NodeBackend {
 
     fn is_enabled(&self, name: &Name) -> bool {
         let view = self.node.view().load();
-        view.gateway().is_some_and(|(_, labels)| labels.iter().any(|one| name.is_at_or_below(one)))
+        view.gateway().is_some_and(|(_, labels)| labels.iter().any(|label| name.is_at_or_below(label)))
     }
 
     fn list(&self) -> Vec<WebName> {

@@ -25,15 +25,15 @@ impl Node {
 
     /// Whether the public gateway serves a page. Its sites then have to be here while their publishers are away.
     pub(crate) fn serves_publicly(&self, page: &Page) -> bool {
-        self.public_settings().is_some_and(|it| it.pages.contains(page.name()))
+        self.public_settings().is_some_and(|settings| settings.pages.contains(page.name()))
             && self.is_linked(page)
     }
 
     /// Returns whether the domain or the pages have changed.
     pub(crate) fn set_public_settings(&self, settings: Option<&PublicSettings>) -> bool {
         let before = self.gateway_state().public.swap(settings.cloned().map(Arc::new));
-        before.as_ref().map(|it| (&it.domain, &it.pages))
-            != settings.map(|it| (&it.domain, &it.pages))
+        before.as_ref().map(|settings| (&settings.domain, &settings.pages))
+            != settings.map(|settings| (&settings.domain, &settings.pages))
     }
 }
 

@@ -155,7 +155,7 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
     let away = album.tracks.iter().filter(is_away).count();
     let page = bare(&album.page);
     let places: Vec<_> = details.songs.iter().zip(&all).collect();
-    let discs: Vec<_> = places.chunk_by(|(one, _), (next, _)| one.disc == next.disc).collect();
+    let discs: Vec<_> = places.chunk_by(|(song, _), (next, _)| song.disc == next.disc).collect();
     html! {
         (back_link("music", "All albums"))
         header .album-header {

@@ -105,7 +105,7 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if share.gateways.len() > SERVICE_GATEWAYS_MAX {
         return Err(ShareError::TooManyGateways);
     }
-    if !share.gateways.iter().all(|it| crate::features::web::host::is_domain(&it.domain)) {
+    if !share.gateways.iter().all(|gateway| crate::features::web::host::is_domain(&gateway.domain)) {
         return Err(ShareError::InvalidGateway);
     }
     let is_foreign = |origin: &&Name| {

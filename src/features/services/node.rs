@@ -143,7 +143,7 @@ impl Table {
         let mut pages = self.pages.get(&id).into_iter().chain(self.earlier.get(&id));
         let page = pages.find(|page| is_member && names(page, &node));
         let member = page.and_then(|page| only_member(page, &node.raw()));
-        let name = member.and_then(|it| Some(it.as_presence()?.name()?.to_owned()));
+        let name = member.and_then(|statement| Some(statement.as_presence()?.name()?.to_owned()));
         Identity { node, is_guest, is_gateway, member: member.map(Statement::author), name }
     }
 
@@ -151,7 +151,7 @@ impl Table {
     fn share_for(&self, request: &StreamRequest) -> Option<&Share> {
         if let Some(share) = self.shares.get(&request.name) {
             let is_endorsed =
-                |page: &Governance| page.successors().iter().any(|it| it.page == request.page);
+                |page: &Governance| page.successors().iter().any(|successor| successor.page == request.page);
             if share.page == request.page || self.pages.get(&share.page).is_some_and(is_endorsed) {
                 return Some(share);
             }
@@ -244,7 +244,7 @@ fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
     }
     for successor in successors {
         // Another member can list this machine too. The majority then decides.
-        let endorsers = members.iter().filter(|it| successor.endorsers.contains(it)).count();
+        let endorsers = members.iter().filter(|member| successor.endorsers.contains(member)).count();
         let has_majority = successor.power > page.page().roster().total() / 2;
         if endorsers > 0 && (endorsers == members.len() || has_majority) {
             return Some(successor.page);
@@ -258,7 +258,7 @@ fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
 fn gateway_owners(node: &Node, share: &Share) -> GatewayOwners {
     let Some(page) = node.page(&share.page) else { return GatewayOwners::new() };
 
-    let others = share.gateways.iter().map(|gateway| gateway.node).filter(|it| *it != node.key());
+    let others = share.gateways.iter().map(|gateway| gateway.node).filter(|gateway| *gateway != node.key());
     let owner = |gateway: PublicKey| {
         Some(((share.name.clone(), gateway), only_member(&page, &gateway.raw())?.author()))
     };
@@ -360,12 +360,12 @@ impl SharedServices {
         let mut owners = old_owners.clone();
         // Repeating an old command must not admit the gateway of a removed member again.
         let stays = |gateway: &PublicKey| {
-            share.iter().flat_map(|share| &share.gateways).any(|it| it.node == *gateway)
+            share.iter().flat_map(|share| &share.gateways).any(|admitted| admitted.node == *gateway)
         };
         owners.retain(|(service, gateway), _| service != name || stays(gateway));
         // A member who lists a gateway after its admission does not become its owner.
         let is_new = |gateway: &PublicKey| {
-            previous.iter().flat_map(|share| &share.gateways).all(|it| it.node != *gateway)
+            previous.iter().flat_map(|share| &share.gateways).all(|admitted| admitted.node != *gateway)
         };
         let found = share.iter().flat_map(|share| gateway_owners(node, share));
         owners.extend(found.filter(|((_, gateway), _)| is_new(gateway)));

@@ -137,7 +137,7 @@ impl Application for SharedUrl {
 
     fn public_hosts(&self) -> Vec<String> {
         let gateways = self.share.gateways.iter();
-        let own = gateways.filter(|it| self.request.is_gateway && it.node == self.node);
+        let own = gateways.filter(|gateway| self.request.is_gateway && gateway.node == self.node);
         own.map(|gateway| gateway.host_of(&self.share.name)).collect()
     }
 

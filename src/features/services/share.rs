@@ -154,14 +154,14 @@ impl Share {
 
     /// The URL that is shared, or that a shared port has if it speaks HTTP.
     pub(crate) fn url(&self) -> ServiceUrl {
-        self.proxy.as_ref().map_or_else(|| ServiceUrl::of_localhost(self.port), |it| it.url.clone())
+        self.proxy.as_ref().map_or_else(|| ServiceUrl::of_localhost(self.port), |proxy| proxy.url.clone())
     }
 
     /// Whether this share differs from `old` only by admitting fewer visitors.
     pub(crate) fn narrows(&self, old: &Share) -> bool {
         let widened =
             Share { is_public: old.is_public, gateways: old.gateways.clone(), ..self.clone() };
-        let has_no_new_gateway = self.gateways.iter().all(|it| old.gateways.contains(it));
+        let has_no_new_gateway = self.gateways.iter().all(|gateway| old.gateways.contains(gateway));
         self != old && widened == *old && (old.is_public || !self.is_public) && has_no_new_gateway
     }
 

@@ -28,7 +28,7 @@ pub(crate) const FILE_LOSSES: Consequences = &[
 impl Share {
     /// The command that shares this service.
     pub(crate) fn command(&self) -> String {
-        let target = self.proxy.as_ref().map_or_else(|| self.port.to_string(), |it| typed(&it.url));
+        let target = self.proxy.as_ref().map_or_else(|| self.port.to_string(), |proxy| typed(&proxy.url));
         let mut words = vec![format!("djdns share {target} --at {}", typed_page(&self.name))];
         words.extend(self.options());
         words.join(" ")
@@ -86,7 +86,7 @@ impl Share {
 
     /// "port 8096", or the URL.
     pub(crate) fn place(&self) -> String {
-        self.proxy.as_ref().map_or_else(|| format!("port {}", self.port), |it| it.url.to_string())
+        self.proxy.as_ref().map_or_else(|| format!("port {}", self.port), |proxy| proxy.url.to_string())
     }
 }
 

@@ -151,9 +151,9 @@ impl SiteCommand {
 }
 
 fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
-    let left_out = published.left_out.iter().map(|one| LeftOutJson {
-        path: &one.path,
-        reason: match one.reason {
+    let left_out = published.left_out.iter().map(|file| LeftOutJson {
+        path: &file.path,
+        reason: match file.reason {
             LeftOutReason::Hidden => "hidden",
             LeftOutReason::Link => "link",
             LeftOutReason::Special => "special",

@@ -181,7 +181,7 @@ impl Client {
                 entry::set(sets, RecordType::SITE, None, data.clone())
             })?;
             published.proposal = unless_claimed(self, &plan, proposal, name, "is served")
-                .filter(|it| it.state != ProposalState::Withdrawn);
+                .filter(|proposal| proposal.state != ProposalState::Withdrawn);
         }
         if !self.daemon_runs()? {
             self.hint(SiteNote::NoDaemon);
@@ -330,7 +330,7 @@ fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
 /// Refuses a name whose records exclude a site, and notes addresses that stay.
 fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> {
     let has = |rtype| place.sets.iter().any(|set| set.rtype == rtype);
-    if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|it| has(*it)) {
+    if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|rtype| has(*rtype)) {
         let (name, page, owner) = (name.clone(), place.selector.clone(), place.owner.clone());
         return Err(SiteActionError::Excluded { name, page, owner, by }.into());
     }
@@ -350,9 +350,9 @@ fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
         (LeftOutReason::Special, "special file"),
         (LeftOutReason::FileManager, "system file"),
     ] {
-        let all = folder.left_out.iter().filter(|one| one.reason == reason);
+        let all = folder.left_out.iter().filter(|file| file.reason == reason);
         let mut paths: Vec<String> =
-            all.map(|one| clean(one.path.trim_end()).replace('\n', " ")).collect();
+            all.map(|file| clean(file.path.trim_end()).replace('\n', " ")).collect();
         let count = paths.len();
         if count > SITE_NOTE_ITEMS_MAX {
             paths.truncate(SITE_NOTE_ITEMS_MAX);

@@ -257,7 +257,7 @@ mod tests {
         let good = "/a//index.html ../guide . .. / ../old gem%C3%BCse.jpg?a#b #top mailto:a //a/b {{a}} a&uuml;";
         let bad = "gone /a/gone ../Guide.html /A file:///C:/a.png";
         let page =
-            |all: &str| all.split(' ').map(|it| format!("<a href={it}>")).collect::<String>();
+            |all: &str| all.split(' ').map(|link| format!("<a href={link}>")).collect::<String>();
         let findings = of_bytes(&[
             ("_redirects", b"/old /guide\n/lost /nowhere"),
             ("a/gemu\u{308}se.jpg", b""),
@@ -299,7 +299,7 @@ mod tests {
         ]);
         assert_eq!(findings.service_workers.first, ["app.js", "index.html"]);
         let misnamed: Vec<_> =
-            findings.misnamed_files.iter().map(|it| (&*it.file, it.meant)).collect();
+            findings.misnamed_files.iter().map(|misnamed_file| (&*misnamed_file.file, misnamed_file.meant)).collect();
         assert_eq!(misnamed, [("_Headers", "_headers"), ("_redirects.txt", "_redirects")]);
     }
 

@@ -112,14 +112,14 @@ fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
 
 fn report(api: Api<'_>) -> SitesReport {
     let mut listed = api.node.listed_sites();
-    listed.retain(|one| one.proposal.is_some() || !api.node.hides_site(&one.page, &one.record));
+    listed.retain(|version| version.proposal.is_some() || !api.node.hides_site(&version.page, &version.record));
 
     let settings = api.node.site_settings();
     let hosted =
         retention::to_fetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
-    let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|one| row(api, one, &hosted));
+    let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|version| row(api, version, &hosted));
     let mut sites: Vec<SiteRow> = rows.collect();
-    sites.sort_by(|one, other| (&one.name, &one.proposal).cmp(&(&other.name, &other.proposal)));
+    sites.sort_by(|left, other| (&left.name, &left.proposal).cmp(&(&other.name, &other.proposal)));
     SitesReport {
         sites,
         more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
@@ -134,7 +134,7 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
     let name = owner.at(&page).ok()?;
     let store = api.node.site_store();
     let manifest = store.manifest(record);
-    let stored = manifest.iter().flat_map(|one| &one.data).filter(|part| store.has(part));
+    let stored = manifest.iter().flat_map(|manifest| &manifest.data).filter(|part| store.has(part));
     let stored_bytes: u64 = stored.map(|part| u64::from(part.size)).sum();
     let is_built_in = built_in::has_version(record);
     let sites = api.daemon.and_then(DaemonHandle::sites);
@@ -196,7 +196,7 @@ pub(crate) fn add_changed_files(
 ) {
     let (sites, proposals): (Vec<_>, Vec<_>) = proposals
         .into_iter()
-        .filter_map(|(page, one)| Some((proposed(page, &one.id)?, one)))
+        .filter_map(|(page, proposal)| Some((proposed(page, &proposal.id)?, proposal)))
         .unzip();
     for (one, site) in proposals.into_iter().zip(compare(api, &sites, SITE_REVIEW_PATIENCE)) {
         one.lines.extend(diff::site(&site));

@@ -93,7 +93,7 @@ impl HostSearch {
         };
         Hosts {
             loaded: excerpt(&mut self.loaded.iter()),
-            mentioned: excerpt(&mut self.mentioned.iter().filter(|it| !self.loaded.contains(*it))),
+            mentioned: excerpt(&mut self.mentioned.iter().filter(|host| !self.loaded.contains(*host))),
             blocked: excerpt(&mut self.blocked.iter()),
             unsearched_files: self.unsearched_files,
         }
@@ -127,7 +127,7 @@ fn authority_of_url(url: &str) -> Option<(String, Option<u16>)> {
     }
     let url = without_references(url).replace(['\t', '\n', '\r'], "").replace('\\', "/");
     let url = url.trim_start_matches(|c| c <= ' ');
-    let start = ["https:", "http:", "//"].into_iter().find(|it| starts_with(url.as_bytes(), it))?;
+    let start = ["https:", "http:", "//"].into_iter().find(|prefix| starts_with(url.as_bytes(), prefix))?;
     let all = url[start.len()..].trim_start_matches('/').split(['/', '?', '#']).next()?;
     authority(all.rsplit('@').next()?)
 }

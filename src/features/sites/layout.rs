@@ -80,7 +80,7 @@ impl Layout {
             Builder { files, entries: files.iter().map(entry).collect(), data: Vec::new() };
         let filled: Vec<usize> = (0..files.len()).filter(|at| files[*at].size > 0).collect();
         let is_small = |at: &usize| !is_large(files[*at].size);
-        for run in filled.chunk_by(|one, next| is_small(one) && is_small(next)) {
+        for run in filled.chunk_by(|index, next| is_small(index) && is_small(next)) {
             match run {
                 [large] if !is_small(large) => builder.add_large(*large, read)?,
                 small => builder.add_small(small, read)?,

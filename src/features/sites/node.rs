@@ -165,9 +165,9 @@ impl Node {
             let is_hosted = self.is_hosted(page) || Features::serves_publicly(self, page.page());
             let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
             let is_subpage = !is_hosted && self.is_kept_subpage(&page.page().id());
-            all.extend(listed.map(|one| {
-                let is_of_subpage = is_subpage && one.proposal.is_none();
-                Listed { is_hosted, is_of_subpage, ..one.clone() }
+            all.extend(listed.map(|version| {
+                let is_of_subpage = is_subpage && version.proposal.is_none();
+                Listed { is_hosted, is_of_subpage, ..version.clone() }
             }));
         }
         all
@@ -199,7 +199,7 @@ impl Node {
     /// Whether a page has versions that were published here.
     pub(crate) fn has_own_sites(&self, page: &Id) -> bool {
         let kept = self.kept_sites();
-        kept.iter().flat_map(|kept| &kept.versions).any(|one| one.page == *page && one.is_own)
+        kept.iter().flat_map(|kept| &kept.versions).any(|version| version.page == *page && version.is_own)
     }
 
     /// Lets the versions that were published here belong to a page's successor, so that they stay in backups.
@@ -207,14 +207,14 @@ impl Node {
         let mut guard = self.kept_sites();
         let Some(kept) = &mut *guard else { return Ok(()) };
         let (own, mut versions): (Vec<Version>, Vec<Version>) =
-            kept.versions.iter().cloned().partition(|one| one.page == *old && one.is_own);
+            kept.versions.iter().cloned().partition(|version| version.page == *old && version.is_own);
         if own.is_empty() {
             return Ok(());
         }
 
         for version in own {
-            let is_same = |one: &&mut Version| {
-                (one.page, &one.owner, one.record) == (new, &version.owner, version.record)
+            let is_same = |other: &&mut Version| {
+                (other.page, &other.owner, other.record) == (new, &version.owner, version.record)
             };
             match versions.iter_mut().find(is_same) {
                 Some(same) => same.is_own = true,
@@ -242,7 +242,7 @@ impl Node {
         let mut listed = self.listed_sites();
         // The program has these files, and a restore replaces only a data directory without sites.
         listed
-            .retain(|one| one.proposal.is_some() || !is_demonstration_site(&one.page, &one.record));
+            .retain(|version| version.proposal.is_some() || !is_demonstration_site(&version.page, &version.record));
         let now = self.expiry_time();
         let settings = self.site_settings();
         let hosted =
@@ -251,9 +251,9 @@ impl Node {
         if let Some(kept) = &mut *kept {
             // It is unknown which sites a page lists that is not loaded, so its versions stay.
             let (unloaded, loaded): (Vec<Version>, Vec<Version>) =
-                kept.versions.iter().cloned().partition(|one| self.is_damaged(&one.page));
+                kept.versions.iter().cloned().partition(|version| self.is_damaged(&version.page));
             let mut versions = retention::update(&loaded, &listed, now);
-            versions.extend(unloaded.into_iter().filter(|one| one.unused().is_none()));
+            versions.extend(unloaded.into_iter().filter(|version| version.unused().is_none()));
             if versions != kept.versions
                 && let Err(error) = self.save_site_versions(&versions)
             {
@@ -276,7 +276,7 @@ impl Node {
             next_expiry = expiries.min().map(|at| at + self.timestamp().since(now));
             *kept = Kept { versions, priorities: Some(priorities) };
         }
-        let proposed = listed.iter().filter(|one| one.proposal.is_some()).map(|one| one.record);
+        let proposed = listed.iter().filter(|version| version.proposal.is_some()).map(|version| version.record);
         SitePlan { hosted, proposed: proposed.collect(), next_expiry }
     }
 
@@ -301,7 +301,7 @@ impl Node {
             .map_err(Failure::refused)?;
         if let Some(Kept { versions, priorities }) = &mut *self.kept_sites() {
             let is_same =
-                |one: &Version| (one.page, &one.owner, one.record) == (page, &owner, record);
+                |version: &Version| (version.page, &version.owner, version.record) == (page, &owner, record);
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
             let (was_served, unused_since) =
                 (old.is_some_and(|old| old.was_served), self.expiry_time());

@@ -76,12 +76,12 @@ impl Version {
 /// They expire after [`SITE_UNUSED_KEPT`], except the version before the served one.
 pub(crate) fn update(known: &[Version], listed: &[Listed], now: Timestamp) -> Vec<Version> {
     let mut rest: BTreeMap<_, _> =
-        known.iter().map(|one| ((one.page, &one.owner, one.record), one)).collect_tree();
+        known.iter().map(|version| ((version.page, &version.owner, version.record), version)).collect_tree();
     let mut listed: Vec<&Listed> = listed.iter().collect();
-    let is_own = |one: &Listed| rest.get(&(one.page, &one.owner, one.record)).map(|v| v.is_own);
+    let is_own = |version: &Listed| rest.get(&(version.page, &version.owner, version.record)).map(|v| v.is_own);
     // If there are too many, the versions that other nodes rely on stay.
-    listed.sort_by_cached_key(|one| {
-        (is_own(one) != Some(true), !one.is_hosted, !one.is_of_subpage, one.proposal.is_some())
+    listed.sort_by_cached_key(|version| {
+        (is_own(version) != Some(true), !version.is_hosted, !version.is_of_subpage, version.proposal.is_some())
     });
     let (mut versions, mut seen, mut served) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     for Listed { page, owner, record, proposal, .. } in listed {
@@ -101,7 +101,7 @@ pub(crate) fn update(known: &[Version], listed: &[Listed], now: Timestamp) -> Ve
         }
     }
     let mut counts: BTreeMap<_, usize> = BTreeMap::new();
-    for old in known.iter().filter(|one| rest.contains_key(&(one.page, &one.owner, one.record))) {
+    for old in known.iter().filter(|version| rest.contains_key(&(version.page, &version.owner, version.record))) {
         // A time in the future comes from a wrong clock.
         let since = old.unused().map_or(now, |since| since.min(now));
         let version = Version { unused_since: since.max(Timestamp(1)), ..old.clone() };
@@ -126,8 +126,8 @@ pub(crate) fn to_fetch(
     bytes_max: u64,
     subpage_bytes_max: u64,
 ) -> Vec<SiteRecord> {
-    let mut hosted: Vec<&Listed> = listed.iter().filter(|one| one.is_hosted).collect();
-    hosted.sort_by_key(|one| (one.proposal.is_some(), one.record.bytes));
+    let mut hosted: Vec<&Listed> = listed.iter().filter(|version| version.is_hosted).collect();
+    hosted.sort_by_key(|version| (version.proposal.is_some(), version.record.bytes));
     let (mut used, mut seen, mut chosen) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
     for one in hosted {
         let used: &mut u64 = used.entry((one.page, one.proposal.is_some())).or_default();
@@ -138,7 +138,7 @@ pub(crate) fn to_fetch(
     }
 
     let mut of_subpages: Vec<SiteRecord> =
-        listed.iter().filter(|one| one.is_of_subpage).map(|one| one.record).collect();
+        listed.iter().filter(|version| version.is_of_subpage).map(|version| version.record).collect();
     of_subpages.sort_by_key(most_bytes);
     let mut free = subpage_bytes_max;
     for record in of_subpages {
@@ -223,7 +223,7 @@ mod tests {
         let followed = Listed { is_hosted: false, ..listed(1, false) };
         let huge = listed(u64::MAX, false);
         let all = [listed(90, true), listed(70, false), listed(40, false), followed, huge];
-        let fetched = |max| to_fetch(&all, max, 0).iter().map(|one| one.bytes).collect::<Vec<_>>();
+        let fetched = |max| to_fetch(&all, max, 0).iter().map(|record| record.bytes).collect::<Vec<_>>();
         assert_eq!(fetched(100), [40, 90]);
         assert_eq!(fetched(110), [40, 70, 90]);
         assert_eq!(fetched(39), [0; 0]);
@@ -239,7 +239,7 @@ mod tests {
         };
         let all = [claimed(30_000), claimed(10_000), claimed(u64::MAX), listed(50_000, false)];
         let fetched =
-            |max| to_fetch(&all, 50_000, max).iter().map(|one| one.bytes).collect::<Vec<_>>();
+            |max| to_fetch(&all, 50_000, max).iter().map(|record| record.bytes).collect::<Vec<_>>();
 
         assert_eq!(fetched(45_000), [50_000, 10_000, 30_000]);
         assert_eq!(fetched(40_000), [50_000, 10_000], "indexes count too");

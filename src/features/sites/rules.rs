@@ -172,7 +172,7 @@ impl Rules {
         let types = [("html", "html"), ("xml", "svg"), ("css", "css"), ("script", "js")];
         let extension = types.into_iter().find(|(word, _)| media_type.contains(word));
         let mut name = extension.map_or(path.to_owned(), |(_, end)| format!("{path}.{end}"));
-        if let Some((end, _)) = paths::CODINGS.iter().find(|(_, it)| *it == coding)
+        if let Some((end, _)) = paths::CODINGS.iter().find(|(_, known_coding)| *known_coding == coding)
             && paths::precompressed(&name).is_none()
         {
             name.extend([".", *end]);

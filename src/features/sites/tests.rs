@@ -167,7 +167,7 @@ fn a_change_among_many_site_files_moves_little() {
     assert!(after.moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
     let (before, after) = (before.index(), after.index());
     let changes: Vec<_> =
-        between(Some(&before), &after).iter().map(|one| (one.path, one.kind)).collect();
+        between(Some(&before), &after).iter().map(|change| (change.path, change.kind)).collect();
     let (removed, added) = (("page-000", ChangeKind::Removed), ("page-000-new", ChangeKind::Added));
     assert_eq!(changes, [removed, added, ("page-001", ChangeKind::Changed)]);
 }

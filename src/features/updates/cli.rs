@@ -112,10 +112,10 @@ impl Secret {
                 algorithm: recipes::ALGORITHM,
                 dns: recipes::reachable(places.dns),
                 http: places.http.map(recipes::reachable),
-                clients: recipes.iter().map(|one| (one.client, one.lines.as_str())).collect_tree(),
+                clients: recipes.iter().map(|recipe| (recipe.client, recipe.lines.as_str())).collect_tree(),
             });
         }
-        let sections = recipes.iter().map(|one| format!("\n# {}\n{}", one.heading, one.lines));
+        let sections = recipes.iter().map(|recipe| format!("\n# {}\n{}", recipe.heading, recipe.lines));
         output::print(&(summary(&new) + &sections.collect::<String>()))
     }
 }

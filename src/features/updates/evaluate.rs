@@ -169,8 +169,8 @@ impl<'p> Edits<'p> {
         }
         for ((name, rtype), wanted) in expected {
             let present = self.records(&self.owner(name)?, rtype);
-            let is_present = |data: &&[u8]| present.iter().any(|one| is_same(rtype, &one.0, data));
-            let is_wanted = |one: &Rdata| wanted.iter().any(|data| is_same(rtype, &one.0, data));
+            let is_present = |data: &&[u8]| present.iter().any(|record| is_same(rtype, &record.0, data));
+            let is_wanted = |record: &Rdata| wanted.iter().any(|data| is_same(rtype, &record.0, data));
             if !wanted.iter().all(is_present) || !present.iter().all(is_wanted) {
                 return Err(UpdateRefusal::SetMissing(name.clone(), rtype));
             }
@@ -220,21 +220,21 @@ fn edit(sets: &mut Vec<RecordSet>, change: &Change, is_apex: bool) {
             });
             let set = &mut sets[place];
             set.ttl = *ttl;
-            if set.rdata.iter().any(|one| is_same(*rtype, &one.0, rdata)) {
+            if set.rdata.iter().any(|record| is_same(*rtype, &record.0, rdata)) {
                 return;
             }
             // A name has one alias (RFC 6672 section 5.2).
             if [RecordType::CNAME, RecordType::DNAME].contains(rtype) {
                 set.rdata.clear();
             }
-            let place = set.rdata.partition_point(|one| *one.0 < **rdata);
+            let place = set.rdata.partition_point(|record| *record.0 < **rdata);
             set.rdata.insert(place, Rdata(rdata.as_slice().into()));
         }
         Change::DeleteSet(_, rtype) => sets.retain(|set| set.rtype != *rtype),
         Change::DeleteName(_) => sets.clear(),
         Change::DeleteRecord(_, rtype, rdata) => sets.retain_mut(|set| {
             if set.rtype == *rtype {
-                set.rdata.retain(|one| !is_same(*rtype, &one.0, rdata));
+                set.rdata.retain(|record| !is_same(*rtype, &record.0, rdata));
             }
             !set.rdata.is_empty()
         }),

@@ -190,7 +190,7 @@ pub(super) fn supports(page: &Governance, named: &BTreeMap<(u64, Id), u64>) -> V
         }
         supports.push(Support { height, seal, support, is_held });
     }
-    supports.sort_by_key(|one| (Reverse(one.support), Reverse(one.height), one.seal));
+    supports.sort_by_key(|seal| (Reverse(seal.support), Reverse(seal.height), seal.seal));
     supports
 }
 

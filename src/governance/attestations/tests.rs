@@ -300,7 +300,7 @@ fn attestations(page: &Governance, said: &[Said]) -> Vec<Attestation> {
 
 fn heard(page: &Governance, said: &[Attestation], now: u64) -> Attestations {
     let mut field = Attestations::default();
-    said.iter().for_each(|one| drop(field.take(page, one, now)));
+    said.iter().for_each(|attestation| drop(field.take(page, attestation, now)));
     field
 }
 

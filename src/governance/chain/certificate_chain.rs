@@ -259,7 +259,7 @@ impl CertificateChain {
     /// The seats under a recent seal, as far as they are known. Newer rolls share most of their memory with it.
     pub(crate) fn recent_roll(&self) -> Excerpt {
         let foot = self.rungs.last().map(|rung| (rung.foot.height, &rung.foot.excerpt));
-        let newest = self.milestones.newest_roll().into_iter().chain(foot).max_by_key(|it| it.0);
+        let newest = self.milestones.newest_roll().into_iter().chain(foot).max_by_key(|candidate| candidate.0);
         newest.map(|(_, roll)| roll.clone()).unwrap_or_default()
     }
 
@@ -308,7 +308,7 @@ fn push_shown(
     for proof in CompactProof::all(proofs) {
         let excerpt = proof.known().clone();
         // The excerpt also has the leaf of the parameters.
-        let is_whole = between.as_ref().is_some_and(|it| excerpt.leaf_count() > it.len());
+        let is_whole = between.as_ref().is_some_and(|roster| excerpt.leaf_count() > roster.len());
         let foot = Foot { height, excerpt, is_whole };
 
         height = proof.seal.height;

@@ -168,7 +168,7 @@ impl CompactProof {
         let mut certificate = self.certificate.clone();
         if certificate.is_short() {
             let mut found = self.seats_by_node();
-            for commit in certificate.commits.iter_mut().filter(|it| it.seats.is_empty()) {
+            for commit in certificate.commits.iter_mut().filter(|commit| commit.seats.is_empty()) {
                 commit.seats = found.remove(&commit.node).unwrap_or_default();
             }
         }
@@ -294,7 +294,7 @@ pub(super) fn read_proof(excerpts: &Excerpts, from: &mut Reader) -> Option<Arc<C
 /// Encodes excerpts for the disk, each different excerpt once. Similar excerpts should be adjacent.
 pub(crate) fn store_excerpts(excerpts: &mut dyn Iterator<Item = &Excerpt>) -> Vec<u8> {
     let mut seen = BTreeSet::new();
-    let different: Vec<Excerpt> = excerpts.filter(|it| seen.insert(it.digest())).cloned().collect();
+    let different: Vec<Excerpt> = excerpts.filter(|excerpt| seen.insert(excerpt.digest())).cloned().collect();
     excerpt_parts::write_all(&different)
 }
 
@@ -303,7 +303,7 @@ pub(crate) fn reusable_seats(proof: &ChainProof) -> Vec<Excerpt> {
     let mut seats = vec![proof.known.clone()];
     seats.extend(proof.below.first().map(|(_, excerpt)| excerpt.clone()));
 
-    let enclosed = seats.last().and_then(|it| with_presences(it, &proof.certificate.presences));
+    let enclosed = seats.last().and_then(|excerpt| with_presences(excerpt, &proof.certificate.presences));
     seats.extend(enclosed);
 
     if seats.iter().map(Excerpt::bytes).sum::<usize>() <= PLAIN_LADDER_BYTES_MAX {

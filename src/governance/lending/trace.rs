@@ -140,7 +140,7 @@ mod tests {
     #[test]
     fn power_reaches_a_voter_within_eight_hops() {
         let rows: Vec<[(u32, u16); 1]> = (1..10).map(|to| [(to, 10_000)]).collect();
-        let loans: Vec<(u32, &[(u32, u16)])> = (0..).zip(rows.iter().map(|it| &it[..])).collect();
+        let loans: Vec<(u32, &[(u32, u16)])> = (0..).zip(rows.iter().map(|row| &row[..])).collect();
         let lending = lending(10, &loans);
 
         for who in 0..9 {

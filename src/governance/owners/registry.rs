@@ -301,7 +301,7 @@ impl Registry {
         let mut denied = Vec::new();
         for open in defeated() {
             if recorded_name(&open.name).is_some_and(|owned| is_within(name, &owned)) {
-                denied.extend(open.sets.as_deref().and_then(OwnerRecord::read).map(|it| it.key));
+                denied.extend(open.sets.as_deref().and_then(OwnerRecord::read).map(|record| record.key));
             }
         }
         (denied.is_empty() || denied.contains(requester)).then_some(proposal.id)

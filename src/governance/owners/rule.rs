@@ -174,7 +174,7 @@ impl Rule<'_> {
                 OwnerRecord::read(&asking.sets).is_none_or(|record| record.key != request.author)
             });
 
-            let held = parting.filter_map(|it| self.registry.holding(&recorded_name(&it.owner)?));
+            let held = parting.filter_map(|petition| self.registry.holding(&recorded_name(&petition.owner)?));
             for held in held.filter(|held| held.record.key == request.author) {
                 if !self.is_handed_over(&held, approvals) {
                     let record = self.handover_mark(&held);
@@ -218,7 +218,7 @@ impl Rule<'_> {
     fn is_handed_over(&self, held: &Holding, approvals: &Approvals) -> bool {
         let scope = self.scope();
         let mark = self.handover_mark(held);
-        approvals.0.iter().any(|one| (one.scope, one.record) == (scope, mark))
+        approvals.0.iter().any(|approval| (approval.scope, approval.record) == (scope, mark))
     }
 
     /// Stands for the owner's record in the note of a handover. It changes with that record.
@@ -280,8 +280,8 @@ impl Rule<'_> {
             return Ok(());
         }
         let (scope, owner) = (self.scope(), Id::from_bytes(*request.author.as_bytes()));
-        let recent = || approvals.0.iter().filter(|one| self.now.since(one.time) < WINDOW);
-        if recent().filter(|one| (one.scope, one.owner) == (scope, owner)).count() >= PER_OWNER_MAX
+        let recent = || approvals.0.iter().filter(|approval| self.now.since(approval.time) < WINDOW);
+        if recent().filter(|approval| (approval.scope, approval.owner) == (scope, owner)).count() >= PER_OWNER_MAX
         {
             return Err(Reason::OwnerRate);
         }
@@ -308,7 +308,7 @@ impl Rule<'_> {
 
     fn has_approved(&self, request: &Verified, approvals: &Approvals) -> bool {
         let scope = self.scope();
-        approvals.0.iter().any(|one| (one.scope, one.request) == (scope, request.id))
+        approvals.0.iter().any(|approval| (approval.scope, approval.request) == (scope, request.id))
     }
 
     fn approval(&self, request: &Verified, held: &Holding) -> Approval {
@@ -401,8 +401,8 @@ impl Approval {
 
 impl fmt::Display for Approvals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|one| {
-            let Approval { time, scope, request, owner, record, date, version } = one;
+        self.0.iter().try_for_each(|approval| {
+            let Approval { time, scope, request, owner, record, date, version } = approval;
             writeln!(f, "{} {scope} {request} {owner} {record} {} {version}", time.0, date.0)
         })
     }

@@ -94,7 +94,7 @@ impl Club {
         };
         let wanted: Vec<Wanted> = entries(lines).into_iter().map(wanted).collect();
         let parts = request::sign(&self.page.page().id(), &key(by), date, "", &wanted).unwrap();
-        Verified::new(parts.into_iter().zip(wanted.into_iter().map(|one| one.edit)).collect())
+        Verified::new(parts.into_iter().zip(wanted.into_iter().map(|entry| entry.edit)).collect())
             .unwrap()
     }
 

@@ -205,7 +205,7 @@ impl Step {
         };
 
         let records = added.iter().filter_map(|place| from.rdata.get(*place));
-        let places = records.filter_map(|record| to.rdata.iter().position(|it| it == record));
+        let places = records.filter_map(|record| to.rdata.iter().position(|rdata| rdata == record));
         Step { added: Some(places.collect()), ..self.clone() }
     }
 

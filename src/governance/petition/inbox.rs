@@ -311,7 +311,7 @@ impl Inbox {
         let (mut taken, mut of_address, mut of_key) = (0, 0, Vec::new());
         // A withdrawn row counts for its address, or for its owner. Otherwise sending and withdrawing would push out all decided rows.
         let is_withdrawn = |row: &Row| {
-            !row.is_past(now) && row.refusal().is_some_and(|it| it.withdraws(&row.petition))
+            !row.is_past(now) && row.refusal().is_some_and(|refusal| refusal.withdraws(&row.petition))
         };
         for (_, row) in
             self.rows_of(is_owners).filter(|(_, row)| row.waits(now) || is_withdrawn(row))

@@ -126,15 +126,15 @@ pub(crate) fn sign(
     wanted: &[Wanted],
 ) -> Result<Vec<Petition>, PetitionRefusal> {
     let join = |marker: String| [message, &marker].join(if message.is_empty() { "" } else { " " });
-    let digest = digest(wanted.iter().map(|one| (&one.owner, &one.sets[..], message, &one.edit)));
-    let sign = |(one, number): (&Wanted, usize)| {
+    let digest = digest(wanted.iter().map(|entry| (&entry.owner, &entry.sets[..], message, &entry.edit)));
+    let sign = |(entry, number): (&Wanted, usize)| {
         let part = Part { number, count: wanted.len(), digest };
         let words = if wanted.len() == 1 {
-            one.edit.words(message)
+            entry.edit.words(message)
         } else {
-            join(format!("{} {}", part.word(), one.edit))
+            join(format!("{} {}", part.word(), entry.edit))
         };
-        let (author, owner, sets) = (key.public().raw(), one.owner.clone(), one.sets.clone());
+        let (author, owner, sets) = (key.public().raw(), entry.owner.clone(), entry.sets.clone());
         Petition::sign(page, &Asking { author, owner, sets, created, words }, key)
     };
     wanted.iter().zip(1..).map(sign).collect()

@@ -262,7 +262,7 @@ fn certificates_are_judged_as_by_released_nodes() {
     let (ones, others) = (commits(&node()), commits(&other()));
     let mut verdicts = std::collections::HashSet::new();
     for enclosed in [&newer[..0], &newer[..1], &newer[2..], &newer[..]] {
-        for pair in ones.iter().flat_map(|one| others.iter().map(move |other| [one, other])) {
+        for pair in ones.iter().flat_map(|first| others.iter().map(move |other| [first, other])) {
             let certificate = certificate(pair.into_iter().flatten().cloned().collect(), enclosed);
             let expect = released_check(&page, seal, &certificate);
             let sealed = |key: &PublicKey| page.sealed_presence(key).cloned();

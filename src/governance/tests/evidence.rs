@@ -15,7 +15,7 @@ fn orders(of: usize) -> Vec<Vec<usize>> {
 }
 
 fn pair(page: &Governance) -> [Id; 2] {
-    let mut evidence = page.evidence().map(|(_, (one, other))| [one.id(), other.id()]);
+    let mut evidence = page.evidence().map(|(_, (first, other))| [first.id(), other.id()]);
     evidence.next().expect("there is evidence")
 }
 

@@ -47,7 +47,7 @@ fn endorsements_are_added_up_for_each_page() {
     endorse(&mut old, 2, first, 101);
     endorse(&mut old, 3, own_id, 102);
 
-    let powers: Vec<(Id, u64)> = old.successors().iter().map(|it| (it.page, it.power)).collect();
+    let powers: Vec<(Id, u64)> = old.successors().iter().map(|endorsed| (endorsed.page, endorsed.power)).collect();
     assert_eq!(powers, [(first, 2), (second, 1)]);
     assert_eq!(old.endorsed_by_seats_of(&key(101).public()), Some(first));
     assert_eq!(old.endorsed_by_seats_of(&key(100).public()), None);

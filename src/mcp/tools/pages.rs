@@ -129,7 +129,7 @@ impl Call<'_> {
 fn resolve(call: &mut Call) -> Result<Value> {
     let (name, rtype) = (call.name()?, call.record_type()?.unwrap_or(RecordType::A));
     let lookup = call.client.look_up(&name, rtype, false)?;
-    let record = |one: &AnswerRecord| json!({ "name": one.name.to_string(), "type": one.rtype.to_string(), "ttl": one.ttl, "data": one.data });
+    let record = |answer: &AnswerRecord| json!({ "name": answer.name.to_string(), "type": answer.rtype.to_string(), "ttl": answer.ttl, "data": answer.data });
     let records: Vec<Value> = lookup.records.iter().map(record).collect();
     Ok(json!({
         "code": lookup.code.to_string(),
@@ -145,7 +145,7 @@ fn explain(call: &mut Call) -> Result<Value> {
     let explanation = call.client.explained(&name)?;
     let people = Acquaintances::with_keys(&mut call.client);
     let reasons = explanation.sentences(people.people());
-    let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|one| one.id.to_string());
+    let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|proposal| proposal.id.to_string());
 
     let mut changes = Vec::new();
     for last in timeline::last_changes(&mut call.client, &explanation) {
@@ -211,7 +211,7 @@ fn read_page(call: &mut Call) -> Result<Value> {
     let people = Acquaintances::with_keys(&mut call.client);
     let participants = report.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
     let participants: Vec<Value> = participants
-        .map(|it| json!({ "key": it.key, "name": people.name(&it.key), "power": it.power }))
+        .map(|participant| json!({ "key": participant.key, "name": people.name(&participant.key), "power": participant.power }))
         .collect();
 
     let free = MCP_RESULT_BYTES_MAX.saturating_sub(json!(participants).to_string().len());
@@ -281,7 +281,7 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
             "proposals": batch.size(),
             "votes_needed": batch.votes_needed,
             "is_offered": Item::Batch(batch).awaits_votes(),
-            "conflicts_with": batch.rivals.iter().map(|it| it.listed_id().to_string()).collect::<Vec<_>>(),
+            "conflicts_with": batch.rivals.iter().map(|rival| rival.listed_id().to_string()).collect::<Vec<_>>(),
             "untrusted": {
                 "author": people.person(&batch.author),
                 "summary": sentences(batch.id, &reviews, &people),
@@ -292,7 +292,7 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
     Ok(json!({
         "page": list.page,
         "batches": batches.collect::<Vec<_>>(),
-        "proposals": list.proposals.iter().map(|it| proposal(it, &reviews, &people)).collect::<Vec<_>>(),
+        "proposals": list.proposals.iter().map(|open_proposal| proposal(open_proposal, &reviews, &people)).collect::<Vec<_>>(),
         "more": more,
     }))
 }

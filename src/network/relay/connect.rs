@@ -182,7 +182,7 @@ impl Network {
         let has_failed = |at: Tick| now < at + RELAY_AVOIDED;
         let mut candidates = switch.candidates(&key);
         candidates
-            .retain(|one| condition == Condition::Down || !one.failed_at.is_some_and(has_failed));
+            .retain(|candidate| condition == Condition::Down || !candidate.failed_at.is_some_and(has_failed));
         let relay = pin!(self.willing(candidates, key)).next().await;
         let Some((address, new)) = relay.and_then(|relay| switch.route(relay, &key)) else {
             return false;

@@ -143,7 +143,7 @@ impl Quota {
             return Verdict::OverLimit;
         }
         let light = is_light.then_some(&mut pair.light);
-        totals.iter_mut().chain(&mut pair.rate).chain(light).for_each(|one| one.spend(bytes));
+        totals.iter_mut().chain(&mut pair.rate).chain(light).for_each(|limiter| limiter.spend(bytes));
         *forwarded += bytes;
         Verdict::Forward
     }

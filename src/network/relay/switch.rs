@@ -128,7 +128,7 @@ impl Switch {
             }
             let mut state = switch.state();
             let current = state.carriers.get(key.as_bytes());
-            if current.is_some_and(|one| one.connection.stable_id() == connection.stable_id()) {
+            if current.is_some_and(|carrier| carrier.connection.stable_id() == connection.stable_id()) {
                 state.detach(&key);
             }
         });
@@ -159,8 +159,8 @@ impl Switch {
     /// The peers that may relay to this node, the best first: by their last failure, then own nodes, then by round trip.
     pub(super) fn candidates(&self, to: &PublicKey) -> Vec<Candidate> {
         let state = self.state();
-        let mut all: Vec<&Carrier> = state.carriers.values().filter(|one| one.key != *to).collect();
-        all.order_by_key(|one| (one.failed_at, !one.is_own, one.connection.rtt()));
+        let mut all: Vec<&Carrier> = state.carriers.values().filter(|carrier| carrier.key != *to).collect();
+        all.order_by_key(|carrier| (carrier.failed_at, !carrier.is_own, carrier.connection.rtt()));
         all.into_iter()
             .map(|&Carrier { key, is_own, failed_at, .. }| Candidate { key, is_own, failed_at })
             .collect()
@@ -291,7 +291,7 @@ impl State {
     fn refresh(&mut self, now: Tick) {
         self.swept_at = now;
         self.routes.sweep(now);
-        let is_own = |key: &KeyBytes| self.carriers.get(key).is_some_and(|one| one.is_own);
+        let is_own = |key: &KeyBytes| self.carriers.get(key).is_some_and(|carrier| carrier.is_own);
         self.quota.iter_mut().for_each(|quota| quota.refresh(is_own, now));
     }
 }

@@ -201,7 +201,7 @@ mod tests {
         streams.extend((0..250).filter_map(|n| add(n % 10)));
         streams.push(add(99).unwrap());
         assert_eq!(
-            streams.iter().filter(|it| !it.outgoing.is_closed()).count(),
+            streams.iter().filter(|stream| !stream.outgoing.is_closed()).count(),
             socket.inbound_max
         );
     }

@@ -216,12 +216,12 @@ fn rewrite(
     let mut records = Vec::new();
     let mark = node.store.read_after(id, None, &mut |record| records.push(record))?;
     // Another thread may have filled the holes meanwhile.
-    if let Some(raw) = founding.filter(|_| records.iter().all(|it| it.kind != bundle::ENTRIES)) {
+    if let Some(raw) = founding.filter(|_| records.iter().all(|record| record.kind != bundle::ENTRIES)) {
         let founded = PageLog { raw, ..PageLog::default() }.records(Note::new(0, Cause::Fetched));
         let position =
-            records.iter().position(|it| bundle::is_of_jump(it.kind) || it.kind == bundle::PART);
+            records.iter().position(|record| bundle::is_of_jump(record.kind) || record.kind == bundle::PART);
         let position = position.unwrap_or(records.len());
-        records.splice(position..position, founded.filter(|it| it.kind == bundle::ENTRIES));
+        records.splice(position..position, founded.filter(|record| record.kind == bundle::ENTRIES));
     }
 
     let mut old = PageLog::default();

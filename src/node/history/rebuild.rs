@@ -120,10 +120,10 @@ impl Rebuild {
         let snapshot = jump.snapshot(&own.page().genesis().encode(), before)?;
 
         // The first snapshot of a log may be the page's first state already.
-        if let Some(top) = snapshot.proofs.last().filter(|it| it.seal.height > own.page().height())
+        if let Some(top) = snapshot.proofs.last().filter(|proof| proof.seal.height > own.page().height())
         {
             let ends_here =
-                |it: &Segment| it.seals.last().is_some_and(|last| last.seal == top.seal);
+                |segment: &Segment| segment.seals.last().is_some_and(|last| last.seal == top.seal);
             if let Some(position) = self.segments.iter().position(ends_here) {
                 let segment = self.segments.swap_remove(position);
                 return self.fill(&segment);
@@ -149,7 +149,7 @@ impl Rebuild {
 
         self.log
             .records
-            .extend(note.as_ref().map(|it| Note::new(it.time, Cause::Fetched).record()));
+            .extend(note.as_ref().map(|note| Note::new(note.time, Cause::Fetched).record()));
         self.replay(segment)?;
         self.log.records.extend(note.map(|note| note.record()));
         Ok(())

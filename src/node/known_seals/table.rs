@@ -54,7 +54,7 @@ impl KnownSeals {
 
 /// One line for each page: its id, the required seal, the offered seal and the floor.
 pub(super) fn encode(rows: &BTreeMap<Id, Row>) -> String {
-    let word = |known: Option<KnownSeal>| known.map_or_else(|| "-".to_owned(), |it| it.to_string());
+    let word = |known: Option<KnownSeal>| known.map_or_else(|| "-".to_owned(), |seal| seal.to_string());
 
     let mut text = String::new();
     for (page, row) in rows {

@@ -31,7 +31,7 @@ fn unfetched(lab: &Lab) -> (String, String) {
 }
 
 fn is_stuck(lab: &Lab, words: &str) -> bool {
-    lab.events.iter().any(|it| matches!(it, Event::Stuck { why, .. } if why.contains(words)))
+    lab.events.iter().any(|event| matches!(event, Event::Stuck { why, .. } if why.contains(words)))
 }
 
 /// Changes each item of the responses to one kind of request.
@@ -41,7 +41,7 @@ fn forge(is_meant: fn(&Request) -> bool, change: fn(&[u8]) -> Vec<u8>) -> Option
             return Some(answer);
         }
         let items = request.read_items(&answer).unwrap().into_iter();
-        Some(codec::encode(&items.map(|it| Rdata(change(&it.0).into())).collect::<Vec<_>>()))
+        Some(codec::encode(&items.map(|item| Rdata(change(&item.0).into())).collect::<Vec<_>>()))
     }))
 }
 
@@ -51,7 +51,7 @@ fn hide_known_seal(lab: &mut Lab, peer: usize) {
     lab.faults[peer] = Some(Box::new(move |request, answer| {
         let Request::Chain(above) = request else { return Some(answer) };
         let proofs = node.ladder(&above.page)?.above(above.height);
-        Some(codec::encode(&proofs.iter().map(|it| Rdata(it.encode().into())).collect::<Vec<_>>()))
+        Some(codec::encode(&proofs.iter().map(|proof| Rdata(proof.encode().into())).collect::<Vec<_>>()))
     }));
 }
 
@@ -80,8 +80,8 @@ fn a_name_takes_at_most_four_round_trips() {
     let (asked, expect) = unfetched(&lab);
     lab.exchanges.clear();
     assert_eq!(lab.ask(&asked), expect);
-    let rounds: BTreeSet<usize> = lab.exchanges.iter().map(|it| it.round).collect();
-    let bytes: usize = lab.exchanges.iter().map(|it| it.bytes).sum();
+    let rounds: BTreeSet<usize> = lab.exchanges.iter().map(|exchange| exchange.round).collect();
+    let bytes: usize = lab.exchanges.iter().map(|exchange| exchange.bytes).sum();
     assert!(rounds.len() <= 4 && bytes < 30_000, "{rounds:?}, {bytes}");
     let copy = lab.node.light_copy(&lab.page).unwrap();
     assert!((2400..3750).contains(&copy.names().unwrap()) && copy.seal.newest.height == 2);
@@ -98,7 +98,7 @@ fn fetched_names_follow_seals_and_stay_offline() {
     lab.change(0, "n2", None);
     lab.exchanges.clear();
     lab.wait(1);
-    let bytes: usize = lab.exchanges.iter().map(|it| it.bytes).sum();
+    let bytes: usize = lab.exchanges.iter().map(|exchange| exchange.bytes).sum();
     assert!(lab.height() == 3 && bytes < 12_000, "{bytes}");
     lab.restart();
     assert_eq!([lab.ask("n1.ct"), lab.ask("n2.ct")], ["NOERROR 101", "NOERROR"]);
@@ -156,7 +156,7 @@ fn a_peer_that_forges_a_bucket_is_caught() {
     // This peer has no seal, but the bucket's subtrees have the same hashes there.
     lab.connect(1);
     lab.wait(10);
-    let is_asked = |it: &lab::Exchange| it.peer == 1 && is_subtrees(&it.request);
+    let is_asked = |exchange: &lab::Exchange| exchange.peer == 1 && is_subtrees(&exchange.request);
     assert!(lab.exchanges.iter().any(is_asked) && lab.liars() == [0]);
     assert_eq!(lab.ask(&asked), expect);
 }
@@ -337,7 +337,7 @@ fn a_silent_peer_is_passed_over() {
         assert_eq!(lab.ask(&asked), expect);
     }
     assert!(
-        lab.exchanges.iter().any(|it| it.peer == 0 && is_subtrees(&it.request))
+        lab.exchanges.iter().any(|exchange| exchange.peer == 0 && is_subtrees(&exchange.request))
             && lab.liars().is_empty()
     );
 }
@@ -398,7 +398,7 @@ fn a_paused_copy_requests_nothing() {
     lab.exchanges.clear();
     lab.wait(300);
     assert_eq!(lab.ask(&unfetched(&lab).0), "SERVFAIL");
-    assert!(lab.exchanges.iter().all(|it| matches!(it.request, Request::Peers(_))));
+    assert!(lab.exchanges.iter().all(|exchange| matches!(exchange.request, Request::Peers(_))));
 }
 
 #[test]
@@ -407,7 +407,7 @@ fn damaged_files_are_fetched_again() {
     let (asked, expect) = unfetched(&lab);
     let before = lab.node.store.light_files();
     lab.ask(&asked);
-    let file = lab.node.store.light_files().into_iter().find(|it| !before.contains(it)).unwrap();
+    let file = lab.node.store.light_files().into_iter().find(|file| !before.contains(file)).unwrap();
     lab.node.store.set_light_file(&file, b"no bucket").unwrap();
     lab.node.store.set_light_file("stray", b"").unwrap();
     lab.restart();

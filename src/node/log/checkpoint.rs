@@ -107,7 +107,7 @@ impl Checkpoint {
         let ladder = CertificateChain::read(page.page(), seal, from)?;
         let window = Some(from.bytes()?).filter(|bytes| !bytes.is_empty());
         let window = window.map(Window::decode).transpose().ok()?;
-        let unsealed = read_statements(from)?.into_iter().map(|it| (it.id(), it)).collect();
+        let unsealed = read_statements(from)?.into_iter().map(|statement| (statement.id(), statement)).collect();
         let replayed = Replayed { reopened: Reopened { page, ladder, window }, unsealed };
         let (origin, mut forks) = (Origin::read(from)?, Vec::new());
         for _ in 0..from.number()? {

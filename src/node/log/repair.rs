@@ -106,9 +106,9 @@ impl Repair {
         let salvaged = move |kind: u8, bytes: &[u8]| record(&[&[SALVAGED, kind], bytes]);
         let begin = record(&[&[BEGIN], &self.height.to_be_bytes(), self.fault.as_bytes()]);
         let statements =
-            self.statements.iter().map(move |it| salvaged(it.kind() as u8, it.bytes()));
-        let seals = self.seals.values().map(move |it| salvaged(Kind::Seal as u8, &it.encode()));
-        let evidence = self.evidence.iter().map(move |it| salvaged(FORK, &it.encode()));
+            self.statements.iter().map(move |statement| salvaged(statement.kind() as u8, statement.bytes()));
+        let seals = self.seals.values().map(move |seal| salvaged(Kind::Seal as u8, &seal.encode()));
+        let evidence = self.evidence.iter().map(move |seal| salvaged(FORK, &seal.encode()));
         let incomplete = self.is_incomplete.then(|| record(&[&[INCOMPLETE]]));
         [begin].into_iter().chain(incomplete).chain(statements).chain(seals).chain(evidence)
     }

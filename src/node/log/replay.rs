@@ -623,7 +623,7 @@ impl Reopened {
         let height = self.page.page().height();
         if let Some(record) = newest.filter(|record| record.seal.height == height) {
             attestations.sealed(&self.page, &record.seal, &record.certificate);
-        } else if let Some(proof) = self.ladder.newest().filter(|it| it.seal.height == height) {
+        } else if let Some(proof) = self.ladder.newest().filter(|proof| proof.seal.height == height) {
             // The page has that seal from a snapshot.
             attestations.sealed(&self.page, &proof.seal, &proof.certificate);
         }

@@ -144,7 +144,7 @@ impl SnapshotRecord {
     /// Drops the padding in the checked proofs (S1). Returns whether they had any.
     pub(crate) fn drop_padding(&mut self) -> bool {
         let proofs = Snapshot::from_passage(Vec::new(), &self.arrived.passage, Trie::default());
-        let Some(unpadded) = proofs.ok().and_then(|it| it.without_padding()) else { return false };
+        let Some(unpadded) = proofs.ok().and_then(|snapshot| snapshot.without_padding()) else { return false };
 
         self.arrived.passage = unpadded.passage();
         self.landing.passage = Id::hash(&[&self.arrived.passage]);

@@ -145,7 +145,7 @@ impl Versions {
         for id in ids {
             let Some((owner, version)) = versions.load_with_parent(node, id) else { continue };
             let cached = match below.as_ref().filter(|below| below.version(&owner) == version) {
-                Some(below) => Some(below.entry(&owner).map(|it| it.sets).unwrap_or_default()),
+                Some(below) => Some(below.entry(&owner).map(|entry| entry.sets).unwrap_or_default()),
                 None => lock(&node.log_lookups).version(log, &owner, version),
             };
             if let Some(sets) = cached {
@@ -184,7 +184,7 @@ impl Versions {
         if !self.statements.contains_key(id) {
             let statement = node.stored_statement(&self.page, id);
             let statement =
-                statement.filter(|it| matches!(it.kind(), Kind::Operation | Kind::Batch));
+                statement.filter(|statement| matches!(statement.kind(), Kind::Operation | Kind::Batch));
             self.statements.insert(*id, statement?);
         }
         self.operation(id).map(|operation| &operation.change)

@@ -29,7 +29,7 @@ pub(crate) fn rejection(node: &Node, page: &Governance, petition: &Petition) -> 
     });
     let admits_author = |id: &Id| {
         let statement = node.stored_statement(&page.page().id(), id);
-        let change = statement.as_ref().and_then(|it| it.as_operation()).map(|it| &it.change);
+        let change = statement.as_ref().and_then(|statement| statement.as_operation()).map(|operation| &operation.change);
         matches!(change, Some(Change::SetRoster(set)) if petition.is_granted_by(&set.change))
     };
     rejected.map(|(id, _)| *id).find(admits_author)

@@ -165,7 +165,7 @@ pub(super) fn adopt(
                 return Ok(());
             };
             let statement = node.stored_statement(&id, operation);
-            let change = statement.as_ref().and_then(Statement::as_operation).map(|it| &it.change);
+            let change = statement.as_ref().and_then(Statement::as_operation).map(|operation| &operation.change);
             let Some(Register::Entry(name)) = change.map(Change::register) else { return Ok(()) };
             let is_changed = |part: &Row| {
                 part.petition.asking().owner == name
@@ -274,7 +274,7 @@ pub(crate) fn requests(
     let mut requests = request::group(rows(node, &id, true, now)?, |row| &row.petition);
     let waits = |row: &Row| row.waits(now.0) && !is_answered(node, page, row);
     let is_refused = |row: &Row| matches!(row.verdict, Some(Verdict::Refused(_)));
-    requests.retain(|it| all || it.parts.iter().any(waits) && !it.parts.iter().any(is_refused));
+    requests.retain(|request| all || request.parts.iter().any(waits) && !request.parts.iter().any(is_refused));
     Ok(requests)
 }
 

@@ -146,7 +146,7 @@ impl Node {
     fn linked_as(&self, id: &Id) -> Option<Name> {
         self.pages().iter().find_map(|above| {
             let mut entries = above.page().entries();
-            let link = entries.find(|it| it.sets.page_link().is_some_and(|link| link.page == *id));
+            let link = entries.find(|entry| entry.sets.page_link().is_some_and(|link| link.page == *id));
             link?.owner.at(above.page().name()).ok()
         })
     }

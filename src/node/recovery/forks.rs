@@ -90,7 +90,7 @@ pub(crate) fn other_history(node: &Node, id: &Id) -> Option<TrustFault> {
     let is_open = |(record, is_dismissed): &&(SealRecord, bool)| {
         !is_dismissed && forks.decided(record.seal.height).is_none()
     };
-    let (rival, _) = forks.ignored().iter().filter(is_open).min_by_key(|(it, _)| it.seal.height)?;
+    let (rival, _) = forks.ignored().iter().filter(is_open).min_by_key(|(rival, _)| rival.seal.height)?;
 
     let signers = rival.certificate.seats();
     Some(TrustFault::OtherHistory { rival: KnownSeal::of(&rival.seal), signers })

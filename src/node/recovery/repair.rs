@@ -224,7 +224,7 @@ impl Node {
         }
         let mut found = Vec::new();
         let take = |bytes: &[u8]| {
-            let is_missing = |it: &Statement| it.page() == *id && missing.contains(&it.id());
+            let is_missing = |statement: &Statement| statement.page() == *id && missing.contains(&statement.id());
             Statement::reopen(bytes).ok().filter(is_missing)?;
             Some(match Statement::admit(bytes) {
                 Ok(statement) => {

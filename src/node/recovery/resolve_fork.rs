@@ -154,16 +154,16 @@ fn find_seal(
             "{name} is not forked, as far as this node knows: there is nothing to decide"
         )));
     }
-    let mut fitting = known.iter().filter(|(one, _)| one.seal.has_hex_prefix(digits));
+    let mut fitting = known.iter().filter(|(decision, _)| decision.seal.has_hex_prefix(digits));
     match (fitting.next(), fitting.next()) {
         (Some(one), None) => Ok(*one),
         (Some(_), Some(_)) => Err(Failure::refused(format!(
             "several seals of {name} begin with {digits}: give more digits"
         ))),
         (None, _) => {
-            let line = |(one, is_held): &(Decision, bool)| {
+            let line = |(decision, is_held): &(Decision, bool)| {
                 let which = if *is_held { ", held here" } else { "" };
-                format!("{} (height {}{which})", one.seal.short(), one.height)
+                format!("{} (height {}{which})", decision.seal.short(), decision.height)
             };
             Err(Failure::not_found(format!(
                 "no seal of the fork of {name} begins with {digits}. Give the first digits of one of these seals: \

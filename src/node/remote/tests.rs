@@ -148,7 +148,7 @@ fn two() -> (Home, Home, Id, Arc<AtomicU64>) {
 }
 
 fn bytes(said: &[Statement]) -> Vec<Vec<u8>> {
-    said.iter().map(|one| one.bytes().to_vec()).collect()
+    said.iter().map(|statement| statement.bytes().to_vec()).collect()
 }
 
 #[test]

@@ -290,5 +290,5 @@ impl Node {
 
 /// Sorts from the root down.
 fn sort_by_name(links: &mut [Lacking]) {
-    links.sort_by(|one, other| one.name.labels().rev().cmp(other.name.labels().rev()));
+    links.sort_by(|first, other| first.name.labels().rev().cmp(other.name.labels().rev()));
 }

@@ -157,8 +157,8 @@ impl Node {
         }
 
         let strongest = endorsed.iter().take(SUCCESSORS_MAX);
-        let stored: Vec<Governance> = strongest.filter_map(|it| self.page(&it.page)).collect();
-        let successors: Vec<&Genesis> = stored.iter().map(|it| it.page().genesis()).collect();
+        let stored: Vec<Governance> = strongest.filter_map(|successor| self.page(&successor.page)).collect();
+        let successors: Vec<&Genesis> = stored.iter().map(|successor| successor.page().genesis()).collect();
         Some(endorsements::response(&page, &self.last_attestations(&request.page), &successors))
     }
 
@@ -187,7 +187,7 @@ impl Node {
     /// The request for a light copy. Once an endorsement is known, its withdrawal has to arrive too.
     pub(crate) fn endorsements_request(&self, page: Id) -> Request {
         let report = self.endorsement_report(&page);
-        Request { page, is_unconditional: report.is_some_and(|it| !it.endorsed(&page).is_empty()) }
+        Request { page, is_unconditional: report.is_some_and(|report| !report.endorsed(&page).is_empty()) }
     }
 
     /// Takes a peer's response for a light copy.

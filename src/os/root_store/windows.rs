@@ -50,7 +50,7 @@ pub(crate) fn remove(certificate: &[u8]) -> io::Result<()> {
 pub(crate) fn has(certificate: &[u8]) -> bool {
     let Ok(store) = Store::open(CERT_STORE_READONLY_FLAG) else { return false };
     // SAFETY: the context is valid, and is not used again.
-    store.find(certificate).map(|it| unsafe { CertFreeCertificateContext(it) }).is_some()
+    store.find(certificate).map(|context| unsafe { CertFreeCertificateContext(context) }).is_some()
 }
 
 struct Store(HCERTSTORE);

@@ -54,7 +54,7 @@ fn services(words: &mut Words<'_>, out: &mut Vec<u8>) -> Result<(), Fault> {
     out.extend(ipv4(words.plain()?)?.octets());
     let protocol = words.plain()?;
     let known = [("tcp", 6), ("udp", 17)].into_iter();
-    let known = known.filter(|(name, _)| name.eq_ignore_ascii_case(protocol)).map(|it| it.1).next();
+    let known = known.filter(|(name, _)| name.eq_ignore_ascii_case(protocol)).map(|entry| entry.1).next();
     out.push(known.map_or_else(|| number(protocol, 0xff).map(|n| n as u8), Ok)?);
     let start = out.len();
     while words.peek().is_some() {

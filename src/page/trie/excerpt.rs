@@ -59,7 +59,7 @@ fn show(tree: Subtree, keys: &[Id], depth: usize, like: Option<&ExcerptNode>) ->
     if keys.is_empty() || tree.leaf().is_some() {
         return ExcerptNode::Hidden(tree.hash(depth));
     }
-    if let Some(same) = like.filter(|it| it.leaves() == keys.len() && it.hash() == tree.hash(depth))
+    if let Some(same) = like.filter(|node| node.leaves() == keys.len() && node.hash() == tree.hash(depth))
     {
         return same.clone();
     }

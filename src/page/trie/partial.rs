@@ -346,7 +346,7 @@ impl Buckets {
         let before = self.held.remove(&prefix);
         self.held.retain(|inner, _| !prefix.contains(&lowest_key(inner.start)));
         let (used, is_queried) =
-            before.map_or((now, Arc::default()), |it| (it.used, it.is_queried));
+            before.map_or((now, Arc::default()), |bucket| (bucket.used, bucket.is_queried));
         self.held.entry(prefix).or_insert(Bucket {
             digest: new.root(),
             bytes: new.bytes() + new.len() * size_of::<Id>(),

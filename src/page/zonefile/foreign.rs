@@ -78,9 +78,9 @@ impl<S> Neighbours<S> {
                 Entry { first, owner, kinds: Kinds::of(types), sets }
             })
             .collect();
-        entries.sort_unstable_by(|one, other| {
-            let firsts = one.first.cmp(&other.first);
-            firsts.then_with(|| order::compare(&one.owner, &other.owner))
+        entries.sort_unstable_by(|entry, other| {
+            let firsts = entry.first.cmp(&other.first);
+            firsts.then_with(|| order::compare(&entry.owner, &other.owner))
         });
         let has_dname = entries.iter().any(|entry| entry.kinds.has_dname);
         let mut neighbours = Neighbours { entries, has_dname, dead_ends: HashSet::new() };

@@ -83,8 +83,8 @@ impl Shared {
             let first = members
                 .filter_map(|peer| Some((*peer.beacon.as_ref()?.addresses().first()?, peer.key)));
             state.peer_addresses = first.filter(|(address, _)| is_global(address)).collect_tree();
-            state.is_findable = pages.iter().all(|it| {
-                it.is_announced || !it.lacks_peers || kept.get(&it.page) == Some(&Kept::Way)
+            state.is_findable = pages.iter().all(|page| {
+                page.is_announced || !page.lacks_peers || kept.get(&page.page) == Some(&Kept::Way)
             });
             state.is_isolated = counts.values().any(|count| *count == 0);
         }

@@ -71,7 +71,7 @@ impl Work {
         let unproved = unproved.filter(|_| node.light_choice(page) != Some(true));
 
         let mut to_compare = known_seals::to_compare(node, page);
-        to_compare.retain(|it| known_seals::agreement(node, page, *it) != Some(Agreement::Agrees));
+        to_compare.retain(|seal| known_seals::agreement(node, page, *seal) != Some(Agreement::Agrees));
 
         let hole = holes::last_snapshot(node, page)
             .filter(|_| node.counts_all_votes(page) && backfill::false_seal(node, page).is_none());
@@ -262,7 +262,7 @@ impl PagePeers<'_> {
     fn is_downloading(&self) -> bool {
         let page = self.page;
         let bytes =
-            self.shared.query_engine(PEERS_LOOK_PATIENCE, move |it| it.fetched_bytes(&page));
+            self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.fetched_bytes(&page));
         bytes.is_none_or(|bytes| bytes > Some(0))
     }
 
@@ -295,12 +295,12 @@ impl PagePeers<'_> {
 
     fn best_peers(&self) -> Vec<PublicKey> {
         let page = self.page;
-        let progress = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |it| it.progress(&page));
+        let progress = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page));
         let peers = progress.flatten().map(|progress| progress.peers).unwrap_or_default();
         let mut peers: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
 
         let stored = self.shared.node.page(&page);
-        let has_seat = |peer: &PublicKey| stored.as_ref().is_some_and(|it| it.is_named(peer));
+        let has_seat = |peer: &PublicKey| stored.as_ref().is_some_and(|page| page.is_named(peer));
         let salt = self.shared.node.random();
         peers.order_by_key(|peer| (Reverse(has_seat(peer)), Id::hash(&[&salt, peer.as_bytes()])));
 

@@ -73,7 +73,7 @@ impl Machine {
             Message::Vote(Vote { round, step, seal }, node) => {
                 *node == me
                     || *step == Step::Prevote
-                        && valid.is_some_and(|it| Some(it) == seal.map(|seal| (*round, seal)))
+                        && valid.is_some_and(|valid| Some(valid) == seal.map(|seal| (*round, seal)))
             }
             Message::Proposal { .. } => false,
         };
@@ -165,7 +165,7 @@ impl Machine {
                 if is_new && vote.round > present {
                     let is_passed = |old: &Vote| (present + 1..vote.round).contains(&old.round);
                     self.messages.retain(
-                        |it| !matches!(it, Message::Vote(old, of) if *of == node && is_passed(old)),
+                        |message| !matches!(message, Message::Vote(old, of) if *of == node && is_passed(old)),
                     );
                 }
                 is_new

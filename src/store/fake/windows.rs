@@ -114,7 +114,7 @@ fn is_reserved(name: &str) -> bool {
             [b'c', b'o', b'm', b'1'..=b'9'] | [b'l', b'p', b't', b'1'..=b'9']
         )
         || name.ends_with(['.', ' '])
-        || name.chars().any(|it| it < ' ' || r#"<>:"\|?*"#.contains(it))
+        || name.chars().any(|character| character < ' ' || r#"<>:"\|?*"#.contains(character))
 }
 
 #[cfg(test)]

@@ -99,7 +99,7 @@ impl SyncEngine {
             let is_short = !is_light && !page.supply.is_served();
             for key in page.context.peers.keys() {
                 with_page.insert(*key);
-                let is_called = self.manager.peers.get(key).is_some_and(|it| it.ties.is_called);
+                let is_called = self.manager.peers.get(key).is_some_and(|peer| peer.ties.is_called);
                 // A member's readers look after their connections themselves.
                 let is_watched =
                     if page.supply.role == Role::Member { is_called } else { is_short };

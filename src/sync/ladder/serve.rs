@@ -67,7 +67,7 @@ pub(in crate::sync) fn expanded_bytes(ladder: &[CompactProof]) -> usize {
 }
 
 fn encode_whole(ladder: &[CompactProof]) -> Vec<u8> {
-    let items: Vec<Rdata> = ladder.iter().map(|it| Rdata(it.plain().encode().into())).collect();
+    let items: Vec<Rdata> = ladder.iter().map(|proof| Rdata(proof.plain().encode().into())).collect();
     codec::encode(&items)
 }
 

@@ -28,7 +28,7 @@ impl LightSeats {
     fn new(excerpts: Vec<Excerpt>) -> LightSeats {
         let empty = Excerpt::default();
         let previous = [&empty].into_iter().chain(&excerpts);
-        let memory = excerpts.iter().zip(previous).map(|(it, base)| it.memory_beside(base)).sum();
+        let memory = excerpts.iter().zip(previous).map(|(excerpt, base)| excerpt.memory_beside(base)).sum();
         LightSeats { excerpts: excerpts.into(), memory }
     }
 

@@ -139,7 +139,7 @@ impl Collector<'_> {
         let mut verify = |bytes: &[u8]| {
             let statement = Statement::admit_listed(&keys, bytes).ok();
             let statement =
-                statement.filter(|it| it.page() == page).ok_or(CollectError::Missing)?;
+                statement.filter(|statement| statement.page() == page).ok_or(CollectError::Missing)?;
             keys.learn(statement.author());
             Ok(statement)
         };

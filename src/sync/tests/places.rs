@@ -126,7 +126,7 @@ fn one_page_cannot_keep_all_inbound_places() {
     let crowd: Vec<Beacon> = (0..=PEERS_MAX).map(remote).collect();
     let beacons = crowd.clone();
     lone.input(Input::Want { page: Id::ZERO, name: name(), beacons, why: Want::Resolve });
-    let refused: Vec<PublicKey> = crowd.iter().filter_map(|one| lone.connect(one, false)).collect();
+    let refused: Vec<PublicKey> = crowd.iter().filter_map(|caller| lone.connect(caller, false)).collect();
     assert_eq!(refused, []);
     assert_eq!(lone.until(MINUTE, closed), Some(crowd[PEERS_MAX].key()));
     let friend = remote(2000);

@@ -22,7 +22,7 @@ use crate::{
 
 /// Adds a note for each request, and for the votes by rule.
 pub(super) fn describe(page: &Name, requests: &Requests, description: &mut Description) {
-    description.notes.extend(requests.objections.iter().map(|it| objection(page, it)));
+    description.notes.extend(requests.objections.iter().map(|request_objection| objection(page, request_objection)));
     for request in &requests.listed {
         description.notes.push(requested(page, request));
         description.notes.extend(request.zone_sender.map(zone_sender_note));

@@ -88,7 +88,7 @@ impl SuccessionJson {
                 .successors
                 .first
                 .iter()
-                .map(|it| SuccessorJson::new(succession, it))
+                .map(|successor| SuccessorJson::new(succession, successor))
                 .collect(),
             more: succession.successors.more(),
         }
@@ -112,7 +112,7 @@ impl SuccessorJson {
             name: stored.map(|stored| stored.name.to_string()),
             height: stored.map(|stored| stored.height),
             differences: stored
-                .and_then(|it| Some(Differences::new(it.comparison.as_ref()?, &it.last_seen))),
+                .and_then(|stored| Some(Differences::new(stored.comparison.as_ref()?, &stored.last_seen))),
         }
     }
 }

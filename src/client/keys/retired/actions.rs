@@ -222,7 +222,7 @@ impl Client {
         let current: Vec<Id> = remaining.iter().map(|grant| key.attempt(review, grant)).collect();
         key.attempts.retain(|(attempt, _)| current.contains(attempt));
 
-        for grant in remaining.iter().filter(|it| it.right.ending() == Ending::OnThisMachine) {
+        for grant in remaining.iter().filter(|grant| grant.right.ending() == Ending::OnThisMachine) {
             match (Features::end_local_grant(self, grant), &grant.right) {
                 (Ok(true), Right::AgentTasks { agent }) => {
                     self.note(old_key::agent_closed(agent, &key.new));
@@ -291,7 +291,7 @@ impl Client {
                 return self.propose_new_key(page.id, old()?, &pair.new).map(Some);
             }
             (Right::Machine { .. }, Holder::Node(node)) => {
-                let is_old = pair.old.as_ref().is_some_and(|it| grant.people == [it.public()]);
+                let is_old = pair.old.as_ref().is_some_and(|old_key| grant.people == [old_key.public()]);
                 self.remove_stolen_machine(
                     &selector,
                     node,

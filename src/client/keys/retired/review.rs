@@ -173,7 +173,7 @@ impl RetiredKey {
     /// The grants that the old key and the stolen machines still have.
     pub(crate) fn remaining<'r>(&self, review: &'r Review) -> Vec<&'r Grant> {
         let remains = |grant: &&Grant| {
-            let is_in = |clubs: &[Id]| grant.page.as_ref().is_some_and(|it| clubs.contains(&it.id));
+            let is_in = |clubs: &[Id]| grant.page.as_ref().is_some_and(|grant_page| clubs.contains(&grant_page.id));
             let is_own = grant.people.iter().any(|key| [self.old, self.new].contains(key));
 
             match (&grant.right, grant.holder) {
@@ -224,7 +224,7 @@ impl RetiredKey {
             let is_listed = |page: Id| {
                 review.grants.iter().any(|grant| {
                     matches!(grant.right, Right::Machine { .. })
-                        && grant.page.as_ref().is_some_and(|it| it.id == page)
+                        && grant.page.as_ref().is_some_and(|grant_page| grant_page.id == page)
                         && grant.people.contains(&self.new)
                         && suspect.holds(review, grant)
                 })
@@ -295,7 +295,7 @@ impl RetiredKey {
 
         let named: Vec<&Suspect> = others().filter(|suspect| suspect.is_called(text)).collect();
         let choices = |suspects: &[&Suspect]| -> String {
-            let selectors = suspects.iter().take(PROBLEMS_MAX).map(|it| self.selector(it));
+            let selectors = suspects.iter().take(PROBLEMS_MAX).map(|suspect| self.selector(suspect));
             clean(&selectors.collect::<Vec<_>>().join(", "))
         };
         if named.iter().filter(|suspect| suspect.is_listed).count() > 1 {
@@ -316,13 +316,13 @@ impl RetiredKey {
         }
 
         // An answer about a light copy must not clear a stolen machine that has the page's name.
-        let is_copy = |it: &Suspect| matches!(it.subject, Subject::LightCopy(_));
+        let is_copy = |suspect: &Suspect| matches!(suspect.subject, Subject::LightCopy(_));
         let clears_copy =
-            !is_stolen && named.iter().any(|it| is_copy(it) && it.is_stolen != Some(false));
-        let meant = named.iter().filter(|it| !clears_copy || is_copy(it));
+            !is_stolen && named.iter().any(|suspect| is_copy(suspect) && suspect.is_stolen != Some(false));
+        let meant = named.iter().filter(|suspect| !clears_copy || is_copy(suspect));
 
-        let subjects: Vec<Subject> = meant.map(|it| it.subject.clone()).collect();
-        for suspect in self.suspects.iter_mut().filter(|it| subjects.contains(&it.subject)) {
+        let subjects: Vec<Subject> = meant.map(|suspect| suspect.subject.clone()).collect();
+        for suspect in self.suspects.iter_mut().filter(|suspect| subjects.contains(&suspect.subject)) {
             suspect.is_stolen = Some(is_stolen);
         }
         Ok(())
@@ -449,7 +449,7 @@ impl Client {
     fn problems_of(&mut self, key: &mut RetiredKey) -> Result<Vec<OldKeyProblem>> {
         let is_cleared = |page: &GrantPage| {
             let subject = Subject::LightCopy(page.id);
-            key.suspects.iter().any(|it| it.subject == subject && it.is_stolen == Some(false))
+            key.suspects.iter().any(|suspect| suspect.subject == subject && suspect.is_stolen == Some(false))
         };
         if key.is_settled() && self.chosen_light_copies()?.iter().all(is_cleared) {
             return Ok(Vec::new());

@@ -132,7 +132,7 @@ impl Lines {
 
     fn read_pihole(&mut self, text: &str) -> Result<(), LineFault> {
         let line_at =
-            |offset: usize| text.bytes().take(offset).filter(|it| *it == b'\n').count() + 1;
+            |offset: usize| text.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1;
         let settings: toml::Table = match toml::from_str(text) {
             Ok(settings) => settings,
             Err(error) => {
@@ -195,7 +195,7 @@ impl Lines {
 
     /// Reads `/DOMAIN[/DOMAIN…]/ADDRESS`, which also holds for all names below each domain.
     fn read_domains(&mut self, value: &str) -> Result<(), LineFault> {
-        let parts = value.trim_matches('"').strip_prefix('/').and_then(|it| it.rsplit_once('/'));
+        let parts = value.trim_matches('"').strip_prefix('/').and_then(|rest| rest.rsplit_once('/'));
         let (domains, target) = parts.ok_or(LineFault::Address)?;
         // Without an address, the domains are blocked.
         if target.is_empty() || target == "#" {
@@ -221,7 +221,7 @@ impl Lines {
         names.retain(|word| address(word).is_none());
 
         // A mistyped address would become a name.
-        let is_numeric = |word: &str| word.bytes().all(|it| it.is_ascii_digit() || it == b'.');
+        let is_numeric = |word: &str| word.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         if let Some(typo) = names.iter().find(|word| is_numeric(word) || word.contains(':')) {
             return Err(LineFault::NoAddress((*typo).to_owned()));
         }

@@ -284,7 +284,7 @@ impl Proposing<'_> {
         let mut carried = Carried::default();
         for part in &work.rest {
             let Some(((owner, parent), slot)) =
-                part.removal.clone().and_then(|it| Some((it, slots.next()?)))
+                part.removal.clone().and_then(|removal| Some((removal, slots.next()?)))
             else {
                 carried.moved.push(part.id);
                 continue;

@@ -60,13 +60,13 @@ fn replace_key(form: &mut Submission<'_>) -> Parsed {
         }
 
         let replaced = client.replace_key_with(form.key().as_deref(), &answers)?;
-        for proposal in replaced.proposals.iter().filter(|one| one.needs_other_machine) {
+        for proposal in replaced.proposals.iter().filter(|proposal| proposal.needs_other_machine) {
             client.warn(format!(
                 "{} cannot make this final without your other machine. If that machine is gone for good, remove it as lost",
                 bare(&proposal.page)
             ));
         }
-        let clubs: Vec<String> = replaced.proposals.iter().map(|one| bare(&one.page)).collect();
+        let clubs: Vec<String> = replaced.proposals.iter().map(|proposal| bare(&proposal.page)).collect();
         let begun = match &clubs[..] {
             [] => "You asked to give your names to a new key".to_owned(),
             _ => format!("You proposed to replace your key in {}", clubs.join(", ")),

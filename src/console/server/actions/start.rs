@@ -348,7 +348,7 @@ fn admit(form: &mut Submission<'_>) -> Parsed {
         let applicant = client
             .applicants_and_returning(&page)?
             .into_iter()
-            .find(|one| one.key.to_string() == person);
+            .find(|applicant| applicant.key.to_string() == person);
         let applicant = applicant.ok_or_else(|| Refusal::new("this request is already decided"))?;
         Ok(admit_applicant(client, &page, applicant, form.key())?)
     })

@@ -53,7 +53,7 @@ pub(super) fn find(
         return Ok(proposed.map(SiteVersion::PublishedBy));
     };
     if let Some((_, other)) = applied.iter().find(|(_, other)| other.owner != first.owner) {
-        let [one, other] = [first, other].map(|it| full_name(page.page().name(), &it.owner));
+        let [one, other] = [first, other].map(|change| full_name(page.page().name(), &change.owner));
         return Err(Failure::refused(format!(
             "`{prefix}` is a version of both {one} and {other}\nGive the id of the proposal instead, which the page's history has"
         )));

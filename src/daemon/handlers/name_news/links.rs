@@ -51,7 +51,7 @@ pub(super) fn decision(
                 // The author has been told that her proposal passed.
                 let statement = node.stored_statement(&parent.page().id(), &operation);
                 if event == NameEvent::Linked
-                    && statement.is_some_and(|it| keys.contains(&it.author()))
+                    && statement.is_some_and(|statement| keys.contains(&statement.author()))
                 {
                     return None;
                 }

@@ -99,7 +99,7 @@ pub(super) fn losses_in_light_copy(copy: &LightCopy, requests: &[Petition]) -> V
 /// The names that the user has requested, and the names of the page's latest changes.
 fn candidates(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet<Owner> {
     let id = page.page().id();
-    let parts = requests.iter().filter(|request| request.page_id == id).flat_map(|it| &it.parts);
+    let parts = requests.iter().filter(|request| request.page_id == id).flat_map(|request| &request.parts);
     let requested = parts.map(|part| part.owner.clone());
 
     let sealed = page.closed().filter(|(_, ended)| matches!(ended.outcome, Outcome::Sealed(_)));

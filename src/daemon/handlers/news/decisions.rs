@@ -47,7 +47,7 @@ pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> 
 
     // A citation is only its voter's claim.
     for (operation, requester) in of_owners {
-        if notable.get(&operation).and_then(|it| owner_of(page, it)) == Some(requester) {
+        if notable.get(&operation).and_then(|statement| owner_of(page, statement)) == Some(requester) {
             notable.remove(&operation);
         }
     }

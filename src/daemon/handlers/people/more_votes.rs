@@ -33,7 +33,7 @@ pub(super) fn cause(
 ) -> Option<Id> {
     let base = page.known_seal(&proposal.operation().base)?.height;
     let (since, earlier) =
-        changes.split_at(changes.iter().take_while(|one| one.height > Some(base)).count());
+        changes.split_at(changes.iter().take_while(|sealed| sealed.height > Some(base)).count());
     let newest = since.first()?.id;
     let (sealed, id) = (page.page(), proposal.statement().id());
     let genesis = sealed.genesis();
@@ -43,7 +43,7 @@ pub(super) fn cause(
     };
     let (mut then, mut participants) = (proposal.tally(), sealed.roster().len());
     let changed: BTreeSet<RawKey> =
-        since.iter().flat_map(|one| keys(&one.change)).flatten().collect_tree();
+        since.iter().flat_map(|sealed| keys(&sealed.change)).flatten().collect_tree();
     let logged = LazyCell::new(|| logged_choices(node, &sealed.id(), &id, &changed));
     for raw in changed.iter().copied() {
         let key = PublicKey::admit(raw).ok()?;
@@ -125,7 +125,7 @@ fn power_after(
     key: RawKey,
     founding: &dyn Fn() -> Option<u32>,
 ) -> Option<u32> {
-    match changes.iter().map(|one| &one.change).find(|change| keys(change).contains(&Some(key))) {
+    match changes.iter().map(|sealed| &sealed.change).find(|change| keys(change).contains(&Some(key))) {
         Some(RosterChange::Add(new)) => Some(new.power),
         Some(RosterChange::SetPower(new)) => Some(new.power),
         Some(RosterChange::Replace(keys)) if keys.new == key => Some(1),
@@ -135,7 +135,7 @@ fn power_after(
 }
 
 fn rules_after(changes: &[SealedChange]) -> Option<&Parameters> {
-    changes.iter().find_map(|one| match &one.change {
+    changes.iter().find_map(|sealed| match &sealed.change {
         RosterChange::SetParameters(rules) => Some(rules),
         _ => None,
     })

@@ -157,7 +157,7 @@ impl History<'_> {
 
         // A failure is easier to understand before its consequences.
         let mut joined = self.join_batches(author, &rows);
-        joined.order_by_key(|it| it.row.setback == Setback::ParentFailed);
+        joined.order_by_key(|group| group.row.setback == Setback::ParentFailed);
         joined.truncate(SUPERSEDED_TOLD_MAX);
         joined
     }

@@ -129,7 +129,7 @@ fn a_petition_reaches_its_host_and_is_answered() {
         let page = node.page(&page).unwrap();
         let sources = |answer| match answer {
             Answer::Petitions { petitions, .. } => {
-                petitions.into_iter().map(|one| one.source).collect::<Vec<String>>()
+                petitions.into_iter().map(|petition| petition.source).collect::<Vec<String>>()
             }
             other => panic!("{other:?}"),
         };

@@ -126,7 +126,7 @@ fn entry_effect(reviewer: &Reviewer<'_>, author: &PublicKey, entry: &EntryChange
         let changed = services.filter(|record| {
             data(other.as_slice(), RecordType::SERVICE).all(|kept| kept != *record)
         });
-        changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::read).map(|it| it.node).collect()
+        changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::read).map(|service| service.node).collect()
     };
     let (before, after) = (entry.known_before(), &entry.after);
     let nodes = nodes_only_in(before, after).into_iter().chain(nodes_only_in(after, before));

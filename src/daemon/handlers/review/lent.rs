@@ -19,11 +19,11 @@ pub(super) fn decides(page: &Governance, proposal: &Proposal, voter: &PublicKey)
 /// Whether a viewer carries lent votes, and her approval is all that these operations lack.
 pub(super) fn viewer_decides(page: &Governance, open: &[&Proposal], viewers: &[PublicKey]) -> bool {
     let lacking =
-        || open.iter().filter(|one| matches!(page.state(one), State::Open | State::Defeated));
+        || open.iter().filter(|proposal| matches!(page.state(proposal), State::Open | State::Defeated));
 
     viewers.iter().any(|viewer| {
         page.carried_by(viewer).is_some_and(|power| power.lent > 0)
-            && lacking().all(|one| one.cast_of(viewer).is_none() && decides(page, one, viewer))
+            && lacking().all(|proposal| proposal.cast_of(viewer).is_none() && decides(page, proposal, viewer))
     })
 }
 

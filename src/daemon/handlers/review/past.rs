@@ -191,7 +191,7 @@ impl Tail {
                     |id: &Id| self.ballots.get(id).is_some_and(|cast| cast.contains_key(voter));
                 batch.operations.iter().all(has_vote)
             };
-            all.extend(cast(first).filter(|(voter, (.., it))| is_citing(it) || is_on_all(voter)));
+            all.extend(cast(first).filter(|(voter, (.., ballot))| is_citing(ballot) || is_on_all(voter)));
         }
 
         all.order_by_key(|(_, (sequence, ..))| *sequence);
@@ -254,7 +254,7 @@ impl Tail {
         let cast = ids.iter().filter_map(|id| self.ballots.get(id));
         let own = cast.clone().filter_map(|voters| voters.get(author));
         let all = own.chain(cast.flat_map(|voters| voters.values().take(REVIEW_CITING_VOTERS_MAX)));
-        all.filter(|(_, choice, _)| *choice == Choice::Approve).map(|(.., it)| it).collect()
+        all.filter(|(_, choice, _)| *choice == Choice::Approve).map(|(.., ballot)| ballot).collect()
     }
 
     /// The operations of a seal by batch. An operation outside a batch is a group of its own.

@@ -122,7 +122,7 @@ fn applied(petition: &Petition, present: &[RecordSet]) -> Vec<RecordSet> {
     let asking = petition.asking();
     Words::read(asking)
         .edit
-        .map_or_else(|| asking.sets.clone(), |it| it.apply(&asking.sets, present))
+        .map_or_else(|| asking.sets.clone(), |edit| edit.apply(&asking.sets, present))
 }
 
 fn is_within(name: &Owner, top: &Owner) -> bool {
@@ -131,10 +131,10 @@ fn is_within(name: &Owner, top: &Owner) -> bool {
 
 /// The ballots on open operations that may cite a request: first the author's, then some of the other voters.
 pub(super) fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
-    let own = open.iter().filter_map(|one| one.cast_of(&one.statement().author()));
+    let own = open.iter().filter_map(|proposal| proposal.cast_of(&proposal.statement().author()));
     let first = open.iter().take(REVIEW_REQUESTS_MAX);
-    let others = first.flat_map(|one| one.cast().take(REVIEW_CITING_VOTERS_MAX).map(|(_, it)| it));
-    own.chain(others).filter(|cast| cast.choice == Choice::Approve).map(|it| &it.ballot).collect()
+    let others = first.flat_map(|proposal| proposal.cast().take(REVIEW_CITING_VOTERS_MAX).map(|(_, vote)| vote));
+    own.chain(others).filter(|cast| cast.choice == Choice::Approve).map(|vote| &vote.ballot).collect()
 }
 
 impl Reviewer<'_> {
@@ -174,12 +174,12 @@ impl Reviewer<'_> {
             let citation = Citation::of(&self.held().requests[&request].parts[0].petition);
             all.listed.extend(self.requested(citation, None, (ids, Vec::new()), tense));
         }
-        all.listed.order_by_key(|one| (one.from_owner != Some(false), one.names.first().cloned()));
+        all.listed.order_by_key(|request| (request.from_owner != Some(false), request.names.first().cloned()));
         // A later request can take over an operation of the request that it replaces.
-        all.listed.dedup_by(|one, other| {
-            (one.requester, one.claimed_by) == (other.requester, other.claimed_by)
-                && one.names == other.names
-                && one.words == other.words
+        all.listed.dedup_by(|first, other| {
+            (first.requester, first.claimed_by) == (other.requester, other.claimed_by)
+                && first.names == other.names
+                && first.words == other.words
         });
         all.more = all.listed.len().saturating_sub(REVIEW_REQUESTS_MAX);
         all.listed.truncate(REVIEW_REQUESTS_MAX);
@@ -249,10 +249,10 @@ impl Reviewer<'_> {
     ) -> Option<Requested> {
         let entries = |ids: &[Id]| -> Vec<EntryChange> {
             let found = ids.iter().map(|id| self.find(id));
-            found.filter_map(|it| if let Found::Entry(it) = it { Some(it) } else { None }).collect()
+            found.filter_map(|entry| if let Found::Entry(entry) = entry { Some(entry) } else { None }).collect()
         };
         let (changes, requester) = (entries(&shown), citation.requester);
-        let name = |it: &EntryChange| recorded_name(&it.owner).unwrap_or_else(|| it.owner.clone());
+        let name = |change: &EntryChange| recorded_name(&change.owner).unwrap_or_else(|| change.owner.clone());
         let mut names: Vec<Owner> = changes.iter().map(name).collect();
         let link = self.only_link(&shown);
         names.extend(link.iter().map(|link| link.owner.clone()));
@@ -272,7 +272,7 @@ impl Reviewer<'_> {
                 let record = OwnerRecord::read(entry.known_before().as_slice());
                 recorded_name(&entry.owner).is_some()
                     && record
-                        .is_some_and(|it| it.key == requester && it.date.0 < first.asking().created)
+                        .is_some_and(|record| record.key == requester && record.date.0 < first.asking().created)
             };
             let fits_link = link.as_ref().is_some_and(|link| self.asks_for_link(request, link));
             let fits_entries = !changes.is_empty()

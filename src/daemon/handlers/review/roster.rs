@@ -204,7 +204,7 @@ fn changes_before(reviewer: &Reviewer<'_>, mut version: Id) -> (Vec<RosterChange
     let mut changes = Vec::new();
     while changes.len() < REVIEW_ROSTER_STEPS_MAX
         && let Some(statement) = reviewer.statement(&version)
-        && let Some(Change::SetRoster(set)) = statement.as_operation().map(|it| &it.change)
+        && let Some(Change::SetRoster(set)) = statement.as_operation().map(|operation| &operation.change)
     {
         changes.push(set.change.clone());
         version = set.parent;

@@ -102,7 +102,7 @@ fn of_proposal(reviewer: &Reviewer<'_>, change: &Change, statement: &Statement) 
 
     // An import is a batch, also if it changes one name.
     let is_file =
-        statement.as_batch().is_some() || requests.iter().any(|it| is_zone_file(&it.words));
+        statement.as_batch().is_some() || requests.iter().any(|request| is_zone_file(&request.words));
     Proposed { people, is_file, entries }
 }
 

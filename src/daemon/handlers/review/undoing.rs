@@ -124,7 +124,7 @@ fn earlier_changes(node: &Node, page: &Governance, mut version: Id) -> Vec<Earli
     let mut changes: Vec<EarlierChange> = Vec::new();
     while changes.len() < UNDONE_STEPS_MAX
         && let Some(statement) = node.stored_statement(&page.page().id(), &version)
-        && let Some(Change::SetEntry(set)) = statement.as_operation().map(|it| &it.change)
+        && let Some(Change::SetEntry(set)) = statement.as_operation().map(|operation| &operation.change)
     {
         if let Some(later) = changes.last_mut() {
             later.before = Some(set.sets.clone());
@@ -151,7 +151,7 @@ fn add_first_records(
         return Ok(());
     }
 
-    let oldest: Vec<Id> = chains.iter().filter_map(|it| Some(it.changes.last()?.id)).collect();
+    let oldest: Vec<Id> = chains.iter().filter_map(|chain| Some(chain.changes.last()?.id)).collect();
     let versions = Versions::of(node, page.page(), &oldest)?;
     for change in chains.iter_mut().filter_map(|chain| chain.changes.last_mut()) {
         let before = versions.changed(&change.id).and_then(|changed| changed.before);
@@ -184,9 +184,9 @@ fn undone_records(
 
         // The TTL matters only if nothing else changes.
         let is_about_ttl = data(present, rtype) == data(sets, rtype);
-        let differs = |one: &[RecordSet], other: &[RecordSet]| match is_about_ttl {
-            true => set_of(one, rtype) != set_of(other, rtype),
-            false => data(one, rtype) != data(other, rtype),
+        let differs = |first: &[RecordSet], other: &[RecordSet]| match is_about_ttl {
+            true => set_of(first, rtype) != set_of(other, rtype),
+            false => data(first, rtype) != data(other, rtype),
         };
 
         let mut since = Vec::new();

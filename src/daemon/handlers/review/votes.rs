@@ -35,18 +35,18 @@ pub(super) fn of(
     viewers: &[PublicKey],
 ) -> Option<Votes> {
     let page = reviewer.page;
-    let needs_votes = |one: &Proposal| matches!(page.state(one), State::Open | State::Defeated);
-    let required = |one: &Proposal| {
-        one.tally().needed(one.operation().change.track(), page.page().parameters())
+    let needs_votes = |proposal: &Proposal| matches!(page.state(proposal), State::Open | State::Defeated);
+    let required = |proposal: &Proposal| {
+        proposal.tally().needed(proposal.operation().change.track(), page.page().parameters())
     };
-    let weakest = open.iter().copied().max_by_key(|one| {
-        (needs_votes(one), required(one).saturating_sub(one.tally().approve), one.tally().reject)
+    let weakest = open.iter().copied().max_by_key(|proposal| {
+        (needs_votes(proposal), required(proposal).saturating_sub(proposal.tally().approve), proposal.tally().reject)
     })?;
     let tally = weakest.tally();
-    let choice_on = |one: &Proposal, key| one.cast_of(key).map(|cast| cast.choice);
+    let choice_on = |proposal: &Proposal, key| proposal.cast_of(key).map(|cast| cast.choice);
     let own = viewers.iter().filter_map(|key| {
         let choice = choice_on(weakest, key)?;
-        let is_on_all = open.iter().all(|one| choice_on(one, key) == Some(choice));
+        let is_on_all = open.iter().all(|proposal| choice_on(proposal, key) == Some(choice));
         is_on_all.then(|| (key.to_string(), choice))
     });
     let mut votes = Votes {
@@ -55,9 +55,9 @@ pub(super) fn of(
         percent: (tally.approve * 100 / required(weakest).max(1)).min(100) as u8,
         is_accepted: open
             .iter()
-            .all(|one| matches!(page.state(one), State::Ratified | State::Passed)),
+            .all(|proposal| matches!(page.state(proposal), State::Ratified | State::Passed)),
         own: own.collect(),
-        is_uneven: open.iter().any(|one| one.tally() != tally),
+        is_uneven: open.iter().any(|proposal| proposal.tally() != tally),
         ..Votes::default()
     };
     if !page.is_abandoned(weakest) {

@@ -113,9 +113,9 @@ impl Coverage {
             }
 
             let Some(item) = AgendaItem::find(page, &batch) else { continue };
-            let mut rest = item.operations.iter().filter(|it| !all.contains(&it.statement().id()));
+            let mut rest = item.operations.iter().filter(|proposal| !all.contains(&proposal.statement().id()));
             let is_author = item.statement.author().raw() == voter;
-            if rest.any(|it| is_author || it.cast().all(|(key, _)| key.raw() != voter)) {
+            if rest.any(|proposal| is_author || proposal.cast().all(|(key, _)| key.raw() != voter)) {
                 self.cautions.push(Caution::Part { target: *id, batch });
             }
         }
@@ -273,7 +273,7 @@ fn remainder(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> Option<Ve
 
     let mut current: Vec<Id> = wanted.clone().unwrap_or_else(all);
     let count = current.len();
-    current.retain(|id| page.proposal(id).is_none_or(|it| !is_outdated_grant(node, it)));
+    current.retain(|id| page.proposal(id).is_none_or(|proposal| !is_outdated_grant(node, proposal)));
     if current.len() < count && !current.is_empty() { Some(current) } else { wanted }
 }
 

@@ -144,7 +144,7 @@ pub(super) fn synthesize(
     for part in answer.answer.iter().filter(|part| part.rtype == RecordType::A) {
         owner.clone_from(&part.owner);
         for record in part.iter() {
-            let Some(address) = ipv4(record.rdata).filter(|it| is_translated(*it)) else {
+            let Some(address) = ipv4(record.rdata).filter(|address| is_translated(*address)) else {
                 continue;
             };
             for prefix in prefixes {

@@ -424,7 +424,7 @@ impl<'r> Checked<'r> {
     fn add_proofs(&mut self, verified: Verified) {
         self.is_secure &= verified.presence != Presence::Open;
         for proof in verified.proofs {
-            let is_same = |it: &Record| (&it.owner, &it.rdata) == (&proof.owner, &proof.rdata);
+            let is_same = |record: &Record| (&record.owner, &record.rdata) == (&proof.owner, &proof.rdata);
             if !self.authority.iter().any(is_same) {
                 self.authority.push(proof);
             }

@@ -188,7 +188,7 @@ impl Validator {
         let cut = verified.map(|(cut, _)| cut);
         if name.labels() == 0 {
             // Other problems name the upstreams that are silent or remove signatures.
-            let is_own = |it: &Bogus| !matches!(it.fault, Fault::Unanswered | Fault::Unsigned);
+            let is_own = |bogus: &Bogus| !matches!(bogus.fault, Fault::Unanswered | Fault::Unsigned);
             *lock(&self.root_failure) = cut.clone().err().filter(is_own);
         }
         self.store(route.cache_key(name.wire()), cut.clone(), lifetime);

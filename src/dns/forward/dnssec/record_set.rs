@@ -83,7 +83,7 @@ impl<'r> RecordSet<'r> {
     /// Finds a set in a section of a response.
     pub fn find(section: &'r [Record], owner: &[u8], rtype: RecordType) -> Option<RecordSet<'r>> {
         let of_type =
-            |rtype| section.iter().filter(move |it| it.rtype == rtype && *it.owner == *owner);
+            |rtype| section.iter().filter(move |record| record.rtype == rtype && *record.owner == *owner);
         let records: Vec<&Record> = of_type(rtype).collect();
         records.first()?;
         let owner = QueryName::read(owner)?;
@@ -110,7 +110,7 @@ impl<'r> RecordSet<'r> {
         is_wanted: impl Fn(&Record) -> bool,
     ) -> Vec<RecordSet<'r>> {
         let mut sets: Vec<RecordSet<'r>> = Vec::new();
-        for record in section.iter().filter(|it| it.rtype != RecordType::RRSIG && is_wanted(it)) {
+        for record in section.iter().filter(|record| record.rtype != RecordType::RRSIG && is_wanted(record)) {
             let is_its = |set: &RecordSet<'_>| {
                 set.rtype == record.rtype && *set.owner.wire() == *record.owner
             };

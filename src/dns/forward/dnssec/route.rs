@@ -64,7 +64,7 @@ impl<'a> Route<'a> {
 
     /// Whether the servers can answer for a name.
     pub fn serves(self, name: &QueryName) -> bool {
-        self.delegated.is_none_or(|it| name.cut_at(it.zone.name.wire()).is_some())
+        self.delegated.is_none_or(|delegation| name.cut_at(delegation.zone.name.wire()).is_some())
     }
 
     /// The key under which the zone cut at a name is cached. It changes with the delegations that lead there.

@@ -156,7 +156,7 @@ fn short_key(flags: u16) -> Vec<u8> {
 fn deny(name: &str, qtype: RecordType, rcode: Rcode, gaps: &[Vec<Record>]) -> Option<Presence> {
     let (signing, zone) = root();
     let kept = signing.denial(rcode, gaps);
-    zone.deny(&path(name), qtype, rcode, &kept.authority, context()).ok().map(|it| it.presence)
+    zone.deny(&path(name), qtype, rcode, &kept.authority, context()).ok().map(|verified| verified.presence)
 }
 
 fn answer(records: Vec<Record>) -> Kept {
@@ -171,7 +171,7 @@ fn root() -> (Signing, Zone) {
 
 fn verify(zone: &Zone, records: &[Record], authority: &[Record]) -> Result<Presence, Fault> {
     let set = RecordSet::find(records, &records[0].owner, records[0].rtype).unwrap();
-    zone.verify(&set, authority, context()).map(|it| it.presence).map_err(|bogus| bogus.fault)
+    zone.verify(&set, authority, context()).map(|verified| verified.presence).map_err(|bogus| bogus.fault)
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn keys_need_an_anchor_and_a_signature() {
 #[test]
 fn child_is_unsigned_only_by_a_proof() {
     let ((signing, zone), child) = (root(), Signing::new("org", 3));
-    let below = |kept: &Kept| zone.below(&path("org"), kept, context()).map(|(it, _)| it);
+    let below = |kept: &Kept| zone.below(&path("org"), kept, context()).map(|(status, _)| status);
     let digest = |algorithm| answer(signing.sign("org", RecordType::DS, &child.digest(algorithm)));
     let Ok(Below::Signed(digests)) = below(&digest(ED25519)) else { panic!("it is signed") };
     let keys = |of: &Signing| child.open(&digests, &of.keys());
@@ -238,7 +238,7 @@ fn wildcard_needs_a_proof_that_no_name_is_closer() {
     let (signing, zone) = root();
     let expanded = |name: &str| {
         let records = signing.sign("*.w", RecordType::A, &[192, 0, 2, 1]).into_iter();
-        records.map(|it| Record { owner: path(name).wire().into(), ..it }).collect::<Vec<_>>()
+        records.map(|record| Record { owner: path(name).wire().into(), ..record }).collect::<Vec<_>>()
     };
     let gap = signing.gap("*.w", "x.m.w", &[RecordType::A]);
     assert_eq!(verify(&zone, &expanded("*.w"), &[]), Ok(Presence::Exists));
@@ -307,7 +307,7 @@ fn short_key_counts_only_if_every_ds_proves_one() {
     let long = zone.digest(ED25519);
     let only_short = answer(zone.sign("org", RecordType::DNSKEY, &short_key(257)));
     let is_signed =
-        |digests: Vec<Vec<u8>>, keys: &Kept| zone.open(&digests, keys).map(|it| it.is_some());
+        |digests: Vec<Vec<u8>>, keys: &Kept| zone.open(&digests, keys).map(|opened| opened.is_some());
 
     assert_eq!(is_signed(vec![short.clone()], &only_short), Ok(false));
     assert_eq!(is_signed(vec![long.clone()], &only_short), Err(Fault::NoTrustedKey));
@@ -321,7 +321,7 @@ fn short_key_counts_only_if_every_ds_proves_one() {
 fn short_data_key_counts_only_in_a_verified_set() {
     let zone = Signing::new("org", 3);
     let is_signed = |keys: &Kept| {
-        zone.open(&[zone.digest(ED25519)], keys).map(|it| !it.unwrap().may_sign_weakly())
+        zone.open(&[zone.digest(ED25519)], keys).map(|opened| !opened.unwrap().may_sign_weakly())
     };
     let mut long = Signing::new("org", 4).key();
     long[1] = 0;

@@ -117,7 +117,7 @@ impl Run {
     }
 
     fn sends(&self, lookup: usize, server: usize) -> Vec<u64> {
-        let own = self.packets.iter().filter(|it| it.lookup == lookup && it.server == server);
+        let own = self.packets.iter().filter(|packet| packet.lookup == lookup && packet.server == server);
         own.map(|packet| packet.at - self.outcomes[lookup].at).collect()
     }
 }

@@ -146,7 +146,7 @@ mod tests {
         let options = [option(20, b""), option(17, b"\x1b[1mads\0"), option(3, b"")].concat();
         let answer = response(3, &options).answer(&QueryName::ROOT, 0);
 
-        let errors: Vec<_> = answer.errors.iter().map(|it| (it.code, &*it.text)).collect();
+        let errors: Vec<_> = answer.errors.iter().map(|error| (error.code, &*error.text)).collect();
         assert_eq!(errors, [(17, "filtered by 192.0.2.1: [1mads"), (3, "reported by 192.0.2.1")]);
         assert!(answer.authority.is_empty());
     }

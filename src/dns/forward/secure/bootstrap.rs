@@ -74,9 +74,9 @@ impl Bootstrap {
         let fixed = fixed.map(|(_, ip)| *ip).collect();
 
         let configured = upstreams.for_name(host.wire()).iter();
-        let plain = configured.filter(|it| it.transport == Transport::Plain);
+        let plain = configured.filter(|upstream| upstream.transport == Transport::Plain);
         let mut resolvers: Vec<(SocketAddr, Arc<Plain>)> = Vec::new();
-        for address in plain.chain(&upstreams.home.resolvers).map(|it| it.address) {
+        for address in plain.chain(&upstreams.home.resolvers).map(|upstream| upstream.address) {
             if resolvers.iter().all(|(known, _)| *known != address) {
                 let case = LetterCase::for_server(address.ip(), false);
                 let resolver = Plain::upstream(address, case, Clock(ambient.now));

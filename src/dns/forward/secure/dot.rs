@@ -119,7 +119,7 @@ impl<W> Pipeline<W> {
     }
 
     fn was_given_up(&mut self, id: u16) -> bool {
-        let place = self.given_up.iter().position(|one| *one == id);
+        let place = self.given_up.iter().position(|given_up_id| *given_up_id == id);
         place.is_some_and(|place| self.given_up.remove(place).is_some())
     }
 

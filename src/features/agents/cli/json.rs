@@ -94,6 +94,6 @@ pub(super) fn task(task: &Task) -> TaskReport {
 }
 
 pub(super) fn tasks(tasks: &[Task]) -> impl Serialize {
-    let named = |one: &Task| WithSender { report: task(one), sender_name: one.sender_name.clone() };
+    let named = |listed_task: &Task| WithSender { report: task(listed_task), sender_name: listed_task.sender_name.clone() };
     tasks.iter().map(named).collect::<Vec<_>>()
 }

@@ -16,7 +16,7 @@ pub(crate) fn recorded(api: Api<'_>, search: &mut GrantSearch<'_>) {
     let pages = search.pages();
 
     for (page, owner, entry) in api.node.listed_agent() {
-        let is_searched = pages.iter().any(|it| it.page().id() == page.page().id());
+        let is_searched = pages.iter().any(|searched| searched.page().id() == page.page().id());
         let Some(name) = owner.at(page.page().name()).ok().filter(|_| is_searched) else {
             continue;
         };
@@ -65,7 +65,7 @@ pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
 
     let found = api.node.with_agents(|agents| {
         let mut found = Vec::new();
-        for agent in agents.own().filter(|it| it.program.is_some() && it.removed.is_none()) {
+        for agent in agents.own().filter(|agent| agent.program.is_some() && agent.removed.is_none()) {
             let policy = agents.policy(&agent.public());
             let senders = policy.map(|policy| policy.only_from.clone()).unwrap_or_default();
             found.push((agent.name.clone(), agent.public(), agent.page, senders));

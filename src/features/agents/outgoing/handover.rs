@@ -27,7 +27,7 @@ use crate::{
 impl Agents {
     /// The agents of other nodes for which this node has a card or a message.
     pub(crate) fn followed(&self) -> BTreeSet<PublicKey> {
-        let recipients = self.outgoing.values().map(|it| PublicKey::admitted_before(it.to.agent));
+        let recipients = self.outgoing.values().map(|outgoing| PublicKey::admitted_before(outgoing.to.agent));
         self.cards.keys().copied().chain(recipients).collect_tree()
     }
 
@@ -38,7 +38,7 @@ impl Agents {
         hosts: BTreeMap<PublicKey, Vec<NodeContact>>,
     ) {
         let is_host = |host: &PublicKey, agent: &PublicKey| {
-            hosts.get(agent).is_some_and(|hosts| hosts.iter().any(|it| it.key == *host))
+            hosts.get(agent).is_some_and(|hosts| hosts.iter().any(|contact| contact.key == *host))
         };
         for (agent, known) in self.cards.clone() {
             // A host stores messages as soon as it has the card, also if it got the card as a sender.

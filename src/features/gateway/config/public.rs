@@ -93,9 +93,9 @@ pub(crate) fn rows(settings: Option<&PublicSettings>) -> [SettingRow; 3] {
         value,
         is_set,
     };
-    let domain = Vec::from_iter(settings.map(|it| it.domain.to_host()));
-    let pages = settings.iter().flat_map(|it| &it.pages).map(Name::to_host).collect();
-    let listen = settings.map_or(DEFAULT, |it| it.listen);
+    let domain = Vec::from_iter(settings.map(|settings| settings.domain.to_host()));
+    let pages = settings.iter().flat_map(|settings| &settings.pages).map(Name::to_host).collect();
+    let listen = settings.map_or(DEFAULT, |settings| settings.listen);
     [
         row(0, domain, settings.is_some()),
         row(1, pages, settings.is_some()),

@@ -109,7 +109,7 @@ impl Https {
         });
         let authorities = settings.iter().flat_map(|settings| &settings.authorities);
         let mut signers: Vec<Signer> = authorities
-            .filter_map(|one| load(dir.as_ref()?, one).map_err(|why| problems.push(why)).ok())
+            .filter_map(|authority| load(dir.as_ref()?, authority).map_err(|why| problems.push(why)).ok())
             .collect();
         let keeps_addresses = settings.as_ref().is_some_and(|settings| settings.keeps_addresses);
         let endpoint = settings.map(|settings| settings.endpoint()).filter(|_| !signers.is_empty());
@@ -168,10 +168,10 @@ impl Https {
         let (mut problems, signers) =
             (lock(&self.state).problems.clone(), self.certificates.signers.load());
         let authorities = signers.iter().map(|signer| &signer.authority);
-        let expiring = authorities.filter(|one| one.needs_renewal(clock::timestamp()));
-        problems.extend(expiring.map(|one| HttpsProblem::RootExpiring {
-            label: one.label.clone(),
-            expires: one.expires.0,
+        let expiring = authorities.filter(|authority| authority.needs_renewal(clock::timestamp()));
+        problems.extend(expiring.map(|authority| HttpsProblem::RootExpiring {
+            label: authority.label.clone(),
+            expires: authority.expires.0,
         }));
 
         // On Linux a firewall or a container engine can lead the ports elsewhere at any time.

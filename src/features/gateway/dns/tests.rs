@@ -128,7 +128,7 @@ fn other_names_say_why_they_lead_nowhere() {
 
 #[test]
 fn the_list_is_sorted_and_bounded() {
-    let names = |view: &View| list(view).iter().map(|it| it.name.to_string()).collect::<Vec<_>>();
+    let names = |view: &View| list(view).iter().map(|web_name| web_name.name.to_string()).collect::<Vec<_>>();
     let all = ["own.club.", "pinned.club.", "shop.club.", "sub.club.", "www.club.", "www.other."];
     assert_eq!(names(&view()), all);
     let lines: Vec<String> =

@@ -23,7 +23,7 @@ pub(crate) fn report(api: Api<'_>) -> Option<Box<PublicReport>> {
         let id = public::page(&view, name).map(|page| page.meta().id);
         let names = |is_site: bool| -> Vec<Name> {
             let own = all.iter().filter(|found| Some(found.page) == id);
-            let kind = own.filter(|it| matches!(it.destination, Destination::Site(_)) == is_site);
+            let kind = own.filter(|found| matches!(found.destination, Destination::Site(_)) == is_site);
             kind.map(|found| found.name.clone()).collect()
         };
         PublicPage {

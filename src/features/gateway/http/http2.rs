@@ -155,9 +155,9 @@ fn busy() -> Response<Body> {
 /// which a server has to answer.
 fn into_http1(head: &mut request::Parts) -> Option<HeaderValue> {
     let headers = &mut head.headers;
-    let authority = head.uri.authority().and_then(|it| HeaderValue::from_str(it.as_str()).ok());
+    let authority = head.uri.authority().and_then(|authority| HeaderValue::from_str(authority.as_str()).ok());
     // A `Host` that differs stays, and the router refuses a request with two.
-    if let Some(authority) = authority.filter(|it| headers.get(header::HOST) != Some(it)) {
+    if let Some(authority) = authority.filter(|authority| headers.get(header::HOST) != Some(authority)) {
         headers.append(header::HOST, authority);
     }
     head.uri = head.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();

@@ -221,8 +221,8 @@ impl Route<'_> {
         let is_repeatable = head.method.is_idempotent() && body.is_end_stream();
         let kept = lock(&upstreams.0.idle).pop();
         let holder = self.visitor.holder().map(|holder| holder.key);
-        let usable = kept.filter(|it| {
-            is_repeatable && it.host == *self.host && it.name == *self.name && it.holder == holder
+        let usable = kept.filter(|connection| {
+            is_repeatable && connection.host == *self.host && connection.name == *self.name && connection.holder == holder
         });
         if let Some(Kept { upstream, .. }) = usable {
             match exchange(upstream, Request::from_parts(head.clone(), full(""))).await {

@@ -173,7 +173,7 @@ impl PublicRouter {
         if !is_service {
             request.extensions_mut().insert(PublicSite { hosts: hosts.clone() });
         } else if crate::features::web::http::headers::text(request.headers(), "accept")
-            .is_some_and(|it| it.contains("text/html"))
+            .is_some_and(|accept| accept.contains("text/html"))
         {
             // The links of a compressed document could not be rewritten.
             request.headers_mut().remove(header::ACCEPT_ENCODING);
@@ -219,7 +219,7 @@ impl PublicRouter {
             self.queue.note_member(address);
         }
 
-        let client = holder.as_ref().map_or(Client::Guest(address), |it| Client::Member(it.key));
+        let client = holder.as_ref().map_or(Client::Guest(address), |holder| Client::Member(holder.key));
         let ticket = self.queue.enter(arrival, client, arrival.target(found)).await?;
         if ticket.is_late && holder.is_ok() {
             holder = self.backend.holder(settings, headers, found.page).await;

@@ -93,7 +93,7 @@ mod tests {
 
     fn lines(host: &str, path: &str, headers: &[(&str, &str)]) -> Vec<String> {
         let request =
-            headers.iter().fold(Request::get(path), |it, (name, value)| it.header(*name, *value));
+            headers.iter().fold(Request::get(path), |builder, (name, value)| builder.header(*name, *value));
         let mut response = HeaderMap::new();
         expire(&request.body(()).unwrap(), host, &mut response);
         response.values().map(|line| line.to_str().unwrap().to_owned()).collect()

@@ -168,6 +168,6 @@ pub(crate) fn caddyfile(settings: &PublicSettings) -> String {
 /// The records for the domain's DNS, as in a zone file. Without an address they have a placeholder.
 pub(crate) fn records(settings: &PublicSettings, address: Option<IpAddr>) -> [String; 2] {
     let kind = if address.is_some_and(|address| address.is_ipv6()) { "AAAA" } else { "A" };
-    let address = address.map_or_else(|| "PUBLIC-ADDRESS".to_owned(), |it| it.to_string());
+    let address = address.map_or_else(|| "PUBLIC-ADDRESS".to_owned(), |address| address.to_string());
     ["", "*."].map(|wildcard| format!("{wildcard}{} {kind} {address}", settings.domain))
 }

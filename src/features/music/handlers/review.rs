@@ -27,9 +27,9 @@ pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
         .filter(|entry| entry.changed_types().into_iter().any(RecordType::is_music))
         .collect();
     let name = page.page().name();
-    let before = entries.iter().filter_map(|one| Some((name, &one.owner, one.before.as_ref()?)));
+    let before = entries.iter().filter_map(|entry| Some((name, &entry.owner, entry.before.as_ref()?)));
     let before = Shelf::new(before);
-    let after = Shelf::new(entries.iter().map(|one| (name, &one.owner, &one.after)));
+    let after = Shelf::new(entries.iter().map(|entry| (name, &entry.owner, &entry.after)));
 
     let gone = before.releases().iter().filter(|old| after.release(&old.id).is_none());
     let differs = |new: &&Release| before.release(&new.id) != Some(*new);
@@ -63,9 +63,9 @@ pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
 }
 
 fn edit(old: &Release, new: &Release) -> AlbumAction {
-    let only_in = |one: &Release, other: &Release| {
+    let only_in = |release: &Release, other: &Release| {
         let other: HashSet<Id> = other.songs.iter().map(|song| song.track.content).collect();
-        one.songs.iter().filter(|song| !other.contains(&song.track.content)).count()
+        release.songs.iter().filter(|song| !other.contains(&song.track.content)).count()
     };
     let (added, removed) = (only_in(new, old), only_in(old, new));
     let old_songs: HashMap<Id, &Song> =
@@ -91,9 +91,9 @@ fn strays(entries: &[&EntryChange], after: &Shelf) -> (usize, usize) {
     });
     let shown: HashSet<Id> = shown.collect();
     let new = |rtype: RecordType| {
-        let of_entry = |one: &&EntryChange| {
-            let known: HashSet<&[u8]> = data(one.known_before().as_slice(), rtype).collect();
-            let new = data(one.after.as_slice(), rtype).filter(|record| !known.contains(record));
+        let of_entry = |entry: &&EntryChange| {
+            let known: HashSet<&[u8]> = data(entry.known_before().as_slice(), rtype).collect();
+            let new = data(entry.after.as_slice(), rtype).filter(|record| !known.contains(record));
             new.map(<[u8]>::to_vec).collect::<Vec<_>>()
         };
         entries.iter().flat_map(of_entry).collect::<Vec<_>>()
@@ -104,7 +104,7 @@ fn strays(entries: &[&EntryChange], after: &Shelf) -> (usize, usize) {
     let files = new(RecordType::TRACK).iter().filter(is_stray).count();
     let albums = new(RecordType::ALBUM);
     let tracks =
-        albums.iter().filter_map(|record| Album::from_rdata(record)).flat_map(|it| it.tracks);
+        albums.iter().filter_map(|record| Album::from_rdata(record)).flat_map(|album| album.tracks);
     (files, tracks.filter(|content| after.track(content).is_none()).count())
 }
 

@@ -41,7 +41,7 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<Keeper>) -> O
     let mut mended_bytes: u64 = 0;
     for file in &music.files {
         let Some(pin) = store.pin_before_damage(&file.content) else { continue };
-        let has_source = peers.iter().any(|it| it.is_online && it.claim(&file.root).has_file());
+        let has_source = peers.iter().any(|peer| peer.is_online && peer.claim(&file.root).has_file());
         if has_source && (pin == Pin::Person || music.keep.copies > 0) {
             me.claims.insert(file.root, Claim::Declined);
             mended_bytes += if pin == Pin::Copy { file.size } else { 0 };

@@ -37,7 +37,7 @@ pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
             search.add_local(Some(share.page), right, Holder::Anyone, None);
         }
 
-        for gateway in share.gateways.iter().filter(|it| services.admits(&share, &it.node)) {
+        for gateway in share.gateways.iter().filter(|gateway| services.admits(&share, &gateway.node)) {
             let owner = services.gateway_owner(&share, &gateway.node);
             let right =
                 Right::Gateway { service: share.name.clone(), domain: gateway.domain.clone() };
@@ -56,7 +56,7 @@ pub(crate) fn closed_gateways(api: Api<'_>) -> Vec<Problem> {
         let mut open = share.clone();
         open.gateways.retain(|gateway| services.admits(share, &gateway.node));
 
-        for gateway in share.gateways.iter().filter(|it| !open.gateways.contains(it)) {
+        for gateway in share.gateways.iter().filter(|gateway| !open.gateways.contains(gateway)) {
             let Some(member) = services.gateway_owner(share, &gateway.node) else { continue };
             let closed = GrantProblem::GatewayClosed {
                 service: share.name.clone(),

@@ -17,7 +17,7 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let node = api.node;
     let (page, key) = (node.page(&target.page)?, PublicKey::admit(target.node).ok()?);
     let member = member(node, &page, target);
-    let owner = member.and_then(|it| Some(page.presence(&it)?.as_presence()?.name()?.to_owned()));
+    let owner = member.and_then(|member| Some(page.presence(&member)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
         let share = node.services().get(&target.name);
         let is_shared = share.is_some();

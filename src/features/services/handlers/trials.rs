@@ -53,7 +53,7 @@ async fn repeat(node: Arc<Node>, connector: Connector) {
         due.retain(|share| services.visits.is_due(share, now));
         try_shares(&node, &connector, due).await;
         let fails =
-            |share: &Share| services.visits.of(share).is_some_and(|it| it.fault().is_some());
+            |share: &Share| services.visits.of(share).is_some_and(|visit| visit.fault().is_some());
         let has_fault = services.list().iter().any(fails);
         pause = tokio::select! {
             () = services.visits.wanted.notified() => TRIAL_FAILED_AGE,

@@ -146,7 +146,7 @@ impl<'a> Translation<'a> {
         };
         let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
         let short = authority.strip_suffix(default_port).unwrap_or(authority);
-        let is_named = |own: &str| [authority, short].iter().any(|it| it.eq_ignore_ascii_case(own));
+        let is_named = |own: &str| [authority, short].iter().any(|candidate| candidate.eq_ignore_ascii_case(own));
         (is_named(&self.host) || is_named(&self.proxy.url.authority())).then_some(path)
     }
 }
@@ -207,7 +207,7 @@ mod tests {
 
     fn passed(proxy: &Proxy, visitor: &Identity, sent: &[(&str, &str)]) -> HeaderMap {
         let request =
-            sent.iter().fold(Request::get("/"), |it, (name, value)| it.header(*name, *value));
+            sent.iter().fold(Request::get("/"), |builder, (name, value)| builder.header(*name, *value));
         let (mut head, ()) = request.body(()).unwrap().into_parts();
         let name = Name::parse("films.club").unwrap();
         Translation::new(&head.headers, &name, &[], proxy)

@@ -74,7 +74,7 @@ impl Visits {
             Visit::OtherProtocol | Visit::Silent => false,
         };
         !share.is_unchecked
-            && last.get(&share.name).filter(|it| it.share == *share).is_none_or(is_old)
+            && last.get(&share.name).filter(|last_visit| last_visit.share == *share).is_none_or(is_old)
     }
 }
 

@@ -115,7 +115,7 @@ impl Connector {
     async fn addresses(&self, url: &ServiceUrl) -> Result<Vec<SocketAddr>, ServiceFault> {
         let all = match &url.host {
             Host::Address(address) => vec![*address],
-            host if host.is_localhost() => tcp_owner::loopback(0).map(|it| it.ip()).to_vec(),
+            host if host.is_localhost() => tcp_owner::loopback(0).map(|address| address.ip()).to_vec(),
             Host::Name(name) => self.resolve(name).await?,
         };
         let (mut permitted, forbidden): (Vec<IpAddr>, Vec<IpAddr>) =
@@ -206,7 +206,7 @@ fn addresses_of(
             if part.rtype == qtype {
                 addresses.extend(data().filter_map(octets::to_ip));
             } else if part.rtype == RecordType::CNAME
-                && data().filter_map(QueryName::read).any(|it| is_in_page(&it))
+                && data().filter_map(QueryName::read).any(|alias| is_in_page(&alias))
             {
                 return Err(ServiceFault::NameInPage);
             }

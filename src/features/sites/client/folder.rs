@@ -75,7 +75,7 @@ impl Folder {
         while let Some(prefix) = prefixes.pop() {
             folder.scan_one(&prefix, &mut prefixes)?;
         }
-        folder.files.order_by(|one, other| one.path.cmp(&other.path));
+        folder.files.order_by(|left, other| left.path.cmp(&other.path));
         folder.left_out.order();
         if folder.files.is_empty() {
             let has_left_out = !folder.left_out.is_empty();
@@ -235,7 +235,7 @@ mod tests {
         let shown = [".well-known/security.txt", "a.txt", "a/b", "index.html"];
         let folder = scan(&[hidden, shown].concat()).1.unwrap();
         assert_eq!(folder.files.iter().map(|file| &*file.path).collect::<Vec<_>>(), shown);
-        let left_out: Vec<&str> = folder.left_out.iter().map(|one| &*one.path).collect();
+        let left_out: Vec<&str> = folder.left_out.iter().map(|file| &*file.path).collect();
         assert_eq!(left_out, [".env", ".git", ".well-known/.key", "a/.well-known", "link"]);
     }
 
@@ -243,7 +243,7 @@ mod tests {
     fn the_files_of_file_managers_are_left_out() {
         let own = ["Icon\u{f00d}", "__MACOSX/a", "a/Desktop.ini", "a/Thumbs.db"];
         let folder = scan(&[&own[..], &["Icon", "index.html"]].concat()).1.unwrap();
-        let left_out = folder.left_out.iter().filter(|it| it.reason == LeftOutReason::FileManager);
+        let left_out = folder.left_out.iter().filter(|file| file.reason == LeftOutReason::FileManager);
         assert_eq!((folder.files.len(), left_out.count()), (2, own.len()));
         assert!(is_left_by_system("Icon\r") && is_left_by_system("a.png:Zone.Identifier"));
     }

@@ -67,7 +67,7 @@ pub(crate) fn problems(sites: &Sites) -> Vec<Problem> {
     let listed = node.listed_sites();
     listed
         .iter()
-        .filter(|one| one.is_hosted && one.proposal.is_none())
+        .filter(|version| version.is_hosted && version.proposal.is_none())
         .filter_map(problem)
         .collect()
 }
@@ -80,7 +80,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
         let planned = spawn_blocking(move || {
             let plan = tidying.tidy_sites();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
-            let proposed: HashMap<_, _> = proposed.map(|one| (one.label(), *one)).collect();
+            let proposed: HashMap<_, _> = proposed.map(|record| (record.label(), *record)).collect();
             (plan, proposed)
         });
         let Ok((plan, open)) = planned.await else { return };
@@ -139,7 +139,7 @@ async fn fetch_all(
     done: &mut BTreeSet<SiteRecord>,
     is_retry: bool,
 ) -> bool {
-    let open: Vec<SiteRecord> = wanted.iter().filter(|one| !done.contains(one)).copied().collect();
+    let open: Vec<SiteRecord> = wanted.iter().filter(|record| !done.contains(record)).copied().collect();
     let fetch = |record: SiteRecord| async move { (record, fetch_version(sites, record).await) };
     // A version that no peer has must not delay the next one for long.
     let mut results = stream::iter(open).map(fetch).buffer_unordered(SITE_VERSIONS_FETCHED);

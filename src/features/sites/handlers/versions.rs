@@ -32,22 +32,22 @@ pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure
     let page = node.select(&place.page.to_string())?;
     let published = published(node, &page, &place.owner);
     let mut found: Vec<(SiteRecord, VersionState, Option<Timestamp>)> = Vec::new();
-    found.extend(page.ratified(&place.owner).0.site().map(|it| (it, VersionState::Served, None)));
+    found.extend(page.ratified(&place.owner).0.site().map(|record| (record, VersionState::Served, None)));
     let kept = node.kept_site_versions(place.page, &place.owner);
     let since = |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused();
     // Other machines keep these versions, even if this machine never had them.
     let recent = published.iter().map(|(record, _)| *record).take(1 + SITE_PREVIOUS_KEPT);
     let served = kept.iter().filter(|version| version.was_served).map(|version| version.record);
-    found.extend(recent.chain(served).map(|it| (it, VersionState::Previous, since(it))));
+    found.extend(recent.chain(served).map(|record| (record, VersionState::Previous, since(record))));
     let listed = node.listed_sites();
-    let open = listed.iter().filter(|it| it.page == place.page && it.owner == place.owner);
-    found.extend(open.clone().map(|it| (it.record, VersionState::Proposed, None)));
-    found.extend(kept.iter().map(|it| (it.record, VersionState::NeverServed, None)));
+    let open = listed.iter().filter(|version| version.page == place.page && version.owner == place.owner);
+    found.extend(open.clone().map(|version| (version.record, VersionState::Proposed, None)));
+    found.extend(kept.iter().map(|version| (version.record, VersionState::NeverServed, None)));
 
     let author = |record: SiteRecord| {
-        let proposal = open.clone().find(|it| it.record == record).and_then(|it| it.proposal);
+        let proposal = open.clone().find(|version| version.record == record).and_then(|version| version.proposal);
         let proposer = proposal.and_then(|id| Some(page.proposal(&id)?.statement().author()));
-        published.iter().find(|(it, _)| *it == record).map(|(_, key)| *key).or(proposer)
+        published.iter().find(|(published_record, _)| *published_record == record).map(|(_, key)| *key).or(proposer)
     };
     let mut versions: Vec<SiteVersion> = Vec::new();
     for (record, state, replaced) in found {
@@ -76,7 +76,7 @@ fn published(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, 
     let mut id = page.version(&Register::Entry(owner.clone()));
     for _ in 0..SITE_HISTORY_STEPS_MAX {
         let Some(statement) = node.stored_statement(&page.page().id(), &id) else { break };
-        let Some(Change::SetEntry(set)) = statement.as_operation().map(|it| &it.change) else {
+        let Some(Change::SetEntry(set)) = statement.as_operation().map(|operation| &operation.change) else {
             break;
         };
         let site = set.sets.iter().find(|set| set.rtype == RecordType::SITE);

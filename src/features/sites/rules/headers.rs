@@ -120,9 +120,9 @@ fn check(name: &str, value: &str) -> Result<(), Unsupported> {
         "cache-control" => {
             let directives = || value.split(',').map(str::trim);
             let asks = |directive: &str| matches!(directive, "no-cache" | "no-store" | "max-age=0");
-            let is_neutral = |it: &str| matches!(it, "public" | "private" | "must-revalidate");
+            let is_neutral = |directive: &str| matches!(directive, "public" | "private" | "must-revalidate");
             let is_fresh =
-                directives().any(asks) && directives().all(|it| asks(it) || is_neutral(it));
+                directives().any(asks) && directives().all(|directive| asks(directive) || is_neutral(directive));
             return is_fresh.then_some(()).ok_or(Unsupported::Caching);
         }
         _ => return Err(Unsupported::Header),

@@ -30,7 +30,7 @@ impl Redirect {
         };
         let is_forced = status.ends_with('!');
         let status = status.trim_end_matches('!').parse::<u16>().ok();
-        let status = status.filter(|it| STATUSES.contains(it)).ok_or(Unsupported::Status)?;
+        let status = status.filter(|status| STATUSES.contains(status)).ok_or(Unsupported::Status)?;
         let (from, to) = (Pattern::parse(from)?, target(to)?);
         if !to.starts_with('/') && !(300..400).contains(&status) {
             return Err(Unsupported::Proxy);
@@ -76,7 +76,7 @@ fn target(text: &str) -> Result<String, Unsupported> {
         if host.is_empty() || !host.chars().all(is_plain) {
             return Err(Unsupported::Target);
         }
-    } else if text.starts_with("//") || text.split('/').next().is_some_and(|it| it.contains(':')) {
+    } else if text.starts_with("//") || text.split('/').next().is_some_and(|segment| segment.contains(':')) {
         return Err(Unsupported::Target);
     } else if !text.starts_with('/') {
         url.push('/');

@@ -7,13 +7,13 @@ const FILES: [&str; 5] = ["404.html", "app.js", "docs/index.html", "gone.html", 
 fn parse(redirects: &str, headers: &str) -> (Rules, Vec<Unsupported>) {
     let mut ignored = Vec::new();
     let rules =
-        Rules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |it| ignored.push(it.reason));
+        Rules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |rule| ignored.push(rule.reason));
     (rules, ignored)
 }
 
 /// The status with the file or the location.
 fn answer(redirects: &str, url: &str) -> String {
-    let (path, query) = url.split_once('?').map_or((url, None), |(path, it)| (path, Some(it)));
+    let (path, query) = url.split_once('?').map_or((url, None), |(path, query)| (path, Some(query)));
     let path = paths::decode(path).unwrap();
     match parse(redirects, "").0.route(&path, query, &|path| FILES.contains(&path).then_some(())) {
         Route::File { path, status, .. } => format!("{status} {path}"),
@@ -78,7 +78,7 @@ fn a_forced_rule_on_the_final_slash_does_not_loop() {
 fn line_ends_and_encodings_of_editors_are_read() {
     let read = |bytes: &[u8]| {
         let mut ignored = Vec::new();
-        let rules = Rules::parse(bytes, b"", &mut |it| ignored.push((it.line, it.reason)));
+        let rules = Rules::parse(bytes, b"", &mut |rule| ignored.push((rule.line, rule.reason)));
         (rules.fixed_targets().collect::<Vec<_>>().join(" "), ignored)
     };
     let text = "\u{feff}# old\r/a /b\r\n/c\r/d /e\n";
@@ -103,7 +103,7 @@ fn repeated_headers_are_joined_or_named() {
     let types =
         "/*\n Content-Type: text/css\n Content-Type: text/html\n/b\n Content-Type: font/ttf";
     let mut ignored = Vec::new();
-    Rules::parse(b"", types.as_bytes(), &mut |it| ignored.push((it.line, it.reason)));
+    Rules::parse(b"", types.as_bytes(), &mut |rule| ignored.push((rule.line, rule.reason)));
     assert_eq!(ignored, [(2, Unsupported::Replaced)]);
     assert_eq!(headers(types, "a", "a"), ["content-type: text/html"]);
 

@@ -75,7 +75,7 @@ pub fn is_any_installed(root: &Root) -> bool {
 }
 
 pub fn installed(root: &Root) -> Vec<Installation> {
-    let is_present = |it: &Installation| it.programs.iter().any(|program| root.has(program));
+    let is_present = |installation: &Installation| installation.programs.iter().any(|program| root.has(program));
     INSTALLATIONS.into_iter().filter(is_present).collect()
 }
 

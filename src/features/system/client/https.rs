@@ -214,7 +214,7 @@ impl Client {
             Some(machine) => machine.https_labels(),
             None => held().map_or(Vec::new(), |held| held.settings.labels()),
         };
-        let mut labels: Vec<String> = domains.iter().map(|one| top_label(one)).collect();
+        let mut labels: Vec<String> = domains.iter().map(|domain| top_label(domain)).collect();
         labels.retain(|label| check_label(label).is_ok() && !enabled.contains(label));
         labels.sort();
         labels.dedup();
@@ -273,7 +273,7 @@ impl Client {
             return Err(SystemError::HttpsOfOtherDaemon { data_dir: old.data_dir.clone() }.into());
         }
         let mut authorities = old.map_or(Vec::new(), |old| old.authorities.clone());
-        let is_new = |label: &&String| !authorities.iter().any(|one| one.label == **label);
+        let is_new = |label: &&String| !authorities.iter().any(|authority| authority.label == **label);
         if let Some(served) = &daemon.labels
             && let Some(label) = labels.iter().filter(is_new).find(|label| !served.contains(label))
         {
@@ -285,12 +285,12 @@ impl Client {
         }
         let (now, mut keys) = (clock::timestamp(), Vec::new());
         for label in &labels {
-            let is_usable = |one: &Authority| !one.needs_renewal(now) && has_key(&one.name());
-            if !authorities.iter().any(|one| one.label == *label && is_usable(one)) {
+            let is_usable = |authority: &Authority| !authority.needs_renewal(now) && has_key(&authority.name());
+            if !authorities.iter().any(|authority| authority.label == *label && is_usable(authority)) {
                 let (authority, key) =
                     Authority::create(label, now).map_err(ClientError::refused)?;
                 keys.push((authority.name(), key));
-                authorities.retain(|one| one.label != *label);
+                authorities.retain(|authority| authority.label != *label);
                 authorities.push(authority);
             }
         }

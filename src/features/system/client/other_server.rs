@@ -57,9 +57,9 @@ impl<'a> Target<'a> {
         allowed: &[String],
     ) -> Target<'a> {
         // The other server mostly has the reverse names of the household's own devices.
-        let is_reverse = |it: &str| it.ends_with(".in-addr.arpa") || it.ends_with(".ip6.arpa");
+        let is_reverse = |domain: &str| domain.ends_with(".in-addr.arpa") || domain.ends_with(".ip6.arpa");
         let mut domains = suffixes.to_vec();
-        domains.retain(|it| is_suffix(it) && is_routable(it, allowed) && !is_reverse(it));
+        domains.retain(|domain| is_suffix(domain) && is_routable(domain, allowed) && !is_reverse(domain));
         domains.retain(|domain| domain != COMMON_SUFFIX);
         domains.sort();
         domains.dedup();
@@ -218,14 +218,14 @@ impl OtherServer {
 
 /// The problem of a daemon without the service, if another server has its port 53. `served` has the daemon's domains.
 pub fn in_place_of(root: &Root, daemon: &Status, served: &[String]) -> Option<OtherServerProblem> {
-    let dns: Vec<SocketAddr> = daemon.dns.iter().filter_map(|it| it.parse().ok()).collect();
+    let dns: Vec<SocketAddr> = daemon.dns.iter().filter_map(|address| address.parse().ok()).collect();
     if dns.iter().any(|address| address.port() == 53) {
         return None;
     }
 
     let address = dns.into_iter().find(|address| address.ip().is_loopback())?;
     let target = Target::new(Path::new(&daemon.data_dir), address, served, &[]);
-    let server = OtherServer::find(root, &target).filter(|it| it.address.ip().is_loopback())?;
+    let server = OtherServer::find(root, &target).filter(|server| server.address.ip().is_loopback())?;
     server.problem(root, &target)
 }
 

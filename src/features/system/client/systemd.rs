@@ -100,7 +100,7 @@ fn records(
         && !choices.all
         && previous.as_ref().map_or(held.is_none(), |previous| previous.is_automatic);
     // A VPN's file hides the manager for a while.
-    let is_hidden = nameservers(&found.text).first().is_some_and(|it| writer::is_of_vpn(root, it));
+    let is_hidden = nameservers(&found.text).first().is_some_and(|server| writer::is_of_vpn(root, server));
     let by_link = link::is_possible(root, &found, is_hidden && !options.force);
 
     let (split, mut domains) = match (&previous, held) {
@@ -145,7 +145,7 @@ fn records(
         search,
         fallback: choices.fallback.or(previous.as_ref().and_then(|previous| previous.fallback)),
         paused_until: None,
-        reported_networks: previous.as_ref().map_or(Vec::new(), |it| it.reported_networks.clone()),
+        reported_networks: previous.as_ref().map_or(Vec::new(), |record| record.reported_networks.clone()),
         found_networks: Vec::new(),
     };
     Ok((previous, record))
@@ -236,7 +236,7 @@ pub(super) fn enable(
 
     vpn::reclaim_if_dead(root)?;
     // With this command the user says that an unknown writer is no VPN.
-    if apply::other_writer(root)?.is_some_and(|it| options.force || !writer::is_of_vpn(root, &it)) {
+    if apply::other_writer(root)?.is_some_and(|server| options.force || !writer::is_of_vpn(root, &server)) {
         install::stop_guard(root).map_err(refused)?;
         apply::adopt(root, true)?;
         vpn::renew_fallback(root)?;

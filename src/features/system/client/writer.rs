@@ -78,7 +78,7 @@ pub fn find(root: &Root, held: &Record) -> Result<Writer> {
     if is_own {
         // A VPN has put an earlier file of djdns back, which still names the network's servers.
         let earlier =
-            plain::original_of(&text).filter(|it| nameservers(it) != nameservers(&current));
+            plain::original_of(&text).filter(|original| nameservers(original) != nameservers(&current));
         return Ok(match earlier {
             None => Writer::Djdns,
             Some(_) if has_manager || matches!(change.before, Thing::Symlink { .. }) => {
@@ -141,6 +141,6 @@ fn interface_to(server: IpAddr) -> Option<String> {
     socket.connect(SocketAddr::new(server, 53)).ok()?;
 
     let source = socket.local_addr().ok()?.ip();
-    let interface = if_addrs::get_if_addrs().ok()?.into_iter().find(|it| it.ip() == source)?;
+    let interface = if_addrs::get_if_addrs().ok()?.into_iter().find(|interface| interface.ip() == source)?;
     Some(interface.name)
 }

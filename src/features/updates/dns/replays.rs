@@ -173,7 +173,7 @@ impl Replays {
     /// Keeps the result of an update for its retransmissions.
     pub(super) fn decide(&mut self, signature: &Signature, result: &Result<(), UpdateRefusal>) {
         let window = self.windows.iter_mut().find(|window| window.key == signature.key);
-        if let Some(Some(datagram)) = window.and_then(|it| it.seen.get_mut(&signature.stamp)) {
+        if let Some(Some(datagram)) = window.and_then(|window| window.seen.get_mut(&signature.stamp)) {
             datagram.result = Some(result.clone());
         }
     }
@@ -203,13 +203,13 @@ impl Replays {
     }
 
     pub(super) fn note_written(&mut self, mark: &Mark) {
-        if let Some(window) = self.windows.get_mut(mark.slot).filter(|it| it.key == mark.key) {
+        if let Some(window) = self.windows.get_mut(mark.slot).filter(|window| window.key == mark.key) {
             window.written = mark.time;
         }
     }
 
     pub(super) fn note_synced(&mut self, mark: &Mark) {
-        if let Some(window) = self.windows.get_mut(mark.slot).filter(|it| it.key == mark.key) {
+        if let Some(window) = self.windows.get_mut(mark.slot).filter(|window| window.key == mark.key) {
             window.synced = window.synced.max(mark.time);
         }
     }

@@ -145,7 +145,7 @@ impl CertificateChain {
 
     /// The seal of the milestone at a height, and all seats under it.
     pub(crate) fn milestone(&self, height: u64) -> Option<(&Seal, &Excerpt)> {
-        let milestone = self.milestones.all().into_iter().find(|it| it.seal.height == height)?;
+        let milestone = self.milestones.all().into_iter().find(|milestone| milestone.seal.height == height)?;
         Some((&milestone.ladder.last()?.seal, &milestone.roll))
     }
 
@@ -161,7 +161,7 @@ impl CertificateChain {
         earlier: &CertificateChain,
         page: &Page,
     ) -> CertificateChain {
-        let like = self.milestones.kept.front().map(|it| it.roll.clone()).unwrap_or_default();
+        let like = self.milestones.kept.front().map(|milestone| milestone.roll.clone()).unwrap_or_default();
         let ladder = earlier.rungs.iter().map(|rung| Arc::new(rung.proof().sharing(&like)));
         let milestone = Milestone {
             seal: KnownSeal { height: page.height(), id: page.seal() },
@@ -200,7 +200,7 @@ impl CertificateChain {
         let mut moved = kept.last().map_or(0, |last| moved_power(&last.roll, &present, page));
 
         let mut outdated = Vec::new();
-        for milestone in kept.iter().rev().take_while(|it| it.seal.height >= from) {
+        for milestone in kept.iter().rev().take_while(|milestone| milestone.seal.height >= from) {
             let then = changed_seats(&milestone.roll, &milestone.roll);
             let may_be_outdated = then.is_some_and(|then| {
                 let mut shares = KeptShares::new(&then, page.roster().total());
@@ -243,7 +243,7 @@ impl CertificateChain {
     fn through(&self, above: u64, is_wanted: &dyn Fn(KnownSeal) -> bool) -> Vec<CompactProof> {
         let mut ladder = Vec::new();
         let mut from = None;
-        for milestone in self.milestones.all().into_iter().filter(|it| is_wanted(it.seal)) {
+        for milestone in self.milestones.all().into_iter().filter(|milestone| is_wanted(milestone.seal)) {
             append_rungs(&mut ladder, from, &mut milestone.ladder.iter(), above);
             from = Some(milestone);
         }

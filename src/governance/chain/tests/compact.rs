@@ -46,12 +46,12 @@ fn a_large_false_certificate_stays_false() {
     let stranger = presence(&story.pages[0], 77, 1, &node(0));
 
     let forgeries: [&dyn Fn(&mut Certificate); 6] = [
-        &|it| it.commits.truncate(27),
-        &|it| it.presences.truncate(39),
-        &|it| it.presences[3] = Rdata(stranger.bytes().into()),
-        &|it| *it.presences[3].0.last_mut().unwrap() ^= 1,
-        &|it| it.commits[0].seats = it.commits[1].seats.clone(),
-        &|it| it.commits[0].signature = it.commits[1].signature,
+        &|certificate| certificate.commits.truncate(27),
+        &|certificate| certificate.presences.truncate(39),
+        &|certificate| certificate.presences[3] = Rdata(stranger.bytes().into()),
+        &|certificate| *certificate.presences[3].0.last_mut().unwrap() ^= 1,
+        &|certificate| certificate.commits[0].seats = certificate.commits[1].seats.clone(),
+        &|certificate| certificate.commits[0].signature = certificate.commits[1].signature,
     ];
     for (number, forge) in forgeries.iter().enumerate() {
         let mut proof = story.proof(0, 1);

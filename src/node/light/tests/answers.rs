@@ -77,7 +77,7 @@ fn rows(parts: &[Part<'_>]) -> Vec<String> {
 /// Whether the whole page denies a name only because an empty non-terminal hides a wildcard from it.
 fn hides_wildcard(page: &PageView, asked: &Name, whole: &Answer<'_>) -> bool {
     let aliases = whole.answer.iter().filter(|part| part.rtype == RecordType::CNAME);
-    let last = aliases.flat_map(Part::iter).last().map(|it| Name::from_wire(it.rdata).unwrap());
+    let last = aliases.flat_map(Part::iter).last().map(|record| Name::from_wire(record.rdata).unwrap());
     let owner = last.as_ref().unwrap_or(asked).relative_to(&page.meta().name).unwrap();
     let mut above = std::iter::successors(Some(owner), Owner::parent);
     let encloser = above.find_map(|owner| page.node(owner.wire()));
@@ -125,10 +125,10 @@ fn answers_equal_those_of_the_whole_page() {
             lab.fetch(&asked, rtype);
             let (asked, context) = (name(&asked), format!("seed {seed}: {asked} {rtype}"));
             let [light_view, whole_view] =
-                [&lab.node, &lab.peers[0]].map(|it| it.view().load_full());
+                [&lab.node, &lab.peers[0]].map(|node| node.view().load_full());
             let path = QueryName::from(&asked);
             let [light, whole] =
-                [&light_view, &whole_view].map(|it| Answer::look_up(it, &path, rtype));
+                [&light_view, &whole_view].map(|view| Answer::look_up(view, &path, rtype));
             if let Some(fast) = respond_at_once(&light_view, &query(&asked, rtype)) {
                 assert_eq!(Some(fast), respond(&light_view, &query(&asked, rtype), Transport::Udp));
                 *seen.entry("fast").or_default() += 1;

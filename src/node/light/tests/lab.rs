@@ -239,7 +239,7 @@ impl Lab {
             self.rounds += 1;
             assert!(self.rounds < 100_000, "the engine does not come to rest");
             let inputs: Vec<Input> =
-                outputs.into_iter().filter_map(|it| self.execute(it)).collect();
+                outputs.into_iter().filter_map(|output| self.execute(output)).collect();
             outputs = inputs.into_iter().flat_map(|input| self.handle(input)).collect();
         }
     }
@@ -308,7 +308,7 @@ impl Lab {
             let view = self.node.view().load_full();
             let lacking = Answer::look_up(&view, &path, rtype).lacking;
             let Some(Lacking { page, name: missing }) =
-                lacking.filter(|it| view.is_light(&it.page))
+                lacking.filter(|link| view.is_light(&link.page))
             else {
                 return fetched;
             };
@@ -328,8 +328,8 @@ impl Lab {
         self.fetch(asked, RecordType::A);
         let view = self.node.view().load_full();
         let answer = Answer::look_up(&view, &QueryName::from(&name(asked)), RecordType::A);
-        let octet = answer.answer.iter().flat_map(Part::iter).map(|it| it.rdata[3].to_string());
-        let stale = answer.errors.iter().filter(|it| it.is_stale()).map(|_| "stale".to_owned());
+        let octet = answer.answer.iter().flat_map(Part::iter).map(|record| record.rdata[3].to_string());
+        let stale = answer.errors.iter().filter(|error| error.is_stale()).map(|_| "stale".to_owned());
         [answer.rcode.to_string()]
             .into_iter()
             .chain(octet)
@@ -341,7 +341,7 @@ impl Lab {
     /// The peers that were caught lying.
     pub fn liars(&self) -> Vec<usize> {
         let lied = |key| {
-            self.events.iter().any(|it| matches!(it, Event::Lied { peer, .. } if *peer == key))
+            self.events.iter().any(|event| matches!(event, Event::Lied { peer, .. } if *peer == key))
         };
         (0..self.peers.len()).filter(|n| lied(self.peers[*n].key())).collect()
     }

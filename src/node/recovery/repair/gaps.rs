@@ -98,7 +98,7 @@ impl Node {
         let mut records = Vec::new();
         self.store.read(id, Cursor::START, &mut |next| {
             let listed = seal_of(&next).map(|seal| seal.contents).unwrap_or_default();
-            records.extend(listed.ids().filter_map(|id| waiting.remove(id)).map(|it| record(&it)));
+            records.extend(listed.ids().filter_map(|id| waiting.remove(id)).map(|statement| record(&statement)));
             if !filled.contains(&next.id) {
                 records.push(next);
             }

@@ -63,8 +63,8 @@ impl Club {
         let (file, report) = visit::export(&self.homes[n].node, self.id, since).unwrap();
 
         let messages = Increment::read(&file).unwrap().messages;
-        let votes = messages.votes.iter().map(|it| (it.node, it.round, it.step, it.seal));
-        let proposals = messages.proposals.iter().map(|it| (it.node, it.round, 0, it.seal));
+        let votes = messages.votes.iter().map(|vote| (vote.node, vote.round, vote.step, vote.seal));
+        let proposals = messages.proposals.iter().map(|proposal| (proposal.node, proposal.round, 0, proposal.seal));
         for (node, round, step, seal) in votes.chain(proposals) {
             let first =
                 self.signed.entry((node, messages.place.height, round, step)).or_insert(seal);
@@ -269,24 +269,24 @@ fn a_bad_file_changes_nothing() {
         assert!(message.contains(expect), "{message}");
         assert!(club.homes[reader].page(&club.id).said().is_empty());
     };
-    check(|it| it.messages.votes[0].round += 1, "forged");
-    check(|it| it.messages.proposals[0].round += 1, "forged");
-    check(|it| *it.open[0].0.last_mut().unwrap() ^= 1, "forged");
-    check(|it| it.since = 1, "forged");
+    check(|bundle| bundle.messages.votes[0].round += 1, "forged");
+    check(|bundle| bundle.messages.proposals[0].round += 1, "forged");
+    check(|bundle| *bundle.open[0].0.last_mut().unwrap() ^= 1, "forged");
+    check(|bundle| bundle.since = 1, "forged");
     check(
-        |it| {
-            it.seals.clear();
-            it.since = 1;
-            it.messages.place.previous = Id::ZERO;
+        |bundle| {
+            bundle.seals.clear();
+            bundle.since = 1;
+            bundle.messages.place.previous = Id::ZERO;
         },
         "another history",
     );
     check(
-        |it| {
-            it.seals.clear();
-            it.since = 2;
-            it.messages = RoundMessages::new(it.messages.place);
-            it.messages.place.height = 3;
+        |bundle| {
+            bundle.seals.clear();
+            bundle.since = 2;
+            bundle.messages = RoundMessages::new(bundle.messages.place);
+            bundle.messages.place.height = 3;
         },
         "--since 1",
     );

@@ -253,7 +253,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let shown = Api::offline(&home.node).page_details(&page, 0).described();
     let list = proposal_list::proposals(Api::offline(&home.node), &page, false, 0);
     let unsealed =
-        list.proposals.iter().find_map(|one| one.delay.as_ref().map(ToString::to_string));
+        list.proposals.iter().find_map(|proposal| proposal.delay.as_ref().map(ToString::to_string));
     for said in [freshness, shown.freshness, remarks::of(&shown.summary), unsealed.unwrap()] {
         assert!(said.contains(&words), "{said}");
     }

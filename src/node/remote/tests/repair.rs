@@ -121,7 +121,7 @@ fn a_missing_statement_is_fetched_from_a_peer() {
     network.check_equal(0, 1, &id);
     let a = &network.members[0].home;
     assert_eq!((a.page(&id).page().head(), a.node.repair_message(&id)), (head, None));
-    assert_eq!(a.page(&id).proposal(&open[0].id()).map(|it| it.cast().count()), Some(1));
+    assert_eq!(a.page(&id).proposal(&open[0].id()).map(|proposal| proposal.cast().count()), Some(1));
     assert_eq!(a.node.view().load().trouble(&id), None);
     check_sound(a, &id);
     seal(a, &id, 7);
@@ -212,13 +212,13 @@ fn a_lost_proposal_is_awaited_from_a_peer() {
     let disk = b.disk.reboot(KEPT);
     disk.set_bytes(&file(&id, "log"), &log);
     let b = Home::on(disk, 12, &b.clock).again();
-    assert!(b.node.repair_message(&id).is_some_and(|it| it.contains("supplies what was lost")));
+    assert!(b.node.repair_message(&id).is_some_and(|message| message.contains("supplies what was lost")));
     let network = synced(a, b);
     network.check_equal(0, 1, &id);
     let b = &network.members[1].home;
     check_sound(b, &id);
     // Earlier versions can read the repaired log.
-    b.node.store.read(&id, Cursor::START, &mut |it| assert_ne!(it.kind, replay::REPAIR)).unwrap();
+    b.node.store.read(&id, Cursor::START, &mut |record| assert_ne!(record.kind, replay::REPAIR)).unwrap();
 }
 
 /// S5 refuses: a vote at a height that the journal has passed, and to overwrite that journal.

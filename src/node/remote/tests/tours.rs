@@ -96,7 +96,7 @@ impl Friends {
         let operation = self.homes[at].pass(&self.id, last, &[1, 2])[0].id();
         move |page| {
             page.closed()
-                .any(|(id, it)| *id == operation && matches!(it.outcome, Outcome::Sealed(_)))
+                .any(|(id, ended)| *id == operation && matches!(ended.outcome, Outcome::Sealed(_)))
         }
     }
 }

@@ -38,10 +38,10 @@ impl History<'_> {
         }
 
         for batch in self.batches(author, rows) {
-            let is_part = |it: &Joined| has_part(&batch, &it.row.id);
+            let is_part = |group: &Joined| has_part(&batch, &group.row.id);
             let Some(place) = joined.iter().position(is_part) else { continue };
             let members: Vec<Row> =
-                joined.iter().filter(|it| is_part(it)).map(|it| it.row).collect();
+                joined.iter().filter(|group| is_part(group)).map(|group| group.row).collect();
 
             // The failure that has caused the other setbacks explains the batch.
             let first = members.iter().min_by_key(|row| {
@@ -55,7 +55,7 @@ impl History<'_> {
             let mut parts = self.parts(author, &batch, &members, rows);
             parts.setback = Some(first.setback);
             joined[place] = Joined { row: Row { id: batch.id(), ..*first }, parts };
-            joined.retain(|it| !is_part(it));
+            joined.retain(|group| !is_part(group));
         }
         joined
     }

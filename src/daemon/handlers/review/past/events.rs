@@ -122,7 +122,7 @@ impl Batches {
         for statement in tail.batches.iter().chain(page.batches()) {
             let Some(batch) = statement.as_batch() else { continue };
             let is_foreign = |id: &Id| {
-                page.proposal(id).is_some_and(|it| it.statement().author() != statement.author())
+                page.proposal(id).is_some_and(|proposal| proposal.statement().author() != statement.author())
             };
             let mut own = batch.operations.clone();
             own.retain(|id| !batches.of_operation.contains_key(id) && !is_foreign(id));

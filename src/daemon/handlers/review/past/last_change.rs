@@ -45,7 +45,7 @@ fn removal_above(api: Api<'_>, page: &Governance, owner: &Owner) -> Option<Id> {
 
     for above in std::iter::successors(owner.parent(), Owner::parent) {
         let wildcard = Owner::from_wire(&[&b"\x01*"[..], above.wire()].concat()).ok();
-        if let Some(removal) = wildcard.filter(is_absent).and_then(|it| last_operation(page, &it)) {
+        if let Some(removal) = wildcard.filter(is_absent).and_then(|wildcard| last_operation(page, &wildcard)) {
             return Some(removal);
         }
         if !is_absent(&above) {

@@ -88,7 +88,7 @@ impl<'t> Words<'t> {
         } else if rest.starts_with(PUNCTUATION) {
             rest.split_at(1)
         } else {
-            let is_end = |it: char| it.is_whitespace() || it == '"' || PUNCTUATION.contains(&it);
+            let is_end = |character: char| character.is_whitespace() || character == '"' || PUNCTUATION.contains(&character);
             rest.split_at(rest.find(is_end).unwrap_or(rest.len()))
         };
 

@@ -95,7 +95,7 @@ impl Route<'_> {
 /// Whether a response becomes a document or a worker, whose requests follow the headers of that response.
 pub(super) fn makes_requests(headers: &HeaderMap) -> bool {
     let kinds = ["document", "frame", "iframe", "sharedworker", "worker"];
-    headers.get("sec-fetch-dest").is_some_and(|kind| kinds.iter().any(|one| kind == one))
+    headers.get("sec-fetch-dest").is_some_and(|kind| kinds.iter().any(|expected| kind == expected))
 }
 
 /// The name whose page has caused a request to a service, unless the browser vouches that it is the service's own request.

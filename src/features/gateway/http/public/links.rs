@@ -120,7 +120,7 @@ fn link_starts(tag: &[u8]) -> Vec<usize> {
         }
         let before = tag[..sign].trim_ascii_end();
         let name = before.rsplit(|byte| !byte.is_ascii_alphabetic()).next().unwrap_or_default();
-        let is_in = |all: &[&str]| all.iter().any(|one| name.eq_ignore_ascii_case(one.as_bytes()));
+        let is_in = |all: &[&str]| all.iter().any(|attribute| name.eq_ignore_ascii_case(attribute.as_bytes()));
 
         let value = after_spaces(sign + 1);
         let quote = tag.get(value).copied().filter(|byte| matches!(byte, b'"' | b'\''));

@@ -93,7 +93,7 @@ pub(super) struct Arrival {
 
 impl Arrival {
     pub fn new(request: &Request<Incoming>, proxy: &Visitor) -> Arrival {
-        let fields = request.headers().iter().map(|(name, it)| name.as_str().len() + it.len());
+        let fields = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
         let path = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
         Arrival {
             weight: 1 + (path + fields.sum::<usize>()) / PUBLIC_PLACE_BYTES,

@@ -327,7 +327,7 @@ impl Schedule {
     fn remove(&mut self, number: Number) -> Option<State> {
         let entry = self.requests.remove(&number)?;
         self.tally(number, &entry, false);
-        if self.flows.get(&entry.flow).is_some_and(|it| it.open == 0 && it.waiting.is_empty()) {
+        if self.flows.get(&entry.flow).is_some_and(|flow| flow.open == 0 && flow.waiting.is_empty()) {
             self.flows.remove(&entry.flow);
         }
         Some(entry.state)

@@ -42,7 +42,7 @@ impl Daemon {
             answers_port_53: running
                 .as_ref()
                 .is_some_and(|(status, _)| status.dns.iter().any(on_53)),
-            labels: running.map(|(_, domains)| domains.iter().map(|one| top_label(one)).collect()),
+            labels: running.map(|(_, domains)| domains.iter().map(|domain| top_label(domain)).collect()),
             data_dir,
         })
     }
@@ -71,7 +71,7 @@ pub fn find(client: &Client, present: Option<&Path>, labels: &[String]) -> Resul
     };
     let rank = |daemon: &Daemon| {
         let has_labels =
-            daemon.labels.as_ref().map(|has| labels.iter().all(|one| has.contains(one)));
+            daemon.labels.as_ref().map(|has| labels.iter().all(|label| has.contains(label)));
         (has_labels, daemon.answers_port_53)
     };
     // Of equal daemons, `max_by_key` returns the last.

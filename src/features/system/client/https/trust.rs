@@ -70,11 +70,11 @@ pub fn chromium(root: &Root, authorities: &[Authority], plan: &mut Plan) {
             others.filter_map(|name| text(root, &format!("{dir}/{name}"))).collect();
         let is_free = |policy: &str| !others.contains(&format!("\"{policy}\""));
         let policy = if is_free("CACertificates") {
-            json!({ "CACertificates": authorities.iter().map(|one| &one.root).collect::<Vec<_>>() })
+            json!({ "CACertificates": authorities.iter().map(|authority| &authority.root).collect::<Vec<_>>() })
         } else if is_free("CACertificatesWithConstraints") {
-            let entry = |one: &Authority| {
-                let constraints = json!({ "permitted_dns_names": [one.label] });
-                json!({ "certificate": one.root, "constraints": constraints })
+            let entry = |authority: &Authority| {
+                let constraints = json!({ "permitted_dns_names": [authority.label] });
+                json!({ "certificate": authority.root, "constraints": constraints })
             };
             let entries: Vec<Value> = authorities.iter().map(entry).collect();
             json!({ "CACertificatesWithConstraints": entries })

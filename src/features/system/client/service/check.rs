@@ -60,7 +60,7 @@ pub fn missed_name(
     suffixes: &[String],
     https_labels: &[String],
 ) -> Option<String> {
-    let system_finds = |name: &str| probe::system_addresses(name).is_some_and(|it| !it.is_empty());
+    let system_finds = |name: &str| probe::system_addresses(name).is_some_and(|addresses| !addresses.is_empty());
     missed_by(data_dir, address, suffixes, https_labels, &system_finds)
 }
 

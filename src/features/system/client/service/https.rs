@@ -295,7 +295,7 @@ impl Run<'_> {
             apply::create_public_dir(&dir)?;
             apply::write_public(&dir.join(name), text)
         };
-        let write_root = |one: &Authority| write(&format!("{}.crt", one.name()), &one.root_pem());
+        let write_root = |authority: &Authority| write(&format!("{}.crt", authority.name()), &authority.root_pem());
         machine.root.step()?;
         match step {
             Step::Trust(authority) => {

@@ -85,7 +85,7 @@ pub fn by_engine(root: &Root, networks: &[ContainerNetwork], is_listed: bool) ->
 
     for installation in giving_relay(root, is_listed) {
         let engine = installation.engine;
-        let networks: Vec<_> = networks.iter().filter(|it| it.engine == engine).cloned().collect();
+        let networks: Vec<_> = networks.iter().filter(|network| network.engine == engine).cloned().collect();
         if networks.is_empty() {
             continue;
         }
@@ -139,7 +139,7 @@ fn giving_relay(root: &Root, is_listed: bool) -> Vec<Installation> {
 /// The machine's previous nameserver, unless that runs on this machine, or else the router.
 fn outside_server(root: &Root) -> Option<IpAddr> {
     let text = root.text(if root.has(REPLACED) { REPLACED } else { RESOLV_CONF });
-    let mut servers = nameservers(&text).into_iter().filter_map(|it| it.parse::<IpAddr>().ok());
+    let mut servers = nameservers(&text).into_iter().filter_map(|server| server.parse::<IpAddr>().ok());
     let is_outside = |ip: &IpAddr| *ip != RELAY_ADDRESS && !interfaces::is_local(*ip);
 
     servers.find(is_outside).or_else(|| interfaces::default_routes()[0]?.gateway)

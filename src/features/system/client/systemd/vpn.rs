@@ -39,7 +39,7 @@ pub fn remember(root: &Root, is_held: bool) -> Result<()> {
         return Ok(());
     }
 
-    if root.has(RECORD) && !nameservers(&present).iter().any(|it| it.starts_with("127.")) {
+    if root.has(RECORD) && !nameservers(&present).iter().any(|server| server.starts_with("127.")) {
         root.put(DISPLACED, &Thing::text(known))?;
     }
     root.put(HELD, &Thing::Absent)
@@ -109,7 +109,7 @@ pub fn lasting_server(
     let saved = held.as_ref().and_then(Record::resolv_conf).map(|change| change.before.content());
 
     for text in [force.then(|| root.text(RESOLV_CONF)), saved].into_iter().flatten() {
-        if let Some(first) = nameservers(&text).first().filter(|it| writer::is_of_vpn(root, it)) {
+        if let Some(first) = nameservers(&text).first().filter(|server| writer::is_of_vpn(root, server)) {
             return Some((*first).to_owned());
         }
     }

@@ -49,13 +49,13 @@ pub enum Step {
 ///
 /// A new root comes first, because the user may refuse it. An old root goes last: without its key it is harmless.
 pub fn steps(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
-    let is_lost = |one: &&Authority| {
-        !present.roots.contains(&one.name())
-            && wanted.is_none_or(|wanted| !wanted.authorities.contains(one))
+    let is_lost = |authority: &&Authority| {
+        !present.roots.contains(&authority.name())
+            && wanted.is_none_or(|wanted| !wanted.authorities.contains(authority))
     };
     let lost: Vec<&Authority> = present.authorities().iter().filter(is_lost).collect();
     let mut restored = present.clone();
-    restored.roots.extend(lost.iter().map(|one| one.name()));
+    restored.roots.extend(lost.iter().map(|authority| authority.name()));
     lost.into_iter().cloned().map(Step::WriteRoot).chain(changes(&restored, wanted)).collect()
 }
 
@@ -75,10 +75,10 @@ fn changes(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
         steps.push(Step::RemoveDir);
         return steps;
     };
-    let untrusted = wanted.authorities.iter().filter(|one| !present.trusted.contains(&one.name()));
+    let untrusted = wanted.authorities.iter().filter(|authority| !present.trusted.contains(&authority.name()));
     let mut steps = Vec::from_iter(untrusted.cloned().map(Step::Trust));
-    let new = wanted.authorities.iter().filter(|one| !present.authorities().contains(one));
-    steps.extend(new.map(|one| Step::WriteKey(one.name())));
+    let new = wanted.authorities.iter().filter(|authority| !present.authorities().contains(authority));
+    steps.extend(new.map(|authority| Step::WriteKey(authority.name())));
     let moved_from = present.address.filter(|address| *address != wanted.address);
     steps.extend(moved_from.map(Step::ClosePorts));
     steps.extend((present.settings.as_ref() != Some(wanted)).then(|| Step::Save(wanted.clone())));
@@ -104,7 +104,7 @@ impl Present {
 
     /// Removes the keys and roots of all other authorities.
     fn unused(&self, used: &[Authority]) -> Vec<Step> {
-        let is_unused = |name: &&String| !used.iter().any(|one| one.name() == **name);
+        let is_unused = |name: &&String| !used.iter().any(|authority| authority.name() == **name);
         let keys = self.keys.iter().filter(is_unused).cloned().map(Step::RemoveKey);
         keys.chain(self.roots.iter().filter(is_unused).cloned().map(Step::Distrust)).collect()
     }
@@ -112,12 +112,12 @@ impl Present {
     /// The settings without these labels, or without all labels. Also returns the labels that lose their roots.
     pub fn without(&self, labels: &[String]) -> (Option<Settings>, Vec<String>) {
         let kept = self.settings.clone().map(|mut kept| {
-            kept.authorities.retain(|one| !labels.is_empty() && !labels.contains(&one.label));
+            kept.authorities.retain(|authority| !labels.is_empty() && !labels.contains(&authority.label));
             kept
         });
         let kept = kept.filter(|kept| !kept.authorities.is_empty());
         let of_files = self.roots.iter().filter_map(|name| Some(name.rsplit_once('-')?.0));
-        let of_settings = self.authorities().iter().map(|one| one.label.as_str());
+        let of_settings = self.authorities().iter().map(|authority| authority.label.as_str());
         let mut removed: Vec<String> = of_files.chain(of_settings).map(str::to_owned).collect();
         removed.retain(|label| kept.as_ref().is_none_or(|kept| !kept.labels().contains(label)));
         removed.order();
@@ -129,7 +129,7 @@ impl Present {
     pub fn fault(&self) -> Option<Advice> {
         let labels = self.settings.as_ref().map_or(Vec::new(), Settings::labels);
         let lacks =
-            |names: &[String]| self.authorities().iter().any(|one| !names.contains(&one.name()));
+            |names: &[String]| self.authorities().iter().any(|authority| !names.contains(&authority.name()));
         if !remove_unused(self).is_empty() {
             Some(Advice::HttpsInterrupted { labels })
         } else if lacks(&self.keys) || lacks(&self.roots) {

@@ -64,7 +64,7 @@ impl Host for Windows {
 
 fn has_address(address: Ipv4Addr) -> bool {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    interfaces.iter().any(|one| one.index == Some(LOOPBACK) && one.ip() == address)
+    interfaces.iter().any(|interface| interface.index == Some(LOOPBACK) && interface.ip() == address)
 }
 
 /// Adds or removes the address. The result is checked, because netsh also fails if only its stored setting needed no change.
