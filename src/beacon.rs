@@ -238,7 +238,8 @@ impl Inner {
         };
         let addresses: Vec<SocketAddr> = addresses.iter().map(read).collect::<Result<_, _>>()?;
         check_addresses(&addresses)?;
-        let (key, bytes) = (PublicKey::admit(key)?, bytes.to_vec());
+        let key = PublicKey::admit(key)?;
+        let bytes = bytes.to_vec();
         Ok((Inner { key, addresses, expires, bytes }, signed))
     }
 }

@@ -239,7 +239,8 @@ impl Config {
 
     /// The configured certificate and its key.
     pub fn tls_files(&self) -> Option<CertificateFiles> {
-        let (certificate, key) = (self.tls_cert.clone()?, self.tls_key.clone()?);
+        let certificate = self.tls_cert.clone()?;
+        let key = self.tls_key.clone()?;
         Some(CertificateFiles { certificate, key })
     }
 
@@ -564,7 +565,8 @@ mod tests {
         let example = Config::parse(EXAMPLE).unwrap();
         let http = Some(HttpListen::default());
         let listen = Some(PeerListen::default());
-        let (lan, port_mapping) = (Some(Lan::Both), Some(true));
+        let lan = Some(Lan::Both);
+        let port_mapping = Some(true);
         let dht = Some(dht::DhtListen::At(dht::USUAL));
         let peers = Peers { listen, lan, port_mapping, dht, ..Peers::default() };
         let size = |bytes| Some(size::Size(bytes));

@@ -357,7 +357,8 @@ impl<'s> Console<'s> {
         });
         // Every view allows the content server, because the browser keeps the policy of the first view that it loads.
         let media = Features::media_server(self);
-        let (report, is_read_only) = (self.report.as_ref(), self.keys.is_none());
+        let report = self.report.as_ref();
+        let is_read_only = self.keys.is_none();
         let frame = Frame {
             route: Some(route),
             report,

@@ -198,11 +198,14 @@ pub(crate) fn serve_with(
     let started_peers = peers.clone();
     let served = runtime.block_on(async {
         bound.print_notes(options);
-        let (problems, http, sockets) = (bound.problems, bound.http, bound.features);
+        let problems = bound.problems;
+        let http = bound.http;
+        let sockets = bound.features;
         let web_addresses = Features::web_addresses(&sockets);
         let (listeners, certificate) =
             add_certificate(node, bound.listeners, bound.encrypted, options)?;
-        let (addresses, dns_addresses) = (listeners.addresses(), listeners.doors());
+        let addresses = listeners.addresses();
+        let dns_addresses = listeners.doors();
         let config = Arc::new(LiveConfig::begin(
             node,
             options,
@@ -213,7 +216,8 @@ pub(crate) fn serve_with(
         config.set_public_address(public_address);
         routes::follow(config.clone(), network.clone(), shared);
         let forward = config.forward.clone();
-        let (resolver, runtime) = (Arc::new(forward.clone()), runtime.handle().clone());
+        let resolver = Arc::new(forward.clone());
+        let runtime = runtime.handle().clone();
         started_peers.set_upstreams(peers::dht::Upstreams { resolver, runtime });
         let recent = options.recent.clone();
         let daemon = Arc::new(
@@ -248,7 +252,8 @@ pub(crate) fn serve_with(
         let http =
             http.map(|http| http::serve(node, &daemon, http, config.access.clone(), console));
         let _http = http.transpose().context("serving HTTP")?;
-        let (served, serving_daemon) = (node.clone(), daemon.clone());
+        let served = node.clone();
+        let serving_daemon = daemon.clone();
         let new_session = move || {
             wrap_session(Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone()))))
         };
@@ -257,7 +262,8 @@ pub(crate) fn serve_with(
         shared.spawn(follower::run(node.clone(), started_peers.clone(), network));
         let dir_replaced = Arc::new(Notify::new());
         shared.spawn(seal_when_due(node.clone(), dir_replaced.clone()));
-        let (loaded, notified) = (node.clone(), daemon.clone());
+        let loaded = node.clone();
+        let notified = daemon.clone();
         std::thread::spawn(move || load_in_background(&loaded, &notified, setup, &started_peers));
         // Signals are handled before readiness is announced, because a client may stop the daemon
         // at once.
@@ -266,7 +272,9 @@ pub(crate) fn serve_with(
             shared.spawn(maintain_certificate(config.clone(), certificate.clone()));
         }
         // The status reads files, and standard output may be blocked. This thread answers TCP.
-        let (announced, dns, quiet) = (node.clone(), addresses.clone(), options.quiet);
+        let announced = node.clone();
+        let dns = addresses.clone();
+        let quiet = options.quiet;
         shared.spawn_blocking(move || announce(Api::new(&announced, &daemon), &dns, quiet));
         let status = format!("answering DNS on {}", joined(&addresses, " and "));
         notify::ready(&status);
@@ -388,7 +396,8 @@ fn add_certificate(
 /// watched closely at first.
 async fn maintain_certificate(config: Arc<LiveConfig>, certificate: Arc<Certificate>) {
     let is_valid = || certificate.shown().is_valid(clock::timestamp());
-    let (mut early_checks, mut was_valid) = (DNS_CERTIFICATE_EARLY_CHECKS, true);
+    let mut early_checks = DNS_CERTIFICATE_EARLY_CHECKS;
+    let mut was_valid = true;
     loop {
         if early_checks == 0 {
             sleep(DNS_CERTIFICATE_LOOK).await;
@@ -585,7 +594,8 @@ fn greeting(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<Stri
     }
     lines.extend(of_features);
     if let Some(address) = addresses.first() {
-        let (ip, port) = (address.ip(), address.port());
+        let ip = address.ip();
+        let port = address.port();
         lines.push(format!("try:  dig @{ip} -p {port} brickwindows.ff.ct"));
     }
     lines.join("\n") + "\n"

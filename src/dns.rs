@@ -109,7 +109,8 @@ const LOCALHOST_TTL: u32 = 86_400;
 /// Returns `None` for a message that must stay without a response: one shorter than a header, or itself a
 /// response. Every other message gets a response, at least FORMERR. No input makes this panic.
 pub fn respond(view: &View, query: &[u8], transport: Transport) -> Option<Vec<u8>> {
-    let (wants_ad, query) = (wire::has_ad(query), Query::read(query)?);
+    let wants_ad = wire::has_ad(query);
+    let query = Query::read(query)?;
     let answer = Answer::of(view, &query);
     let response = response::Response::new(&query, &answer, transport, &[]);
     Some(response.with_ad(answer.has_ad(&query, wants_ad)).write(&query))
@@ -117,7 +118,8 @@ pub fn respond(view: &View, query: &[u8], transport: Transport) -> Option<Vec<u8
 
 /// Answers a common UDP query as [`respond`] does, by [`fast_path`]. `None`: the query is not a common one.
 pub fn respond_at_once(view: &View, query: &[u8]) -> Option<Vec<u8>> {
-    let (mut path, mut buffer) = (query_name::QueryName::ROOT, [0; UDP_ANSWER_BYTES_MAX as usize]);
+    let mut path = query_name::QueryName::ROOT;
+    let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
     let written = fast_path::answer(view, query, false, &mut path, &mut buffer)?;
     Some(buffer[..written.len].to_vec())
 }

@@ -245,7 +245,8 @@ async fn converse(client: Client, site: Arc<dyn Site>, routes: Routes, patience:
     let service = service_fn(|mut request: Request<Incoming>| {
         slot.activity.begin_request();
         routes.names.mark(&mut request);
-        let (site, endpoint) = (site.clone(), routes.endpoint.clone());
+        let site = site.clone();
+        let endpoint = routes.endpoint.clone();
         let [here, client] = [here, client].map(|address| address.ip().to_canonical());
         async move { Ok::<_, Infallible>(ask(site, endpoint, request, here, client).await) }
     });

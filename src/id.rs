@@ -158,7 +158,8 @@ impl Id {
 
     /// The ids whose hexadecimal form starts with `prefix` (any case). `None` if there are no such ids.
     pub(crate) fn with_hex_prefix(prefix: &str) -> Option<RangeInclusive<Id>> {
-        let (mut first, mut last) = ([0; 32], [0xff; 32]);
+        let mut first = [0; 32];
+        let mut last = [0xff; 32];
         for (n, digit) in prefix.chars().enumerate() {
             let shift = if n % 2 == 0 { 4 } else { 0 };
             let digit = digit.to_digit(16)? as u8;
@@ -242,7 +243,8 @@ mod tests {
         assert_eq!(Id::hash(&[b"a", b"", b"bc"]).to_string(), expect);
         let text: Vec<u8> = (0..700).map(|n| n as u8).collect();
         for len in 0..text.len() {
-            let (text, expect) = (&text[..len], Sha256::digest(&text[..len]));
+            let expect = Sha256::digest(&text[..len]);
+            let text = &text[..len];
             assert_eq!(Id::hash(&[&text[..len / 3], &text[len / 3..]]).as_bytes()[..], expect[..]);
         }
     }

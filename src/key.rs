@@ -418,7 +418,8 @@ mod tests {
     /// P3 refuses: the same signature for another kind, page or body.
     #[test]
     fn a_signature_holds_for_its_kind_page_and_body_only() {
-        let (page, other) = (Id::hash(&[b"page"]), Id::hash(&[b"other"]));
+        let page = Id::hash(&[b"page"]);
+        let other = Id::hash(&[b"other"]);
         let key = alice().public();
         let signature = alice().sign(Kind::Ballot, &page, b"body");
         assert_eq!(key.verify(Kind::Ballot, &page, b"body", &signature), Ok(()));

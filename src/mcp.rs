@@ -71,8 +71,9 @@ pub(crate) fn serve(
                                     continue;
                                 }
                             };
-                            let (calls, responses, is_closed) =
-                                (&calls, responses.clone(), &is_closed);
+                            let calls = &calls;
+                            let responses = responses.clone();
+                            let is_closed = &is_closed;
                             thread::Builder::new().spawn_scoped(scope, move || {
                                 let is_cancelled = || is_cancelled.load(Ordering::Relaxed);
                                 let may_wait =
@@ -126,7 +127,8 @@ fn begin(
     calls: &Mutex<BTreeMap<String, Arc<AtomicBool>>>,
     reply: &Reply,
 ) -> Result<Arc<AtomicBool>, Value> {
-    let (mut calls, id) = (lock(calls), reply.id.to_string());
+    let mut calls = lock(calls);
+    let id = reply.id.to_string();
     if calls.contains_key(&id) {
         return Err(reply.refuse("a call with this id is still running"));
     }

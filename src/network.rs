@@ -419,7 +419,8 @@ impl Listening {
     ) -> Result<Listening, std::io::Error> {
         let address = socket.local_addr()?;
         let both = address.is_ipv6() && !socket2::SockRef::from(&socket).only_v6()?;
-        let (config, runtime) = (reset::endpoint_config(key, address), Arc::new(TokioRuntime));
+        let config = reset::endpoint_config(key, address);
+        let runtime = Arc::new(TokioRuntime);
         let shared = Arc::new(SharedSocket::new(socket, clock)?);
         let endpoint =
             Endpoint::new_with_abstract_socket(config, Some(server), shared.clone(), runtime)?;

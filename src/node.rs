@@ -291,7 +291,8 @@ impl Node {
     ) -> anyhow::Result<Arc<Node>> {
         let disk = env.disk.clone();
         let mut images = BTreeMap::new();
-        let (by_images, mut read_ahead) = (matches!(opening, Opening::ByImages), None);
+        let by_images = matches!(opening, Opening::ByImages);
+        let mut read_ahead = None;
         let mut takes = |page: &Id, octets: Bytes| load::take(&mut images, page, &octets);
         let (store, notices) = Store::open_with(
             disk.clone(),
@@ -549,7 +550,8 @@ impl Node {
 
     /// Adds a problem that stays until the node stops, and returns whether it is new.
     pub(crate) fn add_problem(&self, problem: impl Into<Problem>) -> bool {
-        let (problem, mut state) = (problem.into(), self.state());
+        let problem = problem.into();
+        let mut state = self.state();
         let is_new = state.notices.iter().all(|notice| notice.problem != problem);
         state.notices.extend(is_new.then_some(NodeNotice { page: None, problem }));
         is_new

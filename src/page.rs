@@ -285,7 +285,8 @@ impl Page {
     }
 
     fn with_state(genesis: Genesis, state: Trie) -> Result<Page, PageRefusal> {
-        let (named, found) = (genesis.raw().state_root, state.root());
+        let named = genesis.raw().state_root;
+        let found = state.root();
         if named != found {
             return Err(PageRefusal::OtherStateRoot { named, found });
         }
@@ -723,7 +724,8 @@ impl Founding {
     }
 
     fn state(self, genesis: &Genesis) -> Trie {
-        let (mut leaves, roster) = (self.leaves, genesis.roster());
+        let mut leaves = self.leaves;
+        let roster = genesis.roster();
         for (key, power) in roster.iter() {
             let founder = Seat { power, joined_by: None, presence: None };
             leaves.push(participant_key(key), &[&participant_leaf(key, &founder)]);
@@ -735,7 +737,8 @@ impl Founding {
 }
 
 pub(crate) fn participant_leaf(key: &PublicKey, seat: &Seat) -> Box<[u8]> {
-    let (key, power) = (key.raw(), seat.power);
+    let key = key.raw();
+    let power = seat.power;
     let presence: Vec<Rdata> = seat.presence.iter().map(|bytes| Rdata(bytes.clone())).collect();
     match seat.joined_by {
         None => leaf(Leaf::Founder, &codec::encode(&RawFounder { key, power, presence })),

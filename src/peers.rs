@@ -328,7 +328,9 @@ impl Shared {
         let network = self.watch_network(network_changes);
         self.clone().discover(options.lan, &network);
         self.ask_router(options.port_mapping);
-        let (renewing, calling, evicting) = (self.clone(), self.clone(), self.clone());
+        let renewing = self.clone();
+        let calling = self.clone();
+        let evicting = self.clone();
         self.runtime.spawn(self.clone().test_reachability());
         self.runtime.spawn(async move { renewing.maintain_beacon(network, options.lan).await });
         self.runtime.spawn(self.clone().resolve_public_address());

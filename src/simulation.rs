@@ -514,11 +514,13 @@ impl<'s> World<'s> {
     /// Checks that nodes detected every provable lie, and do not keep a detected liar as a peer (T5).
     fn liars_are_shut_out(&self) -> Result<(), String> {
         if let Some((n, liar)) = self.deceived.difference(&self.lied).next() {
-            let (name, liar) = (&self.members[*n].name, &self.members[*liar].name);
+            let name = &self.members[*n].name;
+            let liar = &self.members[*liar].name;
             return Err(format!("{name} did not detect false data from {liar}"));
         }
         for (n, liar) in &self.lied {
-            let (member, liar) = (&self.members[*n], &self.members[*liar]);
+            let member = &self.members[*n];
+            let liar = &self.members[*liar];
             let is_kept = member.machine.peers().iter().any(|peer| peer.key == liar.key);
             if is_kept || member.machine.refuses(&liar.key).is_none() {
                 return Err(format!(

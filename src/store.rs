@@ -501,7 +501,8 @@ impl Store {
         let found = owner.page(page)?;
         // Waits for a running append. Later ones find the page removed.
         let _writing = found.log().ok();
-        let (pages, path) = (self.dir.join(PAGES), self.page_dir(page));
+        let pages = self.dir.join(PAGES);
+        let path = self.page_dir(page);
         let old = pages.join(format!("{OLD_PREFIX}{page}"));
         atomic_file::remove_if_there(&*self.disk, &old)?;
         self.disk.rename(&path, &old).map_err(failed("rename", &path))?;

@@ -26,7 +26,8 @@ pub fn date(seconds: u64) -> String {
 pub fn since(seconds: u64, now: u64) -> String {
     let ago = now.saturating_sub(seconds);
     let date = date(seconds);
-    let (day, time) = (&date[..10], &date[11..16]);
+    let day = &date[..10];
+    let time = &date[11..16];
     let day = if ago < DAY { String::new() } else { format!("{day} ") };
     format!("{day}{time} UTC, {} ago", lasted(ago))
 }

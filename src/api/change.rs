@@ -289,7 +289,8 @@ impl TryFrom<RawEntryChange> for EntryChange {
     fn try_from(raw: RawEntryChange) -> Result<EntryChange, EntryRefusal> {
         // The page's name only limits the length of the owner.
         let admit = |sets| RecordSets::admit(sets, &raw.owner, &Name::root());
-        let (before, after) = (raw.before.map(admit).transpose()?, admit(raw.after)?);
+        let before = raw.before.map(admit).transpose()?;
+        let after = admit(raw.after)?;
         Ok(EntryChange { owner: raw.owner, before, after })
     }
 }
@@ -303,7 +304,8 @@ impl EntryChange {
 
     /// The types whose records or TTL differ.
     pub fn changed_types(&self) -> BTreeSet<RecordType> {
-        let (before, after) = (self.known_before(), &self.after);
+        let before = self.known_before();
+        let after = &self.after;
         let types = before.iter().chain(after.iter()).map(|set| set.rtype);
         types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect_tree()
     }

@@ -24,7 +24,8 @@ pub struct ExcerptOf {
 impl ExcerptOf {
     /// Requests a subject without names and participants.
     pub fn only(page: &str, subject: Subject) -> ExcerptOf {
-        let (page, find) = (page.to_owned(), String::new());
+        let page = page.to_owned();
+        let find = String::new();
         ExcerptOf { page, find, after: None, names: 0, participants: 0, subject }
     }
 }

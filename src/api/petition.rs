@@ -290,9 +290,10 @@ impl Petition {
         use crate::page::record::RecordType;
         let page = Name::parse("ff.ct").unwrap();
         let owner = Owner::parse("friend", &page).unwrap();
-        let (is_taken, is_refused) =
-            (state == PetitionState::TakenUp, state == PetitionState::Refused);
-        let (set, removed) = (vec![RecordType::A], Vec::new());
+        let is_taken = state == PetitionState::TakenUp;
+        let is_refused = state == PetitionState::Refused;
+        let set = vec![RecordType::A];
+        let removed = Vec::new();
         Petition {
             id: Id::from_bytes([id; 32]),
             page_id: Id::ZERO,

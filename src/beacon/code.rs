@@ -103,7 +103,9 @@ impl Code {
     /// # Errors
     /// Why the longest candidate is no code; [`CodeRefusal::Foreign`] if there is none.
     pub(crate) fn find(text: &str) -> Result<Code, CodeRefusal> {
-        let (mut short, mut damaged, mut refusal) = (None, None, CodeRefusal::Foreign);
+        let mut short = None;
+        let mut damaged = None;
+        let mut refusal = CodeRefusal::Foreign;
         for rest in pasted::candidates(text, HEAD, PRESENCE_BEACON_BYTES_MAX) {
             let line = format!("{HEAD}{rest}");
             match line.parse() {
@@ -226,7 +228,8 @@ mod tests {
     fn a_code_is_found_in_pasted_text() {
         let at = ["192.0.2.7:31415".parse().unwrap()];
         let beacon = Beacon::sign(&SecretKey::from_seed(&[1; 32]), &at, 1000).unwrap();
-        let (short, long) = (beacon.short(), beacon.to_string());
+        let short = beacon.short();
+        let long = beacon.to_string();
         for code in [Code::Short(short), Code::Long(beacon)] {
             let sentence = format!("run djdns connect {code}, and/or call me");
             for text in pasted::tests::forms(&code.to_string()).into_iter().chain([sentence]) {
@@ -235,7 +238,8 @@ mod tests {
         }
         let cut = long[..long.len() - 8].replace('/', "\n/");
         assert!(matches!(Code::find(&format!("{short} or {long}")), Ok(Code::Long(_))));
-        let (both, broken) = (format!("{cut} or {short}"), long.replace('/', "=\n/"));
+        let both = format!("{cut} or {short}");
+        let broken = long.replace('/', "=\n/");
         let other_digit = short.to_string().replace("31415", "314\u{ff11}5");
         for damaged in [cut, both, broken, other_digit, format!("{short}/"), "192.0.2.7".to_owned()]
         {

@@ -46,7 +46,8 @@ fn refused(text: &str) -> String {
 #[test]
 fn codes_are_read_back_and_the_short_form_fits() {
     let beacon = beacon(1, EXPIRES);
-    let (long, short) = (beacon.to_string(), beacon.short().to_string());
+    let long = beacon.to_string();
+    let short = beacon.short().to_string();
     assert!(long.starts_with(&format!("{short}/")), "{long}");
     assert_eq!(long.parse(), Ok(Code::Long(beacon.clone())));
     assert_eq!(long.to_ascii_lowercase().parse(), Ok(Code::Long(beacon.clone())));
@@ -267,7 +268,8 @@ fn page(records: &[(&str, &[String])], linked: Vec<String>) -> Governance {
 #[test]
 fn beacons_are_found_in_presences_records_and_links() {
     let code = |n: u8, expires: u64| beacon(n, expires).to_string();
-    let (old, new) = (code(2, EXPIRES), code(2, EXPIRES + 1));
+    let old = code(2, EXPIRES);
+    let new = code(2, EXPIRES + 1);
     let forged = code(4, EXPIRES).replace("/", "/A");
     let records: &[(&str, &[String])] = &[
         ("@", &[old.clone(), "abc".to_owned()]),

@@ -81,7 +81,8 @@ mod tests {
     #[test]
     fn a_proof_holds_for_one_holder_and_page() {
         let [ann, ben, eve] = [1, 2, 3].map(|n| SecretKey::from_seed(&[n; 32]));
-        let (page, now) = (Id::hash(&[b"page"]), Timestamp(1_800_000_000));
+        let page = Id::hash(&[b"page"]);
+        let now = Timestamp(1_800_000_000);
         let proof = Ticket::issue(&ann, &page, now).proof_for(&ben.public());
         assert!(proof.holds(&ben.public(), &ann, &page, now + BEACON_LIFE));
         assert!(!proof.holds(&eve.public(), &ann, &page, now));
@@ -97,7 +98,8 @@ mod tests {
     /// D10 refuses: a ticket by which an inviter would stay trusted for longer than 60 days.
     #[test]
     fn an_inviter_cannot_choose_a_later_day() {
-        let (ann, now) = (SecretKey::from_seed(&[1; 32]), Timestamp(1_800_000_000));
+        let ann = SecretKey::from_seed(&[1; 32]);
+        let now = Timestamp(1_800_000_000);
         let issued_after = |days: u64| {
             Ticket::issue(&ann, &Id::ZERO, now + Duration::from_secs(days * DAY_SECONDS))
         };

@@ -89,7 +89,8 @@ mod tests {
     #[test]
     fn a_text_is_read_once_whatever_it_is() {
         let mut verified = Verified::default();
-        let (good, forged) = (code(9), code(9).replace("/", "/A"));
+        let good = code(9);
+        let forged = code(9).replace("/", "/A");
         for _ in 0..3 {
             assert_eq!(verified.read(&good).map(|beacon| beacon.expires()), Some(9));
             assert_eq!(verified.read(&forged), None);

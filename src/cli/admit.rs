@@ -228,7 +228,8 @@ pub fn admit(
     options: &AdmitOptions,
 ) -> Result<()> {
     let admitted = context.admit(page, chosen, options)?;
-    let (name, people) = (typed_page(&admitted.page), chosen.iter().zip(&admitted.proposals));
+    let name = typed_page(&admitted.page);
+    let people = chosen.iter().zip(&admitted.proposals);
     if context.json {
         let people =
             people.map(|(applicant, id)| person(applicant, Some(id.to_string()))).collect();

@@ -12,7 +12,8 @@ use crate::{
 /// # Errors
 /// When standard output cannot be written.
 pub fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
-    let (name, page) = (&trusted.name, trusted.page);
+    let name = &trusted.name;
+    let page = trusted.page;
     output::print(&match trusted.is_here() {
         true if !context.details => format!("this machine now has the names of {}\n", bare(name)),
         false if !context.details => {

@@ -70,7 +70,8 @@ fn client(words: &[String]) -> Client {
         let path = PathBuf::from(value_of(words, option)?);
         Some(paths::resolve("".as_ref(), &path, &|name| env::var_os(name)))
     };
-    let (data_dir, config_file) = (path("--data-dir"), path("--config"));
+    let data_dir = path("--data-dir");
+    let config_file = path("--config");
     Client::new(Options { data_dir, config_file, ..Options::default() })
 }
 

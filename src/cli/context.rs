@@ -46,7 +46,9 @@ impl Context {
             (false, false) => OutputMode::Text,
         };
 
-        let (json, quiet, style) = (global.json, global.quiet, Style::of_stdout());
+        let json = global.json;
+        let quiet = global.quiet;
+        let style = Style::of_stdout();
         Context { json, details: global.details, quiet, style, recent, client }
     }
 

@@ -117,7 +117,8 @@ pub fn first_screen(command: Command) -> Command {
 /// Replaces the flat list of commands in the top-level help with [`GROUPS`].
 fn grouped(command: Command) -> Command {
     let styles = command.get_styles();
-    let (header, literal) = (styles.get_header(), styles.get_literal());
+    let header = styles.get_header();
+    let literal = styles.get_literal();
     let width = command.get_subcommands().map(|found| found.get_name().len()).max().unwrap_or(0);
     let mut template = StyledStr::new();
     // Writing to a string cannot fail.
@@ -125,7 +126,8 @@ fn grouped(command: Command) -> Command {
     for group @ (title, _) in &GROUPS {
         let _ = writeln!(template, "\n{header}{title}:{header:#}");
         for found in members(&command, group) {
-            let (name, about) = (found.get_name(), found.get_about().cloned().unwrap_or_default());
+            let name = found.get_name();
+            let about = found.get_about().cloned().unwrap_or_default();
             let _ = writeln!(template, "  {literal}{name:width$}{literal:#}  {about}");
         }
     }

@@ -389,7 +389,9 @@ fn bulk_steps(page: &PageInbox) -> Vec<String> {
 /// A sentence about a page that a key was removed from. `has_left`: that key proposed its own removal.
 pub fn removed(one: &Removed, has_left: bool, known: &Acquaintances) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
-    let (page, time, by) = (bare(&one.page), date(one.time), known.short(&one.by));
+    let page = bare(&one.page);
+    let time = date(one.time);
+    let by = known.short(&one.by);
     let how = match &one.replaced_by {
         None if has_left => format!("you left {page} at {time}"),
         None => format!("you were removed from {page} at {time}, as {by} proposed"),
@@ -438,7 +440,9 @@ mod tests {
     fn offered_pages_come_with_their_command() {
         let said = |name: &str, peers, replaces: Option<&str>| {
             let replaces = replaces.map(str::to_owned);
-            let (page, page_id, key) = (name.to_owned(), "ab".repeat(32), String::new());
+            let page = name.to_owned();
+            let page_id = "ab".repeat(32);
+            let key = String::new();
             offered(&OfferedPage { page, page_id, key, peers, replaces })
         };
         let id = "ab".repeat(32);

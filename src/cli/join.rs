@@ -108,7 +108,8 @@ impl Join {
         // In two steps, so that the new trust is reported even if the request fails.
         let JoinedPage { trusted, is_inviter_reachable, .. } =
             context.trust_invitation(&self.line.join(" "), self.replace)?;
-        let (name, page) = (&trusted.name, trusted.page);
+        let name = &trusted.name;
+        let page = trusted.page;
         if !context.json {
             anchor::report(context, &trusted)?;
         }

@@ -53,7 +53,8 @@ impl Menu {
 }
 
 fn show_on_desktop(error: &ClientError) {
-    let (title, text) = ("djdns cannot open the console", output::clean(&error.to_string()));
+    let title = "djdns cannot open the console";
+    let text = output::clean(&error.to_string());
     // The first program that is installed shows it.
     let commands = desktop::notice_commands(Platform::CURRENT, title, &text);
     let _ = commands.into_iter().find_map(|mut command| command.status().ok());

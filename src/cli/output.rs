@@ -180,7 +180,8 @@ pub fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> Result<
     let stdout = io::stdout();
     let mut parts = parts.map(|part| part.map(|text| fitted(&text, &stdout)));
     if stdout.is_terminal() {
-        let (mut taken, mut failure) = (String::new(), None);
+        let mut taken = String::new();
+        let mut failure = None;
         let paged = page_through(&mut |pager| {
             let parts = parts.by_ref().map_while(|part| part.map_err(|error| failure = Some(error)).ok());
             parts

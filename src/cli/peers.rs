@@ -223,14 +223,16 @@ mod tests {
             faults: vec![("it did not respond in time".to_owned(), 3)],
             clock_off_seconds: None,
         };
-        let (key, what) = ("did:key:zLiar".to_owned(), "a forged seal".to_owned());
+        let key = "did:key:zLiar".to_owned();
+        let what = "a forged seal".to_owned();
         let mut liars = vec![Liar { key, what, when: 1_800_000_000 }];
         let older = |n| Liar { key: format!("did:key:z{n}"), what: "x".to_owned(), when: n };
         liars.extend((0..8).map(older));
         let silent = Peer { silent_seconds: Some(9), faults: Vec::new(), ..peer.clone() };
         let report =
             PeerList { peers: vec![peer, silent], liars, known: 2, ..report(DhtState::Idle) };
-        let (key, name) = ("did:key:zAnotherNode".to_owned(), Some("ben".to_owned()));
+        let key = "did:key:zAnotherNode".to_owned();
+        let name = Some("ben".to_owned());
         let routes = vec![Route { key, name, ..Route::default() }];
         let connections = Connections { routes, ..Connections::default() };
         let said = render(&report, &connections, 1_800_000_060, Style::plain());

@@ -241,7 +241,8 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
             requests: requests.collect(),
         });
     }
-    let (style, known) = (context.style, Acquaintances::of(context));
+    let style = context.style;
+    let known = Acquaintances::of(context);
     let mut out = format!(
         "{}  {}\n",
         style.paint(Paint::Bold, &bare(&page.name)),

@@ -144,12 +144,14 @@ impl Host {
             name: self.name.map(|name| if name == "-" { String::new() } else { name }),
             old_node_lost: self.old_node_lost,
         };
-        let (is_here, details) = (options.node.is_none(), context.details);
+        let is_here = options.node.is_none();
+        let details = context.details;
         Present::of(&context.host(&self.page, &options)?).print(context, |said| {
             if said.seat_lent_to.is_some() {
                 return said.lending();
             }
-            let (node, page) = (said.node.as_deref().unwrap_or_default(), bare(&said.page));
+            let node = said.node.as_deref().unwrap_or_default();
+            let page = bare(&said.page);
             let machine = if is_here && !details {
                 "this machine".to_owned()
             } else {

@@ -129,7 +129,8 @@ impl Proposals {
             None => context.proposals_after(&self.page, self.all, 0)?,
         };
         if context.json {
-            let (batches, operations) = (output::reports(&batches), output::reports(&proposals));
+            let batches = output::reports(&batches);
+            let operations = output::reports(&proposals);
             return output::print_json(&Listing { page, batches, operations, more });
         }
         context.note_founding(&self.page)?;
@@ -215,7 +216,8 @@ pub fn render_batches(
 /// The first changes of a batch, and the command that shows the others.
 fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&Review>) -> String {
     let mut out = String::new();
-    let (page, id) = (typed(page), batch.id.short());
+    let page = typed(page);
+    let id = batch.id.short();
     for change in &batch.first {
         let records = sentences::records(change.id, &change.lines, review);
         if review.is_none() || !records.is_empty() {
@@ -307,7 +309,8 @@ fn details(
             0 => String::new(),
             _ => format!(" + {} lent", ballot.lent),
         };
-        let (choice, power) = (words::choice(ballot.choice), ballot.power);
+        let choice = words::choice(ballot.choice);
+        let power = ballot.power;
         let line = format!("    {voter}: {choice} (power {power}{lent}){reason}");
         out += &(clean(&line).replace('\n', " ") + "\n");
     }
@@ -497,10 +500,11 @@ pub mod tests {
 
     /// An operation of alice's that another participant has yet to vote on.
     pub fn operation() -> Proposal {
-        let (alice, away) =
-            (crate::demo::key("alice").unwrap().public(), SecretKey::from_seed(&[9; 32]).public());
+        let alice = crate::demo::key("alice").unwrap().public();
+        let away = SecretKey::from_seed(&[9; 32]).public();
         let power = |n: u128| Power(n * POWER_UNITS);
-        let (set, removed) = (vec![RecordType::A], Vec::new());
+        let set = vec![RecordType::A];
+        let removed = Vec::new();
         let reason = "moved\nhouse".to_owned();
         Proposal {
             id: Id::from_bytes([1; 32]),

@@ -96,7 +96,8 @@ impl Casting {
 
     /// The options for the client.
     pub fn options(&self) -> ProposeOptions {
-        let (key, reason) = (self.author.key.clone(), self.reason.clone());
+        let key = self.author.key.clone();
+        let reason = self.reason.clone();
         ProposeOptions { key, reason, no_vote: self.no_vote, list_changes: false }
     }
 }
@@ -530,7 +531,8 @@ fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Result
 
 /// The change, its state and what is missing, in a sentence.
 pub fn tally(operation: &Proposal, people: &People) -> String {
-    let (change, state) = (operation.subject.named(people), text::proposal::state(operation.state));
+    let change = operation.subject.named(people);
+    let state = text::proposal::state(operation.state);
     format!("{change} ({state}): {}", proposals::standing(operation, people))
 }
 

@@ -136,7 +136,8 @@ impl Requests {
         }
         let PetitionList { page, mut petitions } = context.petitions(&self.page, self.all)?;
         filter.check_ids(&petitions)?;
-        let (total, limit) = (petitions.len(), self.limit.unwrap_or(usize::MAX));
+        let total = petitions.len();
+        let limit = self.limit.unwrap_or(usize::MAX);
         petitions.retain(|petition| filter.matches(petition));
         if self.approve || self.refuse {
             let options = SignOptions { key: self.author.key, reason: self.reason };
@@ -286,7 +287,8 @@ fn host_word(
     known: &Acquaintances,
     now: Timestamp,
 ) -> String {
-    let (host, when) = (known.person(&word.host), time::since(word.at.0, now.0));
+    let host = known.person(&word.host);
+    let when = time::since(word.at.0, now.0);
     let why = if word.reason.is_empty() { String::new() } else { format!(": {}", word.reason) };
     // A newcomer has no use for the key.
     let from = if petition.joins_as.is_some() {

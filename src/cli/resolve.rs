@@ -161,8 +161,8 @@ pub fn page_text(step: &Step, style: Style, with_seal: bool) -> String {
     }
     // Without attestations both are zero and mean nothing.
     if with_seal && (step.strength_bp > 0 || step.coherence_bp > 0) {
-        let (strength, coherence) =
-            (padded_percent(step.strength_bp), padded_percent(step.coherence_bp));
+        let strength = padded_percent(step.strength_bp);
+        let coherence = padded_percent(step.coherence_bp);
         row("support", format!("{strength} strength, {coherence} coherence"));
     }
     if let Some(why) = step.stale.as_ref().filter(|_| step.forked.is_none()) {
@@ -192,7 +192,8 @@ fn forwarded_text(step: &Forwarded) -> String {
 
 /// Turns the response code into a remark, or into a failure with its exit code.
 fn judge(context: &Context, resolution: &Lookup) -> Result<()> {
-    let (Lookup { name, rtype, code, .. }, notes) = (resolution, notes(resolution));
+    let Lookup { name, rtype, code, .. } = resolution;
+    let notes = notes(resolution);
     match resolution.code {
         ResponseCode::NoError => {
             if !resolution.referral.is_empty() {
@@ -233,7 +234,8 @@ mod tests {
     };
 
     fn resolution() -> Lookup {
-        let (name, rtype) = (Name::parse("a.ct").unwrap(), RecordType::A);
+        let name = Name::parse("a.ct").unwrap();
+        let rtype = RecordType::A;
         let record = AnswerRecord { name: name.clone(), rtype, ttl: 60, data: "192.0.2.1".into() };
         let step = Step {
             name: Name::parse("ct").unwrap(),

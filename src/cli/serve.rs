@@ -362,10 +362,12 @@ impl Serve {
             doh: or(self.doh, &config.doh),
             doq: or(self.doq, &config.doq),
         };
-        let (upstreams, quiet) = (self.upstreams, context.quiet);
+        let upstreams = self.upstreams;
+        let quiet = context.quiet;
         let http = listeners.http.unwrap_or_default();
         let listen = listeners.peers.unwrap_or_default();
-        let (peers, recent) = (self.peers, context.recent.clone());
+        let peers = self.peers;
+        let recent = context.recent.clone();
         let options =
             ServeOptions { dns, encrypted, upstreams, http, listen, peers, config, quiet, recent };
         // Sockets come first: opening them drops privileges, and threads inherit those of their parent.

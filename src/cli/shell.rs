@@ -42,7 +42,8 @@ pub struct Man {
 impl Completions {
     pub fn run(self, _: &mut Context) -> Result<()> {
         let mut text = Vec::new();
-        let (shells, name) = (Shells::builtins(), self.shell.to_string());
+        let shells = Shells::builtins();
+        let name = self.shell.to_string();
         let shell = shells
             .completer(&name)
             .ok_or_else(|| ClientError::invalid(format!("there is no completion for {name}")))?;

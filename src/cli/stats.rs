@@ -186,7 +186,8 @@ fn upstreams(upstreams: &[UpstreamReport], style: Style) -> String {
 }
 
 fn peers(numbers: &PeerStats, style: Style) -> String {
-    let (came, went) = (size(numbers.bytes_in), size(numbers.bytes_out));
+    let came = size(numbers.bytes_in);
+    let went = size(numbers.bytes_out);
     let connected = numbers.connected;
     let words = format!("  {connected} connected; {came} received, {went} sent\n");
     head("peers", style) + &words

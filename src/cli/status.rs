@@ -469,7 +469,8 @@ fn attention(
     objected: &[Objected],
     known: &Acquaintances,
 ) -> Result<String> {
-    let (style, problems) = (context.style, &status.problems);
+    let style = context.style;
+    let problems = &status.problems;
     let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
 
     let mut pages = Vec::new();

@@ -97,7 +97,9 @@ impl Undo {
         } else {
             context.note(description);
         }
-        let (page, id, step) = (undo.page.to_string(), undo.proposal.id, undo.step.word());
+        let page = undo.page.to_string();
+        let id = undo.proposal.id;
+        let step = undo.step.word();
         let mut proposals = Vec::new();
         if !self.dry_run {
             let undone = context.undo((id, step), UndoRequest { page: Some(&page), ..request })?;

@@ -18,7 +18,8 @@ pub fn read(file: &Path) -> Result<Vec<u8>> {
 /// # Errors
 /// When it cannot be read, or is too large.
 pub fn read_if(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>> {
-    let (mut input, mut head) = (Input::open(file)?, Vec::new());
+    let mut input = Input::open(file)?;
+    let mut head = Vec::new();
     input.append(&mut head, HEAD_BYTES)?;
     is_right(&head).then(|| input.finish(head, LIMIT)).transpose()
 }

@@ -198,7 +198,8 @@ impl<'k> Observer<'k> {
 
         let attendee = |participant: &report::Participant| {
             let key = field::key(&participant.key)?;
-            let (name, is_own) = (self.known.short(&participant.key), self.own_keys.contains(&key));
+            let name = self.known.short(&participant.key);
+            let is_own = self.own_keys.contains(&key);
             let is_lender = seats.is_lender(participant);
             let contact = match (self.contact(participant), seats.last_heard(participant)) {
                 _ if is_lender => NodeContact::SeatLent,

@@ -422,7 +422,8 @@ impl Saving<'_> {
         let node = node::key::existing(dir);
         self.damage.extend(pages::missing(&survey.store, node));
         for saved in files {
-            let (path, name) = (dir.join(&saved.path), format!("{}{}", archive::DATA, saved.name));
+            let path = dir.join(&saved.path);
+            let name = format!("{}{}", archive::DATA, saved.name);
             let verdict = survey.verdict(saved).map_err(|error| unreadable(&path, &error))?;
             let recorded = survey.recorded_loss(saved).map(LostFile::title);
             let bytes = match verdict {

@@ -60,7 +60,8 @@ pub struct DecodedBeacon {
 impl Beacon {
     fn of((report, peers_are_off): (BeaconReport, bool)) -> Result<Beacon> {
         let BeaconReport { key, short, long, addresses, expires, .. } = report;
-        let (key, addresses) = (field::key(&key)?, field::addresses(&addresses));
+        let key = field::key(&key)?;
+        let addresses = field::addresses(&addresses);
         Ok(Beacon { key, short, long, addresses, expires, peers_are_off })
     }
 }
@@ -219,7 +220,8 @@ mod tests {
             let addresses = ["192.0.2.1:31415".parse().unwrap()];
             beacon::Beacon::sign(&key, &addresses, 9).unwrap().to_string()
         };
-        let (mine, other) = (code(1), code(2));
+        let mine = code(1);
+        let other = code(2);
         let short = mine.split('/').next().unwrap();
         let key = SecretKey::from_seed(&[1; 32]).public();
         let check = |records: &[Rdata], expect: &[Rdata]| {

@@ -190,7 +190,9 @@ struct Parts<'b> {
 
 impl<'b> Parts<'b> {
     fn of(records: impl IntoIterator<Item = bundle::Record<'b>>) -> Result<Parts<'b>> {
-        let (mut genesis, mut entries, mut said) = (None, Vec::new(), Vec::new());
+        let mut genesis = None;
+        let mut entries = Vec::new();
+        let mut said = Vec::new();
         let bad_entries =
             |refusal| ClientError::refused(format!("the bundle's entries are invalid: {refusal}"));
         let out_of_memory = |_| input::out_of_memory("the bundle");

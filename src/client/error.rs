@@ -11,7 +11,8 @@ pub type Result<T, E = ClientError> = std::result::Result<T, E>;
 impl ClientError {
     pub(crate) fn file(action: &str, path: &Path, error: &io::Error) -> ClientError {
         let cause = path_error::cause(path, error).unwrap_or_else(|| error.to_string());
-        let (action, path) = (action.to_owned(), path.to_owned());
+        let action = action.to_owned();
+        let path = path.to_owned();
         ClientError::File { action, path, io_kind: error.kind(), cause }
     }
 }

@@ -66,7 +66,8 @@ impl Input {
             return Ok(());
         }
         let Limit { bytes, of, remedy } = limit;
-        let (name, size) = (&self.name, exact_size(bytes));
+        let name = &self.name;
+        let size = exact_size(bytes);
         Err(ClientError::refused(format!(
             "{name} is too large\nThe limit for {of} is {size}.\n{remedy}"
         )))

@@ -249,7 +249,8 @@ impl Client {
         let (Some(parent), Some(above)) = (released.parent, released.name.parent()) else {
             return Ok(None);
         };
-        let (parent, name) = (parent.to_string(), &released.name);
+        let parent = parent.to_string();
+        let name = &released.name;
         let label = name.relative_to(&above).map_err(ClientError::invalid)?;
         let is_participant = key.is_some() || !participant::members(self, &parent)?.is_empty();
         let reason = Some("I have released this name".to_owned());

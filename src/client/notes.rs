@@ -82,7 +82,8 @@ mod tests {
             let options = Options::default().key_dir(home.path().join("keys"));
             Client::new(options.data_dir(home.path().join(machine)))
         };
-        let (mut laptop, mut other) = (on("laptop"), on("other"));
+        let mut laptop = on("laptop");
+        let mut other = on("other");
         let [ann, ben] = ["ann", "ben"].map(|name| laptop.new_key(name, None).unwrap().key);
         let page =
             NewPage::new(Name::parse("club").unwrap()).participant(ann, 1).participant(ben, 1);

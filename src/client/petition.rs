@@ -170,7 +170,8 @@ impl Client {
         self.check_links(&draft.page.to_string(), links.collect())?;
 
         // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
-        let (now, next) = (clock::timestamp(), draft.newest.next());
+        let now = clock::timestamp();
+        let next = draft.newest.next();
         let created = if next < now + PETITION_AHEAD_MAX { now.max(next) } else { now };
         request::sign(&draft.page, key, created.0, message, wanted)
             .map_err(|refusal| ClientError::refused(format!("the request is not valid: {refusal}")))
@@ -213,7 +214,8 @@ impl Client {
             };
             let is_expected = is_searching || joining.state() == JoinState::Fetching;
             if !is_expected || clock::tick() >= gives_up_at {
-                let (name, progress) = (name.clone(), Box::new(joining));
+                let name = name.clone();
+                let progress = Box::new(joining);
                 return Err(Failure::from(ProposalError::NotArrived { name, progress }).into());
             }
             clock::pause(JOIN_LOOKED_EVERY);
@@ -247,7 +249,8 @@ impl Client {
         let is_waiting = report.state == PetitionState::Waiting && report.parts.len() > 1;
         let mut results = Vec::new();
         for part in std::mem::take(&mut report.parts) {
-            let (participant, words) = (key.public().raw(), reason.to_owned());
+            let participant = key.public().raw();
+            let words = reason.to_owned();
             let refusing = Refusing { participant, petition: part.id, words };
             let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
                 ClientError::refused(format!("the request cannot be refused: {refusal}"))

@@ -228,7 +228,8 @@ impl Client {
             return;
         };
         let key = |node: &Option<String>| PublicKey::parse(node.as_deref()?).ok();
-        let (voting, page) = (key(&seat.voting_node), || report.summary.name.clone());
+        let voting = key(&seat.voting_node);
+        let page = || report.summary.name.clone();
         if let Some(node) = named.filter(|_| named == voting && seat.there == Some(false)) {
             let node = self.name_of_node(report, own, node);
             self.show(&ActionNote::NodeNotMet { page: page(), node });
@@ -243,7 +244,8 @@ impl Client {
             self.show(&ActionNote::Handover { page: page(), old, new });
         }
         if let Some(step) = next_step(report) {
-            let (shares, quorum) = (shares(report), report.quorum);
+            let shares = shares(report);
+            let quorum = report.quorum;
             self.show(&ActionNote::Outlook { page: page(), shares, quorum, step });
         }
     }
@@ -505,7 +507,8 @@ fn shares(report: &PageReport) -> Shares {
 fn next_step(report: &PageReport) -> Option<HostingStep> {
     let with_node = report.roster.iter().filter(|seat| seat.node.is_some());
     let power: u64 = with_node.clone().map(|seat| u64::from(seat.power)).sum();
-    let (chosen, is_short) = (with_node.count(), report.hosted < report.quorum);
+    let chosen = with_node.count();
+    let is_short = report.hosted < report.quorum;
     if report.summary.demonstration {
         return is_short.then_some(HostingStep::HostAsOthers { chosen });
     }
@@ -697,7 +700,9 @@ mod tests {
             let report = PageReport { roster, total_power, quorum, hosted, ..example };
             assert_eq!(next_step(&report), expect, "{seats:?}");
         };
-        let (a, b, c) = ((Some(1), 1, Some(true)), (Some(2), 1, Some(true)), (None, 1, None));
+        let a = (Some(1), 1, Some(true));
+        let b = (Some(2), 1, Some(true));
+        let c = (None, 1, None);
         let off = (Some(3), 1, Some(false));
         let others = |chosen| Some(HostingStep::OthersHost { chosen });
         check(&[a], 1, None);

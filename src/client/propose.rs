@@ -224,7 +224,8 @@ fn submit(client: &mut Client, mut plan: Plan, change: &Change) -> Result<Propos
                 .propose_track2(client, &[], &|draft| track2::parameters(draft, values))
         }
         Change::AddParticipant { key, power, acceptance } => {
-            let (key, acceptance) = (key.resolve(client)?.raw(), track2::acceptance(acceptance)?);
+            let key = key.resolve(client)?.raw();
+            let acceptance = track2::acceptance(acceptance)?;
             Proposer::of_plan(plan)?.change_roster(
                 client,
                 &RosterChange::Add(NewParticipant { key, power: *power, acceptance }),
@@ -240,7 +241,8 @@ fn submit(client: &mut Client, mut plan: Plan, change: &Change) -> Result<Propos
                 .change_roster(client, &RosterChange::SetPower(Power { key, power: *power }))
         }
         Change::ReplaceParticipant { old, new, acceptance } => {
-            let (old, new) = (old.resolve(client)?.raw(), new.resolve(client)?.raw());
+            let old = old.resolve(client)?.raw();
+            let new = new.resolve(client)?.raw();
             let acceptance = track2::acceptance(acceptance)?;
             Proposer::of_plan(plan)?
                 .change_roster(client, &RosterChange::Replace(Replacement { old, new, acceptance }))

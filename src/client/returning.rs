@@ -52,7 +52,8 @@ impl Client {
             })?;
             person.clone_from(&seat.name);
         }
-        let (ring, name) = (Keyring::open(self)?, new_key_name(self, person.as_deref())?);
+        let ring = Keyring::open(self)?;
+        let name = new_key_name(self, person.as_deref())?;
         // A request to join under the member's name has created a key with that name, which has signed nothing else.
         if let Some(unused) = ring.find(&name)?
             && self.unsent_request(page).is_some_and(|(author, _)| author == unused.file.public())
@@ -88,7 +89,8 @@ impl Client {
         lost: &[PublicKey],
     ) -> Result<MemberMachines> {
         self.synced_report(page)?;
-        let (page, key) = (page.to_string(), Some(member.to_string()));
+        let page = page.to_string();
+        let key = Some(member.to_string());
         for node in lost {
             let options = RemoveMachineOptions { key: key.clone(), is_lost: true };
             self.remove_machine(&page, *node, &options)?;

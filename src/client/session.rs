@@ -85,7 +85,8 @@ fn unreachable(dir: &Path, error: &io::Error) -> ClientError {
     }
 
     let obstacle = path_error::obstacle(&socket_path(dir));
-    let (dir, remedy) = (dir.display(), "Run the command as the daemon's user, or join its group");
+    let dir = dir.display();
+    let remedy = "Run the command as the daemon's user, or join its group";
     let message = match obstacle {
         _ if client::is_silence(error) => format!(
             "the daemon for {dir} has accepted no connection for {} s\n\
@@ -147,7 +148,8 @@ pub(crate) fn daemon_status(data_dir: &Path) -> Option<Result<Status, Failure>> 
 impl Client {
     /// Creates a client with the [`Silent`] user interface. Opens nothing yet.
     pub fn new(options: Options) -> Client {
-        let (ui, link) = (Arc::new(Silent), Arc::default());
+        let ui = Arc::new(Silent);
+        let link = Arc::default();
         Client {
             options,
             ui,
@@ -189,7 +191,8 @@ impl Client {
 
     /// A silent client that uses this client's connection. A separate client would wait for this client's lock.
     pub(crate) fn sharing_link(&self) -> Client {
-        let (is_in_daemon, link) = (self.is_in_daemon, self.link.clone());
+        let is_in_daemon = self.is_in_daemon;
+        let link = self.link.clone();
         Client { is_in_daemon, link, ..Client::new(self.options.clone()) }
     }
 

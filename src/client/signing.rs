@@ -397,7 +397,8 @@ pub(crate) fn parameter(draft: &Draft, name: &str) -> u32 {
 
 /// The proposal that gives every participant this many slots.
 pub(crate) fn more_slots(page: &str, draft: &Draft, slots: u32) -> MoreSlots {
-    let (slots, needed_bp) = (slots.min(OPEN_OPERATIONS_MAX), parameter(draft, "track2_bp"));
+    let slots = slots.min(OPEN_OPERATIONS_MAX);
+    let needed_bp = parameter(draft, "track2_bp");
     MoreSlots { page: page.to_owned(), slots, needed_bp }
 }
 
@@ -409,9 +410,10 @@ pub(super) fn full(client: &mut Client, page: &str, draft: &Draft) -> Result<Cli
 
 fn full_slots(page: &str, draft: &Draft, report: &PageReport) -> FullSlots {
     let holds = |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.word() == word);
-    let (slots, seconds) =
-        (parameter(draft, "open_operations_max"), parameter(draft, "seal_interval"));
-    let (shares, quorum) = (Shares::of(report.roster.iter().map(|seat| seat.power)), report.quorum);
+    let slots = parameter(draft, "open_operations_max");
+    let seconds = parameter(draft, "seal_interval");
+    let shares = Shares::of(report.roster.iter().map(|seat| seat.power));
+    let quorum = report.quorum;
     let sealing = if report.own_seats >= quorum {
         Sealing::Alone { seconds }
     } else if report.hosted >= quorum {
@@ -463,7 +465,8 @@ pub(crate) fn batches(
                 draft.name
             )));
         };
-        let (author, operations) = (key.public().raw(), operations.to_vec());
+        let author = key.public().raw();
+        let operations = operations.to_vec();
         let batch = Batch { author, slot, base: draft.seal, operations };
         sign(&draft.page, Body::Batch(batch), key)
     };

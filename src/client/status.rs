@@ -261,7 +261,8 @@ fn setback_problem(own: &OwnProposal) -> ProblemKind {
 
 /// The notices that no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.
 fn unused_settings(client: &Client, status: &NodeStatus) -> Vec<SettingProblem> {
-    let (config, dir) = (client.config(), Path::new(&status.data_dir));
+    let config = client.config();
+    let dir = Path::new(&status.data_dir);
     let mut notices = Vec::new();
     if !config.as_ref().is_ok_and(|config| config.data_dir.as_deref() == Some(dir)) {
         let literal = paths::unexpanded(Path::new(""), dir, &environment);

@@ -18,7 +18,8 @@ pub fn is_untouched(store: &Store) -> bool {
 }
 
 fn is_as_founded(store: &Store, page: &Id) -> bool {
-    let (mut is_demonstration, mut is_changed) = (false, false);
+    let mut is_demonstration = false;
+    let mut is_changed = false;
     let read = store.read(page, Cursor::START, &mut |record| match record.kind {
         bundle::ENTRIES | NOTE => {}
         kind if kind == Kind::Genesis as u8 => {

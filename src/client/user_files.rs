@@ -139,7 +139,8 @@ impl Client {
         let mut problems = Vec::new();
         for file in UserFile::all(&dir) {
             for path in file.losses(&dir) {
-                let (name, path) = (file.name(), path.display().to_string());
+                let name = file.name();
+                let path = path.display().to_string();
                 problems.push(Problem::new(ProblemKind::UserFileDamaged { name, path }));
             }
         }

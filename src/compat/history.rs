@@ -53,7 +53,8 @@ impl From<Row> for Event {
 impl From<Effect> for effect::Effect {
     fn from(effect: Effect) -> effect::Effect {
         let people = &People::unnamed();
-        let (change, others) = (effect.summary(), effect.obstacles(people));
+        let change = effect.summary();
+        let others = effect.obstacles(people);
         let entries = effect.entries.into_iter().map(|(entry, later)| {
             let later = later.iter().map(|rival| Rival {
                 id: rival.id.to_string(),
@@ -62,7 +63,9 @@ impl From<Effect> for effect::Effect {
             });
             ChangedEntry { later: later.collect(), ..entry }
         });
-        let (id, is_batch, next) = (effect.id, effect.batch.is_some(), effect.next);
+        let id = effect.id;
+        let is_batch = effect.batch.is_some();
+        let next = effect.next;
         effect::Effect { id, is_batch, change, entries: entries.collect(), others, next }
     }
 }

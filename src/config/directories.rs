@@ -126,7 +126,8 @@ mod tests {
             let DefaultPaths { data, keys, own_file, system_file } = DefaultPaths::of(platform);
             let shown = [data, keys, own_file, system_file]
                 .map(|path| PathBuf::from(path.replace('\\', "/")));
-            let (own, machine) = (config_dir(platform, &env).unwrap(), machine_dir(platform, &env));
+            let own = config_dir(platform, &env).unwrap();
+            let machine = machine_dir(platform, &env);
             let data = data_dir(platform, &env).unwrap();
             assert_eq!([data, own.join("keys"), own.join(FILE), machine.join(FILE)], shown);
         }
@@ -151,7 +152,8 @@ mod tests {
         check(Platform::Windows, &all[..1], None);
 
         let dir = std::env::temp_dir();
-        let (xdg, chosen) = (dir.to_str().unwrap(), dir.join("djdns"));
+        let xdg = dir.to_str().unwrap();
+        let chosen = dir.join("djdns");
         for platform in [Platform::Linux, Platform::MacOs, Platform::Windows] {
             let variables = [all[0], all[2], ("XDG_DATA_HOME", xdg), ("XDG_CONFIG_HOME", xdg)];
             check(platform, &variables, Some([chosen.to_str().unwrap(); 2]));

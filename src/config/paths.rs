@@ -27,7 +27,8 @@ pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf
 
 /// Why [`resolve`] leaves `~` or a variable in a path. `None` if it does not.
 pub(crate) fn unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Option<LiteralPath> {
-    let (literal, text) = (base.join(path), |path: &Path| path.display().to_string());
+    let literal = base.join(path);
+    let text = |path: &Path| path.display().to_string();
     match expand(Platform::CURRENT, path, env) {
         Err(cause) => Some(LiteralPath::Unknown { path: text(path), cause }),
         Ok(expanded) if expanded != path && literal.symlink_metadata().is_ok() => {
@@ -82,7 +83,9 @@ fn expand(platform: Platform, path: &Path, env: Environment<'_>) -> Result<PathB
     }
     let is_of_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
     while let Some(at) = rest.find(|c| c == '$' || is_windows && c == '%') {
-        let (before, sign, after) = (&rest[..at], &rest[at..=at], &rest[at + 1..]);
+        let before = &rest[..at];
+        let sign = &rest[at..=at];
+        let after = &rest[at + 1..];
         expanded.push(before);
         if sign == "%" {
             let is_name = |name: &str| {
@@ -180,7 +183,8 @@ mod tests {
             ("$DATA/a", "/none/$DATA/a", "$DATA is not set"),
             ("~no-user/a", "/none/~no-user/a", "there is no user `no-user`"),
         ] {
-            let (base, path) = (Path::new("/none"), Path::new(written));
+            let base = Path::new("/none");
+            let path = Path::new(written);
             assert_eq!(resolve(base, path, &env), Path::new(meant));
             let said = unexpanded(base, path, &env).map(|literal| literal.to_string()).unwrap_or_default();
             assert!(said.contains(reason) && said.is_empty() == reason.is_empty(), "{said}");

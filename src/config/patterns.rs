@@ -77,7 +77,8 @@ fn by_name<V: Clone + PartialEq>(
     written.order_by_key(|(key, _)| key.span().start);
     let mut rows = Vec::new();
     for (key, value) in written {
-        let (at, key) = (key.span().start, key.get_ref());
+        let at = key.span().start;
+        let key = key.get_ref();
         let (form, names) = read(section, key).map_err(|message| (at, message))?;
         rows.push((form, names, at, key, value));
     }

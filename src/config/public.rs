@@ -107,7 +107,8 @@ impl PublicSettings {
     }
 
     pub(crate) fn pages_row(&self) -> SettingRow {
-        let (name, pages) = (format!("transfer.{PAGES}"), self.pages());
+        let name = format!("transfer.{PAGES}");
+        let pages = self.pages();
         let is_set = pages.is_some();
         SettingRow { name, value: pages.map_or_else(|| vec!["all".to_owned()], texts), is_set }
     }
@@ -227,7 +228,8 @@ mod tests {
         let text = "mailbox = \"ann.lee@example.net\"\nretry = 300\nnegative-ttl = 900";
         std::fs::write(&file, format!("{TABLE}{text}")).unwrap();
         let config = Config::load(Some(&file), &|_| None).unwrap();
-        let (name, mut text) = (Name::parse("example.org").unwrap(), String::new());
+        let name = Name::parse("example.org").unwrap();
+        let mut text = String::new();
         let soa = config.nameservers(&name).soa_rdata(&name, 7);
         rdata::write_text(RecordType::SOA, &soa, rdata::Style::Mnemonic, &mut text);
         assert_eq!(text, r"ns1.example.net. ann\.lee.example.net. 7 3600 300 604800 900");

@@ -306,7 +306,8 @@ fn parse_source(root: &Path, place: &Source) -> Option<ResolvConf> {
         Kind::File => Some(ResolvConf::parse(&read(root, path)?)),
         Kind::Directory => Some(ResolvConf::parse(&resolvconf_records::read(root, path))),
         Kind::Resolved => {
-            let (mut uplinks, configured) = (uplinks()?, ResolvedConf::read(root));
+            let mut uplinks = uplinks()?;
+            let configured = ResolvedConf::read(root);
             if configured.servers.is_empty() {
                 return None;
             }

@@ -69,7 +69,8 @@ pub fn place(root: &Path, path: &Path) -> Option<PathBuf> {
         return (path == Path::new(HOSTS)).then(hosts_file);
     }
     let mut rest: VecDeque<PathBuf> = parts(path).collect();
-    let (mut done, mut links) = (PathBuf::new(), 0);
+    let mut done = PathBuf::new();
+    let mut links = 0;
     while let Some(part) = rest.pop_front() {
         if part.as_os_str() == ".." {
             done.pop();

@@ -151,7 +151,8 @@ pub(crate) struct Watcher {
 
 impl Watcher {
     fn new(watch: Watch, notices: Option<ChangeNotices>) -> Watcher {
-        let (begin, adapters) = (Instant::now(), system_dns::adapters(&watch.root));
+        let begin = Instant::now();
+        let adapters = system_dns::adapters(&watch.root);
         Watcher { watch, begin, ticks: Ticks::default(), adapters, notices, pause: None }
     }
 
@@ -166,8 +167,8 @@ impl Watcher {
     pub fn check(&mut self) -> Option<Change> {
         let Watcher { watch, ticks, notices, .. } = self;
         notices.iter().for_each(ChangeNotices::clear);
-        let (monotonic, wall) =
-            (self.begin.elapsed(), Duration::from_millis(clock::milliseconds()));
+        let monotonic = self.begin.elapsed();
+        let wall = Duration::from_millis(clock::milliseconds());
         let was_set_back = ticks.was_set_back(monotonic, wall);
         let is_late = ticks.is_late(Platform::CURRENT, monotonic);
         let slept = ticks.slept(monotonic, wall) || was_set_back || is_late;
@@ -274,7 +275,8 @@ mod tests {
 
     #[test]
     fn a_late_tick_means_sleep_on_windows() {
-        let (mut ticks, at) = (Ticks::default(), Duration::from_secs);
+        let mut ticks = Ticks::default();
+        let at = Duration::from_secs;
         assert!(!ticks.is_late(Platform::Windows, at(100)));
         ticks.slept(at(100), at(1000));
         let late = |platform| [103, 118, 119].map(|now| ticks.is_late(platform, at(now)));

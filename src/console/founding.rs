@@ -143,7 +143,8 @@ pub fn code(key: &impl ToString) -> Markup {
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
 pub fn state(page: &PageReport, people: &People) -> Option<String> {
     let (founder, friends) = admissions::founder(page)?;
-    let (founder, admitted) = (people.name(founder), page.summary.participants - 1);
+    let founder = people.name(founder);
+    let admitted = page.summary.participants - 1;
     let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
     let without_node: Vec<String> = without_node.map(|seat| seat.key.clone()).collect();
     let is_open = page.parameters.iter().any(|(name, value)| name == "min_voters" && *value == 1);
@@ -200,7 +201,8 @@ pub fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
 
 /// The form with which the founder stops waiting for more friends. Empty for other users, and until a friend is admitted.
 pub fn end_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
-    let (page, founder) = (&report.summary, &founder_keys(report, seats));
+    let page = &report.summary;
+    let founder = &founder_keys(report, seats);
     if founder.is_empty() || page.participants < 2 {
         return html! {};
     }

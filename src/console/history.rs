@@ -174,7 +174,9 @@ fn undo(console: &Console<'_>, place: Place<'_>, id: &str) -> Markup {
 fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Result<Markup> {
     let position = |text: &str| {
         let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
-        let (log, end, sent) = (numbers.next()??, numbers.next()??, numbers.next()??);
+        let log = numbers.next()??;
+        let end = numbers.next()??;
+        let sent = numbers.next()??;
         Some(Position { log, end, sent: usize::try_from(sent).ok()? })
     };
     let of = HistoryOf { from: position(query.get("events")), count: SHOWN, diff: false };
@@ -200,7 +202,8 @@ fn is_ballot(event: &Row) -> bool {
 }
 
 fn event_row(console: &Console<'_>, event: &Row, reviews: &Reviews) -> Markup {
-    let (voice, people) = (Voice::of(console), console.people);
+    let voice = Voice::of(console);
+    let people = console.people;
     let describe = |id: Id, tense: Tense, summary: String| match reviews.get(id) {
         Some(review) => voice.sentence(&Review { tense, ..review.clone() }),
         None => plain(&summary),

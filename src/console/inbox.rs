@@ -142,7 +142,8 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
 
 fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
     let Waiting { page, items, more } = waiting;
-    let (name, id) = (page.name.to_string(), page.page_id.to_string());
+    let name = page.name.to_string();
+    let id = page.page_id.to_string();
     let seats = console.seats(&id);
     let place = Place { page: &name, id: &id, back: "inbox", seats: &seats };
     html! {
@@ -189,7 +190,8 @@ fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
 fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
     let keys = viewers(own_keys(console));
     let pages = console.load(|client| client.voted(keys));
-    let (mut cards, mut rows) = (Vec::new(), Vec::new());
+    let mut cards = Vec::new();
+    let mut rows = Vec::new();
     for Voted { page_id, changes, list } in pages {
         let mut items = Item::first(&list.batches, &list.proposals, &[]);
         items.retain(|item| !shown.contains(&item.id()));
@@ -197,7 +199,8 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
         let (open, ended): (Vec<Item<'_>>, Vec<Item<'_>>) =
             items.into_iter().partition(|item| item.expires_in().is_some());
         let page_id = page_id.to_string();
-        let (reviews, seats) = (Reviews::from(Review::all(changes)), console.seats(&page_id));
+        let reviews = Reviews::from(Review::all(changes));
+        let seats = console.seats(&page_id);
         let place = Place { page: &list.page, id: &page_id, back: "inbox", seats: &seats };
         cards.extend(
             (!open.is_empty()).then(|| proposals::reviewed_cards(console, place, &open, &reviews)),

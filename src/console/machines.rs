@@ -142,7 +142,8 @@ pub fn title(console: &Console<'_>, member: &Participant) -> Markup {
 
 /// How far the changes of a page are from being final.
 pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
-    let (now, people) = (console.now, console.people);
+    let now = console.now;
+    let people = console.people;
     let delay = seal.held_back(people);
     let needs = fold(
         "When is a change final?",

@@ -121,7 +121,9 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         && console.keys.is_some()
         && is_claimed(console.client, &report.summary.page_id);
     let page = OpenPage { report, name, seats, signers, is_claimed };
-    let (report, summary, seats) = (&page.report, &page.report.summary, &page.seats);
+    let report = &page.report;
+    let summary = &page.report.summary;
+    let seats = &page.seats;
     let content = match show {
         "add" => return Ok(editor::add_view(console, &page, query)),
         "name" => return editor::name_view(console, &page, query),

@@ -63,7 +63,8 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
 }
 
 fn this_machine(console: &Console<'_>, peers: &PeerList) -> Markup {
-    let (network, reach) = (&peers.network, peers.network.reachability);
+    let network = &peers.network;
+    let reach = peers.network.reachability;
     let (symbol, tone, title, meaning) = match (reach.is_reachable, reach.address) {
         (Some(true), _) => (
             Icon::Globe,

@@ -98,11 +98,13 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) 
 
 /// Every change of a batch as a sentence.
 pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
-    let (page, id) = (query.get("page"), query.get("batch"));
+    let page = query.get("page");
+    let id = query.get("batch");
     let batch = Id::from_hex(id).ok_or_else(|| ClientError::not_found("there is no such batch"))?;
     let from: usize = query.get("from").parse().unwrap_or(0);
     let (reviews, total) = console.client.batch_reviews(page, batch, from, MEMBERS_SHOWN)?;
-    let (voice, next) = (Voice::of(console), from.saturating_add(MEMBERS_SHOWN));
+    let voice = Voice::of(console);
+    let next = from.saturating_add(MEMBERS_SHOWN);
     let starting =
         |from: usize| link("inbox", &[("page", page), ("batch", id), ("from", &from.to_string())]);
     let missing = total.saturating_sub(from).min(MEMBERS_SHOWN).saturating_sub(reviews.len());

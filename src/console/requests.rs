@@ -31,14 +31,17 @@ pub fn mark_badge(request: &Petition) -> Markup {
 }
 
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
-    let (id, text) = (query.get("requests"), query.get("find").to_owned());
+    let id = query.get("requests");
+    let text = query.get("find").to_owned();
     let PetitionList { page, mut petitions } = console.client.petitions(id, false)?;
     petitions.retain(|request| request.standing.is_some());
     let filter = Filter { mark: Mark::parse(query.get("only")), text, ..Filter::default() };
     let matching: Vec<&Petition> = petitions.iter().filter(|petition| filter.matches(petition)).collect();
     let shown = &matching[..matching.len().min(SHOWN)];
     let reviews = console.client.reviews(id, shown.iter().map(|request| request.id))?;
-    let (seats, form, voice) = (console.seats(id), console.form("requests"), Voice::of(console));
+    let seats = console.seats(id);
+    let form = console.form("requests");
+    let voice = Voice::of(console);
     let lead = html! { @if !petitions.is_empty() { (counted(petitions.len(), "request")) " (" (request::counts(&petitions)) ")" } };
     let is_checked = |request: &Petition| {
         let is_kept = || form.has("request", &request.id.to_string());

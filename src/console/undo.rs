@@ -26,7 +26,9 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     };
     let is_author = |own: &&OwnKey| own.public.raw() == undo.proposal.author;
     let author: Vec<OwnKey> = keys.iter().filter(is_author).take(1).cloned().collect();
-    let (voice, form, page) = (Voice::of(console), console.form("undo"), undo.page.to_string());
+    let voice = Voice::of(console);
+    let form = console.form("undo");
+    let page = undo.page.to_string();
     // The form names the proposal and the step, so the view must not change under the user's eyes.
     let main = html! {
         (header)

@@ -26,7 +26,8 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let typed = query.get("name");
     let chosen = query.get("type").to_uppercase();
     let chosen = if chosen.is_empty() { "A" } else { &chosen };
-    let (mut name_error, mut type_error) = (String::new(), "");
+    let mut name_error = String::new();
+    let mut type_error = "";
     let found = match (crate::client::parse::name_or_url(typed), chosen.parse::<RecordType>()) {
         _ if typed.is_empty() => {
             let text = "Enter a name to see its answer, which page it comes from, and who set it.";
@@ -247,7 +248,8 @@ fn request_form(console: &Console<'_>, explanation: &Explained, seats: &[OwnKey]
     let (Some(page), Some(owner)) = (&explanation.page, &explanation.owner) else {
         return html! {};
     };
-    let (owner, votes) = (&owner.to_string(), !seats.is_empty());
+    let owner = &owner.to_string();
+    let votes = !seats.is_empty();
     let keys = if votes { seats } else { console.keys.unwrap_or_default() };
     let (verb, act, label) =
         if votes { ("propose", "set", "Propose it") } else { ("request", "ask", "Request it") };

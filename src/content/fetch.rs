@@ -80,7 +80,8 @@ impl Fetch {
     /// A content of which these pieces are here.
     pub fn new(have: Pieces) -> Fetch {
         let open = (0..have.count()).filter(|piece| !have.has(*piece)).collect_tree();
-        let (asked, peers) = Default::default();
+        let asked = Default::default();
+        let peers = Default::default();
         Fetch { have, open, reader: 0, asked, peers }
     }
 
@@ -99,7 +100,10 @@ impl Fetch {
         match self.peers.get_mut(&peer) {
             Some(peer) => peer.has = has,
             None => {
-                let (asked, pace, rests_until, false_pieces) = (0, 0, Tick::START, 0);
+                let asked = 0;
+                let pace = 0;
+                let rests_until = Tick::START;
+                let false_pieces = 0;
                 self.peers.insert(peer, Peer { has, asked, pace, rests_until, false_pieces });
             }
         }

@@ -90,7 +90,8 @@ pub(crate) fn start(
     mut session: impl FnMut() -> Box<dyn Session> + Send + 'static,
 ) -> io::Result<()> {
     let _within = runtime.enter();
-    let (mut listener, clients) = (AsyncListener::new(listener)?, Arc::new(AtomicUsize::new(0)));
+    let mut listener = AsyncListener::new(listener)?;
+    let clients = Arc::new(AtomicUsize::new(0));
     runtime.spawn(async move {
         loop {
             let accepted = listener.accept().await;

@@ -129,7 +129,9 @@ impl CertificateInfo {
     /// The problem if the certificate is not valid yet, has expired, or will expire soon.
     pub(crate) fn problem(&self, now: Timestamp) -> Option<DaemonProblem> {
         let &CertificateInfo { ref file, begins, ends, is_own, .. } = self;
-        let (file, begins, ends) = (file.display().to_string(), Timestamp(begins), Timestamp(ends));
+        let file = file.display().to_string();
+        let begins = Timestamp(begins);
+        let ends = Timestamp(ends);
         if begins > now {
             return Some(DaemonProblem::CertificateEarly { file, begins });
         }
@@ -162,7 +164,8 @@ impl Certificate {
         let tls = Tls::new(&proof.chain, &proof.key);
         let tls = tls.map_err(|error| unfit(used_files(data_dir, files), error))?;
         proof.shown.problem(now).iter().for_each(|words| tracing::warn!("{words}"));
-        let (data_dir, shown) = (data_dir.to_owned(), Mutex::new(proof.shown));
+        let data_dir = data_dir.to_owned();
+        let shown = Mutex::new(proof.shown);
         let certificate = Certificate { data_dir, places, tls, shown, fault: Mutex::default() };
         certificate.note(fault.as_ref(), now.0);
         Ok(certificate)
@@ -287,7 +290,8 @@ fn load(
 
 /// Loads the operator's files.
 fn load_files(files: &CertificateFiles) -> Result<LoadedCertificate, CertificateFault> {
-    let (chain, key) = (chain(&files.certificate)?, key(&files.key)?);
+    let chain = chain(&files.certificate)?;
+    let key = key(&files.key)?;
     if let Some(error) = chain.first().and_then(|certificate| ParsedCertificate::try_from(certificate).err()) {
         return Err(CertificateFault::NotTaken(files.certificate.clone(), error));
     }
@@ -699,7 +703,8 @@ mod tests {
 
     #[test]
     fn invalid_new_files_leave_the_certificate_in_use() {
-        let (dir, mine) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let mine = tempfile::tempdir().unwrap();
         let files = own_files(mine.path());
         load_own(&files, &["dns.example".to_owned()], Timestamp(NOW)).unwrap();
         let place = places("127.0.0.1:853");

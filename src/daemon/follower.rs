@@ -14,7 +14,8 @@ use crate::{
 /// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.
 pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: NetworkChanges) {
     loop {
-        let (following, peers) = (node.clone(), peers.clone());
+        let following = node.clone();
+        let peers = peers.clone();
         let pass = move || {
             following.wait_until_loaded();
             follower::follow(&following, &|| evidence(peers.get()))

@@ -303,7 +303,8 @@ impl DaemonHandle {
     /// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate for clients to trust.
     pub fn encrypted(&self) -> Option<EncryptedDoors> {
         let certificate = self.certificate()?;
-        let (places, shown) = (certificate.places(), certificate.shown());
+        let places = certificate.places();
+        let shown = certificate.shown();
         Some(EncryptedDoors {
             dot: texts(&places.dot),
             doh: places.doh.iter().map(|place| format!("https://{place}{DOH_PATH}")).collect(),
@@ -437,7 +438,8 @@ impl UpstreamSettings {
             let failing = asked.iter().copied();
             failing.filter(move |server| fails(server, times)).collect::<Vec<_>>()
         };
-        let (gone, silent) = (failing(FORWARD_FAILURES_OUTAGE), failing(FORWARD_FAILURES_TOLD));
+        let gone = failing(FORWARD_FAILURES_OUTAGE);
+        let silent = failing(FORWARD_FAILURES_TOLD);
         let works = gone.len() < asked.len() || looped.is_empty() && asked.is_empty();
         let loops =
             servers.iter().filter(|server| server.looped).map(|server| ProblemKind::UpstreamLoop {

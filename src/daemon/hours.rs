@@ -25,7 +25,8 @@ pub fn day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
 
 /// Notes the counters at the start of each hour, as long as the daemon runs.
 pub fn watch(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
-    let (watched, counted) = (Arc::downgrade(node), daemon.clone());
+    let watched = Arc::downgrade(node);
+    let counted = daemon.clone();
     daemon.runtime().spawn(async move {
         while let Some(node) = watched.upgrade() {
             let now = node.now();

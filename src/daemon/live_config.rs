@@ -370,7 +370,8 @@ impl LiveConfig {
 
     /// Watches the system's own files and the clock. It first reads a large hosts file.
     pub fn follow_machine(self: Arc<Self>, runtime: &Spawner) {
-        let (watch, config) = (Watch::of_system(Path::new("/")), self.clone());
+        let watch = Watch::of_system(Path::new("/"));
+        let config = self.clone();
         let start = move || {
             config.read_deferred_hosts();
             Watcher::with_notices(watch)
@@ -734,7 +735,8 @@ mod tests {
 
     #[test]
     fn public_addresses_need_an_access_list() {
-        let (lan, home) = ("0.0.0.0:53".parse().unwrap(), "127.0.0.1:53".parse().unwrap());
+        let lan = "0.0.0.0:53".parse().unwrap();
+        let home = "127.0.0.1:53".parse().unwrap();
         let checked = |config: &Config, dns_addresses: &[SocketAddr]| {
             check(config, dns_addresses).map_err(|refusal| refusal.to_string())
         };

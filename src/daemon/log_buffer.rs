@@ -150,7 +150,8 @@ mod tests {
     #[test]
     fn a_waiting_reader_gets_the_next_line() {
         let recent = said(1);
-        let (other, patience) = (recent.clone(), Duration::from_secs(20));
+        let other = recent.clone();
+        let patience = Duration::from_secs(20);
         let waiting = std::thread::spawn(move || other.read(1, patience));
         let subscriber = tracing_subscriber::registry().with(recent);
         tracing::subscriber::with_default(subscriber, || tracing::warn!("late"));

@@ -81,7 +81,8 @@ pub(crate) fn start_thread() -> io::Result<FlushOnDrop> {
     // A process runs one daemon.
     let _ = QUEUE.set(queue);
     panic::set_hook(Box::new(|panic| {
-        let (thread, trace) = (thread::current(), Backtrace::capture());
+        let thread = thread::current();
+        let trace = Backtrace::capture();
         let trace = match trace.status() {
             BacktraceStatus::Captured => format!("\n{trace}"),
             _ => String::new(),

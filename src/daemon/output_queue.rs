@@ -46,7 +46,9 @@ impl OutputQueue {
         bytes_max: usize,
         mut write: impl FnMut(&[Vec<u8>], u64) + Send + 'static,
     ) -> io::Result<OutputQueue> {
-        let (state, filled, drained) = Default::default();
+        let state = Default::default();
+        let filled = Default::default();
+        let drained = Default::default();
         let shared = Arc::new(Shared { state, bytes_max, filled, drained });
         let queue = OutputQueue(shared.clone());
         thread::Builder::new().name(name.to_owned()).spawn(move || {
@@ -108,7 +110,8 @@ mod tests {
 
     #[test]
     fn a_stalled_reader_costs_messages_but_no_waiting() {
-        let ((wrote, written), (resume, resumed)) = (mpsc::channel(), mpsc::channel::<()>());
+        let (wrote, written) = mpsc::channel();
+        let (resume, resumed) = mpsc::channel::<()>();
         let write = move |messages: &[Vec<u8>], dropped: u64| {
             wrote.send((messages.concat(), dropped)).unwrap();
             let _ = resumed.recv();

@@ -96,7 +96,8 @@ impl TransferService {
     }
 
     async fn follow_changes(self: Arc<Self>, fetch: Arc<dyn Fetch>) {
-        let (mut zones, mut pause) = (Zones::default(), NOTIFY_FIRST_WAIT);
+        let mut zones = Zones::default();
+        let mut pause = NOTIFY_FIRST_WAIT;
         loop {
             let woken = self.pending.woken.notified();
             if !zones.domains.is_waiting() {
@@ -179,7 +180,8 @@ impl TransferService {
 
     /// Offers a page that is no public domain.
     fn put(&self, page: &Governance) {
-        let (page, transfers) = (page.page(), &self.notifier.transfers);
+        let page = page.page();
+        let transfers = &self.notifier.transfers;
         // A zone's serial has 32 bits and wraps around (RFC 1982).
         let offset = self.node.serial_offset(&page.id());
         let serial_of = |height: u64| offset.wrapping_add(height as u32);

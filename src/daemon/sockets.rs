@@ -132,7 +132,12 @@ impl BoundSockets {
 
     /// Sockets for plain DNS only, without notices.
     fn dns_only(listeners: Listeners) -> BoundSockets {
-        let (encrypted, http, features, peers, problems, notes) = Default::default();
+        let encrypted = Default::default();
+        let http = Default::default();
+        let features = Default::default();
+        let peers = Default::default();
+        let problems = Default::default();
+        let notes = Default::default();
         BoundSockets {
             listeners,
             encrypted,

@@ -67,7 +67,8 @@ impl Broadcast {
         let v6 = open(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))).inspect_err(|error| {
             tracing::debug!("discovery by broadcast works without IPv6: {error}");
         });
-        let (clock, now) = (Clock(options.ticks), options.now);
+        let clock = Clock(options.ticks);
+        let now = options.now;
         let (refused, refusal) = watch::channel(None);
         let driver = Driver {
             talk: Talk::new(options.beacon.clone(), options.seed, clock.now()),
@@ -106,7 +107,8 @@ impl Drop for Broadcast {
 
 impl Driver {
     async fn run(mut self, mut changed: watch::Receiver<Beacon>, mut network: NetworkChanges) {
-        let (mut four, mut six) = (buffer(), buffer());
+        let mut four = buffer();
+        let mut six = buffer();
         loop {
             let ticks = self.clock.now();
             self.look(ticks);
@@ -138,7 +140,8 @@ impl Driver {
         }
         // Other periodic tasks wake at the same time.
         self.looks_at = Tick(ticks.next().0.next_multiple_of(millis(LAN_INTERFACES_INTERVAL)));
-        let (broadcasts, indices) = (interfaces::broadcasts(), interfaces::multicast_indices());
+        let broadcasts = interfaces::broadcasts();
+        let indices = interfaces::multicast_indices();
         let new = |index: &&u32| !self.indices.contains(index);
         for index in indices.iter().filter(new) {
             self.v6.as_ref().map(|socket| socket.join_multicast_v6(&GROUP, *index));
@@ -153,7 +156,8 @@ impl Driver {
 
     /// Sends to all networks. Errors other than refusals mean that a network is gone.
     async fn send(&self, packet: &[u8]) -> Option<Refusal> {
-        let (mut subnets, mut groups) = (Vec::new(), Vec::new());
+        let mut subnets = Vec::new();
+        let mut groups = Vec::new();
         if let Some(socket) = &self.v4 {
             for &address in &self.broadcasts {
                 subnets.push((address.into(), socket.send_to(packet, (address, self.port)).await));
@@ -171,7 +175,8 @@ impl Driver {
 
     fn hear(&mut self, buffer: &[u8], heard: io::Result<(usize, SocketAddr)>) {
         let Ok((length, from)) = heard else { return };
-        let (now, ticks) = (Timestamp((self.now)()), self.clock.now());
+        let now = Timestamp((self.now)());
+        let ticks = self.clock.now();
         let bytes = buffer.get(..length).unwrap_or_default();
         if let Some(beacon) = self.talk.hear(bytes, from.ip(), now, ticks) {
             let mut hint = from;
@@ -245,7 +250,9 @@ mod tests {
                 [subnets, groups].map(|errors| errors.iter().map(sent).collect::<Vec<_>>());
             refusal(&subnets, &groups).is_some()
         };
-        let (works, denied, gone) = (None, Some(PermissionDenied), Some(NetworkUnreachable));
+        let works = None;
+        let denied = Some(PermissionDenied);
+        let gone = Some(NetworkUnreachable);
         assert!(is_refused(&[gone, denied], &[works]) && is_refused(&[], &[denied]));
         assert!(!is_refused(&[denied, works], &[]) && !is_refused(&[works], &[denied]));
         assert!(!is_refused(&[], &[]) && !is_refused(&[gone], &[gone]));

@@ -164,7 +164,8 @@ impl Dht {
             let queries = nodes.map(|node| (node.address, Query::GetPeers(key)));
             engine.send_all(queries.collect(), Priority::Urgent)
         });
-        let (mut pass_on, mut has_responded) = (each_peer_once(self.random(), found), false);
+        let mut pass_on = each_peer_once(self.random(), found);
+        let mut has_responded = false;
         job.run(|body| {
             has_responded = true;
             pass_on(body);
@@ -305,7 +306,8 @@ mod tests {
     /// D3 refuses: items that are forged, expired, too long, or the beacon of another node.
     #[test]
     fn only_a_nodes_own_beacon_counts() {
-        let (one, now) = (key(1).public(), 1000);
+        let one = key(1).public();
+        let now = 1000;
         let good = beacon(1, 2000);
         assert_eq!(read_item(&one, good.bytes(), now), Some(good.clone()));
         let mut forged = good.bytes().to_vec();

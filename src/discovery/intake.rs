@@ -162,7 +162,8 @@ mod tests {
     #[test]
     fn new_and_changed_beacons_are_reported() {
         let mut intake = intake();
-        let (first, newer) = (beacon(1, 1000), beacon(1, 2000));
+        let first = beacon(1, 1000);
+        let newer = beacon(1, 2000);
         let mut check = |bytes: &[u8], now, ticks, expect| {
             assert_eq!(intake.take(bytes, None, now, ticks), expect);
         };
@@ -187,7 +188,8 @@ mod tests {
         let mut intake = intake();
         let most = LAN_NEIGHBOURS_MAX as u32;
         for n in 1..=most + 1 {
-            let (beacon, ticks) = (beacon(n, 1000), u64::from(n) * 1000);
+            let beacon = beacon(n, 1000);
+            let ticks = u64::from(n) * 1000;
             assert_eq!(
                 intake.take(beacon.bytes(), None, Timestamp(0), Tick(ticks)),
                 Taken::New(beacon)
@@ -206,7 +208,8 @@ mod tests {
     #[test]
     fn signature_checks_are_limited_per_source() {
         let mut intake = intake();
-        let (loud, quiet) = ("192.0.2.66".parse().ok(), "192.0.2.7".parse().ok());
+        let loud = "192.0.2.66".parse().ok();
+        let quiet = "192.0.2.7".parse().ok();
         let share = LAN_CHECKED_PER_SOURCE_MAX;
         let taken = |intake: &mut Intake, n, source, ticks| {
             intake.take(beacon(n, 1000).bytes(), source, Timestamp(0), ticks) != Taken::Refused

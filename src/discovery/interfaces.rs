@@ -138,9 +138,11 @@ fn link(name: &str, is_point_to_point: bool, has_default_route: bool) -> Link {
 }
 
 fn local_addresses() -> Vec<Local> {
-    let (routes, states) = (default_routes(), ipv6_states());
+    let routes = default_routes();
+    let states = ipv6_states();
     let local = |interface: &Interface| {
-        let (ip, index) = (interface.ip(), interface.index.unwrap_or_default());
+        let ip = interface.ip();
+        let index = interface.index.unwrap_or_default();
         let state = states.iter().find(|(other, _)| *other == ip).map(|(_, state)| *state);
         let age = match state.unwrap_or_default() {
             state if state.is_tentative && rank(&ip) <= ELSEWHERE => return None,
@@ -322,8 +324,8 @@ mod tests {
     fn locals(lines: &[impl AsRef<str>]) -> Vec<Local> {
         let local = |line: &str| {
             let mut words = line.split(' ');
-            let (ip, name) =
-                (words.next().unwrap().parse().unwrap(), words.next().unwrap_or("eth0"));
+            let ip = words.next().unwrap().parse().unwrap();
+            let name = words.next().unwrap_or("eth0");
             let age = match words.next() {
                 Some("temporary") => Age::Temporary,
                 Some(_) => Age::Deprecated,

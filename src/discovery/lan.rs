@@ -77,7 +77,8 @@ impl CacheSchedule {
     /// Whether to measure at this look. `memory`: the resident bytes of the process, if they are known.
     fn is_due(&mut self, now: Tick, memory: Option<u64>) -> bool {
         let has_grown = memory.is_none_or(|bytes| bytes >= self.memory + LAN_MEMORY_GROWTH);
-        let (is_due, memory) = (has_grown || now >= self.measures_at, memory.unwrap_or(0));
+        let is_due = has_grown || now >= self.measures_at;
+        let memory = memory.unwrap_or(0);
         self.memory = if is_due { memory } else { memory.min(self.memory) };
         self.looks_at = now + LAN_CALM_LOOK_INTERVAL;
         is_due
@@ -105,7 +106,8 @@ impl Lan {
         let intake = Intake::new(beacon.key());
         let (daemon, events) = open(&beacon)?;
         let state = Arc::new(Mutex::new(State { beacon, daemon: Some(daemon), stopped: false }));
-        let (now, clock) = (options.now, Clock(options.ticks));
+        let now = options.now;
+        let clock = Clock(options.ticks);
         let browser = Browser { state: state.clone(), intake, now, clock, found };
         let following = follow_network(state.clone(), network);
         let tasks = [runtime::spawn(browser.run(events)), runtime::spawn(following)];
@@ -330,7 +332,8 @@ mod tests {
             let info = info(&beacon).unwrap();
             (info.get_fullname().to_owned(), info.get_hostname().to_owned())
         };
-        let (one, other) = (host(31415), host(4242));
+        let one = host(31415);
+        let other = host(4242);
         assert!(one.0 != other.0 && one.1 != other.1, "{one:?} {other:?}");
         assert_eq!(one, host(31415));
     }

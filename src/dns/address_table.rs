@@ -76,7 +76,8 @@ impl AddressTable {
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[IpAddr])> {
         let mut at = HEAD;
         (0..self.len).map(move |_| {
-            let (name, list) = (self.name_at(at), self.list_at(at));
+            let name = self.name_at(at);
+            let list = self.list_at(at);
             at += name.len() + HEAD;
             (name, &self.lists[list][..])
         })

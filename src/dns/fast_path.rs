@@ -436,7 +436,9 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
         let mut names = Names::new();
         names.remember(&self.buffer[..self.at], HEADER);
         names.remember(&self.buffer[..self.at], start + RECORD_HEAD);
-        let (mut written, mut sets, mut records) = ([&[][..]; ADDITIONAL_SETS_MAX], 0, 0);
+        let mut written = [&[][..]; ADDITIONAL_SETS_MAX];
+        let mut sets = 0;
+        let mut records = 0;
         for Glue { name, set, .. } in found {
             let is_written = written[..sets].iter().any(|written| ptr::eq(*written, set.records));
             if is_written || sets == written.len() {

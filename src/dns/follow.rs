@@ -135,7 +135,8 @@ impl<'v, 'o> Chase<'v, 'o> {
         wanted: Wanted,
         outside: &'o dyn Resolver,
     ) -> Chase<'v, 'o> {
-        let (answer, passed) = Default::default();
+        let answer = Default::default();
+        let passed = Default::default();
         let mut chase = Chase { view, wanted, outside, answer, passed };
         chase.add(found, &wanted.name, None);
         chase

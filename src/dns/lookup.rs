@@ -534,7 +534,8 @@ mod tests {
             assert_eq!(found, (records, rcode, source, rcode == Rcode::REFUSED), "{at} {qtype}");
         };
         use Source::{Override, Special};
-        let (here, forwarded) = (Rcode::NOERROR, Rcode::REFUSED);
+        let here = Rcode::NOERROR;
+        let forwarded = Rcode::REFUSED;
         check("printer.local", RecordType::A, 1, here, Override);
         check("printer.local", RecordType::AAAA, 0, here, Override);
         check("printer.local", RecordType::ANY, 1, here, Override);

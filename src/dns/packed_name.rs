@@ -213,7 +213,8 @@ pub fn records(mut rest: &[u8]) -> impl Iterator<Item = Record<'_>> {
 
 /// Appends one record in prebuilt form. The data has at most 65535 octets.
 pub fn push_record(out: &mut Vec<u8>, rtype: RecordType, ttl: u32, rdata: &[u8]) {
-    let ([t0, t1], [s0, s1, s2, s3]) = (rtype.0.to_be_bytes(), ttl.to_be_bytes());
+    let [t0, t1] = rtype.0.to_be_bytes();
+    let [s0, s1, s2, s3] = ttl.to_be_bytes();
     let [l0, l1] = (rdata.len() as u16).to_be_bytes();
     out.extend_from_slice(&[0xc0, 0x0c, t0, t1, 0, 1, s0, s1, s2, s3, l0, l1]);
     out.extend_from_slice(rdata);

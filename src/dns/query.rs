@@ -305,7 +305,8 @@ fn read_opt(record: &[u8]) -> Option<(Edns, &[u8])> {
     let options = rest.get(..usize::from(u16::from_be_bytes([len_high, len_low])))?;
     let payload = u16::from_be_bytes([high, low]);
     let dnssec_ok = flags & 0x80 != 0;
-    let (cookie, keepalive) = (None, Keepalive::NotAsked);
+    let cookie = None;
+    let keepalive = Keepalive::NotAsked;
     let edns =
         Edns { payload, version, dnssec_ok, cookie, keepalive, padded: false, malformed: true };
     Some((edns, options))

@@ -36,7 +36,8 @@ impl QueryName {
     /// undefined.
     #[inline(always)]
     pub fn read_into(&mut self, bytes: &[u8]) -> bool {
-        let (mut at, mut labels) = (0, 0);
+        let mut at = 0;
+        let mut labels = 0;
         loop {
             let Some(&len) = bytes.get(at) else { return false };
             let end = at + 1 + usize::from(len);

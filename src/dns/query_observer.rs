@@ -81,7 +81,9 @@ impl QueryObserver {
         arrival: u64,
     ) {
         let took = Duration::from_micros((self.clock)().saturating_sub(arrival));
-        let (transport, rcode, source) = (client.transport, answer.rcode, answer.source);
+        let transport = client.transport;
+        let rcode = answer.rcode;
+        let source = answer.source;
         self.counters.answered(Answered { transport, rcode, source, truncated, took });
         if self.is_logging() {
             log(query, answer, client, took);

@@ -193,7 +193,8 @@ impl Response {
         let raw = query.question.as_ref().map_or(&[][..], |question| question.raw);
         let asked = query.question.as_ref().and_then(|question| read_name(question.path.wire()));
         let sections = [&self.answer, &self.authority, &self.additional];
-        let (question, edns) = ((raw, asked.as_ref()), self.edns.as_ref());
+        let question = (raw, asked.as_ref());
+        let edns = self.edns.as_ref();
         let written = match self.is_long {
             true => emit(&self.metadata, question, sections.map(|records| Section(records)), edns),
             false => emit(&self.metadata, question, sections.map(|records| records.iter()), edns),
@@ -274,7 +275,8 @@ fn encoder<'b>(bytes: &'b mut Vec<u8>, asked: Option<&Name>) -> BinEncoder<'b> {
 fn pad(bytes: &mut Vec<u8>, options: usize) {
     let padded = bytes.len().next_multiple_of(DNS_PADDING_BLOCK).min(u16::MAX.into());
     let padding = padded - bytes.len();
-    let (own, all) = (bytes.len() - 2, bytes.len() - options - 2);
+    let own = bytes.len() - 2;
+    let all = bytes.len() - options - 2;
     for (at, len) in [(own, padding), (all, options + padding)] {
         bytes[at..at + 2].copy_from_slice(&(len as u16).to_be_bytes());
     }

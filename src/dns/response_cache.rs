@@ -66,7 +66,8 @@ struct Key<'q> {
 impl ResponseCache {
     /// An empty cache.
     pub fn new() -> ResponseCache {
-        let (slots, hasher) = (empty_slots(SLOTS_MIN), RandomState::default());
+        let slots = empty_slots(SLOTS_MIN);
+        let hasher = RandomState::default();
         ResponseCache { slots, len: 0, hasher, next_sweep: 0, epoch: 0 }
     }
 
@@ -290,7 +291,8 @@ impl<'q> Key<'q> {
         }
         let edns = query.opt.as_ref().map_or(0, |opt| 1 | u8::from(opt.dnssec_ok) << 1);
         let [high, low] = query.qtype.0.to_be_bytes();
-        let (name, rest) = (query.path.wire(), [high, low, edns | query.header[3] & (AD | CD)]);
+        let name = query.path.wire();
+        let rest = [high, low, edns | query.header[3] & (AD | CD)];
         let hash = hasher.hash_one((name, query.qtype.0, rest[2])) as u32;
         Some(Key { name, rest, hash })
     }
@@ -326,7 +328,8 @@ mod tests {
         cookie: Option<[u8; 24]>,
         now: u64,
     ) -> Option<Vec<u8>> {
-        let (mut path, mut buffer) = (QueryName::ROOT, [0; 1232]);
+        let mut path = QueryName::ROOT;
+        let mut buffer = [0; 1232];
         let mut simple = SimpleQuery::read(query, &mut path)?;
         if let (Some(cookie), Some(opt)) = (cookie, &mut simple.opt) {
             opt.give(&cookie);
@@ -417,7 +420,8 @@ mod tests {
             keep(&mut replies, &asked(n), &reply(&asked(n)), n * SECOND);
         }
         assert!(replies.slots.len() < 16);
-        let (now, all) = (2000 * SECOND, DNS_REPLIES_PER_WORKER as u64);
+        let now = 2000 * SECOND;
+        let all = DNS_REPLIES_PER_WORKER as u64;
         (0..=all).for_each(|n| keep(&mut replies, &asked(n), &reply(&asked(n)), now));
         assert!((0..all).all(|n| find(&replies, &asked(n), now).is_some()));
         assert_eq!(find(&replies, &asked(all), now), None);

@@ -95,7 +95,8 @@ impl Table {
     pub fn restore(seeds: Seeds, buckets: impl Iterator<Item = Bytes>) -> Option<Table> {
         let hashing = Hashing::of(seeds);
         let buckets: RadixVec<Bucket> = buckets.map(Bucket).collect();
-        let (mut len, count) = (0, buckets.len());
+        let mut len = 0;
+        let count = buckets.len();
         for (place, bucket) in buckets.iter().enumerate() {
             let is_here = |tag_here, owner: &[u8]| {
                 let hash = hashing.hash(owner);
@@ -336,7 +337,8 @@ impl Bucket {
         let count = usize::from(u16::from_le_bytes(*count));
         let (tags, rest) = rest.split_at_checked(count)?;
         let (ends, nodes) = rest.split_at_checked(END * count)?;
-        let (ends, mut start) = (ends.as_chunks::<END>().0, 0);
+        let ends = ends.as_chunks::<END>().0;
+        let mut start = 0;
         for (n, tag) in tags.iter().enumerate() {
             let node = PackedName::read(nodes.get(start..end(ends, n))?)?;
             // Rejects duplicates, because the first would hide the other.

@@ -83,7 +83,8 @@ pub struct Rules {
 impl Rules {
     /// Allows holders of the key on loopback or at an address within one of the prefixes.
     pub fn new(key: Key, allow: Vec<Prefix>) -> Rules {
-        let (key, access) = (Arc::new(key), Access::new(allow));
+        let key = Arc::new(key);
+        let access = Access::new(allow);
         Rules { key, access, public: BTreeMap::new(), pages: None }
     }
 
@@ -184,7 +185,8 @@ impl Transfers {
     /// another history of the page up to serial `other`.
     pub fn put(&self, page: Id, name: &Name, now: Sealed, other: Option<u32>) -> bool {
         let mut zones = OrdMap::clone(&self.shared.zones.load());
-        let (root, serial) = (now.state.root(), now.serial);
+        let root = now.state.root();
+        let serial = now.serial;
         let zone = match zones.get(&page) {
             None => ZoneHistory::new(name.clone(), now).above_other(other),
             Some(zone) if zone.now().serial == serial && zone.now().state.root() == root => {
@@ -205,7 +207,8 @@ impl Transfers {
     /// Sets the newest state of a public domain, which has the names of its subpages. Unless the state `continues` the
     /// earlier states, every secondary gets the whole zone.
     pub(crate) fn put_domain(&self, name: &Name, now: Sealed, continues: bool) {
-        let (zones, key) = (self.shared.zones.load(), Transfers::key_of(name));
+        let zones = self.shared.zones.load();
+        let key = Transfers::key_of(name);
         let mut zone = match zones.get(&key).filter(|_| continues) {
             Some(zone) => zone.sealed(now),
             None => ZoneHistory::new(name.clone(), now),

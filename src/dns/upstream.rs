@@ -247,7 +247,8 @@ impl TryFrom<String> for Upstream {
 /// because it is valid only on this machine.
 impl fmt::Display for Upstream {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (ip, port) = (self.address.ip(), self.address.port());
+        let ip = self.address.ip();
+        let port = self.address.port();
         let at = |default_port: u16| match port == default_port {
             true => ip.to_string(),
             false => SocketAddr::new(ip, port).to_string(),

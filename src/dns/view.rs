@@ -620,7 +620,8 @@ impl PageView {
         names: usize,
         entries: impl Iterator<Item = EntryRef<'e>>,
     ) -> PageView {
-        let (mut counts, mut nodes) = (Counts::default(), table::Builder::new(names));
+        let mut counts = Counts::default();
+        let mut nodes = table::Builder::new(names);
         for entry in entries.filter(|entry| !entry.is_empty()) {
             count_below(&mut counts, entry.owner);
             nodes.push(entry.owner, |octets| {

@@ -187,7 +187,8 @@ impl Agents {
     /// [`AgentRefusal::Unknown`].
     pub fn remove(&mut self, name: &str, now: u64) -> Result<(), AgentRefusal> {
         let mut own = self.named(name)?.clone();
-        let (agent, raw) = (own.public(), own.public().raw());
+        let agent = own.public();
+        let raw = own.public().raw();
         let of = |is_its: bool, id: &Id| is_its.then_some(*id);
         let asked = self.asked.iter().filter_map(|(id, row)| of(row.from == raw, id));
         for id in asked.collect::<Vec<_>>() {

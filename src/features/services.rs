@@ -93,7 +93,8 @@ impl StreamRequest {
     pub fn read(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
         let [flags, page @ .., _] = *head;
         let name = Name::from_wire(name).ok().filter(|_| flags & !(GUEST | GATEWAY) == 0)?;
-        let (is_guest, is_gateway) = (flags & GUEST != 0, flags & GATEWAY != 0);
+        let is_guest = flags & GUEST != 0;
+        let is_gateway = flags & GATEWAY != 0;
         Some(StreamRequest { page: Id::from_bytes(page), name, is_guest, is_gateway })
     }
 }

@@ -62,8 +62,10 @@ impl Governance {
         statement: &Statement,
         old_base_time: Option<u64>,
     ) -> Option<Vec<Owner>> {
-        let (id, operation) = (statement.id(), statement.as_operation()?);
-        let (register, Head { height, time, .. }) = (operation.change.register(), self.page.head());
+        let id = statement.id();
+        let operation = statement.as_operation()?;
+        let register = operation.change.register();
+        let Head { height, time, .. } = self.page.head();
         let by = self.sealed_version(&register);
         if id == by || self.operations.contains_key(&id) || self.past.outcome(&id).is_some() {
             return None;

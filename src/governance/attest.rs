@@ -84,7 +84,8 @@ impl Attestation {
             return Err(AttestationRefusal::OtherKind(envelope.kind));
         }
         let said: Attesting = codec::decode(&envelope.body.0, ATTESTATION_BYTES_MAX)?;
-        let (node, id) = (PublicKey::admit(said.node)?, envelope.id(Kind::Attestation));
+        let node = PublicKey::admit(said.node)?;
+        let id = envelope.id(Kind::Attestation);
         let inner = Inner { id, page: envelope.page, node, said, bytes: bytes.to_vec() };
         Ok((Attestation(Arc::new(inner)), envelope))
     }

@@ -97,7 +97,8 @@ impl Attestations {
         attestation: &Attestation,
         now: u64,
     ) -> Result<bool, FieldRefusal> {
-        let (node, time) = (attestation.node(), attestation.time());
+        let node = attestation.node();
+        let time = attestation.time();
         if attestation.page() != page.page().id() {
             return Err(FieldRefusal::OtherPage(attestation.page()));
         }
@@ -339,7 +340,9 @@ impl NodeAttestations {
 
 impl Word {
     fn of(said: &Attestation) -> Word {
-        let (height, seal, time) = (said.height(), said.seal(), said.time());
+        let height = said.height();
+        let seal = said.seal();
+        let time = said.time();
         Word { height, seal, time, is_commit: false }
     }
 

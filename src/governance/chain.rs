@@ -108,7 +108,8 @@ pub type Source<'a> = &'a mut dyn FnMut(&Known, u64) -> Option<ChainProof>;
 impl Known {
     /// The genesis, whose id is the page id: what an anchor trusts (T2).
     pub fn genesis(genesis: &Genesis) -> Known {
-        let (page, raw) = (genesis.id(), genesis.raw());
+        let page = genesis.id();
+        let raw = genesis.raw();
         let head = Head { height: 0, seal: page, time: raw.created };
         Known { page, head, state_root: raw.state_root }
     }
@@ -190,7 +191,8 @@ impl ChainProof {
         let signers = self.signers(&deciding)?;
         let trusted = signers.iter().filter(|key| before.sealed_before(&deciding, key));
         let signed = before.roll.power(trusted);
-        let (quorum, total) = (before.roll.quorum(), before.roll.total);
+        let quorum = before.roll.quorum();
+        let total = before.roll.total;
         if signed < quorum {
             let height = known.head.height;
             return Err(ChainRefusal::TooFewKnown { height, signed, quorum, total });
@@ -212,7 +214,8 @@ impl ChainProof {
             }
         };
         if seal.previous != below.head.seal {
-            let (named, shown) = (seal.previous, below.head.seal);
+            let named = seal.previous;
+            let shown = below.head.seal;
             return Err(ChainRefusal::OtherPrevious { named, shown });
         }
         if Some(seal.height) != below.head.height.checked_add(1) {
@@ -229,7 +232,8 @@ impl ChainProof {
         let seats = seats.enclose(&self.seal.page, &self.certificate.presences)?;
         let signers = self.certificate.signers(&self.seal, &seats)?;
         let signed = deciding.roll.power(&signers);
-        let (quorum, total) = (deciding.roll.quorum(), deciding.roll.total);
+        let quorum = deciding.roll.quorum();
+        let total = deciding.roll.total;
         if signed < quorum {
             return Err(CertificateRefusal::NoQuorum { signed, quorum, total }.into());
         }

@@ -238,7 +238,8 @@ mod tests {
     #[test]
     fn a_decision_is_of_its_height_and_lasts() {
         let mut forks = Forks::default();
-        let (held, other) = (seal(4, 0).seal.id(), seal(4, 1));
+        let held = seal(4, 0).seal.id();
+        let other = seal(4, 1);
         assert!(forks.keep(&other) && !forks.keep(&other));
         assert!(forks.is_open() && forks.allow(4, &held) && forks.allow(4, &other.seal.id()));
         forks.decide(decision(4, held));

@@ -126,7 +126,8 @@ impl Past {
         for (base, author, kind, slot) in &earlier.used_order {
             self.note_used(*base, *author, *kind, *slot);
         }
-        let (mut newer, mut closed) = (Vector::new(), OrdMap::new());
+        let mut newer = Vector::new();
+        let mut closed = OrdMap::new();
         std::mem::swap(&mut self.order, &mut newer);
         std::mem::swap(&mut self.closed, &mut closed);
         for (past, order) in [(&earlier.closed, &earlier.order), (&closed, &newer)] {
@@ -298,7 +299,9 @@ impl Past {
             past.note_slots(from.number()?, from.small_number()?);
         }
         for _ in 0..from.number()? {
-            let (base, author, kind) = (from.id()?, from.key()?, Kind::from_tag(from.byte()?)?);
+            let base = from.id()?;
+            let author = from.key()?;
+            let kind = Kind::from_tag(from.byte()?)?;
             past.note_used(base, author, kind, from.small_number()?);
         }
         for _ in 0..from.number()? {
@@ -346,7 +349,9 @@ impl Ended {
             return Some(Ended { outcome, author, tally: None });
         }
         let mut sum = || Some(u128::from(from.number()?) | u128::from(from.number()?) << 64);
-        let (approve, reject, total) = (sum()?, sum()?, sum()?);
+        let approve = sum()?;
+        let reject = sum()?;
+        let total = sum()?;
         let tally = Some(Tally { approve, reject, total, approvers: from.small_number()? });
         Some(Ended { outcome, author, tally })
     }

@@ -281,7 +281,8 @@ impl Flow {
         if before.is_some() != choice.is_some() {
             let rows = lending.rows.get(&who);
             let passes = |casts: bool| rows.filter(|_| !casts);
-            let (before, after) = (passes(before.is_some()), passes(choice.is_some()));
+            let before = passes(before.is_some());
+            let after = passes(choice.is_some());
             let changes =
                 self.carry(lending, &Turn { who, before, after }, |y| self.arrivals(lending, y));
             self.take_over(lending, &changes);

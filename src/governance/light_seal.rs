@@ -187,7 +187,8 @@ impl LightSeal {
     /// The page as it was founded.
     pub fn genesis(genesis: &Genesis) -> LightSeal {
         let start = Checkpoint::of(&Known::genesis(genesis));
-        let (parameters, total) = (genesis.raw().parameters.clone(), genesis.roster().total());
+        let parameters = genesis.raw().parameters.clone();
+        let total = genesis.roster().total();
         let quorum = quorum(parameters.track2_bp, total);
         let founders = genesis.roster().iter().map(|(key, _)| key.raw());
         LightSeal {
@@ -410,7 +411,8 @@ impl LightSeal {
             .filter_map(|(seat, node)| Some((Reverse(*newest.get(node)?), seat.power)))
             .collect();
         times.sort_unstable();
-        let (needed, mut power) = (quorum(self.parameters.track1_bp, self.signers.total), 0);
+        let needed = quorum(self.parameters.track1_bp, self.signers.total);
+        let mut power = 0;
         let reached = times.into_iter().find(|(_, more)| {
             power += u64::from(*more);
             power >= needed

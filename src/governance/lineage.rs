@@ -133,7 +133,8 @@ impl Governance {
         tree: &OperationTree,
         is_expected: &dyn Fn(&Proposal) -> bool,
     ) -> Vec<&Proposal> {
-        let (mut path, mut version) = (Vec::new(), self.sealed_version(register));
+        let mut path = Vec::new();
+        let mut version = self.sealed_version(register);
         while path.len() < chain_max(register) {
             let next = tree.children(&version).iter().filter_map(|id| self.operations.get(id));
             // A handover can wait for ever, and the remedy is another change of the roster (G14).
@@ -184,7 +185,8 @@ impl Governance {
                 && !open.roster_change().is_some_and(is_of_rules)
                 && (is_approved || open.is_addition() && matches!(change, RosterChange::Add(_)))
         };
-        let (mut version, mut reached) = (self.page.roster_version(), None);
+        let mut version = self.page.roster_version();
+        let mut reached = None;
         // On the sealed version an impossible change is refused, with the reason.
         if self.roster_after(change).is_err() {
             return version;

@@ -112,7 +112,10 @@ impl Stamps {
     fn parse(entry: &str) -> Option<Stamps> {
         let mut words = entry.strip_prefix(STAMPS_ENTRY)?.split(' ');
         let mut stamp = || words.next()?.parse::<u64>().ok();
-        let (sealing, name, lending, forgotten) = (stamp()?, stamp()?, stamp()?, stamp()?);
+        let sealing = stamp()?;
+        let name = stamp()?;
+        let lending = stamp()?;
+        let forgotten = stamp()?;
         let removal = |word: &str| {
             let (node, stamp) = word.split_once('=')?;
             Some((u64::from_str_radix(node, 16).ok()?, stamp.parse().ok()?))
@@ -225,7 +228,8 @@ impl MachineList {
 
     /// The machines of both lists that neither has removed, and the newer stamps.
     fn union(&self, newer: &MachineList) -> MachineList {
-        let (one, other) = (&self.stamps, &newer.stamps);
+        let one = &self.stamps;
+        let other = &newer.stamps;
         let mut stamps = Stamps {
             sealing: one.sealing.max(other.sealing),
             name: one.name.max(other.name),
@@ -336,15 +340,16 @@ impl Presence {
     ///
     /// In each part the later change wins, but a removal wins over everything that the removed machine did meanwhile.
     pub(crate) fn merged_with(&self, older: &Presence) -> Presence {
-        let (old, new) = (MachineList::of(older), MachineList::of(self));
+        let old = MachineList::of(older);
+        let new = MachineList::of(self);
         let mut union = old.union(&new);
         let names_removed = |presence: &Presence, list: &MachineList| {
             presence.node.iter().any(|node| {
                 union.is_removed(node) && union.stamps.removal(node) > list.stamps.removal(node)
             })
         };
-        let (is_old_removed, is_new_removed) =
-            (names_removed(older, &old), names_removed(self, &new));
+        let is_old_removed = names_removed(older, &old);
+        let is_new_removed = names_removed(self, &new);
         let mut merged = self.clone();
         if is_new_removed && !is_old_removed {
             merged.take_sealing(older);

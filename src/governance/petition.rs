@@ -138,7 +138,8 @@ impl<T: Body> Signed<T> {
         if body.words().len() > REASON_BYTES_MAX {
             return Err(PetitionRefusal::WordsTooLong(body.words().len()));
         }
-        let (author, id) = (PublicKey::admit(body.author())?, envelope.id(T::KIND));
+        let author = PublicKey::admit(body.author())?;
+        let id = envelope.id(T::KIND);
         let signed = Signed { id, page: envelope.page, author, body, bytes: bytes.to_vec() };
         Ok((signed, envelope))
     }

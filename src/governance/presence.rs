@@ -67,7 +67,10 @@ pub enum PresenceRefusal {
 impl Presence {
     /// A founder's presence without a node and without an absence.
     pub fn new(participant: RawKey, sequence: u64) -> Presence {
-        let (joined_by, node, beacons, away) = Default::default();
+        let joined_by = Default::default();
+        let node = Default::default();
+        let beacons = Default::default();
+        let away = Default::default();
         Presence { participant, joined_by, sequence, node, beacons, away, until: 0 }
     }
 
@@ -212,7 +215,8 @@ mod tests {
         let beacons = |count: usize, len: usize| {
             Presence { beacons: vec!["x".repeat(len); count], ..away(&[]) }.check().err()
         };
-        let (most, long) = (PRESENCE_BEACONS_MAX, PRESENCE_BEACON_BYTES_MAX);
+        let most = PRESENCE_BEACONS_MAX;
+        let long = PRESENCE_BEACON_BYTES_MAX;
         assert_eq!(beacons(most - 1, long - 1), None);
         assert_eq!(beacons(most, long), None);
         assert_eq!(beacons(most + 1, 1), Some(ManyBeacons(most + 1)));

@@ -139,7 +139,8 @@ impl Governance {
 
     /// Whether `upper` is `lower`, or builds on it within the longest possible chain of an entry.
     fn is_below(&self, lower: &Proposal, upper: &Proposal) -> bool {
-        let (low, up) = (lower.statement.id(), upper.statement.id());
+        let low = lower.statement.id();
+        let up = upper.statement.id();
         let versions = std::iter::successors(Some(up), |id| self.parent(id));
         versions.take(SOFT_CHAIN_MAX + 1).any(|version| version == low)
     }
@@ -420,7 +421,8 @@ impl Proposal {
 
     /// Its outcome, with its last tally.
     pub(super) fn ended(&self, outcome: Outcome) -> history::Ended {
-        let (author, tally) = (Some(self.statement.author()), Some(self.flow.tally()));
+        let author = Some(self.statement.author());
+        let tally = Some(self.flow.tally());
         history::Ended { outcome, author, tally }
     }
 

@@ -90,7 +90,8 @@ impl Governance {
 
     /// The time by the clock from which a seal ends this operation (G10, S6).
     pub(crate) fn expiry(&self, proposal: &Proposal) -> u64 {
-        let (base, life) = (proposal.base_time, OPERATION_LIFE.as_secs());
+        let base = proposal.base_time;
+        let life = OPERATION_LIFE.as_secs();
         let id = proposal.statement.id();
 
         let is_spared = self.is_recent(&(base, id), base + life, AgeBy::Arrival);

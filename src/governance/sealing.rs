@@ -266,7 +266,8 @@ impl Governance {
             return Err(SealRefusal::Contents);
         }
         let Replayed { page, needless } = self.replay(contents, find)?;
-        let (named, found) = (seal.state_root, page.state_root());
+        let named = seal.state_root;
+        let found = page.state_root();
         if named != found {
             return Err(SealRefusal::StateRoot { named, found });
         }
@@ -393,11 +394,13 @@ impl Governance {
         self.check_place(&record.seal)?;
         let statements = self.statements_of(&record.contents, find)?;
         let page = self.apply(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
-        let (named, found) = (record.seal.state_root, page.state_root());
+        let named = record.seal.state_root;
+        let found = page.state_root();
         if named != found {
             return Err(SealRefusal::StateRoot { named, found });
         }
-        let (seal, contents) = (record.seal.clone(), record.contents.clone());
+        let seal = record.seal.clone();
+        let contents = record.contents.clone();
         Ok(self.sealed(&SealProposal { seal, contents, page, needless: None }, find))
     }
 

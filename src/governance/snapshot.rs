@@ -149,7 +149,8 @@ impl Window {
         statement: &dyn Fn(&Id) -> Option<Statement>,
     ) -> Window {
         let newest = page.head();
-        let (mut seals, mut bytes) = (Vec::new(), 0);
+        let mut seals = Vec::new();
+        let mut bytes = 0;
         let mut next = newest.seal;
         while seals.len() < WINDOW_SEALS_MAX
             && let Some((found, contents)) = seal(&next)
@@ -217,7 +218,9 @@ impl Window {
         if self.seals.len() > WINDOW_SEALS_MAX || self.orders.len() > WINDOW_ORDERS_MAX {
             return Err(WindowRefusal::TooLong(longest));
         }
-        let (mut wanted, mut height, mut later) = (known.head.seal, known.head.height, None);
+        let mut wanted = known.head.seal;
+        let mut height = known.head.height;
+        let mut later = None;
         for (seal, contents) in &self.seals {
             let id = seal.id();
             if id != wanted {
@@ -242,7 +245,8 @@ impl Window {
 
     fn check_length(&self, known: &Known) -> Result<(), WindowRefusal> {
         let Some((oldest, _)) = self.seals.last() else {
-            let (wanted, found) = (known.head.seal, Id::ZERO);
+            let wanted = known.head.seal;
+            let found = Id::ZERO;
             return Err(WindowRefusal::OtherNewest { wanted, found });
         };
         // The next one might have been as large as a seal can be.
@@ -306,7 +310,8 @@ impl Window {
     ) -> Result<Orders, WindowRefusal> {
         let origin = origin_roster_version(&page.id());
         let mut version = page.roster_version();
-        let (mut since, mut is_settled) = (Vec::new(), false);
+        let mut since = Vec::new();
+        let mut is_settled = false;
         for bytes in &self.orders {
             let order = Statement::reopen(&bytes.0).ok().filter(|order| order.id() == version);
             let order = order.filter(|order| order.page() == page.id());
@@ -517,7 +522,8 @@ impl Governance {
             left.get(register).map(|by| Outcome::Superseded { height, by: *by })
         };
         for proposal in self.operations.values() {
-            let (id, register) = (proposal.statement.id(), proposal.register());
+            let id = proposal.statement.id();
+            let register = proposal.register();
             let is_past = proposal.operation().change.parent() == self.sealed_version(&register);
             if let Some(outcome) = superseded(&register).filter(|_| is_past)
                 && next.past.outcome(&id).is_none()

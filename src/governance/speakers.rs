@@ -118,8 +118,10 @@ impl Governance {
     pub fn electorate(&self) -> Electorate {
         let roster = self.page.roster();
         let mut power: BTreeMap<RawKey, u64> = BTreeMap::new();
-        let (mut sealed, mut all) = (Vec::new(), Vec::new());
-        let (mut sealed_power, mut total) = (0, 0);
+        let mut sealed = Vec::new();
+        let mut all = Vec::new();
+        let mut sealed_power = 0;
+        let mut total = 0;
         for (participant, seat) in roster.iter() {
             let speaker = self.speaker(participant);
             let node = speaker.as_ref().map(|speaker| speaker.node.raw());
@@ -136,7 +138,8 @@ impl Governance {
         }
         let quorum = quorum(self.page.parameters().track2_bp, total);
         let turns = if sealed.is_empty() { all } else { sealed };
-        let (page, height) = (self.page.id(), self.page.height() + 1);
+        let page = self.page.id();
+        let height = self.page.height() + 1;
         Electorate { page, height, power, total, quorum, turns }
     }
 }

@@ -220,7 +220,8 @@ impl Statement {
 
     fn new(author: PublicKey, body: Body, envelope: &Envelope, bytes: &[u8]) -> Statement {
         let id = envelope.id(body.kind());
-        let (page, bytes) = (envelope.page, bytes.to_vec());
+        let page = envelope.page;
+        let bytes = bytes.to_vec();
         Statement(Arc::new(Inner { id, page, author, body, bytes }))
     }
 

@@ -71,7 +71,8 @@ mod tests {
     /// A tally of `total` participants with power 1, of which these approve and these reject.
     fn tally(approve: u32, reject: u32, total: u128) -> Tally {
         let units = |power: u32| u128::from(power) * POWER_UNITS;
-        let (approvers, total) = (approve, total * POWER_UNITS);
+        let approvers = approve;
+        let total = total * POWER_UNITS;
         Tally { approve: units(approve), reject: units(reject), total, approvers }
     }
 

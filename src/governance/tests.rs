@@ -269,7 +269,8 @@ fn only_track_2_relinks_or_removes_a_subpage() {
 #[test]
 fn a_new_participant_must_sign_its_acceptance() {
     let mut page = page(2);
-    let (id, parent) = (page.page().id(), page.page().roster_version());
+    let id = page.page().id();
+    let parent = page.page().roster_version();
     let propose = |slot, change| {
         let change = Change::SetRoster(SetRoster { parent, change });
         let base = page.page().seal();
@@ -403,7 +404,8 @@ enum Deed {
 }
 
 fn deed() -> impl Strategy<Value = Deed> {
-    let (who, index) = (0u8..4, 0usize..64);
+    let who = 0u8..4;
+    let index = 0usize..64;
     prop_oneof![
         3 => (who.clone(), 0u32..3, 0u8..2, index.clone(), 0u8..4)
             .prop_map(|(author, slot, at, on, value)| Deed::Set { author, slot, at, on, value }),

@@ -207,7 +207,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_an_idle_connection_makes_way() {
         let all = Connections::new(2);
-        let (busy, idle) = (all.admit().await, all.admit().await);
+        let busy = all.admit().await;
+        let idle = all.admit().await;
         busy.activity.begin_request();
         let third = admit_in_place_of(&all, idle).await;
         third.activity.begin_request();
@@ -217,7 +218,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_least_recently_used_makes_way() {
         let all = Connections::new(2);
-        let (first, second) = (all.admit().await, all.admit().await);
+        let first = all.admit().await;
+        let second = all.admit().await;
         first.mark_used();
         let _third = admit_in_place_of(&all, second).await;
         admit_in_place_of(&all, first).await;

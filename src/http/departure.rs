@@ -36,7 +36,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_closed_socket_is_noticed_without_a_read() {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (local, interval) = (server.local_addr().unwrap(), Duration::from_secs(1));
+        let local = server.local_addr().unwrap();
+        let interval = Duration::from_secs(1);
         let client = TcpStream::connect(local).unwrap();
         let (_accepted, peer) = server.accept().unwrap();
         let mut closed = Box::pin(until_closed(peer, local, interval));

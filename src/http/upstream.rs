@@ -49,7 +49,8 @@ impl Upstream {
         stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     ) -> hyper::Result<Upstream> {
         let expects_head = Arc::new(AtomicBool::new(true));
-        let (unread, mended) = (Vec::new(), Bytes::new());
+        let unread = Vec::new();
+        let mended = Bytes::new();
         let stream = EarlyResponseStream::new(stream);
         let stream =
             Mending { stream, expects_head: expects_head.clone(), unread, mended, chunks: None };
@@ -136,7 +137,8 @@ fn mend(head: &[u8], mended: &mut Vec<u8>) -> Following {
     let mut lines = head.split_inclusive(|byte| *byte == b'\n');
     let first = lines.next().unwrap_or_default();
     let (version, status) = first.split_at(memchr::memchr(b' ', first).unwrap_or(0));
-    let (is_old, status) = (version == b"HTTP/1.0", status.trim_ascii());
+    let is_old = version == b"HTTP/1.0";
+    let status = status.trim_ascii();
     mended.extend_from_slice(if is_old { b"HTTP/1.0 " } else { b"HTTP/1.1 " });
     mended.extend_from_slice(status);
     mended.extend_from_slice(b"\r\n");

@@ -451,7 +451,8 @@ impl Live {
         let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
         let turn = timeout(shared.bounds.turn_time, self.turn(shared, answer_bytes_max)).await;
         let Ok(Some((turn, mut reservation))) = turn else { return (Status::Busy, None) };
-        let (serving, peer) = (shared.clone(), self.peer.clone());
+        let serving = shared.clone();
+        let peer = self.peer.clone();
         let work = move || {
             let answer = serving
                 .serve_relay(&peer, &request)

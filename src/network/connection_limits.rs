@@ -330,7 +330,8 @@ mod tests {
 
     #[test]
     fn unfinished_handshakes_are_limited_per_address() {
-        let (places, from) = (places(100, 2), ip("192.0.2.1"));
+        let places = places(100, 2);
+        let from = ip("192.0.2.1");
         let stalled = [0; 2].map(|_| places.begin_handshake(Some(from)));
         assert_eq!(places.judge(from, true, Tick(0)), Verdict::Ignore);
         assert_eq!(places.judge_expected(from, Tick(0)), Verdict::Ignore);

@@ -196,7 +196,9 @@ pub(super) async fn agree(
     peer: Peer,
     place: ConnectionPermit,
 ) -> Result<Peer, ConnectError> {
-    let (key, address, time) = (peer.key, peer.address, shared.bounds.handshake_time);
+    let key = peer.key;
+    let address = peer.address;
+    let time = shared.bounds.handshake_time;
     let _claim = match shared.table.claim(&peer).await {
         Ok(claim) => claim,
         Err(live) => {
@@ -250,7 +252,8 @@ async fn call(
 ) -> Result<(SocketAddr, Connection), ConnectError> {
     let mut calls = JoinSet::new();
     for (at, address) in addresses.iter().enumerate() {
-        let (shared, address) = (shared.clone(), *address);
+        let shared = shared.clone();
+        let address = *address;
         let later = NETWORK_NEXT_ADDRESS * at as u32;
         calls.spawn(async move { call_one(&shared, address, later).await });
     }

@@ -51,8 +51,8 @@ impl Relaying {
         client.transport_config(relayed_transport(bounds, true));
         server.transport_config(relayed_transport(bounds, false));
         let switch = Arc::new(Switch::new(clock));
-        let (config, runtime) =
-            (reset::endpoint_config(key, routes::LOCAL), Arc::new(TokioRuntime));
+        let config = reset::endpoint_config(key, routes::LOCAL);
+        let runtime = Arc::new(TokioRuntime);
         let endpoint =
             Endpoint::new_with_abstract_socket(config, Some(server), switch.clone(), runtime)?;
         Ok(Relaying { switch, endpoint, client, calls: Calls::default() })

@@ -106,14 +106,16 @@ impl Network {
         sockets::enlarge_buffers(&socket2::SockRef::from(&socket));
         let socket = Listening::on(socket, own, server, self.0.clock)
             .map_err(|error| unreachable(error.to_string()))?;
-        let (endpoint, identity) = (socket.endpoint.clone(), socket.shared.clone());
+        let endpoint = socket.endpoint.clone();
+        let identity = socket.shared.clone();
         {
             let mut found = lock(&self.0.found.0);
             found.close(&address);
             found.open.insert(address, socket);
         }
         runtime::spawn(handshake::receive(self.0.clone(), endpoint.clone(), Some(address)));
-        let (shared, (report, result)) = (self.0.clone(), tokio::sync::oneshot::channel());
+        let shared = self.0.clone();
+        let (report, result) = tokio::sync::oneshot::channel();
         // A task of its own, so that the socket is closed even if the caller stops waiting.
         runtime::spawn(async move {
             let _ = report.send(handshake::connect(&shared, &[address], Some(key)).await);

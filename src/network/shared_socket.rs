@@ -117,7 +117,9 @@ impl SharedSocket {
     pub fn note(&self, to: SocketAddr, result: io::Result<()>) -> io::Result<()> {
         let is_refused = result.as_ref().is_err_and(may_be_refusal);
         if is_refused || self.has_suspects.load(Ordering::Relaxed) {
-            let (to, now, mut suspects) = (canonical(to), self.clock.now(), lock(&self.suspects));
+            let to = canonical(to);
+            let now = self.clock.now();
+            let mut suspects = lock(&self.suspects);
             match &result {
                 Ok(()) => suspects.sent(to, now),
                 Err(_) if is_refused => suspects.refused(to, now),

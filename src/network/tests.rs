@@ -199,7 +199,8 @@ fn number(bytes: u32) -> Vec<u8> {
 async fn nodes_exchange_requests_and_notices() {
     for listen in ["127.0.0.1:0", "[::1]:0"] {
         let how = || How { listen: Some(listen), ..How::default() };
-        let (mut alice, mut bob) = (node_with(1, how()), node_with(2, how()));
+        let mut alice = node_with(1, how());
+        let mut bob = node_with(2, how());
         let peer = alice.connect(&bob).await;
         assert_eq!(peer, Peer { key: bob.key, address: bob.address(), outbound: true });
         assert_eq!(alice.joined().await, peer);
@@ -242,7 +243,8 @@ async fn one_socket_accepts_ipv4_and_ipv6() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn answers_are_limited_to_the_requested_length() {
-    let (mut alice, bob) = (node(1), node(2));
+    let mut alice = node(1);
+    let bob = node(2);
     alice.connect(&bob).await;
     for (bytes, most, fits) in [(99, 100, true), (100, 100, true), (101, 100, false)] {
         let answer = alice.ask(&bob.key, &number(bytes), most).await;
@@ -307,7 +309,8 @@ async fn failed_connections_report_their_cause() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn simultaneous_connections_become_one() {
     for round in 0..10 {
-        let (alice, bob) = (node(1), node(2));
+        let alice = node(1);
+        let bob = node(2);
         let calls = || async {
             let there = [alice.address()];
             tokio::join!(alice.connect(&bob), bob.network.connect(&there, Some(alice.key)))
@@ -346,7 +349,8 @@ async fn a_restarted_node_replaces_its_connection() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_quick_restart_is_no_simultaneous_call() {
     for (stays, restarts) in [(1, 2), (2, 1)] {
-        let (mut caller, before) = (node(stays), node(restarts));
+        let mut caller = node(stays);
+        let before = node(restarts);
         caller.connect(&before).await;
         caller.joined().await;
         // The network's clock has milliseconds.
@@ -359,7 +363,8 @@ async fn a_quick_restart_is_no_simultaneous_call() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_survive_a_change_of_address() {
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     alice.connect(&bob).await;
     let before = bob.network.peers()[0].address;
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -375,7 +380,8 @@ async fn connections_survive_a_change_of_address() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clients_can_validate_their_address() {
     let bounds = Bounds { half_open_easy: 0, ..Bounds::default() };
-    let (alice, bob) = (node(1), node_with(2, How { bounds, ..How::default() }));
+    let alice = node(1);
+    let bob = node_with(2, How { bounds, ..How::default() });
     alice.connect(&bob).await;
     assert_eq!(alice.ask(&bob.key, b"ehere", 4).await, Ok(b"here".to_vec()));
 }
@@ -384,7 +390,8 @@ async fn clients_can_validate_their_address() {
 async fn cancelled_and_slow_requests_do_not_block_others() {
     let bounds = Bounds { turn_time: Duration::from_millis(200), ..Bounds::default() };
     let bob = node_with(2, How { bounds, ..How::default() });
-    let (alice, carol) = (node(1), node(3));
+    let alice = node(1);
+    let carol = node(3);
     alice.connect(&bob).await;
     carol.connect(&bob).await;
     let patience = Duration::from_millis(100);
@@ -409,7 +416,8 @@ async fn cancelled_and_slow_requests_do_not_block_others() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shutdown_is_announced_to_peers() {
-    let (alice, mut bob) = (node(1), node(2));
+    let alice = node(1);
+    let mut bob = node(2);
     alice.connect(&bob).await;
     bob.joined().await;
     alice.network.shutdown().await;

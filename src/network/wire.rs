@@ -222,7 +222,8 @@ impl<H: Head> Intake<H> {
             return Ok(None);
         }
         let head = H::read(&self.bytes)?;
-        let (bytes, bytes_max) = (head.body_bytes(), self.body_bytes_max);
+        let bytes = head.body_bytes();
+        let bytes_max = self.body_bytes_max;
         if bytes > bytes_max {
             return Err(Fault::Oversize { bytes, bytes_max });
         }

@@ -114,7 +114,8 @@ impl Evidence {
     fn reported(&self) -> Option<IpAddr> {
         let mut networks: BTreeMap<IpAddr, BTreeSet<Group>> = BTreeMap::new();
         for (peer, seen) in &self.peers {
-            let (from, seen) = (peer.ip().to_canonical(), seen.to_canonical());
+            let from = peer.ip().to_canonical();
+            let seen = seen.to_canonical();
             if is_global(from) && seen.is_ipv4() && is_global(seen) {
                 networks.entry(seen).or_default().insert(Group::of(peer));
             }
@@ -266,7 +267,8 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
         {
             for address in in_records(&sets) {
                 let Some(&(lost_at, successor)) = lost.get(&address) else { continue };
-                let (page, owner) = (page.clone(), owner.clone());
+                let page = page.clone();
+                let owner = owner.clone();
                 names.push(OutdatedName { page, owner, address, lost_at, successor });
             }
         }
@@ -305,7 +307,8 @@ mod tests {
             let evidence = Evidence { peers: peers.collect(), ..machine(&["192.168.1.2"]) };
             assert_eq!(evidence.addresses().public[0], expect, "{reports:?}");
         };
-        let (real, false_address) = ("9.9.9.9", "6.6.6.6");
+        let real = "9.9.9.9";
+        let false_address = "6.6.6.6";
         check(&[], Unknown);
         check(&[("1.1.0.1", false_address)], Unknown);
         check(&[("1.1.0.1", false_address), ("1.1.7.1", false_address)], Unknown);

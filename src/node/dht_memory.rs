@@ -128,7 +128,8 @@ mod tests {
     fn the_file_of_an_earlier_run_permits_nothing() {
         let earlier = DhtMemory::parse("192.0.2.1:31417\nnonsense here\n");
         assert_eq!((earlier.permission, earlier.nodes.len()), (Permission::None, 1));
-        let (address, is_reachable) = ("192.0.2.9:31415".parse().ok(), Some(false));
+        let address = "192.0.2.9:31415".parse().ok();
+        let is_reachable = Some(false);
         let inviter = crate::key::SecretKey::from_seed(&[1; 32]).public();
         let invitations = vec![Accepted { page: Id::ZERO, inviter, ticket: Ticket([7; 18]) }];
         let memory = DhtMemory {

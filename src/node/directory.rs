@@ -128,7 +128,8 @@ mod tests {
     #[test]
     fn a_removed_page_leaves_every_index() {
         let [one, two] = [1, 2].map(|n| Id::from_bytes([n; 32]));
-        let (club, ann) = (Name::parse("club").unwrap(), RawKey([7; 32]));
+        let club = Name::parse("club").unwrap();
+        let ann = RawKey([7; 32]);
         let mut directory = Directory::default();
         for (id, name) in [(one, "ann"), (two, "anna")] {
             directory.put(id, &club, Tick::START);
@@ -148,7 +149,8 @@ mod tests {
 
     #[test]
     fn a_change_does_not_make_a_page_new_again() {
-        let (id, limit) = (Id::ZERO, NODES_SOUGHT_FOR.as_millis() as u64);
+        let id = Id::ZERO;
+        let limit = NODES_SOUGHT_FOR.as_millis() as u64;
         let mut directory = Directory::default();
         for (ticks, is_new) in [(5, true), (4 + limit, true), (5 + limit, false)] {
             directory.put(id, &Name::root(), Tick(ticks));

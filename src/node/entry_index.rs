@@ -33,7 +33,8 @@ impl EntryIndex {
 
     /// The matching entries as they are served, including changes that are not sealed yet.
     pub(super) fn find(&mut self, page: &Governance, filter: &Filter) -> Vec<(Owner, RecordSets)> {
-        let (before, owners) = (&self.state, &mut self.owners);
+        let before = &self.state;
+        let owners = &mut self.owners;
         let entry = |value: Option<&[u8]>| Page::entry_with(value?, filter.types);
         before.diff(page.page().state(), &mut |difference| {
             if let Some((owner, _)) = entry(difference.left) {

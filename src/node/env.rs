@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn a_node_uses_the_given_disk_and_clock() {
-        let (disk, clock) = (FakeDisk::new(), Arc::new(AtomicU64::new(5_500)));
+        let disk = FakeDisk::new();
+        let clock = Arc::new(AtomicU64::new(5_500));
         let node = open(&disk, &clock);
         assert_eq!((node.now(), node.pages().len()), (5, 4));
         assert_eq!(node.key(), crate::key::SecretKey::from_seed(&[7; 32]).public());

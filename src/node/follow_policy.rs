@@ -219,7 +219,8 @@ fn write(rows: &BTreeMap<Id, Wish>) -> Vec<u8> {
     let number = |number: Option<u64>| number.map_or("-".to_owned(), |number| number.to_string());
     let line = |(page, policy): (&Id, &Wish)| {
         let (pace, every) = words(policy.pace);
-        let (size, rate) = (number(policy.bytes_max), number(policy.bytes_per_second_max));
+        let size = number(policy.bytes_max);
+        let rate = number(policy.bytes_per_second_max);
         format!("{page} {pace} {} bytes {size} rate {rate}\n", number(every))
     };
     rows.iter().map(line).collect::<String>().into_bytes()
@@ -247,7 +248,8 @@ fn row(line: &str) -> Option<(Id, Wish)> {
         (PaceKind::Every, Some(seconds)) => Pace::Every(Duration::from_secs(seconds)),
         _ => return None,
     };
-    let (bytes_max, bytes_per_second_max) = (number(size)?, number(rate)?);
+    let bytes_max = number(size)?;
+    let bytes_per_second_max = number(rate)?;
     Some((Id::from_hex(page)?, Wish { pace, bytes_max, bytes_per_second_max }))
 }
 

@@ -81,12 +81,14 @@ impl Absence {
 /// Returns the time after which it has to be called again, even if no address changes.
 pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Duration> {
     let mut absences = lock(&node.follower.absences);
-    let (evidence, now) = (gather(), node.tick());
+    let evidence = gather();
+    let now = node.tick();
     let present = evidence.addresses();
     let has_lost = addresses::note(node, &present, &evidence.interfaces);
     let public = absences[0].settle(present.public, now);
     let lan = absences[1].settle(present.lan, now);
-    let (mut troubles, mut timers) = (BTreeMap::new(), Vec::new());
+    let mut troubles = BTreeMap::new();
+    let mut timers = Vec::new();
     let keys = node.name_keys();
     let mut is_idle = keys.is_ok() && !has_lost;
     for key in keys.unwrap_or_default() {

@@ -127,7 +127,8 @@ impl Node {
 impl State {
     /// The operator's decision for a seal above those held, which is not here yet (T4).
     pub(crate) fn chosen_seal(&self, page: &Governance) -> Option<Decision> {
-        let (id, height) = (page.page().id(), page.page().height());
+        let id = page.page().id();
+        let height = page.page().height();
         self.forks_of(&id).decisions().find(|decision| decision.height > height)
     }
 }
@@ -225,7 +226,8 @@ pub(crate) mod tests {
         for hours in 1..50 {
             at(&node, &clock, BEGIN + 60 + hours * HOUR);
             assert!(is_fresh(&node, &page), "{hours}");
-            let (held, sealed) = (said(&node).unwrap_or(0), BEGIN + 60);
+            let held = said(&node).unwrap_or(0);
+            let sealed = BEGIN + 60;
             assert!(hours < 6 && said(&node) == before || held > sealed + (hours - 6) * HOUR);
         }
     }

@@ -125,7 +125,8 @@ impl Node {
             |base: u64| bytes >= base + HISTORY_GROWTH_BYTES_MIN.max(base / 4).min(growth_max);
         // The size of a short log, since its size before a restart is not known.
         let needed = || {
-            let (leaves, is_alone) = (page.page().state(), page.page().roster().len() == 1);
+            let leaves = page.page().state();
+            let is_alone = page.page().roster().len() == 1;
             let window = held.window.as_deref().map_or(0, Window::bytes);
             let window = if is_alone { window.min(Window::ENOUGH_BYTES) } else { window };
             (leaves.bytes() + leaves.len() * size_of::<Id>() + window) as u64
@@ -137,7 +138,8 @@ impl Node {
     fn shorten_logs(&self, due: &[Id]) {
         let cuts: Vec<_> = due.iter().filter_map(|id| self.history_cut(id)).collect();
         let size = || -> u64 { due.iter().filter_map(|id| self.store.bytes(id)).sum() };
-        let (before, mut waited) = (size(), Duration::ZERO);
+        let before = size();
+        let mut waited = Duration::ZERO;
         while !cuts.is_empty()
             && waited < HISTORY_CUT_DELAY
             && size() < before + HISTORY_GROWTH_BYTES_MIN

@@ -82,7 +82,8 @@ pub(crate) fn import_bundle(
         .id();
     check_due(&page_log, node.now())?;
     if node.page(&id).is_none() {
-        let (statements, seals) = (page_log.said.len() - page_log.seals(), page_log.seals());
+        let statements = page_log.said.len() - page_log.seals();
+        let seals = page_log.seals();
         let page = node.admit_page(page_log, progress)?;
         node.recall_arrived_seat(&mut node.state(), &id);
         node.note_compared(&id);
@@ -95,7 +96,8 @@ pub(crate) fn import_bundle(
     node.take_missing(&id, said.filter(|bytes| !is_covered(bytes)));
     let is_installed = install_snapshots(node, &id, &bundle)?;
     // Read before the lock, since a log may be long. The rest is read under the lock.
-    let (mut held, mut end) = (HeldLog::default(), Cursor::START);
+    let mut held = HeldLog::default();
+    let mut end = Cursor::START;
     held.read(node, &id, &mut end)?;
     let mut state = node.state();
     held.read(node, &id, &mut end)?;
@@ -200,7 +202,8 @@ fn check(page_log: PageLog, progress: Progress) -> Result<Bundle, Failure> {
     let refused = |refusal: &dyn std::fmt::Display| {
         Failure::refused(format!("the page is refused: {refusal}"))
     };
-    let (mut seals, mut jumps) = (Vec::new(), Vec::new());
+    let mut seals = Vec::new();
+    let mut jumps = Vec::new();
     let replayed = replay::reopen_watched(&page_log, Check::Full, progress, &mut |step| {
         match step {
             Step::Sealed(_, record, _) => seals.push(record.clone()),
@@ -318,7 +321,8 @@ fn add_new(
     if let Some(words) = fork_message(pending.page.page().name(), &id, &state.forks_of(&id)) {
         return Err(Failure::refused(words));
     }
-    let (seals, statements) = (pending.seals, pending.records.len() - pending.seals);
+    let seals = pending.seals;
+    let statements = pending.records.len() - pending.seals;
     store_new(node, state, pending)?;
     node.take_late(state, &id, operations);
     Ok((CarryOutcome::Newer, statements, seals))
@@ -355,7 +359,8 @@ fn check_decided<'s>(
     seals: impl IntoIterator<Item = &'s Seal>,
 ) -> Result<(), Failure> {
     for seal in seals {
-        let (height, id) = (seal.height, seal.id());
+        let height = seal.height;
+        let id = seal.id();
         if let Some(decided) = forks.decided(height).filter(|decided| **decided != id) {
             let name = name.clone();
             return Err(
@@ -399,7 +404,8 @@ fn collect_new(
         to_come.remove(&id);
         if !held.statements.contains(&id) {
             let is_listed = listed.contains(&id);
-            let (page, records) = (pending.page.clone(), pending.records.len());
+            let page = pending.page.clone();
+            let records = pending.records.len();
             // A statement that does not count here is left out, unless a seal lists it.
             let _ = pending.statement(&statement, is_listed);
             if !is_listed && has_no_effect(&pending.page, &statement, &to_come) {

@@ -197,7 +197,8 @@ impl Node {
     ) -> Result<(), AdoptRefusal> {
         let id = own.page().id();
         let mut state = self.state();
-        let (name, forks) = (own.page().name(), state.forks_of(&id));
+        let name = own.page().name();
+        let forks = state.forks_of(&id);
         if let Some(words) = fork_message(name, &id, &forks) {
             return Err(AdoptRefusal::Forked(words));
         }
@@ -383,7 +384,8 @@ impl Node {
         id: &Id,
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), Failure> {
-        let (mut part, mut bytes) = (Vec::new(), 0);
+        let mut part = Vec::new();
+        let mut bytes = 0;
         for record in records {
             bytes += record.bytes.len();
             part.push(record);
@@ -511,7 +513,8 @@ pub(crate) fn state_difference(
 ) -> (Vec<(Id, Vec<u8>)>, Vec<Id>) {
     let mut known = before.clone();
     known.add_all(kept);
-    let (mut leaves, mut gone) = (Vec::new(), Vec::new());
+    let mut leaves = Vec::new();
+    let mut gone = Vec::new();
     known.diff(state, &mut |difference| match difference.right {
         Some(value) => leaves.push((difference.key, value.to_vec())),
         None => gone.push(difference.key),

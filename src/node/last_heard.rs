@@ -19,7 +19,8 @@ impl Node {
 
     /// Whether this node has listened long enough, since it started or woke up, to call other nodes of a page lost.
     pub(crate) fn has_listened(&self, id: &Id) -> bool {
-        let (awake, now) = (self.clock_steady_for(), self.timestamp());
+        let awake = self.clock_steady_for();
+        let now = self.timestamp();
         let connected = self.state().pages.get(id).map(|held| held.sealing.connected_for(now));
         awake >= HEARD_LISTENED_MIN
             || awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
@@ -27,7 +28,8 @@ impl Node {
 
     /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.
     pub(crate) fn heard_request(&self, id: &Id, peer: &PublicKey) -> Option<Request> {
-        let (page, own) = (self.page(id)?, self.key());
+        let page = self.page(id)?;
+        let own = self.key();
         let nodes = page.speakers().map(|speaker| speaker.node);
         let nodes: Vec<PublicKey> = nodes.filter(|node| *node != own && node != peer).collect();
         if nodes.is_empty() {
@@ -38,7 +40,8 @@ impl Node {
 
     /// Responds to the request of a peer. None if it is malformed.
     pub(crate) fn serve_heard(&self, request: &[u8]) -> Option<Vec<u8>> {
-        let (request, mut state) = (Request::decode(request)?, self.state());
+        let request = Request::decode(request)?;
+        let mut state = self.state();
         let nothing = LastHeard::new(Timestamp::EPOCH);
         Some(self.heard_of(&mut state, &request.page).map_or(&nothing, |table| table).response(&request))
     }

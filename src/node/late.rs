@@ -25,7 +25,8 @@ impl Node {
         let Some(mut page) = state.page(id).filter(|_| !state.is_forked(id)).cloned() else {
             return;
         };
-        let (mut changed, mut ended) = (Vec::new(), Vec::new());
+        let mut changed = Vec::new();
+        let mut ended = Vec::new();
         let mut awaited: Option<BTreeSet<Id>> = None;
         for statement in refused.filter_map(|bytes| Statement::reopen(bytes).ok()) {
             if statement.page() != *id
@@ -104,7 +105,8 @@ impl Node {
 
     /// The time of an operation's base, by the log.
     fn late_base_time(&self, page: &Governance, statement: &Statement) -> Option<u64> {
-        let (base, page) = (statement.as_operation()?.base, page.page());
+        let base = statement.as_operation()?.base;
+        let page = page.page();
         if base == page.id() {
             return Some(page.genesis().raw().created);
         }

@@ -85,7 +85,8 @@ impl Node {
             self.add_problem(StorageProblem::CopiesDamaged { cause: sentence(error).message });
         }
         let mut strays: BTreeSet<String> = store.light_files().into_iter().collect_tree();
-        let (mut saved, mut copies) = (lock(&self.light.saved), BTreeMap::new());
+        let mut saved = lock(&self.light.saved);
+        let mut copies = BTreeMap::new();
         for id in strays.iter().filter_map(|name| Id::from_hex(name)).collect::<Vec<Id>>() {
             let read = |prefix| store.light_file(&bucket_file(&id, prefix));
             let copy = store.light_file(&id.to_string());
@@ -157,7 +158,8 @@ impl Node {
 
     /// The copy with this name, or whose id starts with these digits. Of several copies it is the linked copy.
     pub(crate) fn select_light_copy(&self, selector: &str) -> Option<LightCopy> {
-        let (state, name) = (self.state(), Name::parse(selector).ok());
+        let state = self.state();
+        let name = Name::parse(selector).ok();
         let meant = state.light.copies.values().filter(|copy| {
             Some(&copy.name) == name.as_ref()
                 || is_prefix(&selector.to_owned()) && copy.id().has_hex_prefix(selector)
@@ -214,7 +216,8 @@ impl Node {
     /// # Errors
     /// [`Failure`]. The page then stays whole.
     pub(crate) fn shrink_to_light_copy(&self, whole: &Governance) -> Result<(), Failure> {
-        let (page, now) = (whole.page(), self.timestamp());
+        let page = whole.page();
+        let now = self.timestamp();
 
         // These proofs show all seats, so that the next seal does not bring the seats that have not signed.
         let ladder = self.state().certificates(whole).compact_above(0);
@@ -302,7 +305,8 @@ impl Node {
 
     /// Serves and stores a copy. Removes the least recently used buckets of all copies beyond the limits.
     fn put_light_copy(&self, mut copy: LightCopy, is_new: bool) -> bool {
-        let (id, now) = (copy.id(), self.timestamp());
+        let id = copy.id();
+        let now = self.timestamp();
         let mut state = self.state();
         let is_wanted = match is_new {
             true => !state.light.is_forbidden && !has_whole(&state, &id),
@@ -354,7 +358,8 @@ impl Node {
     /// Makes the files of a copy match its state in memory.
     fn save_light_copy(&self, id: &Id) {
         let mut all = lock(&self.light.saved);
-        let (copy, saved) = (self.light_copy(id), all.entry(*id).or_default());
+        let copy = self.light_copy(id);
+        let saved = all.entry(*id).or_default();
         let written = self.write_light_copy(id, copy.as_ref(), saved);
         let had_failed = std::mem::replace(&mut saved.has_failed, written.is_err());
         if let Err(error) = written
@@ -413,7 +418,8 @@ impl Node {
     /// Marks the answers of each copy as fresh or stale (T6).
     pub(super) fn show_light_freshness(&self, state: &State, now: Timestamp) {
         for (id, copy) in state.light.copies.iter().filter(|_| state.is_shown) {
-            let (view, fresh) = (self.view.load(), copy.staleness(now).is_none());
+            let view = self.view.load();
+            let fresh = copy.staleness(now).is_none();
             if view.page(id).is_some_and(|page| page.is_light() && page.meta().fresh != fresh) {
                 self.view.store(Arc::new(view.with_fresh(id, fresh)));
             }
@@ -473,7 +479,8 @@ pub(super) fn with_copy(
     copy: &LightCopy,
     now: Timestamp,
 ) -> View {
-    let (empty, mut entries) = (Trie::default(), Vec::new());
+    let empty = Trie::default();
+    let mut entries = Vec::new();
     let shown = before.map_or(&empty, |before| before.buckets.leaves());
     shown.diff(copy.buckets.leaves(), &mut |difference| {
         let entry = |value: Option<&[u8]>| copy.entry(&difference.key, value?);

@@ -233,8 +233,8 @@ impl Node {
     pub(crate) fn memory_problems(&self, state: &State) -> Vec<Problem> {
         let Some(all) = self.memory_budget(state, None) else { return Vec::new() };
         let warning = |(id, page): (&Id, &PageState)| {
-            let (name, needed) =
-                (page.governance.as_ref()?.page().name(), self.memory_needed(id, page));
+            let name = page.governance.as_ref()?.page().name();
+            let needed = self.memory_needed(id, page);
             let budget = Budget { taken: all.taken.saturating_sub(needed), ..all };
             let refusal = budget.check(needed + needed / PAGES_MEMORY_WARNING_PARTS).err()?;
             Some(Problem::new(ProblemKind::PageAlmostTooLarge {

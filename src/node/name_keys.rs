@@ -151,7 +151,8 @@ impl Node {
             open_operations_max: OPEN_OPERATIONS_MAX,
             ..Parameters::default()
         };
-        let (roster, salt) = (roster_rows([(secret.public(), 1)]), Id::from_bytes(self.random()));
+        let roster = roster_rows([(secret.public(), 1)]);
+        let salt = Id::from_bytes(self.random());
         let genesis = RawGenesis::new(name.clone(), roster, parameters, self.now(), salt);
         let mut log = PageLog::default();
         log.raw.genesis = Genesis::admit(genesis).map_err(Failure::refused)?.encode();
@@ -174,7 +175,8 @@ impl Node {
     /// # Errors
     /// If the page is missing, or this node has no usable key.
     pub(crate) fn host_name_page(&self, key: &NameKey) -> Result<(), Failure> {
-        let (page, author) = (self.page_of_name_key(key).map_err(Failure::refused)?, key.public());
+        let page = self.page_of_name_key(key).map_err(Failure::refused)?;
+        let author = key.public();
         let own = self.nameable_key().ok_or(SealError::NoKey)?;
         let named = named_node(&page, key);
         if named == Some(own) {

@@ -181,7 +181,8 @@ impl Node {
         // The file is in memory beside the page that it is read into or made from.
         let bytes_max = CHECKPOINT_BYTES_MAX.min(free.unwrap_or(0) / 4);
         let mut resume = || {
-            let (mut free, read) = (free?, lock(&self.checkpoints).remove(id));
+            let mut free = free?;
+            let read = lock(&self.checkpoints).remove(id);
             let after = read.or_else(|| {
                 let (mark, bytes) = store.checkpoint(id, bytes_max)?;
                 free -= bytes.len() as u64;
@@ -215,8 +216,11 @@ impl Node {
         progress: Progress,
     ) -> Result<(LogContents, Defects), Reopening> {
         let mut page_log = PageLog { founding: Some(Founding::default()), ..PageLog::default() };
-        let (mut defects, mut fork_records) = (Defects::default(), Vec::new());
-        let (mut mark, mut earlier, mut last_seal) = (None, None, None);
+        let mut defects = Defects::default();
+        let mut fork_records = Vec::new();
+        let mut mark = None;
+        let mut earlier = None;
+        let mut last_seal = None;
         if let Some((at, checkpoint)) = after {
             let page = &checkpoint.replayed.reopened.page;
             defects.gaps = GapFinder::after(page);
@@ -229,7 +233,8 @@ impl Node {
             (mark, earlier, last_seal) =
                 (Some(at), Some(checkpoint.replayed), checkpoint.last_seal);
         }
-        let (mut needed, mut fault) = (0, None);
+        let mut needed = 0;
+        let mut fault = None;
         let mut has_state = false;
         let end = self.store.read_after(id, mark.as_ref(), &mut |record| {
             if budget.is_some() && needed <= free {
@@ -275,7 +280,8 @@ impl Node {
             return Err(Reopening::OtherPage(found));
         }
         let last_seal = page_log.last_seal().map(<[u8]>::to_vec).or(last_seal);
-        let (count, origin) = (page_log.said.len(), page_log.origin.clone());
+        let count = page_log.said.len();
+        let origin = page_log.origin.clone();
         drop(page_log);
         let checkpoint = Checkpoint { replayed, origin, forks: fork_records, last_seal };
         if is_settled && checkpoint.is_due(count) && !self.store.is_read_only() {
@@ -354,7 +360,8 @@ impl Node {
     /// # Errors
     /// [`Reopening`] when the log cannot be read, or has an invalid record.
     pub fn read_from(&self, id: &Id, from: Cursor) -> Result<(PageLog, Cursor), Reopening> {
-        let (mut page_log, mut fault) = (PageLog::default(), None);
+        let mut page_log = PageLog::default();
+        let mut fault = None;
         let end = self.store.read(id, from, &mut |record| {
             if let Err(found) = page_log.take(record.kind, record.bytes) {
                 fault.get_or_insert(found);

@@ -28,7 +28,8 @@ impl Node {
     /// The own nodes as they are now. The same function is returned until a seating changes.
     pub(crate) fn own_nodes(&self) -> IsOwn {
         let OwnNodes { seatings, is_own } = &mut *lock(&self.own_nodes);
-        let (state, watchlist) = (self.state(), &self.watchlists.own_nodes);
+        let state = self.state();
+        let watchlist = &self.watchlists.own_nodes;
         for id in watchlist.take(&state) {
             let page = state.page(&id);
             if page.is_some_and(|page| self.hosting_depends_on_others(&state, page)) {

@@ -70,7 +70,8 @@ fn ahead(wall: u64, ticks: Tick) -> i64 {
 
 /// Reads the stored seal clock. If it is damaged, a new clock is returned with a message.
 pub(super) fn open(store: &Store, env: &Environment) -> (SealClock, Option<StorageProblem>) {
-    let (wall, ticks) = (env.now(), (env.ticks)() / 1000);
+    let wall = env.now();
+    let ticks = (env.ticks)() / 1000;
     if store.is_lost(files::CLOCK) {
         return (SealClock::new(wall, ticks), None);
     }
@@ -184,7 +185,8 @@ mod tests {
     #[test]
     fn a_clock_is_steady_from_its_last_leap_on() {
         let wall = 1_800_000_000_000;
-        let (leap, wait) = (40 * 24 * 3_600_000, SEAL_LEAP_WAIT.as_millis() as u64);
+        let leap = 40 * 24 * 3_600_000;
+        let wait = SEAL_LEAP_WAIT.as_millis() as u64;
         let mut steady = ClockRun::since(wall, Tick(1000));
         let mut check = |wall: u64, ticks: u64, expect: u64| {
             assert_eq!(steady.measure(wall, Tick(ticks)), Duration::from_millis(expect), "{ticks}");

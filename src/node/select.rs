@@ -118,7 +118,8 @@ impl Node {
 
     /// The trusted page with this name or these first digits, if it is missing.
     fn awaited_anchor(&self, selector: &PageSelector) -> Option<(Name, Id)> {
-        let (state, name) = (self.state(), Name::parse(selector).ok());
+        let state = self.state();
+        let name = Name::parse(selector).ok();
         let named = name.and_then(|name| state.anchors.get_key_value(&name));
         let all = is_prefix(selector).then_some(&state.anchors).into_iter().flatten();
         let prefixed = all.filter(|(_, id)| id.has_hex_prefix(selector));

@@ -81,8 +81,8 @@ impl Node {
     pub(crate) fn file_problems(&self) -> Vec<Problem> {
         let store = &self.store;
         let lost = store.lost_files().into_iter().map(|lost| {
-            let (file, is_repair_waiting) =
-                (lost.file.name.to_owned(), store.is_repair_waiting(lost.file));
+            let file = lost.file.name.to_owned();
+            let is_repair_waiting = store.is_repair_waiting(lost.file);
             Problem::new(ProblemKind::FileLost { file, loss: lost.loss, is_repair_waiting })
                 .with((!is_repair_waiting).then_some(Remedy::RepairFromBackup))
         });

@@ -205,7 +205,8 @@ struct Certificates {
 
 impl Certificates {
     fn of(page: &Page, all: bool) -> Certificates {
-        let (head, state_root) = (page.head(), page.state_root());
+        let head = page.head();
+        let state_root = page.state_root();
         let known = Known { page: page.id(), head, state_root };
         Certificates { all, known, page: page.clone(), since: Vec::new(), seals: 0, checked: 0 }
     }
@@ -240,7 +241,9 @@ impl Certificates {
     }
 
     fn check(&mut self) -> Result<(), ChainRefusal> {
-        let (start, page, since) = (self.known.head.height, &self.page, &self.since);
+        let start = self.known.head.height;
+        let page = &self.page;
+        let since = &self.since;
         let Some((newest, last)) = since.last() else { return Ok(()) };
         // The index in `since`; the known seal has height `start`.
         let place = |height: u64| usize::try_from(height.checked_sub(start + 1)?).ok();

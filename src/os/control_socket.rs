@@ -100,7 +100,8 @@ mod tests {
 
     #[test]
     fn leftover_files_lead_to_no_daemon() {
-        let (dir, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let copy = tempfile::tempdir().unwrap();
         let path = dir.path().join("control.sock");
         fs::write(&path, "left by another system").unwrap();
         assert!(!is_reached(dir.path()));

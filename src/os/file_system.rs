@@ -112,7 +112,8 @@ fn retry<T>(
     is_busy: impl Fn(&io::Error) -> bool,
     mut wait: impl FnMut(Duration),
 ) -> io::Result<T> {
-    let (mut waited, mut pause) = (Duration::ZERO, Duration::from_millis(1));
+    let mut waited = Duration::ZERO;
+    let mut pause = Duration::from_millis(1);
     loop {
         match operation() {
             Err(error) if is_busy(&error) => {

@@ -37,7 +37,8 @@ impl NetworkChanges {
     /// Subscribes, until the last clone is dropped.
     pub fn subscribe(runtime: &Handle) -> NetworkChanges {
         let _inside = runtime.enter();
-        let (source, (sender, receiver)) = (system::ChangeSource::subscribe(), watch::channel(()));
+        let source = system::ChangeSource::subscribe();
+        let (sender, receiver) = watch::channel(());
         runtime.spawn(async move {
             loop {
                 tokio::select! {

@@ -39,7 +39,8 @@ pub(crate) fn has_process(state: &str) -> bool {
 /// The property list of a job that starts when it is loaded, and again after it fails. `more` is XML with further keys.
 pub(crate) fn plist(label: &str, command: &[String], more: &str) -> String {
     let word = |word: &String| format!("    <string>{}</string>\n", escaped(word));
-    let (label, words) = (escaped(label), command.iter().map(word).collect::<String>());
+    let label = escaped(label);
+    let words = command.iter().map(word).collect::<String>();
     format!(
         r#"<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">

@@ -163,7 +163,8 @@ mod tests {
         symlink("circle", at("circle")).unwrap();
         let check = |name: &str, expect: &str| {
             let error = fs::create_dir(at(name)).unwrap_err();
-            let (kind, explained) = (error.kind(), explained(&at(name), error));
+            let kind = error.kind();
+            let explained = explained(&at(name), error);
             let said = explained.to_string().replace(&format!("{}/", dir.path().display()), "");
             assert!(said.starts_with(expect) && explained.kind() == kind, "{said}");
         };

@@ -36,7 +36,8 @@ mod tests {
     #[test]
     fn only_a_file_that_others_can_read_is_exposed() {
         let root = tempfile::tempdir().unwrap();
-        let (dir, file) = (root.path().join("a/b"), root.path().join("a/b/secret"));
+        let dir = root.path().join("a/b");
+        let file = root.path().join("a/b/secret");
         create_private_dirs(&dir).unwrap();
         assert!(is_private(&dir));
         create_private(&file).unwrap();

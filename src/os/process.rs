@@ -86,7 +86,8 @@ pub(crate) fn output_within(command: &mut Command, timeout: Duration) -> io::Res
     }
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn()?;
-    let (output, errors) = (read(child.stdout.take()), read(child.stderr.take()));
+    let output = read(child.stdout.take());
+    let errors = read(child.stderr.take());
     let Ok(output) = output.recv_timeout(timeout) else {
         child.kill()?;
         child.wait()?;

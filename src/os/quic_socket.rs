@@ -164,16 +164,21 @@ mod tests {
     #[tokio::test]
     async fn plain_sockets_continue_after_a_closed_port() {
         let bind = || std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
-        let (socket, closed) = (register(bind(), None).unwrap(), bind().local_addr().unwrap());
-        let (own, mut poller) = (socket.local_addr().unwrap(), socket.clone().create_io_poller());
+        let socket = register(bind(), None).unwrap();
+        let closed = bind().local_addr().unwrap();
+        let own = socket.local_addr().unwrap();
+        let mut poller = socket.clone().create_io_poller();
         for destination in [closed, own] {
             poll_fn(|context| poller.as_mut().poll_writable(context)).await.unwrap();
-            let (ecn, segment_size, src_ip) = (None, None, None);
+            let ecn = None;
+            let segment_size = None;
+            let src_ip = None;
             socket
                 .try_send(&Transmit { destination, ecn, contents: b"abc", segment_size, src_ip })
                 .unwrap();
         }
-        let (mut buffer, mut metas) = ([0; 16], [RecvMeta::default()]);
+        let mut buffer = [0; 16];
+        let mut metas = [RecvMeta::default()];
         let mut buffers = [IoSliceMut::new(&mut buffer)];
         let count = poll_fn(|context| socket.poll_recv(context, &mut buffers, &mut metas)).await;
         assert_eq!((count.unwrap(), metas[0].addr, &buffer[..metas[0].len]), (1, own, &b"abc"[..]));

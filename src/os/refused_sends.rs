@@ -81,10 +81,12 @@ mod tests {
 
     #[test]
     fn the_link_is_the_subnet_of_an_interface() {
-        let (ip, netmask) = ([192, 168, 7, 2].into(), [255, 255, 255, 0].into());
+        let ip = [192, 168, 7, 2].into();
+        let netmask = [255, 255, 255, 0].into();
         let v4 = IfAddr::V4(Ifv4Addr { ip, netmask, prefixlen: 24, broadcast: None });
         let v6 = |ip: &str| {
-            let (ip, netmask) = (ip.parse().unwrap(), (u128::MAX << 64).into());
+            let ip = ip.parse().unwrap();
+            let netmask = (u128::MAX << 64).into();
             IfAddr::V6(Ifv6Addr { ip, netmask, prefixlen: 64, broadcast: None })
         };
         let has = |own: &IfAddr, ip: &str| is_in_subnet(ip.parse().unwrap(), own);

@@ -25,7 +25,8 @@ pub(super) fn read(name: &mut [i32]) -> std::io::Result<Vec<u8>> {
     const TRIES: usize = 4;
 
     let mut request = |buffer: *mut u8, mut size: usize| {
-        let (name, parts) = (name.as_mut_ptr(), name.len() as u32);
+        let parts = name.len() as u32;
+        let name = name.as_mut_ptr();
         // SAFETY: the name has `parts` numbers. The buffer is null, or has `size` bytes. Nothing is set.
         let done =
             unsafe { libc::sysctl(name, parts, buffer.cast(), &mut size, ptr::null_mut(), 0) };
@@ -48,7 +49,8 @@ pub(super) fn read(name: &mut [i32]) -> std::io::Result<Vec<u8>> {
 #[cfg(target_os = "macos")]
 #[expect(unsafe_code, reason = "no library of this program has sysctl")]
 pub(super) fn read_named(name: &std::ffi::CStr) -> std::io::Result<Vec<u8>> {
-    let (mut numbers, mut count) = ([0; 12], 12);
+    let mut numbers = [0; 12];
+    let mut count = 12;
     // SAFETY: the name ends with a NUL, and the list has `count` numbers.
     match unsafe { libc::sysctlnametomib(name.as_ptr(), numbers.as_mut_ptr(), &mut count) } {
         0 => read(&mut numbers[..count]),

@@ -46,7 +46,8 @@ pub(crate) fn from_wide(buffer: &[u16]) -> OsString {
 /// Replaces variables such as `%SystemDrive%`.
 #[expect(unsafe_code, reason = "std does not expand variables")]
 pub(crate) fn expanded(path: &str) -> Option<PathBuf> {
-    let (path, mut buffer) = (wide(path).ok()?, [0; 1024]);
+    let path = wide(path).ok()?;
+    let mut buffer = [0; 1024];
     let size = buffer.len() as u32;
     // SAFETY: the path ends with a NUL, and the buffer has `size` units.
     let needed = unsafe { ExpandEnvironmentStringsW(path.as_ptr(), buffer.as_mut_ptr(), size) };

@@ -125,7 +125,8 @@ impl Parameters {
     /// The first [`ParameterRefusal`] found.
     pub fn check(&self) -> Result<(), ParameterRefusal> {
         use ParameterRefusal::*;
-        let (one, two) = (self.track1_bp, self.track2_bp);
+        let one = self.track1_bp;
+        let two = self.track2_bp;
         if two > 10_000 {
             return Err(TooManyBasisPoints(two));
         }
@@ -380,7 +381,8 @@ impl RawGenesis {
         created: u64,
         salt: Id,
     ) -> RawGenesis {
-        let (demonstration, state_root) = (false, Id::ZERO);
+        let demonstration = false;
+        let state_root = Id::ZERO;
         RawGenesis {
             format: FORMAT,
             demonstration,

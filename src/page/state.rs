@@ -205,11 +205,14 @@ impl Page {
         state: Trie,
         check: Option<Check>,
     ) -> Result<Page, StateRefusal> {
-        let (named, found) = (*state_root, state.root());
+        let named = *state_root;
+        let found = state.root();
         if named != found {
             return Err(StateRefusal::OtherRoot { named, found });
         }
-        let (mut rows, mut deleted, mut parameters) = (Vec::new(), 0, None);
+        let mut rows = Vec::new();
+        let mut deleted = 0;
+        let mut parameters = None;
         read_all(&genesis, &state, check, |content| match content {
             LeafContent::Entry { is_deleted, .. } => deleted += usize::from(is_deleted),
             LeafContent::Participant(key, power) => rows.push((key.raw(), power)),
@@ -368,7 +371,8 @@ mod tests {
         assert_eq!((again.roster(), again.parameters()), (page.roster(), page.parameters()));
         assert!(again.entries().eq(page.entries()));
         assert_eq!(again.entry_count(), page.entry_count());
-        let (genesis, root) = (page.shared_genesis(), page.state_root());
+        let genesis = page.shared_genesis();
+        let root = page.state_root();
         let known = Page::at_known_seal(genesis, page.head(), &root, page.state().clone());
         assert!(known.unwrap().entries().eq(page.entries()));
     }

@@ -174,7 +174,8 @@ impl Trie {
         while let Some(tree) = next
             && tree.leaf().is_none()
         {
-            let (depth, nibble) = (steps.len(), nibble(key, steps.len()));
+            let depth = steps.len();
+            let nibble = nibble(key, steps.len());
             let (others, siblings) = tree.others(nibble, depth);
             steps.push(proof::Step { others, siblings });
             next = tree.child(nibble, depth);
@@ -187,7 +188,8 @@ impl Trie {
 /// The subtrees that contain all keys after this one, in reverse order.
 fn after<'n>(root: &'n Arc<Node>, key: Option<&Id>) -> Vec<Subtree<'n>> {
     let Some(key) = key else { return vec![Subtree::Node(root)] };
-    let (mut later, mut next) = (Vec::new(), Some(root));
+    let mut later = Vec::new();
+    let mut next = Some(root);
     for depth in 0.. {
         match next.map(|node| &**node) {
             Some(Node::Branch(branch)) => {
@@ -241,7 +243,8 @@ fn diff_rows<'a>(
     report: &mut dyn FnMut(Difference<'a>),
 ) {
     let rows = |tree: Option<Subtree<'a>>| Rows::of(tree.into_iter().collect()).peekable();
-    let (mut left, mut right) = (rows(left), rows(right));
+    let mut left = rows(left);
+    let mut right = rows(right);
     loop {
         let key: &Id = match (left.peek(), right.peek()) {
             (Some((a, _)), Some((b, _))) => (*a).min(*b),
@@ -250,7 +253,8 @@ fn diff_rows<'a>(
         };
         let value = |row: Option<Row<'a>>| row.map(|(_, value)| value);
         let found = (left.next_if(|row| row.0 == key), right.next_if(|row| row.0 == key));
-        let (left, right) = (value(found.0), value(found.1));
+        let left = value(found.0);
+        let right = value(found.1);
         if left != right {
             report(Difference { key: *key, left, right });
         }

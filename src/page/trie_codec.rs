@@ -149,7 +149,8 @@ pub(crate) fn write_length(mut n: usize, out: &mut Vec<u8>) {
 /// # Errors
 /// Any [`PartsRefusal`].
 pub fn read(bytes: &[u8], bytes_max: usize) -> Result<Piece, PartsRefusal> {
-    let (mut reader, mut parts) = (PartReader::new(bytes, bytes_max), Vec::new());
+    let mut reader = PartReader::new(bytes, bytes_max);
+    let mut parts = Vec::new();
     while let Some(node) = reader.read_next()? {
         parts.push(Part::of(node));
     }
@@ -161,7 +162,8 @@ pub fn read(bytes: &[u8], bytes_max: usize) -> Result<Piece, PartsRefusal> {
 /// # Errors
 /// Any [`PartsRefusal`].
 pub fn read_leaves(bytes: &[u8], bytes_max: usize) -> Result<Vec<(Id, Rdata)>, PartsRefusal> {
-    let (mut reader, mut leaves) = (PartReader::new(bytes, bytes_max), Vec::new());
+    let mut reader = PartReader::new(bytes, bytes_max);
+    let mut leaves = Vec::new();
     while let Some(node) = reader.read_next()? {
         if let Visited::Leaf(key, value) = node {
             leaves.push((*key, Rdata(value.into())));

@@ -164,7 +164,8 @@ mod tests {
 
     #[tokio::test]
     async fn an_unknown_request_is_sent_once() {
-        let (abilities, peer) = (Abilities::default(), peer());
+        let abilities = Abilities::default();
+        let peer = peer();
         let refused = ready(Err(AskError::NotUnderstood));
         assert_eq!(abilities.ask(&peer, Family::Meeting, refused).await, None);
         assert!(!abilities.may(&peer, Family::Meeting));
@@ -179,7 +180,8 @@ mod tests {
 
     #[tokio::test]
     async fn requests_wait_for_the_first_answer() {
-        let (abilities, peer) = (Abilities::default(), peer());
+        let abilities = Abilities::default();
+        let peer = peer();
         let mut first = Box::pin(abilities.ask(&peer, Family::Content, pending()));
         assert!(is_pending(first.as_mut()));
         let mut second = Box::pin(abilities.ask(&peer, Family::Content, ready(Ok(vec![7]))));

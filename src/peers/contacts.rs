@@ -58,7 +58,8 @@ impl Peers {
             match shared.runtime.block_on(shared.reach_or_ring(&target)) {
                 Ok(peer) => {
                     let before = before.contains(&peer.key);
-                    let (key, address) = (peer.key.to_string(), peer.address.to_string());
+                    let key = peer.key.to_string();
+                    let address = peer.address.to_string();
                     return Ok(Connected { key, address, before });
                 }
                 Err(ConnectError::NoAddress) => {

@@ -219,7 +219,8 @@ impl Shared {
         let begun = clock::tick();
         let tree = self.find_tree(transfer).await?;
         transfer.note_source();
-        let (shared, fetching) = (self.clone(), transfer.clone());
+        let shared = self.clone();
+        let fetching = transfer.clone();
         let opened = spawn_blocking(move || {
             let store = shared.node.content().map_err(|failure| failure.message)?;
             let is_resumed = store.unfinished(&fetching.track.content).is_some();
@@ -233,7 +234,8 @@ impl Shared {
         *lock(&transfer.plan) = Some(Fetch::new(partial.pieces()));
         let partial = transfer.partial.get_or_init(|| partial);
         transfer.set(Progress::Fetching(partial.pieces().held()));
-        let (mut asked_at, mut saved_at) = (None, begun);
+        let mut asked_at = None;
+        let mut saved_at = begun;
         let mut tasks: JoinSet<()> = JoinSet::new();
         let mut requests: JoinSet<()> = JoinSet::new();
         let mut place = None;
@@ -253,7 +255,8 @@ impl Shared {
 
             place = place.or_else(|| self.transfers.places.try_acquire().ok());
             for ask in transfer.next_requests(place.is_some(), now) {
-                let (shared, fetching) = (self.clone(), transfer.clone());
+                let shared = self.clone();
+                let fetching = transfer.clone();
                 requests.spawn(async move { shared.fetch_piece(&fetching, ask, begun).await });
             }
             // A download without a source must not delay other downloads.
@@ -270,7 +273,8 @@ impl Shared {
         tasks.shutdown().await;
         requests.shutdown().await;
         drop(place);
-        let (shared, fetching) = (self.clone(), transfer.clone());
+        let shared = self.clone();
+        let fetching = transfer.clone();
         let finished = spawn_blocking(move || {
             let store = shared.node.content().map_err(|failure| failure.message)?;
             let partial = fetching
@@ -282,7 +286,8 @@ impl Shared {
         });
         match finished.await.map_err(|error| error.to_string())?? {
             true => {
-                let (shared, content) = (self.clone(), transfer.track.content);
+                let shared = self.clone();
+                let content = transfer.track.content;
                 // A slow disk delays neither the player nor the command.
                 self.runtime.spawn_blocking(move || {
                     let synced = shared.node.content().map(|store| store.sync(&content));
@@ -312,8 +317,8 @@ impl Shared {
             // A silent peer must not hold up the rest. Each request has a task, so that a peer can say that it does not
             // understand it.
             let ask = |peer: PublicKey| {
-                let (shared, request) =
-                    (self.clone(), Request::Holding(HoldingOf { root: *root, hashes: true }));
+                let shared = self.clone();
+                let request = Request::Holding(HoldingOf { root: *root, hashes: true });
                 self.runtime.spawn(async move { shared.ask_content(&peer, &request).await })
             };
             let mut answers =
@@ -345,7 +350,8 @@ impl Shared {
             left.iter().for_each(|peer| plan.peer_left(peer));
         }
         for peer in peers {
-            let (shared, fetching) = (self.clone(), transfer.clone());
+            let shared = self.clone();
+            let fetching = transfer.clone();
             tasks.spawn(async move {
                 let root = fetching.track.root;
                 let request = Request::Holding(HoldingOf { root, hashes: false });
@@ -446,7 +452,8 @@ impl Shared {
     }
 
     pub(crate) async fn ask_content(&self, peer: &PublicKey, request: &Request) -> Option<Vec<u8>> {
-        let (bytes, most) = (request.encode(), request.answer_bytes_max());
+        let bytes = request.encode();
+        let most = request.answer_bytes_max();
         self.ask_newer(peer, Family::Content, bytes, most, CONTENT_PATIENCE).await
     }
 

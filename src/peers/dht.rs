@@ -185,7 +185,8 @@ impl DhtService {
 
     /// Whether an invitation to a page has just been accepted. The page may have to arrive before the user can trust it.
     pub(super) fn is_joining(&self, page: &Id) -> bool {
-        let (last, now) = (lock(&self.state).last_invited, clock::tick());
+        let last = lock(&self.state).last_invited;
+        let now = clock::tick();
         last.is_some_and(|(id, at)| id == *page && now < at + MEETING_TIME + SEARCH_TIME)
     }
 
@@ -292,7 +293,8 @@ impl Shared {
         let mut rest = DHT_REST;
         let mut has_joined = false;
         loop {
-            let (role, may_use) = (role(settings), self.may_use_dht(settings));
+            let role = role(settings);
+            let may_use = self.may_use_dht(settings);
             if bound.take_if(|(_, before)| *before != role).is_some() {
                 // Its thread frees the port.
                 sleep(DHT_LOOK_LEAST).await;
@@ -369,7 +371,8 @@ impl Shared {
     async fn follow_agenda(self: &Arc<Self>, dht: &Dht) {
         let mut agenda = Agenda::new(&Short::of(&self.node.key(), 0), moment());
         let mut tasks = JoinSet::new();
-        let (mut counts_before, mut introducers_before) = (BTreeMap::new(), Vec::new());
+        let mut counts_before = BTreeMap::new();
+        let mut introducers_before = Vec::new();
         loop {
             let shared = self.clone();
             let Ok(facts) = spawn_blocking(move || shared.dht_facts()).await else { return };
@@ -420,11 +423,14 @@ impl Shared {
 
     /// Remembers nodes of the DHT. While it seems to be a private DHT, looks for the way into the public DHT.
     async fn maintain_dht_nodes(&self, settings: &DhtSettings, dht: &Dht) {
-        let (mut saves_at, mut searches_at) = (Tick::START, Tick::START);
+        let mut saves_at = Tick::START;
+        let mut searches_at = Tick::START;
         let mut permission = self.node.dht_memory().permission;
         loop {
-            let (now, nodes) = (clock::tick(), dht.nodes().await);
-            let (count, is_small) = (nodes.len(), is_private(&nodes));
+            let now = clock::tick();
+            let nodes = dht.nodes().await;
+            let count = nodes.len();
+            let is_small = is_private(&nodes);
             let before = std::mem::replace(&mut permission, self.node.dht_memory().permission);
             if is_small && (now >= searches_at || before != permission) {
                 searches_at = now + DHT_REJOIN_EVERY;

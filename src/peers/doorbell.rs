@@ -406,7 +406,8 @@ impl Shared {
             {
                 continue;
             }
-            let (key, now) = (doorbell::key(*own.ip(), clock::now()), clock::tick());
+            let key = doorbell::key(*own.ip(), clock::now());
+            let now = clock::tick();
             let is_known =
                 looked_up.is_some_and(|(last, until)| last[..19] == key[..19] && now < until);
             let call_back = |caller| self.call_back(caller, own);
@@ -471,7 +472,8 @@ fn advice(address: SocketAddrV4, own: &Reachability) -> PeerProblem {
 
 /// The key that signs the introducers of the node at an address. Anyone can derive it, so the item is only a hint.
 fn signer_at(address: SocketAddrV4) -> SecretKey {
-    let (ip, port) = (address.ip().octets(), address.port().to_be_bytes());
+    let ip = address.ip().octets();
+    let port = address.port().to_be_bytes();
     SecretKey::from_seed(Id::hash(&[b"djdns/1/dht/via/", &ip, &port]).as_bytes())
 }
 
@@ -499,7 +501,8 @@ mod tests {
 
     #[test]
     fn advice_follows_a_failed_meeting() {
-        let (doorbell, at) = (Doorbell::default(), "192.0.2.7:31415".parse().unwrap());
+        let doorbell = Doorbell::default();
+        let at = "192.0.2.7:31415".parse().unwrap();
         doorbell.begin(at, true, true, Tick(0));
         assert_eq!(doorbell.last_failed(Tick(1)), None, "the first attempt is under way");
         doorbell.end(at, false);
@@ -529,9 +532,11 @@ mod tests {
     /// D8 refuses: calls back beyond the limits of N9, and meetings at a high rate after an hour of failures.
     #[test]
     fn addresses_that_never_answer_cost_little() {
-        let (doorbell, own) = (Doorbell::default(), SecretKey::from_seed(&[1; 32]).public());
+        let doorbell = Doorbell::default();
+        let own = SecretKey::from_seed(&[1; 32]).public();
         let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
-        let (mut calls, mut meetings) = (0, 0);
+        let mut calls = 0;
+        let mut meetings = 0;
         for now in (0..6 * 3_600_000).step_by(15_000) {
             calls += usize::from(doorbell.take_call_back(at(0), &own, Tick(now)).is_some());
             meetings += usize::from(

@@ -160,7 +160,8 @@ impl Origins {
 
     fn warnings(&self, key: &PublicKey, ticks: Tick) -> Option<PeerProblem> {
         let mut newest = self.addresses.iter().rev();
-        let (one, other) = (newest.next()?, newest.next()?);
+        let one = newest.next()?;
+        let other = newest.next()?;
         self.are_several(ticks)
             .then_some(PeerProblem::KeyUsedTwice { key: *key, at: [*one, *other] })
     }

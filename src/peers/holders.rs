@@ -35,7 +35,8 @@ impl Shared {
         content: Id,
         advance: impl Fn() -> Option<u32>,
     ) -> std::convert::Infallible {
-        let (mut before, mut called) = (None, BTreeSet::new());
+        let mut before = None;
+        let mut called = BTreeSet::new();
         let mut pause = Duration::ZERO;
         sleep(INTRODUCTION_AFTER).await;
         loop {
@@ -76,7 +77,8 @@ impl Shared {
     fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
         let pages = Features::pages_listing(&self.node, content);
         let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
-        let (mut holders, mut sources) = (Vec::new(), Vec::new());
+        let mut holders = Vec::new();
+        let mut sources = Vec::new();
         for held in pages.iter().take(HOLDERS_SOURCES) {
             let id = held.page().id();
             let beacons = Replica::beacons(&*self.node, &id).into_iter();
@@ -93,9 +95,11 @@ impl Shared {
         let Some(network) = self.network() else { return Vec::new() };
         let mut asking = JoinSet::new();
         for (peer, page) in sources {
-            let (network, request) = (network.clone(), Request::Peers(page));
+            let network = network.clone();
+            let request = Request::Peers(page);
             asking.spawn(async move {
-                let (bytes, most) = (request.encode(), request.answer_bytes_max());
+                let bytes = request.encode();
+                let most = request.answer_bytes_max();
                 let answer = network.ask(&peer, bytes, most, INTRODUCTION_PATIENCE).await.ok()?;
                 request.read_items(&answer).ok()
             });

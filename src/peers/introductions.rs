@@ -162,12 +162,14 @@ impl Shared {
     async fn meet_by_neighbours(&self, who: &Who, mut may_relay: bool) -> Option<Peer> {
         let mut neighbours = self.neighbours().into_iter();
         let request = Request::Meet(*who).encode();
-        let (mut asking, mut called) = (JoinSet::new(), Vec::new());
+        let mut asking = JoinSet::new();
+        let mut called = Vec::new();
         while called.len() < INTRODUCTION_ADDRESSES {
             while asking.len() < INTRODUCTION_ASKED
                 && let Some(neighbour) = neighbours.next()
             {
-                let (shared, request) = (self.me.upgrade()?, request.clone());
+                let shared = self.me.upgrade()?;
+                let request = request.clone();
                 // A task of its own: a peer that does not understand the request must be able to say so.
                 let asked = self
                     .runtime
@@ -201,7 +203,8 @@ impl Shared {
         neighbour: &PublicKey,
         request: Vec<u8>,
     ) -> Option<(PeerLook, Introduced)> {
-        let (family, patience) = (Family::Meeting, INTRODUCTION_PATIENCE);
+        let family = Family::Meeting;
+        let patience = INTRODUCTION_PATIENCE;
         let answer = self.ask_newer(neighbour, family, request, ANSWER_BYTES_MAX, patience).await?;
         let found = Introduced::read_answer(&answer)?;
         Some((self.look(|look| look.key == *neighbour)?, found))
@@ -286,9 +289,12 @@ impl Shared {
             return None;
         }
         let [wanted, asking] = self.with_beacons([wanted, asking]);
-        let (shared, to, call) = (self.me.upgrade()?, wanted.key, Request::Call(asking).encode());
+        let shared = self.me.upgrade()?;
+        let to = wanted.key;
+        let call = Request::Call(asking).encode();
         self.runtime.spawn(async move {
-            let (family, patience) = (Family::Meeting, INTRODUCTION_PATIENCE);
+            let family = Family::Meeting;
+            let patience = INTRODUCTION_PATIENCE;
             shared.ask_newer(&to, family, call, ANSWER_BYTES_MAX, patience).await
         });
         Some(wanted)
@@ -335,7 +341,8 @@ impl Shared {
         is_meant: impl Fn(&PeerLook) -> bool,
         patience: Duration,
     ) -> Option<Peer> {
-        let (mut joined, mut found) = (self.introductions.joined.subscribe(), None);
+        let mut joined = self.introductions.joined.subscribe();
+        let mut found = None;
         let is_there = joined.wait_for(|()| {
             found = self.look(&is_meant);
             found.is_some()

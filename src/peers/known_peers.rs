@@ -11,7 +11,8 @@ use crate::{
 
 /// Loads the address book. It is empty if it cannot be read.
 pub fn remembered(node: &Node) -> Book {
-    let ([seed, ..], me) = (random::words(), node.key());
+    let [seed, ..] = random::words();
+    let me = node.key();
     let bytes = node.store.load(files::PEERS);
     let book =
         if bytes.is_empty() { Ok(Book::new(me, seed)) } else { Book::read(&bytes, me, seed) };

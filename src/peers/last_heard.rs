@@ -36,7 +36,8 @@ impl Shared {
         let shared = self.clone();
         let requests = spawn_blocking(move || shared.heard_requests(peer)).await;
         for request in requests.unwrap_or_default() {
-            let (family, bytes) = (Family::LastHeard, request.encode());
+            let family = Family::LastHeard;
+            let bytes = request.encode();
             let asked =
                 self.ask_newer(&peer, family, bytes, RESPONSE_BYTES_MAX, INTRODUCTION_PATIENCE);
             let Some(response) = asked.await else { return };

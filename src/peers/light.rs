@@ -40,7 +40,8 @@ struct Requested {
 
 impl Default for WantedBuckets {
     fn default() -> WantedBuckets {
-        let (requested, served) = Default::default();
+        let requested = Default::default();
+        let served = Default::default();
         WantedBuckets { requested, waiting: Semaphore::new(MISS_WAITING_MAX), served }
     }
 }
@@ -99,7 +100,9 @@ impl Shared {
 
     /// Requests the bucket of a name. Returns whether it can be expected soon.
     pub(super) fn want_bucket(&self, lacking: &Lacking) -> bool {
-        let (view, now, page) = (self.view.load(), clock::tick(), lacking.page);
+        let view = self.view.load();
+        let now = clock::tick();
+        let page = lacking.page;
         let Some(key) = missing_key(&view, lacking) else {
             // The bucket may have arrived since the query was looked up.
             let meta = view.page(&page).filter(|page| page.is_light()).map(PageView::meta);

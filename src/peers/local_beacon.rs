@@ -87,7 +87,8 @@ impl Shared {
             return self.check_duplicate(&beacon);
         }
         lock(&self.call_pauses).hurry(beacon.addresses());
-        let (key, addresses) = (beacon.key(), hints.clone());
+        let key = beacon.key();
+        let addresses = hints.clone();
         lock(&self.sightings).add(Seen { beacon: beacon.clone(), hints });
         self.reported.changed.notify_all();
         self.queue.push(Input::Found { beacon, how });
@@ -182,7 +183,8 @@ impl Shared {
     }
 
     fn renew_beacon_at(&self, addresses: &[SocketAddr]) {
-        let (now, life) = (clock::now(), BEACON_LIFE.as_secs());
+        let now = clock::now();
+        let life = BEACON_LIFE.as_secs();
         // Not all addresses may fit, so the old beacon is compared with a signed one.
         let last = self.node.store.load(files::BEACON).try_into().ok().map(u64::from_be_bytes);
         let expires = next_expiry(last, now);
@@ -276,7 +278,8 @@ mod tests {
 
     #[test]
     fn a_new_beacon_outranks_one_of_a_fast_clock() {
-        let (now, day) = (1_800_000_000, 86_400);
+        let now = 1_800_000_000;
+        let day = 86_400;
         let due = now + BEACON_LIFE.as_secs();
         assert_eq!(next_expiry(None, now), due);
         assert_eq!(next_expiry(Some(due - day), now), due);

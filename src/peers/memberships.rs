@@ -39,7 +39,8 @@ impl Peers {
     /// most. Must not be called on a thread of a runtime.
     pub fn offered_pages(&self, keys: &[PublicKey]) -> Vec<OfferedPage> {
         let found = self.shared.runtime.block_on(self.shared.ask_for_memberships(keys));
-        let (anchors, damaged) = (self.shared.node.anchors(), self.shared.node.damaged());
+        let anchors = self.shared.node.anchors();
+        let damaged = self.shared.node.damaged();
         let is_here = |page: &Id| {
             self.shared.node.page(page).is_some()
                 || damaged.iter().any(|damage| damage.page == *page)
@@ -75,7 +76,8 @@ impl Shared {
             let question = Question::new(keys, random::bytes());
             for peer in self.able_peers(Family::Membership) {
                 let Some(shared) = self.me.upgrade() else { return Vec::new() };
-                let (question, keys) = (question.clone(), keys.to_vec());
+                let question = question.clone();
+                let keys = keys.to_vec();
                 // A task of its own: a late answer still shows whether the peer understands the question.
                 let asked = self
                     .runtime
@@ -100,7 +102,8 @@ impl Shared {
         question: &Question,
         keys: &[PublicKey],
     ) -> Vec<ReportedMembership> {
-        let (family, patience) = (Family::Membership, MEMBERSHIP_ANSWER_PATIENCE);
+        let family = Family::Membership;
+        let patience = MEMBERSHIP_ANSWER_PATIENCE;
         let bytes = question.encode();
         let answer = self.ask_newer(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
         let found = answer.await.and_then(|answer| question.read_answer(&answer));

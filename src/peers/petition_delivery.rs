@@ -142,8 +142,8 @@ impl Shared {
             sleep(PETITIONS_ASKING_REST).await;
             // Hosts that are named later are asked about waiting petitions too.
             self.node.outboxes.undecided.notify_one();
-            let (shared, pages) =
-                (self.clone(), std::mem::take(&mut *lock(&self.changed_pages.pages)));
+            let shared = self.clone();
+            let pages = std::mem::take(&mut *lock(&self.changed_pages.pages));
             let has_any = move || {
                 early::release(&shared.node, shared.node.timestamp())
                     || pages.iter().any(|page| shared.has_own_petition(page))
@@ -156,7 +156,8 @@ impl Shared {
 
     /// Whether a petition of this node to a page is undecided. It is in the inbox while the page has no other host.
     fn has_own_petition(&self, page: &Id) -> bool {
-        let (node, now) = (&self.node, self.node.timestamp());
+        let node = &self.node;
+        let now = self.node.timestamp();
         let sent = || outbox::rows(node, page, false, now).unwrap_or_default();
         let received = || inbox::rows(node, page, false, now).unwrap_or_default();
         node.page(page).is_some()
@@ -188,7 +189,8 @@ impl Shared {
     pub(super) async fn send_petition_errands(self: &Arc<Self>, errands: Vec<Errand>) -> bool {
         let Some(network) = self.network().cloned() else { return false };
         for errand in errands {
-            let (bytes, most) = (errand.request.encode(), errand.request.answer_bytes_max());
+            let bytes = errand.request.encode();
+            let most = errand.request.answer_bytes_max();
             let answer = network.ask(&errand.host, bytes, most, PETITION_ANSWER_PATIENCE).await;
             let is_there = !is_unreachable(&answer);
             let shared = self.clone();

@@ -47,7 +47,8 @@ type Delivered = Arc<Mutex<BTreeSet<(PublicKey, Id)>>>;
 impl Shared {
     /// Asks at intervals while any petition is undecided, and sleeps otherwise.
     pub(crate) async fn poll_petitions(self: Arc<Self>) {
-        let (mut tasks, marks) = (HostTasks::new(PETITION_HOSTS_MAX), Marks::default());
+        let mut tasks = HostTasks::new(PETITION_HOSTS_MAX);
+        let marks = Marks::default();
         let delivered = Delivered::default();
         for round in 0_u64.. {
             let node = self.node.clone();
@@ -100,7 +101,8 @@ impl Shared {
         for poll in polls {
             let is_connected = self.connected_peers().iter().any(|peer| peer.key == host);
             if !is_connected {
-                let (node, page) = (self.node.clone(), poll.page.clone());
+                let node = self.node.clone();
+                let page = poll.page.clone();
                 let beacons = spawn_blocking(move || page.beacons(&node)).await;
                 let beacon = beacons.into_iter().flatten().find(|beacon| beacon.key() == host);
                 if !self.clone().can_connect(host, beacon).await {
@@ -178,7 +180,8 @@ impl Shared {
         for first in (0..petitions.len().max(1)).step_by(IDS_MAX) {
             let some = petitions.iter().skip(first).take(IDS_MAX).copied().collect();
             let request = Request { page, petitions: some };
-            let (bytes, patience) = (request.encode(), PETITION_ANSWER_PATIENCE);
+            let bytes = request.encode();
+            let patience = PETITION_ANSWER_PATIENCE;
             let asked = self.ask_newer(&host, Family::Stages, bytes, RESPONSE_BYTES_MAX, patience);
             let response = request.read(&asked.await?)?;
             all.mark = response.mark;

@@ -199,7 +199,8 @@ mod tests {
         socket.set_nonblocking(true).unwrap();
         let port = socket.local_addr().unwrap().port();
         let asked_max = crate::node::retention::DEFAULT_BOUNDS;
-        let (node, contacts) = (node(), Vec::new());
+        let node = node();
+        let contacts = Vec::new();
         let known = remembered(&node);
         let options = Options { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };
         let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());

@@ -69,7 +69,8 @@ impl Shared {
         }
         let reader = shared.clone();
         let Ok(ties) = spawn_blocking(move || reader.ties_with(&with)).await else { return };
-        let (date, now) = (Timestamp(clock::now()), clock::tick());
+        let date = Timestamp(clock::now());
+        let now = clock::tick();
         let own = Own { key: &self.node.key, place, nonce: random::bytes(), date, now };
         if decide(&mut lock(&self.searches), &ties, own) {
             shared.start_search(with);
@@ -121,7 +122,9 @@ impl Shared {
         with: PublicKey,
         notes: watch::Sender<Option<(Note, Option<SocketAddrV4>)>>,
     ) -> Option<UdpSocket> {
-        let (mut probes, mut _responder, mut ttl) = (JoinSet::new(), None, None);
+        let mut probes = JoinSet::new();
+        let mut _responder = None;
+        let mut ttl = None;
         let mut doorbell = None;
         while !self.is_connected_with(&with) {
             let step = lock(&self.searches).step(&with, Timestamp(clock::now()), clock::tick());

@@ -45,7 +45,8 @@ impl Peers {
 
     /// Replaces the setting `public-address`.
     pub(crate) fn set_public_address(&self, setting: Option<PublicAddress>) {
-        let (shared, configured) = (&self.shared, &self.shared.public_address);
+        let shared = &self.shared;
+        let configured = &self.shared.public_address;
         let mut state = lock(&configured.state);
         if state.setting == setting {
             return;
@@ -158,7 +159,8 @@ mod tests {
 
     #[test]
     fn a_failed_lookup_keeps_the_last_addresses() {
-        let (mut state, name) = (State::default(), Name::parse("home.example").unwrap());
+        let mut state = State::default();
+        let name = Name::parse("home.example").unwrap();
         let mut check = |found: &[&str], expect: &str, is_usable: bool| {
             let found = found.iter().map(|ip| SocketAddr::new(ip.parse().unwrap(), 1));
             assert_eq!(state.resolved(&name, &found.collect::<Vec<_>>()), is_usable);

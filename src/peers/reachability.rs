@@ -207,7 +207,8 @@ impl Shared {
 
     /// Asks several DHT nodes for this node's address, and takes the result. False: no node has responded.
     pub(super) async fn check_address(self: &Arc<Self>, dht: &Dht) -> bool {
-        let (mut nodes, mut ips) = (dht.nodes().await, BTreeSet::new());
+        let mut nodes = dht.nodes().await;
+        let mut ips = BTreeSet::new();
         nodes.retain(|node| ips.insert(*node.ip()));
         nodes.truncate(ADDRESS_WITNESSES);
         let asked = nodes.iter().map(|node| self.ask_for_address(Some(*node)));
@@ -242,7 +243,8 @@ impl Shared {
     }
 
     fn remember_address(&self) {
-        let (address, reachability) = (self.seen_address(), self.reachability());
+        let address = self.seen_address();
+        let reachability = self.reachability();
         let is_reachable = reachability.is_reachable.filter(|_| reachability.address == address);
         let address = address.and_then(public_v4);
         self.remember_dht(|memory| (memory.address, memory.is_reachable) = (address, is_reachable));

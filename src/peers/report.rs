@@ -115,13 +115,15 @@ impl Peers {
         problems.extend(self.lacks_ipv4().then(|| PeerProblem::NoIpv4.into()));
         problems.extend(shared.node.voting_problems());
         let beacon = shared.own_beacon().map(|beacon| beacon.short().to_string());
-        let (node, network) = (shared.node.key(), self.network_state());
+        let node = shared.node.key();
+        let network = self.network_state();
         Ok(PeerList { node, beacon, network, peers, known, liars, problems })
     }
 
     /// How other nodes find and reach this node. Does not wait for the sync engine.
     pub fn network_state(&self) -> NetworkState {
-        let (shared, is_on_lan) = (&self.shared, lock(&self.shared.discovery).is_some());
+        let shared = &self.shared;
+        let is_on_lan = lock(&self.shared.discovery).is_some();
         NetworkState {
             listening: shared.network().map(Network::addresses).unwrap_or_default(),
             is_on_lan,
@@ -168,14 +170,16 @@ impl Peers {
             postponed.filter_map(|(page, seal)| Some(postponed_problem(name(page)?, &seal, now))),
         );
         let followed = beside.values().filter(|comparison| comparison.peers > 0);
-        let (pages, connected) = (followed.clone().count(), self.shared.connected_peers().len());
+        let pages = followed.clone().count();
+        let connected = self.shared.connected_peers().len();
         let pages_in_step = followed.filter(|comparison| comparison.in_step).count();
         (PeerSummary { network: self.network_state(), connected, pages, pages_in_step }, problems)
     }
 
     /// The problems that concern no single page.
     fn connection_problems(&self, reports: &[PeerReport]) -> Vec<Problem> {
-        let (shared, facts) = (&self.shared, self.shared.facts());
+        let shared = &self.shared;
+        let facts = self.shared.facts();
         let reaching = shared
             .duplicate_warnings()
             .into_iter()
@@ -309,15 +313,17 @@ fn alongside(progress: &Progress, unheard: &BTreeSet<PublicKey>) -> Alongside {
 
 fn postponed_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
     // From 30 days on, statements made before the seal have expired where it counts (T7, G10).
-    let (sealed, is_here, votes_expire) =
-        (Timestamp(seal.time), seal.here, has_expired(now, seal.time));
+    let sealed = Timestamp(seal.time);
+    let is_here = seal.here;
+    let votes_expire = has_expired(now, seal.time);
     Problem::new(ProblemKind::SealPostponed { page, sealed, is_here, votes_expire })
 }
 
 /// The problem if this clock differs from the clocks of most peers.
 fn clock_problem(facts: &Facts) -> Option<Problem> {
     let seconds = facts.clock_off?;
-    let (by, is_behind) = (Duration::from_secs(seconds.unsigned_abs()), seconds > 0);
+    let by = Duration::from_secs(seconds.unsigned_abs());
+    let is_behind = seconds > 0;
     Some(Problem::new(ProblemKind::ClockDiffers { by, is_behind }))
 }
 

@@ -72,7 +72,8 @@ impl World<'_> {
                 let Some(host) = self.members.iter().find(|member| member.plan == *node) else {
                     return Ok(());
                 };
-                let (host_key, beacon) = (host.key.raw(), host.beacon());
+                let host_key = host.key.raw();
+                let beacon = host.beacon();
                 let hosted = |page: &Governance, key: &SecretKey, sequence| {
                     let named = |presence: &mut crate::governance::presence::Presence| {
                         presence.node = vec![host_key];
@@ -225,7 +226,8 @@ impl World<'_> {
         deed: &Deed,
     ) -> Result<(), String> {
         let Some(n) = self.node_of(person) else { return Ok(()) };
-        let (node, held) = (self.members[n].node.clone(), self.page_at(n, page));
+        let node = self.members[n].node.clone();
+        let held = self.page_at(n, page);
         let said = match (&node, &held) {
             (Some(node), Some(held)) => {
                 let key = people::key(person);
@@ -266,7 +268,9 @@ impl World<'_> {
             let address = Ipv4Addr::from(0x0a03_0000 + n);
             let first = n as usize % by.len().max(1);
             for (at, person) in by.iter().enumerate() {
-                let (by, page, owner) = (person.clone(), page.to_owned(), owner.clone());
+                let by = person.clone();
+                let page = page.to_owned();
+                let owner = owner.clone();
                 let deed = match at == first {
                     true => Deed::Propose { by, page, owner, address },
                     false => Deed::Vote { by, page, owner, address, reject: false },
@@ -352,14 +356,18 @@ impl World<'_> {
     /// Makes the participants of a page name the node that seals it, as soon as possible.
     pub(crate) fn hosted(&mut self, name: &str, plan: &PagePlan) {
         for (person, node) in plan.power.keys().zip(plan.sealed_by.iter().cycle()) {
-            let (by, page, node) = (person.clone(), name.to_owned(), node.clone());
+            let by = person.clone();
+            let page = name.to_owned();
+            let node = node.clone();
             self.later(0, Happening::Deed(Deed::Host { by, page, node }));
         }
         for person in plan.power.keys().filter(|_| plan.sealed_by_all) {
             let mut nodes = self.scenario.nodes.iter();
             let own = nodes.find(|(_, node)| node.people.contains(person));
             if let Some((node, _)) = own {
-                let (by, page, node) = (person.clone(), name.to_owned(), node.clone());
+                let by = person.clone();
+                let page = name.to_owned();
+                let node = node.clone();
                 self.later(0, Happening::Deed(Deed::Host { by, page, node }));
             }
         }
@@ -372,7 +380,8 @@ impl World<'_> {
             return Ok(());
         };
         let plan = &self.scenario.pages[to];
-        let (host, name) = (plan.sealed_by.as_ref(), plan.name.as_str());
+        let host = plan.sealed_by.as_ref();
+        let name = plan.name.as_str();
         let host = host.and_then(|host| self.members.iter().find(|m| m.plan == *host));
         let beacon = host.and_then(Member::beacon).map(|beacon| beacon.to_string());
         let Some(node) = self.running_node_of(by) else {
@@ -399,8 +408,10 @@ impl World<'_> {
     ) -> Result<(), String> {
         for n in self.planned(node) {
             let Some(held) = self.page_at(n, page) else { continue };
-            let (id, at) = (held.page().id(), people::owner(&held, owner)?);
-            let (key, now) = (people::key(person), BEGIN + self.now() / 1000);
+            let id = held.page().id();
+            let at = people::owner(&held, owner)?;
+            let key = people::key(person);
+            let now = BEGIN + self.now() / 1000;
             let other = Ipv4Addr::from(u32::from(address) + 1);
             let operations = [address, other].map(|address| {
                 people::sign_unchecked(
@@ -448,11 +459,13 @@ impl World<'_> {
             let at = people::owner(&held, "aged")?;
             let address = Ipv4Addr::from(0x0a00_0000 + step as u32);
             let sequence = node.milliseconds().max(held.next_sequence(&key.public()));
-            let (speaker, sets) = ((&*node, &key), people::addressed(address));
+            let speaker = (&*node, &key);
+            let sets = people::addressed(address);
             if let Some(mut said) = propose(&held, speaker, sequence, &at, sets)? {
                 let target = said[0].id();
                 for other in self.members[n].people.iter().filter(|other| *other != person) {
-                    let (key, rows) = (people::key(other), vec![(target, Choice::Approve)]);
+                    let key = people::key(other);
+                    let rows = vec![(target, Choice::Approve)];
                     said.push(sign(&held, people::ballot(&key, sequence, rows), &key)?);
                 }
                 self.submit(n, &node, &said);

@@ -75,7 +75,8 @@ impl Deception {
     /// Adds statements to an open set, and removes ballots if they are withheld.
     fn open(&self, page: &Id, open: &Arc<Trie>, kept: Option<&dyn Replica>) -> Arc<Trie> {
         let more = self.more.get(page);
-        let (root, count) = (open.root(), more.map_or(0, BTreeMap::len));
+        let root = open.root();
+        let count = more.map_or(0, BTreeMap::len);
         let mut open_sets = self.open_sets.borrow_mut();
         let at = (*page, kept.is_some());
         if let Some((of, with, open)) = open_sets.get(&at)
@@ -186,7 +187,8 @@ impl Deception {
     fn contradict(&self, messages: &mut RoundMessages, to: &PublicKey) {
         let key = self.key.as_ref().filter(|_| self.has(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
         let Some(key) = key else { return };
-        let (place, me) = (messages.place, key.public().raw());
+        let place = messages.place;
+        let me = key.public().raw();
         let proposed = messages.proposals.first().map(|proposal| proposal.seal);
         for vote in messages.votes.iter_mut().filter(|vote| vote.node == me) {
             let Some(mut other) = vote.vote() else { continue };

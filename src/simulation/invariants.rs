@@ -83,7 +83,8 @@ fn invariant_power_adds_up(page: &Governance) -> Result<(), String> {
 
 /// All collections respect their limits.
 fn invariant_bounds(node: &Node, page: &Governance) -> Result<(), String> {
-    let (open, authors) = (page.proposals().count(), page.page().roster().len());
+    let open = page.proposals().count();
+    let authors = page.page().roster().len();
     // At most two operations compete for a slot (P5).
     if open > 2 * authors * OPEN_OPERATIONS_MAX as usize {
         return Err(format!("too many proposals are open: {authors} authors have {open}"));
@@ -115,8 +116,8 @@ fn invariant_answers_are_the_state(node: &Node, page: &Governance) -> Result<(),
     let owners: BTreeSet<&Owner> = page.soft_owners().take(8).collect_tree();
     for owner in owners {
         let query = query(&[owner.wire(), name.wire()].concat());
-        let (is, should) =
-            (respond(&served, &query, Transport::Udp), respond(&fresh, &query, Transport::Udp));
+        let is = respond(&served, &query, Transport::Udp);
+        let should = respond(&fresh, &query, Transport::Udp);
         if is != should {
             return Err(format!("the answer for {owner} below {name} does not match the page"));
         }
@@ -204,9 +205,11 @@ pub fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String
                 first.insert(id, (member, page));
                 continue;
             };
-            let (name, other) = (&member.name, &other.name);
+            let name = &member.name;
+            let other = &other.name;
             if held.page().head() != page.page().head() {
-                let (a, b) = (held.page().height(), page.page().height());
+                let a = held.page().height();
+                let b = page.page().height();
                 return Err(format!(
                     "two nodes end with different seals: {other} at height {a}, and {name} at {b}"
                 ));

@@ -237,7 +237,8 @@ impl World {
     fn lies(&self, liars: &[usize], to: usize) -> Vec<Message> {
         let (round, proposed) = self.machines[to].round_and_proposal();
         let mut chance = Chance::new(self.seed ^ ((to as u64) << 32) ^ (u64::from(round) << 40));
-        let (tactic, own) = (chance.below(3), Id::from_bytes([200 + chance.below(2) as u8; 32]));
+        let tactic = chance.below(3);
+        let own = Id::from_bytes([200 + chance.below(2) as u8; 32]);
         let mut lies = Vec::new();
         for liar in liars.iter().copied().map(key).filter(|_| tactic < 2) {
             if self.electorate.proposer(round) == Some(liar) {

@@ -123,7 +123,9 @@ impl Member {
 
     /// The environment of the node, with this disk.
     fn environment(&self, disk: &FakeDisk) -> Environment {
-        let (clock, name, seed) = (self.clock.clone(), self.name.clone(), self.seed);
+        let clock = self.clock.clone();
+        let name = self.name.clone();
+        let seed = self.seed;
         let ticks = clock.ticks.clone();
         let drawn = AtomicU64::new(u64::from(self.life) << 32);
         Environment {

@@ -55,7 +55,8 @@ impl World<'_> {
                     if self.is_lost(n, to) {
                         continue;
                     }
-                    let (peer, notice) = (self.members[n].key, notice.clone());
+                    let peer = self.members[n].key;
+                    let notice = notice.clone();
                     self.send_in_order(n, to, Input::Told { peer, notice });
                 }
             }
@@ -66,7 +67,8 @@ impl World<'_> {
                     return self.begin_transfer((n, ask), to, request, answer_bytes_max, patience);
                 }
 
-                let (life, patience) = (self.members[n].life, patience.as_millis() as u64);
+                let life = self.members[n].life;
+                let patience = patience.as_millis() as u64;
                 self.asked.insert((n, ask));
                 let wait = self.latency();
                 self.messages += 1;
@@ -87,7 +89,8 @@ impl World<'_> {
                 if self.members[n].is_honest {
                     self.lied.insert((n, liar));
                     if self.members[liar].is_honest {
-                        let (name, liar) = (&self.members[n].name, &self.members[liar].name);
+                        let name = &self.members[n].name;
+                        let liar = &self.members[liar].name;
                         let words =
                             format!("{name} wrongly reports false data from {liar}: {what}");
                         self.failure.get_or_insert(words);
@@ -161,11 +164,13 @@ impl World<'_> {
             self.later(CONNECT_PATIENCE, failed);
             return;
         };
-        let (a, b) = (self.members[from].key, self.members[to].key);
+        let a = self.members[from].key;
+        let b = self.members[to].key;
         if self.members[from].connected.contains(&b) {
             return;
         }
-        let (near, far) = (self.members[from].address, self.members[to].address);
+        let near = self.members[from].address;
+        let far = self.members[to].address;
         self.members[from].connected.insert(b);
         self.members[to].connected.insert(a);
         self.send_in_order(to, from, Input::Joined { peer: b, address: far, outbound: true });
@@ -201,14 +206,16 @@ impl World<'_> {
     /// Sends input to a connected node, with latency.
     pub(super) fn send(&mut self, to: usize, input: Input) {
         self.messages += 1;
-        let (wait, life) = (self.latency(), self.members[to].life);
+        let wait = self.latency();
+        let life = self.members[to].life;
         self.later(wait, Happening::Input { to, life, input: Box::new(input) });
     }
 
     /// Sends input in order, as notices and connection events require.
     fn send_in_order(&mut self, from: usize, to: usize, input: Input) {
         self.messages += 1;
-        let (wait, life) = (self.latency(), self.members[to].life);
+        let wait = self.latency();
+        let life = self.members[to].life;
         let newest = self.ordered.get(&(from, to)).copied().unwrap_or(0);
         let at = (self.now() + wait).max(newest);
         self.ordered.insert((from, to), at);

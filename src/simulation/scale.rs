@@ -134,7 +134,8 @@ fn measure(nodes: usize, seed: u64) -> Result<(Costs, Loads), String> {
     network.start();
     network.run(STARTS + SETTLES);
     let links = network.nodes.iter().map(|node| node.links.len());
-    let (all, connections_max) = (links.clone().sum::<usize>(), links.max().unwrap_or(0));
+    let all = links.clone().sum::<usize>();
+    let connections_max = links.max().unwrap_or(0);
     let author = HOSTS + network.chance.below((nodes - HOSTS) as u64) as usize;
     let ballot = spread(&mut network, author, Stage::Voted)?;
     let ballot_bytes = change_bytes(&network);

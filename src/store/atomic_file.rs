@@ -54,7 +54,8 @@ pub fn write(
 /// # Errors
 /// As for [`write()`].
 pub fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreError> {
-    let (dir, new) = (path.parent().unwrap_or(path), path.with_added_extension(&NEW_SUFFIX[1..]));
+    let dir = path.parent().unwrap_or(path);
+    let new = path.with_added_extension(&NEW_SUFFIX[1..]);
     let file = disk.open(&new, Access::Create).map_err(failed("create", &new))?;
     let written = file.write_at(0, bytes).and_then(|()| file.sync());
     drop(file);

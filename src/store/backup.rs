@@ -238,7 +238,8 @@ impl Restoring {
 
     /// Removes the pages that are replaced, with what belongs to them.
     fn clear(&self) -> Result<(), StoreError> {
-        let (pages, replaced) = (self.dir.join(PAGES), self.dir.join(REPLACED));
+        let pages = self.dir.join(PAGES);
+        let replaced = self.dir.join(REPLACED);
         // In one step: with only some of its pages the directory would count as used.
         file_system::rename(&pages, &replaced).map_err(failed("rename", &pages))?;
         let others = NEW.into_iter().filter(|name| *name != NODE_KEY);
@@ -263,7 +264,8 @@ impl Restoring {
     /// # Errors
     /// A disk error. Another restore can then start again.
     pub fn finish(mut self, progress: &mut dyn FnMut(Progress)) -> Result<(), StoreError> {
-        let (part, whole) = (self.part(), self.dir.join(WHOLE));
+        let part = self.part();
+        let whole = self.dir.join(WHOLE);
         // The next opening reports damaged pages. A missing index is expected here.
         let (store, _) = Store::open(Arc::new(RealDisk), &part, "djdns restore", progress)?;
         mark_restored(&store, part.join(NODE_KEY).exists())?;
@@ -276,7 +278,8 @@ impl Restoring {
             self.clear()?;
         }
         for name in top_names().filter(|name| whole.join(name).exists()) {
-            let (from, to) = (whole.join(name), self.dir.join(name));
+            let from = whole.join(name);
+            let to = self.dir.join(name);
             if self.replaces && from.is_dir() {
                 // It is empty or holds cached parts of sites. Windows replaces not even an empty directory.
                 remove(&to)?;
@@ -394,7 +397,8 @@ mod tests {
             let found = found.map(|file| (file.path, file.part));
             assert_eq!(found, expect.map(|(path, part)| (PathBuf::from(path), part)), "{name}");
         };
-        let (page, key) = (id(1), id(2));
+        let page = id(1);
+        let key = id(2);
         let same = |name: &str, part| check(name, Some((name, part)));
         same("anchors", Part::Settings);
         same("dns-key.pem", Part::Secret);
@@ -427,7 +431,8 @@ mod tests {
     fn restored_files_are_those_of_the_backup() {
         let dir = tempfile::tempdir().unwrap();
         let data = dir.path().join("a/b");
-        let (log, height) = (format!("pages/{}/log", id(1)), format!("votes/{}/{}", id(1), id(2)));
+        let log = format!("pages/{}/log", id(1));
+        let height = format!("votes/{}/{}", id(1), id(2));
         let names = ["anchors", &log, "node.key", &height];
         restored(&data, &names).finish(&mut |_| {}).unwrap();
         let found = files(&data).unwrap();

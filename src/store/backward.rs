@@ -64,7 +64,8 @@ mod tests {
     /// Frame lengths around the size of a read put headers on the borders between reads.
     #[test]
     fn ranges_from_the_end_have_each_record_once() {
-        let (disk, page) = (Arc::new(FakeDisk::new()), Id::from_bytes([1; 32]));
+        let disk = Arc::new(FakeDisk::new());
+        let page = Id::from_bytes([1; 32]);
         let (store, _) = Store::open(disk, Path::new("/data"), "a test", &mut |_| {}).unwrap();
         let record = |len| Record::unnamed(1, b"DjFr".iter().copied().cycle().take(len).collect());
         let lengths = (CHUNK_POINT - 90..CHUNK_POINT).chain([0, 3 * CHUNK_POINT, 1]);
@@ -72,7 +73,8 @@ mod tests {
         store.found(&page, [1; 8], all[..1].to_vec()).unwrap();
         all[1..].chunks(1).for_each(|change| store.append(&page, change).unwrap());
         for bytes in [0, 1, 40_000, u64::MAX] {
-            let (mut end, mut ranges) = (Cursor(store.bytes(&page).unwrap()), Vec::new());
+            let mut end = Cursor(store.bytes(&page).unwrap());
+            let mut ranges = Vec::new();
             while end != Cursor::START {
                 let mut range = Vec::new();
                 end = store.read_before(&page, end, bytes, &mut |record| range.push(record)).unwrap();

@@ -51,8 +51,8 @@ impl Store {
         let owner = self.owner()?;
         let _one_at_a_time = lock(&owner.images);
         owner.page(page)?;
-        let (head, mut parts) =
-            (image::head(&MAGIC, page, &mark.0), content.chunks(IMAGE_WRITE_BYTES));
+        let head = image::head(&MAGIC, page, &mark.0);
+        let mut parts = content.chunks(IMAGE_WRITE_BYTES);
         image::replace(&*self.disk, &self.page_dir(page), CHECKPOINT, head, &mut parts)
     }
 

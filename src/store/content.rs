@@ -427,7 +427,8 @@ impl ContentStore {
         let in_use = Arc::new(());
         self.lock().unfinished.entry(*content).and_modify(|row| row.1 = Arc::downgrade(&in_use));
         self.make_room_for(tree.size(), pin)?;
-        let (part, have) = (path.with_extension("part"), path.with_extension("have"));
+        let part = path.with_extension("part");
+        let have = path.with_extension("have");
         let noted = read_tree_file(&have).ok().and_then(|bytes| read_have(&bytes, &tree));
         let mut options = permissions::private_options();
         options.read(true).write(true).create(true).truncate(false);
@@ -435,7 +436,8 @@ impl ContentStore {
         let file = file.map_err(failed(&part))?;
         self.lock().unfinished.insert(*content, (tree.size(), Arc::downgrade(&in_use)));
         file_system::allocate(&file, tree.size()).map_err(failed(&part))?;
-        let (mut pieces, mut whole) = (Pieces::none(count(tree.size())), Whole::default());
+        let mut pieces = Pieces::none(count(tree.size()));
+        let mut whole = Whole::default();
         let noted =
             noted.iter().flat_map(|noted| (0..noted.count()).filter(|piece| noted.has(*piece)));
         for piece in noted {

@@ -34,7 +34,8 @@ impl Extent {
     pub fn all(frame: &[u8]) -> Vec<Extent> {
         let mut end = HEAD_BYTES;
         let extent = |record: Record| {
-            let (start, len) = (end, record_bytes(&record));
+            let start = end;
+            let len = record_bytes(&record);
             end += len;
             Extent { start: start as u32, len: len as u32, hash: Id::hash(&[&frame[start..end]]) }
         };
@@ -72,7 +73,8 @@ mod tests {
 
     #[test]
     fn extents_are_remembered_up_to_a_limit() {
-        let (page, extent) = (Id::ZERO, Extent { start: 0, len: 0, hash: Id::ZERO });
+        let page = Id::ZERO;
+        let extent = Extent { start: 0, len: 0, hash: Id::ZERO };
         let mut extents = Extents::default();
         for (frame, count, has_first) in
             [(0, LOG_EXTENTS_MAX - 1, true), (1, 1, true), (2, 1, false)]

@@ -270,7 +270,8 @@ impl State {
         let mut at = 0;
         for part in path.components() {
             if let Component::Normal(name) = part {
-                let (names, name) = (&self.dir(at)?.live, name.to_string_lossy());
+                let names = &self.dir(at)?.live;
+                let name = name.to_string_lossy();
                 let found = names.get(&*name).or_else(|| names.get(&self.spelling(names, &name)?));
                 at = *found.ok_or_else(not_found)?;
             }
@@ -477,7 +478,8 @@ impl DiskFile for FakeFile {
         let mut count = done.min(bytes.len());
         let free = state.free();
         let live = &mut state.file_node(self.node)?.live;
-        let (start, length) = (offset as usize, live.len());
+        let start = offset as usize;
+        let length = live.len();
         count = count.min((length + free.min(bytes.len())).saturating_sub(start));
         if live.len() < start + count {
             live.resize(start + count, 0);

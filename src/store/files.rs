@@ -93,7 +93,8 @@ impl Declared {
     /// The declaration of a path in the data directory, with `/` between its parts.
     pub(crate) fn of(path: &str) -> Option<&'static Declared> {
         Declared::all().find(|file| {
-            let (mut patterns, mut parts) = (file.name.split('/'), path.split('/'));
+            let mut patterns = file.name.split('/');
+            let mut parts = path.split('/');
             loop {
                 match (patterns.next(), parts.next()) {
                     (None, None) | (Some("**"), Some(_)) => return true,

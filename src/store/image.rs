@@ -147,7 +147,8 @@ pub(super) fn replace(
     head: Vec<u8>,
     content: &mut dyn Iterator<Item = &[u8]>,
 ) -> Result<(), StoreError> {
-    let (path, new) = (dir.join(name), new_path(dir, name));
+    let path = dir.join(name);
+    let new = new_path(dir, name);
     let written = write(disk, &new, head, content).and_then(|()| {
         disk.rename(&new, &path).map_err(failed("replace", &path))?;
         disk.sync_dir(dir).map_err(failed("sync", dir))
@@ -175,7 +176,8 @@ pub(super) fn read_mark(file: &dyn DiskFile, magic: &Magic, page: &Id) -> Option
         rest = after;
         Some(u64::from_le_bytes(*number))
     };
-    let (offset, sequence) = (number()?, number()?);
+    let offset = number()?;
+    let sequence = number()?;
     Some(LogPosition { offset, sequence, digest: *rest.first_chunk()? })
 }
 

@@ -66,7 +66,8 @@ impl Log {
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Log, Opened), LogFault> {
         let mut scan = Scan::open(disk, path, page, CHUNK_STREAM)?;
-        let (total, mut reported) = (scan.length(), 0);
+        let total = scan.length();
+        let mut reported = 0;
         let mut passes = known.is_none_or(|known| known == scan.place());
         let mut report =
             |done_bytes| progress(Progress { page: *page, done_bytes, total_bytes: total });
@@ -96,7 +97,8 @@ impl Log {
         }
         let end = scan.place();
         let log = Log { path: path.to_owned(), head: scan.head(), end, poisoned: false, verified };
-        let (torn_bytes, hashed_bytes) = (total - end.offset, end.offset - skipped);
+        let torn_bytes = total - end.offset;
+        let hashed_bytes = end.offset - skipped;
         Ok((log, Opened { torn_bytes, passes, verified, hashed_bytes }))
     }
 

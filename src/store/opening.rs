@@ -102,7 +102,8 @@ pub(super) fn open(
         swapping: RwLock::new(()),
         is_full: AtomicBool::new(false),
     };
-    let (dir, ledger) = (dir.to_owned(), Mutex::default());
+    let dir = dir.to_owned();
+    let ledger = Mutex::default();
     Ok((Store { disk, dir, owner: Some(owner), ledger }, notices))
 }
 

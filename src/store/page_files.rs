@@ -84,7 +84,8 @@ impl Store {
         let owner = self.owner()?;
         let found = owner.page(page)?;
         let _alone = writing(owner, page, &found)?;
-        let (dir, (name, magic)) = (self.page_dir(page), file.name_and_magic());
+        let dir = self.page_dir(page);
+        let (name, magic) = file.name_and_magic();
         let Some(content) = content else {
             atomic_file::remove_if_there(&*self.disk, &dir.join(name))?;
             return self.disk.sync_dir(&dir).map_err(failed("sync", &dir));

@@ -100,7 +100,8 @@ impl Store {
         let owner = self.owner()?;
         let found = owner.page(page)?;
         let _alone = writing(owner, page, &found)?;
-        let (page_dir, dir) = (self.page_dir(page), self.tray_dir(tray, page));
+        let page_dir = self.page_dir(page);
+        let dir = self.tray_dir(tray, page);
         if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
             self.disk.create_dir(&dir).map_err(failed("create", &dir))?;
         }

@@ -102,7 +102,8 @@ mod tests {
     fn a_read_only_directory_is_read_but_not_changed() {
         let dir = tempfile::tempdir().unwrap();
         let open = |disk: Arc<dyn Disk>| Store::open(disk, dir.path(), "a test", &mut |_| {});
-        let (page, id) = (Id::from_bytes([1; 32]), Id::from_bytes([2; 32]));
+        let page = Id::from_bytes([1; 32]);
+        let id = Id::from_bytes([2; 32]);
         let record = Record { kind: 1, id, bytes: b"kept".to_vec() };
         let (store, _) = open(Arc::new(RealDisk)).unwrap();
         store.found(&page, [0; 8], [record.clone()]).unwrap();

@@ -64,7 +64,8 @@ impl Store {
             Err(StoreError::Damaged(_)) if reason == Reason::Damaged => None,
             log => Some(log?),
         };
-        let (dir, path) = (self.page_dir(page), self.log_path(page));
+        let dir = self.page_dir(page);
+        let path = self.log_path(page);
         let new = log::new_path(&dir);
         let written = Log::found(&*self.disk, &new, FileHead { page: *page, nonce }, records);
         let _no_reader = owner.swapping.write().unwrap_or_else(PoisonError::into_inner);

@@ -105,7 +105,8 @@ impl Store {
     fn copy_file(&self, from: &Path, to: &Path) -> Result<(), StoreError> {
         let source = self.disk.open(from, Access::Read).map_err(failed("read", from))?;
         let copy = self.disk.open(to, Access::Create).map_err(failed("create", to))?;
-        let (mut buffer, mut offset) = (vec![0; CHUNK_STREAM], 0);
+        let mut buffer = vec![0; CHUNK_STREAM];
+        let mut offset = 0;
         loop {
             let count = source.read_at(offset, &mut buffer).map_err(failed("read", from))?;
             if count == 0 {

@@ -228,7 +228,8 @@ impl Scan {
 
     /// Whether a valid header of a later frame exists at or after `offset`.
     fn later_header(&mut self, mut offset: u64) -> Result<bool, LogFault> {
-        let (nonce, sequence) = (self.head.nonce, self.place.sequence);
+        let nonce = self.head.nonce;
+        let sequence = self.place.sequence;
         while offset < self.window.length {
             let bytes = self.get(offset, CHUNK_STREAM)?;
             if Head::find_later(&nonce, sequence, bytes).is_some() {

@@ -25,7 +25,8 @@ fn a_log_is_read_only_under_its_page_id() {
 #[test]
 fn a_checkpoint_fits_no_other_log_of_equal_length() {
     let page = Id::hash(&[b"page"]);
-    let (own, other) = (store_with(&page, b"one"), store_with(&page, b"two"));
+    let own = store_with(&page, b"one");
+    let other = store_with(&page, b"two");
     assert_eq!(own.bytes(&page), other.bytes(&page));
 
     let mark = own.read_after(&page, None, &mut |_| {}).unwrap();

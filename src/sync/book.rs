@@ -152,7 +152,11 @@ pub struct Link {
 impl Book {
     /// An empty book of this node.
     pub fn new(me: PublicKey, seed: u64) -> Book {
-        let (met, heard, places, liars, given_up) = Default::default();
+        let met = Default::default();
+        let heard = Default::default();
+        let places = Default::default();
+        let liars = Default::default();
+        let given_up = Default::default();
         Book { me, seed, met, heard, places, liars, given_up, turns: 0, web: WebEntries::default() }
     }
 
@@ -551,7 +555,8 @@ impl Book {
 
 impl Known {
     fn new(beacon: Option<Beacon>, source: Source, now: Moment) -> Known {
-        let (hints, tries) = Default::default();
+        let hints = Default::default();
+        let tries = Default::default();
         let hows = BTreeSet::from([source.how]);
         Known { beacon, hints, hows, source, found: now.unix, met: 0, tries }
     }

@@ -383,14 +383,16 @@ impl PageContext {
     /// Whether a peer has nothing that is to be fetched.
     pub fn is_matched(&self, state: &PeerState, unix: u64) -> bool {
         let Some(local) = &self.local else { return false };
-        let (theirs, ours) = (&state.standing, &local.standing);
+        let theirs = &state.standing;
+        let ours = &local.standing;
         // A peer that is behind comes here by itself, but not before the seal is due (T7).
         (theirs.height < ours.height && is_due(local.time, unix)) || state.has_nothing_beyond(ours)
     }
 
     /// Whether a peer's seal is no higher than the newest here, and known to be of another history.
     pub fn is_elsewhere(&self, state: &PeerState) -> bool {
-        let (theirs, seal) = (state.standing.height, Some(state.standing.seal));
+        let theirs = state.standing.height;
+        let seal = Some(state.standing.seal);
         let is_asked = state.evidence == seal && state.below != seal;
         let ours = self.standing();
         is_asked && ours.is_some_and(|ours| theirs <= ours.height && Some(ours.seal) != seal)

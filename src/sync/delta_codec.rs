@@ -199,7 +199,8 @@ impl Packer {
         }
         write_length(item.len() << 1 | usize::from(lists_ids), &mut self.out);
         let start = self.history.bytes.len();
-        let (mut at, mut new) = (0, 0);
+        let mut at = 0;
+        let mut new = 0;
         while at < item.len() {
             self.learn();
             let (kind, count, distance) = self.longest(&item[at..]);
@@ -276,7 +277,8 @@ pub fn unpack(
     items_max: usize,
 ) -> Result<Vec<Vec<u8>>, PackRefusal> {
     let mut history = History::new(common);
-    let (mut items, mut free_bytes) = (Vec::new(), bytes_max);
+    let mut items = Vec::new();
+    let mut free_bytes = bytes_max;
     while !packed.is_empty() {
         if items.len() == items_max {
             return Err(PackRefusal::TooMany(items_max));
@@ -300,7 +302,8 @@ pub fn unpack(
 /// Reads one step of an item that ends at `end`.
 fn step(packed: &mut &[u8], history: &mut History, end: usize) -> Result<(), PackRefusal> {
     let head = read_length(packed)?;
-    let (kind, count) = (head & 3, head >> 2);
+    let kind = head & 3;
+    let count = head >> 2;
     let bytes = if kind == VERSION { 32 } else { count };
     if count == 0 {
         return Err(PackRefusal::NoStep);

@@ -103,7 +103,8 @@ pub fn ask_evidence(
 pub fn avoid(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut PeerManager) {
     let height = page.standing().map_or(0, |ours| ours.height);
     let Some(state) = page.peers.get_mut(peer) else { return };
-    let (until, seal) = (state.avoid(manager), state.standing.seal);
+    let until = state.avoid(manager);
+    let seal = state.standing.seal;
     ask_evidence(peer, height, seal, page, manager);
     report(why, page, manager);
     page.wake(until);

@@ -79,7 +79,8 @@ fn future_seal<'a>(peer: &PublicKey, page: &'a mut PageContext) -> Option<&'a mu
 
 /// Releases the seals that are due by now, and asks for those that peers sealed on top of the others.
 pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
-    let (unix, ticks) = (manager.now.unix, manager.now.tick());
+    let unix = manager.now.unix;
+    let ticks = manager.now.tick();
     let local = page.local.as_ref().map(|local| (local.standing.height, local.time));
     let mut due_at = local.filter(|(_, time)| !is_due(*time, unix)).map(|(_, time)| time);
     let mut asks: Vec<(PublicKey, u64)> = Vec::new();

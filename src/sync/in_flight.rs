@@ -59,14 +59,16 @@ impl InFlight {
     /// When a request is late: after twice the expected time for its parts, and not before any answer of its peer would
     /// be. The expected time follows the newest averages.
     fn late_at(&self, row: &Pending) -> Tick {
-        let (most, parts) = (millis(LATE_MAX), row.parts.parts.len() as u64);
+        let most = millis(LATE_MAX);
+        let parts = row.parts.parts.len() as u64;
         let span = (2 * 16 * parts * self.took).checked_div(self.given).unwrap_or(most).min(most);
         row.peer_late_at.max(row.since + Duration::from_millis(span))
     }
 
     /// Adds a request. An answer of the peer is late at `peer_late_at` at the earliest.
     pub fn sent(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: Tick, now: Tick) {
-        let (is_hedge, is_hedged) = (false, false);
+        let is_hedge = false;
+        let is_hedged = false;
         let peer = *peer;
         self.rows.push(Pending { peer, parts, peer_late_at, since: now, is_hedge, is_hedged });
     }

@@ -309,7 +309,8 @@ mod tests {
     /// N9 accepts: a node by its key, the id of its short beacon, or its address.
     #[test]
     fn a_node_is_named_in_three_ways() {
-        let (key, at) = (secret(1).public(), address("192.0.2.1:7000"));
+        let key = secret(1).public();
+        let at = address("192.0.2.1:7000");
         let id = Short::of(&key, 31415).id();
         for who in [Who::Key(key), Who::Id(id), Who::At(at), Who::At(address("[2001:db8::1]:7000"))]
         {
@@ -385,9 +386,11 @@ mod tests {
 
     #[test]
     fn an_introduced_node_is_called_three_times() {
-        let (mut limits, node) = (Limits::default(), secret(1).public());
+        let mut limits = Limits::default();
+        let node = secret(1).public();
         let mut calls = limits.begin(&node, Tick(1000));
-        let (mut now, mut made) = (1000, Vec::new());
+        let mut now = 1000;
+        let mut made = Vec::new();
         loop {
             match calls.next(Tick(now)) {
                 Step::Call => made.push(now - 1000),

@@ -88,7 +88,8 @@ impl LastHeard {
 
     /// Keeps an attestation of a node of the page, if it is due and clearly newer. Returns whether it was kept.
     pub fn take(&mut self, page: &Governance, attestation: &Attestation, now: Timestamp) -> bool {
-        let (node, time) = (attestation.node(), Timestamp(attestation.time()));
+        let node = attestation.node();
+        let time = Timestamp(attestation.time());
         // A time ahead was kept while this machine's clock was wrong.
         let is_newer = |known: Timestamp| known > now || known + HEARD_RENEWED_AFTER <= time;
         let is_news = time <= now && self.time(&node).is_none_or(is_newer);

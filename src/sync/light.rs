@@ -288,7 +288,8 @@ impl LightSync {
 
     /// Asks some peers for their standing, on a page that is followed live.
     fn poll(&mut self, copy: &LightCopy, page: &mut PageContext, manager: &mut PeerManager) {
-        let (now, is_live) = (manager.now.tick(), page.policy.pace == Pace::Live);
+        let now = manager.now.tick();
+        let is_live = page.policy.pace == Pace::Live;
         if self.poll_at <= now {
             self.poll_at = manager.after(LIGHT_POLL);
             self.own_keys_checked = 0;
@@ -299,7 +300,8 @@ impl LightSync {
             self.wanted
                 .entry(owner_key(WILDCARD))
                 .or_insert(Wanted { until: self.poll_at, prefix: None });
-            let (count, first) = (page.peers.len(), manager.pick(page.peers.len()));
+            let count = page.peers.len();
+            let first = manager.pick(page.peers.len());
             let peers = page.peers.keys().cycle().skip(first).take(count.min(LIGHT_POLLED_PEERS));
             for peer in peers.copied().filter(|_| is_live).collect::<Vec<_>>() {
                 page.ask(&peer, Request::Standings(vec![page.id]), manager);
@@ -338,7 +340,8 @@ impl LightSync {
         let names = copy.names().unwrap_or_default();
         // Each pass finishes a bucket or is the last one. A finished bucket lets the next bucket begin.
         loop {
-            let (mut wants, mut is_finished) = (Vec::new(), false);
+            let mut wants = Vec::new();
+            let mut is_finished = false;
             let mut keys: Vec<(Tick, Id)> =
                 wanted.iter().map(|(key, bucket)| (bucket.until, *key)).collect();
             keys.order();
@@ -397,7 +400,8 @@ impl LightSync {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) {
-        let (now, held) = (manager.now.tick(), copy.seal.newest.height);
+        let now = manager.now.tick();
+        let held = copy.seal.newest.height;
         for (peer, state) in page.peers.iter_mut().filter(|_| pulls) {
             let seal = state.standing.seal;
             if copy.seal.contradicts(state.standing.height, &seal)

@@ -66,7 +66,8 @@ impl Question {
 
     /// Encodes the message.
     pub fn encode(&self) -> Vec<u8> {
-        let (salt, marks) = (Rdata(self.salt.into()), self.marks.clone());
+        let salt = Rdata(self.salt.into());
+        let marks = self.marks.clone();
         codec::encode(&RawRequest::Membership(RawQuestion { salt, marks }))
     }
 
@@ -177,7 +178,8 @@ mod tests {
     #[test]
     fn malformed_questions_and_answers_are_refused() {
         let question = |salt: usize, marks: usize| {
-            let (salt, marks) = (Rdata(vec![7; salt].into()), vec![Id::ZERO; marks]);
+            let salt = Rdata(vec![7; salt].into());
+            let marks = vec![Id::ZERO; marks];
             let raw = RawRequest::Membership(RawQuestion { salt, marks });
             Question::decode(&codec::encode(&raw))
         };
@@ -203,7 +205,8 @@ mod tests {
         let pages: Vec<Page> = (0..40).map(|n| page(&format!("{n}.{long}"), [1])).collect();
         let question = Question::new(&[key(1)], SALT);
         assert_eq!(names(&question, &pages).len(), MEMBERSHIPS_MAX);
-        let (large, small) = (page("large", 0..9), page("small", [1, 2]));
+        let large = page("large", 0..9);
+        let small = page("small", [1, 2]);
         for (budget, expect) in [(11, 2), (10, 1), (9, 1), (1, 0)] {
             let found = question.find_within(budget, vec![&large, &small]);
             assert_eq!(found.len(), expect, "{budget} participants");

@@ -405,7 +405,8 @@ impl Request {
             _ => (0, answer),
         };
         let common = common(bits).ok_or(MessageRefusal::Uncommon)?;
-        let (bytes_max, items_max) = (self.answer_bytes_max(), self.answer_items_max());
+        let bytes_max = self.answer_bytes_max();
+        let items_max = self.answer_items_max();
         let items = delta_codec::unpack(packed, common, bytes_max, items_max)?;
         Ok(items.into_iter().map(|item| Rdata(item.into())).collect())
     }

@@ -145,7 +145,8 @@ impl Outbox {
             dropped = Some(oldest.ok_or(OutboxRefusal::Full)?);
         }
         dropped.iter().for_each(|id| _ = self.rows.remove(id));
-        let (words, tries) = Default::default();
+        let words = Default::default();
+        let tries = Default::default();
         self.restore(Sent {
             petition,
             kept: now,
@@ -196,7 +197,8 @@ impl Outbox {
     /// So do the requests about older petitions, if a host would get many.
     pub fn due(&mut self, hosts: &[PublicKey], busy: &[PublicKey], now: u64) -> Vec<Errand> {
         let now = Timestamp(now);
-        let (mut errands, mut counts) = (Vec::new(), [0; PETITION_HOSTS_MAX]);
+        let mut errands = Vec::new();
+        let mut counts = [0; PETITION_HOSTS_MAX];
         let mut rows: Vec<&mut Sent> =
             self.rows.values_mut().filter(|row| row.is_delivered_on(now)).collect();
         rows.sort_by_key(|row| Reverse(row.kept));
@@ -211,7 +213,8 @@ impl Outbox {
                 let Some(request) = row.question(host) else { continue };
                 *count += 1;
                 row.tries.asked(host, PAUSES, now);
-                let (page, petition) = (row.petition.page(), row.petition.id());
+                let page = row.petition.page();
+                let petition = row.petition.id();
                 errands.push(Errand { page, petition, host: *host, request });
             }
             row.tries.retain(hosts);
@@ -477,7 +480,8 @@ impl Sent {
             return Some(Request::Petition(Rdata(signed.bytes().into())));
         }
 
-        let (page, petition) = (self.petition.page(), self.petition.id());
+        let page = self.petition.page();
+        let petition = self.petition.id();
         match self.words.get(host).map(|word| &word.answer) {
             None | Some(PetitionAnswer::Unknown(_) | PetitionAnswer::NotTaken(_)) => {
                 Some(Request::Petition(Rdata(self.petition.bytes().into())))

@@ -488,7 +488,8 @@ impl PeerManager {
         let named_by = self.named.named_by(Some(&key), &address);
 
         let now = self.now;
-        let (standings_again, greet_again) = (self.after(TELL_AGAIN), self.after(GREET_AGAIN));
+        let standings_again = self.after(TELL_AGAIN);
+        let greet_again = self.after(GREET_AGAIN);
         let peer = Peer {
             address,
             outbound,

@@ -77,7 +77,9 @@ pub fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Op
     let base_seal = records.first()?.seal.previous;
     let base = bit(next, &base_seal);
     let sender = Sender { held, next, replica, has_base: base != 0 };
-    let (mut items, mut sent, mut free_bytes) = (Vec::new(), Vec::new(), ANSWER_BYTES_MAX - 64);
+    let mut items = Vec::new();
+    let mut sent = Vec::new();
+    let mut free_bytes = ANSWER_BYTES_MAX - 64;
     let mut applied = BTreeSet::new();
     let newest = || held.ladder.newest().map(|proof| (&proof.seal, &proof.certificate));
     for record in &records {
@@ -152,7 +154,8 @@ impl Sender<'_> {
         let Contents { presences, operations, batches, ballots } = contents;
         let only = (!self.next.whole).then(|| self.unnamed_batches(batches));
         let ids = operations.iter().chain(presences).chain(batches).chain(ballots);
-        let (mut found, mut left) = (Vec::new(), *free_bytes);
+        let mut found = Vec::new();
+        let mut left = *free_bytes;
         for id in ids.filter(|id| only.as_ref().is_none_or(|only| only.contains(*id))) {
             let statement = self.stored(id).filter(|statement| self.has_base || !statement.is_covered())?;
             left = left.checked_sub(statement.bytes().len() + 64)?;
@@ -219,7 +222,8 @@ fn bit(next: &SealsRequest, id: &Id) -> u8 {
 /// The context that both sides know for compression: the named batches that are stored here and have their bit set.
 /// Also returns the bits of these batches.
 fn common(next: &SealsRequest, replica: &dyn Replica, bits: u8) -> (Common, u8) {
-    let (mut common, mut here) = (Common::page(&next.page), 0);
+    let mut common = Common::page(&next.page);
+    let mut here = 0;
     for id in next.batches.iter().filter(|id| bit(next, id) & bits != 0) {
         if let Some(operations) = replica.stored(&next.page, id).and_then(|bytes| operations_of(&bytes)) {
             here |= bit(next, id);
@@ -237,7 +241,8 @@ mod tests {
     /// S1 accepts: a request from version 0.1, which gets the newest certificate with all seats.
     #[test]
     fn released_programs_get_all_seats() {
-        let (id, node) = (Id::hash(&[b"x"]), SecretKey::from_seed(&[1; 32]));
+        let id = Id::hash(&[b"x"]);
+        let node = SecretKey::from_seed(&[1; 32]);
         let seal = Seal {
             page: id,
             height: 3,

@@ -199,7 +199,8 @@ fn statements(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -
     let is_readable = |bytes: &Vec<u8>| is_held && (named.is_for_seal() || !is_covered(bytes));
     let stored = |id: &Id| replica.stored(&named.page, id).filter(is_readable);
     let asked: Vec<Vec<u8>> = named.ids.iter().filter_map(stored).take_while(&mut fits).collect();
-    let (mut operations, mut others) = (Vec::new(), Vec::new());
+    let mut operations = Vec::new();
+    let mut others = Vec::new();
     for bytes in asked {
         let listed = operations_of(&bytes).unwrap_or_default();
         // A peer that names some of them has a list of ids, and gets the others by other requests.

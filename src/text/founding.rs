@@ -19,7 +19,8 @@ pub(crate) fn founding_notice(
     name: impl Fn(&str) -> String,
 ) -> Option<String> {
     let (founder, friends) = founder(page)?;
-    let (founder, page_name) = (name(founder), typed_page(&page.summary.name));
+    let founder = name(founder);
+    let page_name = typed_page(&page.summary.name);
     let admitted = page.summary.participants - 1;
     let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
     let without_node: Vec<String> = without_node.map(|seat| name(&seat.key)).collect();

@@ -86,7 +86,8 @@ fn contradiction(Sealed { signed, contradicts, .. }: &Sealed, people: &People) -
         [node] => format!(", by the node key {node}"),
         nodes => format!(", by the node keys {}", nodes.join(", ")),
     };
-    let (seal, seats) = (seal.short(), others.signers.len());
+    let seal = seal.short();
+    let seats = others.signers.len();
     Some(format!("; contradicts {seal}, sealed here for {seats}; {both} signed both{by}"))
 }
 

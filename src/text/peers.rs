@@ -105,7 +105,8 @@ impl PeerSummary {
                     format!(", that it {what} {} and {} more", bare(one), rest.len())
                 }
             };
-            let (has, looks) = (listed(announced, "has"), listed(sought, "looks for"));
+            let has = listed(announced, "has");
+            let looks = listed(sought, "looks for");
             facts.push(format!("in the DHT, the address, key and beacon of this node{has}{looks}"));
         }
         facts
@@ -161,7 +162,8 @@ impl Display for Reachability {
         let Some(address) = self.address else {
             return write!(f, "no public address is known yet");
         };
-        let (ip, port) = (address.ip(), self.port);
+        let ip = address.ip();
+        let port = self.port;
         match (self.is_reachable, self.router_kind) {
             (Some(true), _) => write!(f, "reachable at {address}"),
             (_, RouterKind::SymmetricRouter) => write!(

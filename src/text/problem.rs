@@ -318,7 +318,8 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
             )
         }
         PageForked { page, name, height, other_seal } => {
-            let (id, other) = (page.short(), other_seal.short());
+            let id = page.short();
+            let other = other_seal.short();
             advice!(
                 "{name} is forked: at height {height} its sealers signed two seals, the seal stored here and {other}";
                 "The page is still answered, but neither sealed nor followed until you decide\n\

@@ -20,7 +20,8 @@ pub fn condition(&Shortfall { shares, quorum, named, able }: &Shortfall) -> Stri
 }
 
 pub fn obstacle(obstacle: &Obstacle, people: &People) -> Advice {
-    let (page, condition) = (&obstacle.page, condition(&obstacle.shortfall));
+    let page = &obstacle.page;
+    let condition = condition(&obstacle.shortfall);
     let fact = format!(
         "changes of {page} do not become final, though names can still be changed, until {condition}"
     );
@@ -30,7 +31,8 @@ pub fn obstacle(obstacle: &Obstacle, people: &People) -> Advice {
 pub fn warning(warning: &QuorumWarning, people: &People) -> Advice {
     match warning {
         QuorumWarning::Obstacle(obstacle) => {
-            let (page, condition) = (&obstacle.page, condition(&obstacle.shortfall));
+            let page = &obstacle.page;
+            let condition = condition(&obstacle.shortfall);
             let fact = format!(
                 "after this change, changes of {page} do not become final until {condition}"
             );
@@ -48,7 +50,8 @@ pub fn warning(warning: &QuorumWarning, people: &People) -> Advice {
 
 fn remedies(obstacle: &Obstacle, people: &People) -> String {
     let Obstacle { moved, lost, stranded, unnamed, .. } = obstacle;
-    let (name, listed) = (typed(&obstacle.page), |them| listed(them, people));
+    let name = typed(&obstacle.page);
+    let listed = |them| listed(them, people);
     let mut remedies = Vec::new();
     if moved.count > 0 {
         remedies.push(format!(

@@ -178,7 +178,8 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
         (_, RecordType::AGENT) => ("Agent", "A program that takes tasks".to_owned()),
         (_, RecordType::BEACON) => ("Beacon", "Leads to a member's machine".to_owned()),
         _ => {
-            let (label, value) = (rtype.to_string(), field("data").to_owned());
+            let label = rtype.to_string();
+            let value = field("data").to_owned();
             return Some(Description { rtype, label, value, detail: String::new() });
         }
     };

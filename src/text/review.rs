@@ -35,7 +35,8 @@ impl Review {
         };
         let previews =
             previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
-        let (author, previews) = (key_text(author), previews.collect());
+        let author = key_text(author);
+        let previews = previews.collect();
         Review { id, author, tense, description, albums, previews, votes, is_taken_back, diffs }
     }
 

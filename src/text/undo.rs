@@ -35,8 +35,8 @@ impl Undo {
 
     fn subject_after(&self, noun: Text) -> Text {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
-        let (club, verb) =
-            (super::page_title(&self.proposal.page.name), if is_open { "is" } else { "was" });
+        let club = super::page_title(&self.proposal.page.name);
+        let verb = if is_open { "is" } else { "was" };
         let place =
             if club.is_empty() { Text::default() } else { words![" in ", Word::Name(club)] };
         let aim = Review::of(self.proposal.clone()).description.aim();
@@ -102,7 +102,8 @@ impl Undo {
     /// The command that helps if undoing is impossible, in a sentence.
     pub fn remedy(&self) -> Option<String> {
         let UndoStep::Impossible(hindrance) = &self.step else { return None };
-        let (club, id) = (typed_page(&self.proposal.page.name), self.proposal.id.short());
+        let club = typed_page(&self.proposal.page.name);
+        let id = self.proposal.id.short();
         Some(match hindrance {
             Hindrance::NeverPassed | Hindrance::AlreadyUndone => return None,
             Hindrance::ChangedSince | Hindrance::HistoryMissing => {

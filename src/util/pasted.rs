@@ -87,7 +87,8 @@ fn literal_candidates(
     let heads = parts.filter(|(_, part)| part.eq_ignore_ascii_case(head.as_bytes()));
     let starts: Vec<usize> = heads.map(|(at, _)| at + head.len()).collect();
     starts.into_iter().flat_map(move |start| {
-        let (mut line, mut found) = (String::new(), Vec::new());
+        let mut line = String::new();
+        let mut found = Vec::new();
         for word in text[start..].split_whitespace() {
             line.extend(word.chars().take(bytes_max + 1));
             // A final slash shows that a code is cut off.

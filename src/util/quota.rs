@@ -150,7 +150,8 @@ mod tests {
     #[test]
     fn every_sender_finds_a_free_place() {
         const PLACES: usize = 1024;
-        let (mut tally, mut taken) = (Tally::default(), Vec::new());
+        let mut tally = Tally::default();
+        let mut taken = Vec::new();
         for sender in 0..10 {
             let source = Source::Address([192, 0, 2, sender].into());
             let before = taken.len();

@@ -134,7 +134,8 @@ mod tests {
     fn every_encoding_gives_the_same_text() {
         let text = "Grüße 🎵\n";
         let utf16 = |octets: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(octets).collect();
-        let (little, big): (Vec<u8>, Vec<u8>) = (utf16(u16::to_le_bytes), utf16(u16::to_be_bytes));
+        let little: Vec<u8> = utf16(u16::to_le_bytes);
+        let big: Vec<u8> = utf16(u16::to_be_bytes);
         let check = |mark: &[u8], rest: &[u8]| {
             assert_eq!(read(&[mark, rest].concat()).as_deref(), Ok(text), "{mark:x?}");
         };

@@ -59,7 +59,8 @@ impl PeerHooks for Features {
     }
 
     fn pages_listing(node: &Node, content: &Id) -> Vec<Governance> {
-        let (names, sites) = (node.pages_with_music(content), node.listed_sites());
+        let names = node.pages_with_music(content);
+        let sites = node.listed_sites();
         let has_site =
             |page: Id| sites.iter().any(|site| site.record.root == *content && site.page == page);
         let mut pages = node.pages();

@@ -57,7 +57,9 @@ pub(crate) fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
     let mut undone = Undone { sets: now.to_vec(), kept: Vec::new() };
     for rtype in types(changed) {
         let of = |sets: &[RecordSet]| sets.iter().find(|set| set.rtype == rtype).cloned();
-        let (before, after, now) = (of(&changed.before), of(&changed.after), of(now));
+        let before = of(&changed.before);
+        let after = of(&changed.after);
+        let now = of(now);
         if now == before {
             continue;
         }
@@ -90,7 +92,8 @@ fn undo_set(
     if now == after {
         return Some(before);
     }
-    let (after, mut now) = (after?, now?);
+    let after = after?;
+    let mut now = now?;
     let ttl = before.as_ref().map_or(after.ttl, |before| before.ttl);
     if ttl != after.ttl {
         (now.ttl == after.ttl).then_some(())?;

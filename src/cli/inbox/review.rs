@@ -262,7 +262,8 @@ mod tests {
 
     /// Reviews proposals 0 and 1 and petition 2, which is listed twice. Submitting the item `failing` fails.
     fn reviewed(replies: &[&str], failing: Option<u8>) -> (Vec<(String, Decision)>, Result<()>) {
-        let (mut replies, mut submitted) = (replies.iter(), Vec::new());
+        let mut replies = replies.iter();
+        let mut submitted = Vec::new();
         let result = review(
             &[0, 1, 2, 2].map(item),
             &mut |_| Ok(()),

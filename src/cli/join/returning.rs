@@ -127,7 +127,8 @@ impl Returning {
         trusted: &TrustedPage,
         options: &JoinOptions,
     ) -> Result<Option<JoinRequest>> {
-        let (club, page) = (bare(&trusted.name), trusted.page);
+        let club = bare(&trusted.name);
+        let page = trusted.page;
         if self.old_machine_gone {
             return Err(ClientError::refused(format!(
                 "this machine has no key of a member of {club}\nAdd --recover to use your recovery code"

@@ -18,7 +18,8 @@ use crate::{
 pub fn code(context: &mut Context, name: Option<&str>) -> Result<()> {
     let code = context.recovery_code(name)?;
     if context.json {
-        let (key, text) = (code.key.to_string(), code.code.as_str());
+        let key = code.key.to_string();
+        let text = code.code.as_str();
         return output::print_json(&json!({ "name": code.name, "key": key, "code": text }));
     }
     context.note("write this recovery code on paper, and keep it away from this machine:");
@@ -150,8 +151,8 @@ pub fn finish_replacements(context: &mut Context) {
 
 /// Reports requests to join that were not sent, and reminds a user at a terminal once to write down the recovery code.
 pub fn remind(context: &mut Context) {
-    let (early, is_read) =
-        (copies::read(context).early_requests, io::stderr().is_terminal() && !context.json);
+    let early = copies::read(context).early_requests;
+    let is_read = io::stderr().is_terminal() && !context.json;
     if (early.is_empty() && !is_read) || !context.daemon_runs().unwrap_or(false) {
         return;
     }

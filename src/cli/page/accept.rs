@@ -44,7 +44,8 @@ impl Accept {
             context.accept_page(&self.page, self.author.key.as_deref())?;
         let called = name.map_or(self.page, |name| name.to_string());
         if context.json {
-            let (page_id, key) = (page.to_string(), author.to_string());
+            let page_id = page.to_string();
+            let key = author.to_string();
             return output::print_json(&Accepted { page_id, key, acceptance: code });
         }
         output::print(&format!("{code}\n"))?;

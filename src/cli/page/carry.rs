@@ -204,7 +204,8 @@ fn hint(page: &PageSummary) -> Option<String> {
     let above = Name::parse(name).ok().and_then(|name| {
         let above = name.parent()?;
         let label = name.relative_to(&above).ok()?;
-        let (above, label) = (typed(&above.to_string()), typed(&label.to_string()));
+        let above = typed(&above.to_string());
+        let label = typed(&label.to_string());
         Some(format!("djdns propose {above} link {label} {page_id}"))
     });
     let link = above.map_or(String::new(), |link| {

@@ -106,7 +106,8 @@ impl Choose {
 
 /// The result for the page, in a sentence.
 fn sentence(Chosen { page, at, gone }: &Chosen) -> String {
-    let (name, seal) = (&page.name, at.seal.get(..12).unwrap_or(&at.seal));
+    let name = &page.name;
+    let seal = at.seal.get(..12).unwrap_or(&at.seal);
     match gone {
         0 => format!("{name} continues with the seal {seal}, which this machine has"),
         _ if page.height < at.height => {
@@ -121,7 +122,8 @@ fn sentence(Chosen { page, at, gone }: &Chosen) -> String {
 /// The user's next step, if there is one.
 fn hint(Chosen { page, at, .. }: &Chosen) -> Option<String> {
     if page.forked.is_some() {
-        let (name, page) = (&page.name, typed(&page.name));
+        let name = &page.name;
+        let page = typed(&page.name);
         return Some(format!("{name} has another fork: see `djdns page history {page}`"));
     }
     (page.height < at.height).then(|| {

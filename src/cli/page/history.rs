@@ -366,8 +366,8 @@ fn evidence(event: &Row, known: &Acquaintances) -> String {
     let Some((held_id, held)) = &seal.contradicts else { return String::new() };
     let line = |seal: &Id, which: &str, Signed { signers, nodes }: &Signed| {
         let by = agree(nodes.len(), "node", "nodes");
-        let (names, nodes) =
-            (joined(signers.iter().map(|key| known.person(key)), ", "), joined(nodes, ", "));
+        let names = joined(signers.iter().map(|key| known.person(key)), ", ");
+        let nodes = joined(nodes, ", ");
         format!("    {seal} ({which}), signed for {names} by the {by} {nodes}\n")
     };
     let mut out = format!("    two seals at height {}:\n", seal.height);

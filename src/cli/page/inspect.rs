@@ -261,8 +261,8 @@ impl Show {
         let fresh = if report.fresh { "fresh" } else { "stale" };
         row(fresh, report.freshness.clone());
         if report.strength_bp > 0 {
-            let (strength, coherence) =
-                (padded_percent(report.strength_bp), padded_percent(report.coherence_bp));
+            let strength = padded_percent(report.strength_bp);
+            let coherence = padded_percent(report.coherence_bp);
             row("support", format!("{strength} strength, {coherence} coherence"));
         }
         row("state root", report.state_root.clone());
@@ -274,7 +274,8 @@ impl Show {
             format!("{}, with a total power of {}", page.participants, report.total_power),
         );
         if report.own_seats > 0 {
-            let (own, quorum) = (report.own_seats, report.quorum);
+            let own = report.own_seats;
+            let quorum = report.quorum;
             row("this node", format!("signs seals with a power of {own}; a seal needs {quorum}"));
         }
         // A demonstration is never synced (P6).
@@ -359,7 +360,8 @@ fn nodes(participant: &Participant, known: &Acquaintances) -> String {
 fn contradiction(participant: &Participant, known: &Acquaintances) -> String {
     let Some([one, other]) = &participant.contradiction else { return String::new() };
     let who = known.short(&participant.key);
-    let (one, other) = (short(one), short(other));
+    let one = short(one);
+    let other = short(other);
     format!("- {who} signed two statements that contradict each other: {one} and {other}\n")
 }
 
@@ -450,7 +452,8 @@ impl Join {
             false => context.trust_page(&name, page, replace)?,
         };
         if context.json {
-            let (name, page_id) = (name.to_string(), page.to_string());
+            let name = name.to_string();
+            let page_id = page.to_string();
             let replaced = trusted.replaced.map(|before| before.to_string());
             let state = trusted.joining.map_or_else(|| "held".to_owned(), |joining| joining.state);
             return output::print_json(&Joined { name, page_id, state, replaced });

@@ -37,7 +37,8 @@ impl Invite {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let Invitation { name, page, line, .. } = context.invite(&self.page)?;
         if context.json {
-            let (page, page_id) = (name.to_string(), page.to_string());
+            let page_id = page.to_string();
+            let page = name.to_string();
             return output::print_json(&Invited { page, page_id, invitation: line });
         }
         if self.qr {

@@ -57,7 +57,8 @@ impl Listed {
 
 /// The stored part of a page, such as `2 buckets with 610 of about 10000000 entries`.
 pub fn stored(page: &PageSummary, light: &LightFacts) -> String {
-    let (buckets, entries) = (counted(light.buckets, "bucket"), page.entries);
+    let buckets = counted(light.buckets, "bucket");
+    let entries = page.entries;
     match light.page_entries {
         Some(all) => format!("{buckets} with {entries} of about {} entries", rounded(all)),
         None => buckets,

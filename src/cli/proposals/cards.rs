@@ -106,7 +106,8 @@ impl<'a> Cards<'a> {
     }
 
     fn batch(&self, page: &str, batch: &Batch) -> Option<String> {
-        let (mut out, id) = (self.change(self.reviews.get(batch.id)?), batch.id.short());
+        let mut out = self.change(self.reviews.get(batch.id)?);
+        let id = batch.id.short();
         if batch.size() > REVIEW_PARTS_MAX {
             let all = format!(
                 "To list every change: `djdns proposals {} --batch {id}`",
@@ -133,7 +134,8 @@ impl<'a> Cards<'a> {
         if !petition.message.is_empty() {
             out += &self.remark(&petition.author.to_string(), &petition.message);
         }
-        let (id, left) = (petition.id.short(), left(petition.expires_in.as_secs()));
+        let id = petition.id.short();
+        let left = left(petition.expires_in.as_secs());
         Some(out + &self.lines(Paint::Dim, &format!("{id} is a request, and expires in {left}")))
     }
 
@@ -218,8 +220,8 @@ impl<'a> Cards<'a> {
 
 /// The id of a proposal and its state.
 pub fn state(operation: &Proposal) -> String {
-    let (id, state) =
-        (operation.id.short(), standing::state(operation.state, operation.expires_in));
+    let id = operation.id.short();
+    let state = standing::state(operation.state, operation.expires_in);
     match operation.state {
         ProposalState::Open if operation.is_stranded => format!("{id} {}", standing::WOULD_SPLIT),
         ProposalState::Faulty | ProposalState::Unknown => {

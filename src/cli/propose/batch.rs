@@ -127,7 +127,8 @@ pub fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool) -> Re
         return Ok(());
     }
 
-    let (are, all) = (agree(count, "change is", "changes are"), agree(count, "it", "all of them"));
+    let are = agree(count, "change is", "changes are");
+    let all = agree(count, "it", "all of them");
     context.note(format!(
         "{} {are} proposed{}\nThe other members vote on {all} with `djdns vote {} {}`",
         applied.proposals.len(),

@@ -41,7 +41,8 @@ pub(in crate::cli) fn run(
     let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
     show(context, page, &proposal)?;
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
-        let (page, name) = (typed(page), owner.to_string());
+        let page = typed(page);
+        let name = owner.to_string();
         context.note(format!(
             "{below}\nTo delete everything below it too: `djdns propose {page} delete {} --below`",
             typed(&name)
@@ -53,6 +54,7 @@ pub(in crate::cli) fn run(
 /// `None` if no name is below `name`.
 fn describe_below(context: &mut Context, page: &str, name: &Owner) -> Option<String> {
     let below = texts(&context.names_below(page, name).ok().filter(|below| !below.is_empty())?);
-    let (count, first) = (below.len(), first_names(below.iter().map(String::as_str)));
+    let count = below.len();
+    let first = first_names(below.iter().map(String::as_str));
     Some(format!("{} {} below {name}: {first}", counted(count, "name"), agree(count, "is", "are")))
 }

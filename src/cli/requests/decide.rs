@@ -97,8 +97,8 @@ impl Decision {
 
     /// Requests arrive at any time, so the user reads the very list that is decided.
     fn confirm(&self, context: &mut Context, chosen: &[Petition]) -> Result<()> {
-        let (verb, requests) =
-            (if self.is_approval { "Approve" } else { "Refuse" }, counted(chosen.len(), "request"));
+        let verb = if self.is_approval { "Approve" } else { "Refuse" };
+        let requests = counted(chosen.len(), "request");
         if !context.may_ask(Question::Dialogue) {
             return Err(ClientError::invalid(format!(
                 "nothing was decided, because no terminal can confirm {requests}\n\

@@ -280,7 +280,8 @@ pub fn read(
     let damaged = || Refusal::Damaged(backup.to_owned());
     let mut archive = Archive::new(from);
     let entries = archive.entries().map_err(|error| unread(backup, error))?;
-    let (mut sum, mut about) = (Sum::default(), None::<About>);
+    let mut sum = Sum::default();
+    let mut about = None::<About>;
     // Extensions of tar may be of any length, and would be kept in memory.
     for entry in entries.raw(true) {
         let mut entry = match (entry, &about) {
@@ -380,7 +381,8 @@ mod tests {
 
     #[test]
     fn a_backup_is_read_as_it_was_written() {
-        let (long, id) = (vec![7; BACKUP_CHUNK_BYTES + 1], Id::hash(&[b"x"]));
+        let long = vec![7; BACKUP_CHUNK_BYTES + 1];
+        let id = Id::hash(&[b"x"]);
         let deep = format!("data/pages/{id}/outbox/{id}");
         let files = [("people", &b""[..]), (&deep, b"abc"), ("music/x", &long), ("y", &[1; BLOCK])];
         let expect: Vec<_> =

@@ -32,7 +32,8 @@ pub(super) fn check(
 ) -> (u64, Option<String>) {
     // The journal is written after the log, so it is read first.
     let voted = node.and_then(|node| store.vote(page, &node.raw()).ok().flatten());
-    let (mut newest, mut repair) = (None, None);
+    let mut newest = None;
+    let mut repair = None;
     let read = store.read(page, Cursor::START, &mut |record| {
         if record.kind == REPAIR {
             Repair::read(&mut repair, &record.bytes);

@@ -131,7 +131,8 @@ impl Client {
         if petitions.is_empty() {
             return Ok(Vec::new());
         }
-        let (roster, own) = (self.page_report(page)?.roster, participant::members(self, page)?);
+        let roster = self.page_report(page)?.roster;
+        let own = participant::members(self, page)?;
         let members: BTreeSet<&str> = roster.iter().map(|seat| seat.key.as_str()).collect_tree();
         let names = roster.iter().filter_map(|seat| seat.name.as_deref());
         let taken_names: BTreeSet<String> = names.map(lookalike).collect_tree();
@@ -417,7 +418,8 @@ impl Client {
                 })
             });
             let mut parent = draft.newcomer_version.unwrap_or(draft.roster_version);
-            let (mut statements, mut slots) = (Vec::new(), draft.slots.iter());
+            let mut statements = Vec::new();
+            let mut slots = draft.slots.iter();
             for change in parameters.into_iter().chain([handover]) {
                 let slot = slots.next().ok_or_else(|| {
                     ClientError::refused(

@@ -168,7 +168,8 @@ impl Client {
         key: PublicKey,
         console_petition: Option<Id>,
     ) {
-        let (requested, name) = (clock::now(), Some(name.clone()));
+        let requested = clock::now();
+        let name = Some(name.clone());
         let node = self.existing_node();
         let new = Reminder { page, key, requested, name, console_petition, node };
         self.change_reminders(&|rows| {
@@ -216,7 +217,8 @@ mod tests {
 
     #[test]
     fn short_and_long_lines_are_read_back() {
-        let (page, key) = (Id::hash(&[b"page"]), SecretKey::from_seed(&[1; 32]).public());
+        let page = Id::hash(&[b"page"]);
+        let key = SecretKey::from_seed(&[1; 32]).public();
         let short = Reminder::parse(&format!("{page} {key} 7")).unwrap();
         assert_eq!((&short.name, short.console_petition), (&None, None));
         let name = Name::parse(r"our\032club").ok();

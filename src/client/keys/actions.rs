@@ -176,7 +176,8 @@ impl Client {
     /// # Errors
     /// If the key is unknown, or the name is invalid or belongs to another key.
     pub fn name_key(&mut self, name: &str, key: &str) -> Result<PublicKey> {
-        let (ring, mut people) = (Keyring::open(self)?, People::open(self)?);
+        let ring = Keyring::open(self)?;
+        let mut people = People::open(self)?;
         let key = signing::key_named(self, key)?;
         if ring.find(name)?.is_some_and(|own| own.file.public() != key) {
             return Err(ClientError::refused(format!(

@@ -139,7 +139,8 @@ impl KeyFile {
         let secret = match value(2, "secret") {
             Ok(secret) => Secret::Plain(read_seed(secret, &public)?),
             Err(_) => {
-                let (kdf, cipher) = (value(2, "argon2id")?, value(3, "xchacha20poly1305")?);
+                let kdf = value(2, "argon2id")?;
+                let cipher = value(3, "xchacha20poly1305")?;
                 Secret::Encrypted(read_encrypted(kdf, cipher)?)
             }
         };
@@ -212,7 +213,8 @@ impl KeyFile {
     /// The lines above the encrypted secret, which its encryption authenticates.
     fn head(&self, encrypted: &Encrypted) -> String {
         let Encrypted { memory_kib, passes, lanes, salt, nonce, .. } = encrypted;
-        let (salt, nonce) = (BASE64URL_NOPAD.encode(salt), BASE64URL_NOPAD.encode(nonce));
+        let salt = BASE64URL_NOPAD.encode(salt);
+        let nonce = BASE64URL_NOPAD.encode(nonce);
         format!(
             "{VERSION}\npublic {}\nargon2id m={memory_kib} t={passes} p={lanes} salt={salt}\n\
              xchacha20poly1305 nonce={nonce}",
@@ -255,7 +257,8 @@ fn read_encrypted(kdf: &str, cipher: &str) -> Result<Encrypted, KeyFileRefusal> 
         BASE64URL_NOPAD.decode(text.as_bytes()).map_err(|_| KeyFileRefusal::Line(line))
     };
     let memory_kib = number(memory, "m=")?;
-    let (passes, lanes) = (number(passes, "t=")?, number(lanes, "p=")?);
+    let passes = number(passes, "t=")?;
+    let lanes = number(lanes, "p=")?;
     if memory_kib > MEMORY_KIB_MAX || passes > PASSES_MAX || lanes > LANES_MAX {
         return Err(KeyFileRefusal::TooCostly);
     }
@@ -363,7 +366,9 @@ mod tests {
     #[test]
     fn a_key_file_is_found_in_a_mail() {
         let plain = KeyFile::plain(&SecretKey::from_seed(&[1; 32]));
-        let (salt, nonce, sealed) = (vec![2; 16], [3; 24], vec![4; 48]);
+        let salt = vec![2; 16];
+        let nonce = [3; 24];
+        let sealed = vec![4; 48];
         let encrypted =
             Encrypted { memory_kib: MEMORY_KIB, passes: PASSES, lanes: LANES, salt, nonce, sealed };
         for key in [KeyFile { secret: Secret::Encrypted(encrypted), ..plain.clone() }, plain] {

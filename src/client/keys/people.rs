@@ -168,7 +168,8 @@ impl People {
 /// Reads a key and its name.
 pub(crate) fn row(line: &str) -> Option<(PublicKey, String)> {
     let (key, name) = line.trim().split_once(char::is_whitespace)?;
-    let (key, name) = (PublicKey::parse(&pasted::key(key)).ok()?, name.trim_start());
+    let key = PublicKey::parse(&pasted::key(key)).ok()?;
+    let name = name.trim_start();
     check_name(name).is_ok().then(|| (key, name.to_owned()))
 }
 

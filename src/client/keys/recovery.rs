@@ -75,11 +75,12 @@ mod tests {
     #[test]
     fn after_a_restore_the_advice_is_to_import() {
         let home = tempfile::tempdir().unwrap();
-        let (mut client, data) = (client(home.path()), home.path().join("data"));
+        let mut client = client(home.path());
+        let data = home.path().join("data");
         let first_command = |client: &Client, name| {
             let message = client.key(name).unwrap_err().to_string();
-            let (import, new) =
-                (message.find("key import").unwrap(), message.find("key new").unwrap());
+            let import = message.find("key import").unwrap();
+            let new = message.find("key new").unwrap();
             if import < new { "import" } else { "new" }
         };
         assert_eq!(first_command(&client, None), "new");

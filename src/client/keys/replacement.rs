@@ -66,7 +66,8 @@ impl Client {
         answers: &TheftAnswers,
     ) -> Result<ReplacedKey> {
         self.finish_key_replacements()?;
-        let (ring, pending) = (Keyring::open(self)?, copies::read(self).replacements);
+        let ring = Keyring::open(self)?;
+        let pending = copies::read(self).replacements;
         let retired = self.retired_keys().keys;
         let last = pending.last().map(|row| row.old).or(retired.last().map(|key| key.old));
         let unfinished = last.map(|old| ring.of(&old)).transpose()?.flatten();
@@ -128,7 +129,8 @@ impl Client {
         old: &SecretKey,
         new: &SecretKey,
     ) -> Result<KeyProposal> {
-        let (page, old_key) = (id.to_string(), old.public());
+        let page = id.to_string();
+        let old_key = old.public();
         let report = self.page_report(&page)?;
         let seat = report.roster.iter().find(|seat| seat.key == old_key.to_string());
         let name = seat.and_then(|seat| seat.name.clone());

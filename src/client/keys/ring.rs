@@ -74,7 +74,8 @@ impl Keyring {
     /// # Errors
     /// When the directory cannot be read.
     pub(crate) fn all(&self) -> Result<(Vec<StoredKey>, Vec<ClientError>)> {
-        let (mut keys, mut errors) = (Vec::new(), Vec::new());
+        let mut keys = Vec::new();
+        let mut errors = Vec::new();
         for name in self.names()? {
             match self.get(&name) {
                 Ok(key) => keys.push(key),

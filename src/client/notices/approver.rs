@@ -129,14 +129,17 @@ impl Approver {
         };
         let stored = client.read_user_file(UserFile::Approvals);
         let mut approvals = Approvals::parse(&String::from_utf8_lossy(&stored));
-        let (voter, now) = (self.key.public(), clock::timestamp());
+        let voter = self.key.public();
+        let now = clock::timestamp();
         let rule = Rule { registry: &registry, voter, now };
         let withdrawn_rule = Rule { registry: &withdrawn.registry, ..rule };
         let has_withdrawn = withdrawn_rule.note_handovers(&handovers, &mut approvals);
         if rule.note_handovers(&requests, &mut approvals) || has_withdrawn {
             client.write_user_file(UserFile::Approvals, approvals.to_string().as_bytes())?;
         }
-        let (mut due, mut timeout, clock) = (Vec::new(), Duration::MAX, clock::tick_since_boot());
+        let mut due = Vec::new();
+        let mut timeout = Duration::MAX;
+        let clock = clock::tick_since_boot();
         let earlier = self.earlier_registry(client, &requests)?;
         for (request, decision) in requests.iter().zip(rule.decide(&requests, &approvals)) {
             let inherited = earlier
@@ -196,7 +199,8 @@ impl Approver {
         mut due: Vec<Due<'_>>,
         before: Approvals,
     ) -> Result<()> {
-        let (page, voter) = (self.page.to_string(), self.key.public());
+        let page = self.page.to_string();
+        let voter = self.key.public();
         // On a host that never got a replaced request, its open grant would leave the later request to a person.
         from_petition::withdraw_outdated(client, &self.key, self.page, &[])?;
 
@@ -228,16 +232,16 @@ impl Approver {
                 let names = changes.iter().map(|change| change.owner.clone()).collect();
                 Cited::new(request, Standing::FromOwner, names, true)
             };
-            let (changes, cited) =
-                (due.iter().flat_map(|(_, changes)| changes), due.iter().map(cite).collect());
+            let changes = due.iter().flat_map(|(_, changes)| changes);
+            let cited = due.iter().map(cite).collect();
             Ok(from_petition::sign(&draft, &self.key, &registry, changes, cited, Some(""))?
                 .statements)
         })?;
         self.signed.extend(made.iter().map(Statement::id));
         self.signed.drain(..self.signed.len().saturating_sub(SIGNED_MAX));
         for (request, _) in due {
-            let (page, name) =
-                (self.name.clone(), request.names().next().cloned().unwrap_or_default());
+            let page = self.name.clone();
+            let name = request.names().next().cloned().unwrap_or_default();
             client.note(OwnerNote::Approved { page, request: request.id, name });
         }
         Ok(())

@@ -110,7 +110,9 @@ mod tests {
 
     /// The second and the number of items of each notice, when an item arrives in each second that `arrives` accepts.
     fn notices(seconds: u64, arrives: impl Fn(u64) -> bool) -> Vec<(u64, usize)> {
-        let (mut pace, mut unsent, mut notices) = (Pace::default(), 0, Vec::new());
+        let mut pace = Pace::default();
+        let mut unsent = 0;
+        let mut notices = Vec::new();
         for second in 0..seconds {
             unsent += usize::from(arrives(second));
             let sizes = match pace.step(unsent, Tick(second * 1000), false) {

@@ -113,7 +113,9 @@ impl<'c> Watcher<'c> {
 
     /// Sends notices until the output is closed, or the start at login is removed. Outlasts any failure of the daemon.
     pub fn run(&mut self, show: Show<'_>) -> Result<()> {
-        let (mut known, mut timeout, mut failures) = (None, Duration::MAX, 0_u32);
+        let mut known = None;
+        let mut timeout = Duration::MAX;
+        let mut failures = 0_u32;
         loop {
             let count = self.client.call_daemon(calls::await_change(known, millis(timeout)));
             if self.login.is_some() && !self.client.watches_at_login() {

@@ -75,8 +75,8 @@ impl Client {
         out: &mut dyn Write,
     ) -> Result<()> {
         options.check()?;
-        let (source, out) =
-            (Source { page: page.to_owned(), height: options.height }, &mut Output(out));
+        let source = Source { page: page.to_owned(), height: options.height };
+        let out = &mut Output(out);
         match options.format {
             ExportFormat::Zone => zone(self, &source, out),
             ExportFormat::Json => json(self, &source, out),
@@ -212,7 +212,8 @@ fn zone(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()
     for server in
         without_address.filter(|_| are_public && source.height.is_none()).unwrap_or_default()
     {
-        let (page, server) = (source.page.to_string(), server.to_string());
+        let page = source.page.to_string();
+        let server = server.to_string();
         client.show(&ActionNote::NameserverWithoutAddress { page, server });
     }
     if !are_public {
@@ -288,7 +289,8 @@ fn export_bundle(
 ) -> Result<()> {
     let mut bytes = Vec::new();
     let mut writer = bundle::Writer::begin(&mut bytes);
-    let (mut from, mut has_short_forms) = (Some(0), false);
+    let mut from = Some(0);
+    let mut has_short_forms = false;
     while let Some(start) = from {
         let (records, next) = client.call(match format {
             ExportFormat::Snapshot => calls::snapshot(page, start),

@@ -139,7 +139,8 @@ fn lost_of(page: &PageSummary, causes: impl Iterator<Item = Cause>) -> Option<St
         0 => String::new(),
         n => format!(", with {}", counted(n, "proposal")),
     };
-    let (made, name) = (counted(own, "statement"), &page.name);
+    let made = counted(own, "statement");
+    let name = &page.name;
     (own > 0).then(|| format!("{name} has {made} that may exist only on this machine{open}"))
 }
 

@@ -62,7 +62,8 @@ impl Client {
 /// # Errors
 /// When the daemon cannot be asked.
 pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
-    let (name, id) = (field::name(&page.name)?, field::id(&page.page_id)?);
+    let name = field::name(&page.name)?;
+    let id = field::id(&page.page_id)?;
     dht_entry::permit(client, Some(id), true);
     let (line, has_address) = client.invitation_line(&page.page_id)?;
     if let Some(Some(problem)) = client.call_if_possible(calls::transfer::cut_off()) {

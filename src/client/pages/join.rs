@@ -137,7 +137,8 @@ impl Client {
         if options.only_follow {
             return Ok(None);
         }
-        let (page, is_here) = (trusted.page.to_string(), trusted.is_here());
+        let page = trusted.page.to_string();
+        let is_here = trusted.is_here();
         if is_here {
             // With several keys, the key that is a participant or has sent a request is meant.
             let named = options
@@ -258,8 +259,8 @@ impl Client {
         let (key, key_name) =
             signer_or_new_key(self, options.key.as_deref(), options.name.as_deref())?;
         let name = options.name.clone().unwrap_or_else(|| self.spelt_name(&key.public(), key_name));
-        let (author, joining) =
-            (key.public(), Joining { acceptance: operation::accept(&page, &key), name });
+        let author = key.public();
+        let joining = Joining { acceptance: operation::accept(&page, &key), name };
         // Only the newest request of a key counts (G13).
         let waiting = pending_join::waiting(self, page, Some(author))?;
         let created = clock::now().max(waiting.map_or(0, |waiting| waiting.created.0 + 1));

@@ -95,7 +95,8 @@ pub fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
     let mut locking: Vec<u32> =
         powers.iter().copied().filter(|power| total - u64::from(*power) < needed).collect();
     locking.order_by(|a, b| b.cmp(a));
-    let (greatest, equal) = (*locking.first()?, powers.iter().all(|power| *power == powers[0]));
+    let greatest = *locking.first()?;
+    let equal = powers.iter().all(|power| *power == powers[0]);
     let whose = match locking.len() {
         all if all == powers.len() => "if one key is lost,".to_owned(),
         1 => format!("if the key with power {greatest} is lost,"),

@@ -168,7 +168,8 @@ struct ProposalStatus {
 impl Snapshot {
     fn read(client: &mut Client, page: &str) -> Result<Snapshot> {
         let report = client.page_report(page)?;
-        let (mut proposals, mut after) = (BTreeMap::new(), 0);
+        let mut proposals = BTreeMap::new();
+        let mut after = 0;
         loop {
             // With ended proposals, so that a proposal that is made and sealed between two polls is not missed.
             let list = client.proposals_after(page, true, after)?;
@@ -176,11 +177,13 @@ impl Snapshot {
             after += list.proposals.len();
             for batch in list.batches {
                 let summary = format!("a batch of {}", counted(batch.size(), "change"));
-                let (author, decision) = (Some(batch.author), Decision::of_batch(&batch.states));
+                let author = Some(batch.author);
+                let decision = Decision::of_batch(&batch.states);
                 proposals.insert(batch.id, ProposalStatus { author, summary, decision });
             }
             for Proposal { id, author, summary, state, .. } in list.proposals {
-                let (author, decision) = (Some(author), Decision::of(state));
+                let author = Some(author);
+                let decision = Decision::of(state);
                 proposals.insert(id, ProposalStatus { author, summary, decision });
             }
             if is_last {
@@ -198,7 +201,8 @@ impl Snapshot {
         for (&id, now) in &self.proposals {
             let earlier = before.proposals.get(&id);
             if earlier.is_none() {
-                let (author, summary) = (now.author, now.summary.clone());
+                let author = now.author;
+                let summary = now.summary.clone();
                 changes.push(PageChange::Proposed { id, author, summary });
             }
             if let Some(decision) = now.decision
@@ -229,14 +233,13 @@ mod tests {
 
     #[test]
     fn each_step_of_a_proposal_is_reported_once() {
-        let (id, summary) = (Id::ZERO, || "set www".to_owned());
+        let id = Id::ZERO;
+        let summary = || "set www".to_owned();
         let proposed = PageChange::Proposed { id, author: None, summary: summary() };
         let decided = |decision| PageChange::Decided { id, decision, summary: summary() };
-        let (empty, open, approved) = (
-            Snapshot::default(),
-            with_proposal(ProposalState::Open),
-            with_proposal(ProposalState::Ratified),
-        );
+        let empty = Snapshot::default();
+        let open = with_proposal(ProposalState::Open);
+        let approved = with_proposal(ProposalState::Ratified);
         let seal = Id::from_bytes([1; 32]);
         let sealed = Snapshot { seal, height: 1, ..with_proposal(ProposalState::Sealed) };
         let all = [proposed, decided(Decision::Final), PageChange::Sealed { seal, height: 1 }];

@@ -271,7 +271,8 @@ mod tests {
 
     #[test]
     fn a_link_allows_no_other_records() {
-        let (one, other) = (Id::hash(&[b"1"]), Id::hash(&[b"2"]));
+        let one = Id::hash(&[b"1"]);
+        let other = Id::hash(&[b"2"]);
         let mut sets = Vec::new();
         link(&mut sets, one).unwrap();
         assert_eq!(linked(&sets), Some(one));
@@ -283,7 +284,8 @@ mod tests {
 
     #[test]
     fn a_record_cannot_replace_a_link() {
-        let (one, other) = (Id::hash(&[b"1"]), Id::hash(&[b"2"]));
+        let one = Id::hash(&[b"1"]);
+        let other = Id::hash(&[b"2"]);
         let mut present = Vec::new();
         link(&mut present, one).unwrap();
         let check = |edit: &dyn Fn(&mut Sets), expect: bool| {

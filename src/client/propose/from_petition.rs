@@ -84,7 +84,8 @@ impl Client {
     ) -> Result<Grants> {
         let proposer = Proposer::of(self, page, key.clone(), approval.map(str::to_owned))?;
         let draft = signing::draft(self, page, &key.public(), Vec::new(), 0)?;
-        let (mut requests, mut failures) = (Vec::new(), Vec::new());
+        let mut requests = Vec::new();
+        let mut failures = Vec::new();
         for id in ids {
             let parts = waiting(self, &proposer, &draft, &id.to_string());
             match parts.and_then(|parts| verified(self, &proposer, parts)) {
@@ -159,7 +160,8 @@ fn waiting(
     }
     if report.state != PetitionState::Waiting && !report.has_lapsed() {
         let is_open = report.proposal_state == Some(ProposalState::Open);
-        let (page, open_proposal) = (proposer.page.clone(), report.proposal.filter(|_| is_open));
+        let page = proposer.page.clone();
+        let open_proposal = report.proposal.filter(|_| is_open);
         return Err(
             ActionError::PetitionDecided { page, state: report.state, open_proposal }.into()
         );
@@ -178,7 +180,8 @@ fn admit(
     // The operation has only a key. The other participants read the name with this vote.
     let approval = proposer.approval.as_ref().map(|own| Joining::vote_reason(&joining.name, own));
     let proposer = Proposer { approval, petition: Some(petition.id()), ..proposer };
-    let (key, acceptance) = (petition.asking().author, joining.acceptance);
+    let key = petition.asking().author;
+    let acceptance = joining.acceptance;
     let change = match petition.lost_key() {
         Some(lost) => RosterChange::Replace(Replacement { old: lost.raw(), new: key, acceptance }),
         None => RosterChange::Add(NewParticipant { key, power: 1, acceptance }),
@@ -191,7 +194,8 @@ fn verified(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> R
     let mut edited = Vec::new();
     for part in parts {
         if part.joining().is_some() {
-            let (page, request) = (proposer.page.clone(), part.id());
+            let page = proposer.page.clone();
+            let request = part.id();
             return Err(OwnerError::JoinInBatch { page, request }.into());
         }
         let link = NewLink::in_records(&proposer.name, &part.asking().owner, &part.asking().sets);
@@ -222,7 +226,9 @@ fn submit(
     let names: Vec<Owner> = requests.iter().flat_map(Verified::names).cloned().collect();
     let registry = client.call(calls::owners::registry(page, names))?;
     let mut plan = plan::plan(&registry, requests, usize::MAX);
-    let (key, wanted, mut signed) = (&proposer.key, plan.changes.len(), Signed::default());
+    let key = &proposer.key;
+    let wanted = plan.changes.len();
+    let mut signed = Signed::default();
     if wanted > 0 {
         if proposer.approval.is_some() {
             let equal = plan.changes.values().filter_map(|change| registry.equal_open(change));
@@ -240,7 +246,8 @@ fn submit(
                 let granted = result.as_ref().ok()?;
                 Some(Cited::new(request, granted.standing, granted.names.clone(), false))
             });
-            let (cited, approval) = (granted.collect(), proposer.approval.as_deref());
+            let cited = granted.collect();
+            let approval = proposer.approval.as_deref();
             signed = sign(&draft, key, &registry, plan.changes.values(), cited, approval)?;
             Ok(signed.statements.clone())
         })?;
@@ -319,7 +326,8 @@ pub(crate) fn sign<'a>(
     requests: Vec<Cited>,
     approval: Option<&str>,
 ) -> Result<Signed> {
-    let (mut signed, mut slots) = (Signed::default(), draft.slots.iter());
+    let mut signed = Signed::default();
+    let mut slots = draft.slots.iter();
 
     for change in changes {
         let id = if let Some(open) = registry.equal_open(change) {
@@ -389,7 +397,8 @@ impl Proposed {
 
     fn batch(&self, proposer: &Proposer, proposals: Vec<Id>) -> ProposedBatch {
         let change = |change: &SetEntry| {
-            let (owner, after) = (change.owner.clone(), change.sets.clone());
+            let owner = change.owner.clone();
+            let after = change.sets.clone();
             NameChange::of(&Differing { before: self.registry.sets(&owner).to_vec(), owner, after })
         };
         let batches = Vec::from_iter(self.signed.batch);

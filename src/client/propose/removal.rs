@@ -22,7 +22,8 @@ impl Client {
         let mut has_more = !name.is_apex();
         while has_more {
             // In canonical order, a name is followed by the names below it.
-            let (after, known) = (Some(below.last().unwrap_or(name).clone()), below.len());
+            let after = Some(below.last().unwrap_or(name).clone());
+            let known = below.len();
             let of =
                 ExcerptOf { after, names: NAMES_ASKED, ..ExcerptOf::only(page, Subject::Overview) };
             let rows = self.call(calls::excerpt(of))?.names;

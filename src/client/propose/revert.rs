@@ -226,9 +226,12 @@ impl Reversal {
                 let of = |sets: &[RecordSet]| {
                     sets.iter().filter(|set| kept.contains(&set.rtype)).cloned().collect()
                 };
-                let (owner, before, after) = (entry.owner.clone(), of(&entry.after), of(now));
+                let owner = entry.owner.clone();
+                let before = of(&entry.after);
+                let after = of(now);
                 let lost = Differing { owner, before, after };
-                let (owner, later) = (entry.owner.clone(), later.clone());
+                let owner = entry.owner.clone();
+                let later = later.clone();
                 reversal.kept.push(Kept { owner, later, lost });
             }
             if is_valid {
@@ -247,7 +250,8 @@ impl Reversal {
 impl Kept {
     fn describe(&self, known: &Acquaintances) -> String {
         let by = |later_change: &LaterChange| {
-            let (change, author) = (later_change.subject.named(known.people()), known.person(&later_change.author));
+            let change = later_change.subject.named(known.people());
+            let author = known.person(&later_change.author);
             format!("{} ({change}, by {author})", later_change.id.short())
         };
         let later: Vec<String> = self.later.iter().map(by).collect();
@@ -299,7 +303,9 @@ mod tests {
             let expect = Undone { sets: sets(expect), kept: Vec::new() };
             assert_eq!(found, expect, "{before} -> {after} -> {now}");
         };
-        let (a1, a2, a3) = ("A 10.0.0.1", "A 10.0.0.2", "A 10.0.0.3");
+        let a1 = "A 10.0.0.1";
+        let a2 = "A 10.0.0.2";
+        let a3 = "A 10.0.0.3";
         check(a1, a2, a2, a1);
         check("", a1, a1, "");
         check(a1, "", "", a1);

@@ -27,7 +27,8 @@ struct Transfer {
 pub(super) fn for_platform(platform: Platform, text: &str) -> (String, Vec<String>) {
     let written: Paths = toml::from_str(text).unwrap_or_default();
     let is_foreign = |path: &String| paths::is_foreign(platform, path);
-    let (mut text, mut notes) = (text.to_owned(), Vec::new());
+    let mut text = text.to_owned();
+    let mut notes = Vec::new();
     if let Some(dir) = written.data_dir.filter(|dir| is_foreign(dir.get_ref())) {
         let start = text[..dir.span().start].rfind('\n').map_or(0, |at| at + 1);
         let setting = start..dir.span().end;

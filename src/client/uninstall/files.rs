@@ -126,7 +126,8 @@ fn delete(
     let mut foreign = Vec::new();
     let entries = fs::read_dir(dir).and_then(Iterator::collect::<io::Result<Vec<_>>>);
     for entry in entries.map_err(|error| ClientError::file("read", dir, &error))? {
-        let (path, name) = (entry.path(), format!("{prefix}{}", entry.file_name().display()));
+        let path = entry.path();
+        let name = format!("{prefix}{}", entry.file_name().display());
         let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
         if is_folder && (!prefix.is_empty() || enters(&name)) {
             foreign.extend(delete(&path, &format!("{name}/"), enters, is_own)?);

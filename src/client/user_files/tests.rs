@@ -15,8 +15,8 @@ fn client(home: &Path) -> Client {
 /// A user who has every file.
 fn user(home: &Path) -> Client {
     let mut client = client(home);
-    let (old, new) =
-        (client.new_key("ann", None).unwrap().key, client.new_key("ann-new", None).unwrap().key);
+    let old = client.new_key("ann", None).unwrap().key;
+    let new = client.new_key("ann-new", None).unwrap().key;
     let name = Name::parse("club").unwrap();
     let page = client.create_page(&NewPage::new(name.clone()).participant(old, 1)).unwrap().page.id;
     client.host(&page.to_string(), &Default::default()).unwrap();
@@ -66,11 +66,13 @@ fn only_exact_names_are_files_of_the_user() {
 #[test]
 fn status_names_each_damaged_file() {
     let home = tempfile::tempdir().unwrap();
-    let (mut client, dir) = (user(home.path()), home.path().join("keys"));
+    let mut client = user(home.path());
+    let dir = home.path().join("keys");
     assert_eq!(reported(&mut client), [""; 0]);
     assert!(UserFile::all(&dir).contains(&SENT));
     for file in UserFile::all(&dir) {
-        let (path, whole) = (file.path(&dir), file.read(&dir));
+        let path = file.path(&dir);
+        let whole = file.read(&dir);
         fs::write(&path, whole.get(..10).unwrap_or(b"x")).unwrap();
         assert_eq!(reported(&mut client), [path.file_name().unwrap().to_str().unwrap()]);
         fs::write(&path, whole).unwrap();
@@ -80,7 +82,8 @@ fn status_names_each_damaged_file() {
 #[test]
 fn a_damaged_file_is_kept_when_it_is_replaced() {
     let home = tempfile::tempdir().unwrap();
-    let (mut client, dir) = (user(home.path()), home.path().join("keys"));
+    let mut client = user(home.path());
+    let dir = home.path().join("keys");
     fs::write(dir.join("recovery"), "damage").unwrap();
     copies::stop_reminding(&client, client.key(Some("ann")).unwrap().key);
     assert_eq!(copies::read(&client).reminded.len(), 1);
@@ -93,7 +96,8 @@ fn a_damaged_file_is_kept_when_it_is_replaced() {
 #[test]
 fn a_restore_brings_back_every_file() {
     let home = tempfile::tempdir().unwrap();
-    let (mut old, dir) = (user(&home.path().join("old")), home.path().join("old/keys"));
+    let dir = home.path().join("old/keys");
+    let mut old = user(&home.path().join("old"));
     for keys in [false, true] {
         let backup = home.path().join(format!("{keys}.backup"));
         old.backup(&backup, &BackupOptions { keys, ..Default::default() }).unwrap();
@@ -114,7 +118,8 @@ fn a_restore_brings_back_every_file() {
 #[test]
 fn a_damaged_file_replaces_no_earlier_backup() {
     let home = tempfile::tempdir().unwrap();
-    let (mut client, backup) = (user(home.path()), home.path().join("backup"));
+    let mut client = user(home.path());
+    let backup = home.path().join("backup");
     let options = BackupOptions { force: true, ..Default::default() };
     fs::write(home.path().join("keys/dismissed"), "damage").unwrap();
     client.backup(&backup, &options).unwrap();

@@ -115,7 +115,8 @@ impl Axis {
     /// The distance of a value from the top, in percent.
     fn y(&self, value: f64) -> f64 {
         let scale = |value: f64| if self.is_logarithmic { value.max(1.0).log10() } else { value };
-        let (low, high) = (scale(self.ticks[0]), scale(self.ticks[self.ticks.len() - 1]));
+        let low = scale(self.ticks[0]);
+        let high = scale(self.ticks[self.ticks.len() - 1]);
         100.0 * (high - scale(value)) / (high - low)
     }
 }
@@ -196,7 +197,8 @@ impl Chart<'_> {
         for hour in 0..self.hours.len() {
             let mut below = 0.0;
             for (series, value) in self.values(hour).filter(|(_, value)| *value > 0.0) {
-                let (top, bottom) = (axis.y(below + value), axis.y(below));
+                let top = axis.y(below + value);
+                let bottom = axis.y(below);
                 below += value;
                 bars.push(html! {
                     rect class={ "series-" (series.colour) } x=(percent(self.x(hour as f64 + (1.0 - BAR_WIDTH) / 2.0)))

@@ -221,7 +221,8 @@ pub(super) fn name_view(
     let owner = Owner::parse(query.get("name"), &page.name).map_err(ClientError::refused)?;
     let (sets, is_proposed) = records_to_edit(console, page, &owner)?;
     let buttons = Features::name_buttons(console);
-    let (title, word) = (full_name(&page.name, &owner), owner.to_string());
+    let title = full_name(&page.name, &owner);
+    let word = owner.to_string();
     let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
     let all = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &*data.0)));
     let described: Vec<_> = all
@@ -306,7 +307,8 @@ fn records_to_edit(
 
 /// The form that removes a whole name.
 fn removal(console: &mut Console<'_>, page: &OpenPage, name: &Owner, title: &str) -> Markup {
-    let (form, owner) = (console.form("remove"), &name.to_string());
+    let form = console.form("remove");
+    let owner = &name.to_string();
     // Only participants remove many names at once.
     let below = page.seats.first().and_then(|_| console.client.names_below(page.id(), name).ok());
     let below = texts(below.unwrap_or_default());

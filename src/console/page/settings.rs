@@ -69,7 +69,8 @@ fn leave(console: &Console<'_>, page: &OpenPage) -> Markup {
 }
 
 fn forget(console: &Console<'_>, page: &OpenPage) -> Markup {
-    let (form, summary) = (console.form("forget"), &page.report.summary);
+    let form = console.form("forget");
+    let summary = &page.report.summary;
     let is_trusted =
         summary.linked && (summary.kept == Some(Kept::Trusted) || summary.demonstration);
     let verb = if is_trusted { "Stop trusting" } else { "Remove" };

@@ -31,7 +31,8 @@ pub(super) fn section(
     more: usize,
     query: &Fields,
 ) -> Markup {
-    let (find, is_first) = (query.get("find"), query.get("after").is_empty());
+    let find = query.get("find");
+    let is_first = query.get("after").is_empty();
     let is_whole = find.is_empty() && is_first && more == 0;
     let listed = console.client.describe_names(&page.report.summary, names, is_whole);
     let (new, names) = listed.split_at(listed.partition_point(|name| name.records.is_empty()));

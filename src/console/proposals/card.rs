@@ -29,7 +29,8 @@ pub struct Cards<'c, 's> {
 
 impl Cards<'_, '_> {
     pub fn card(&self, item: Item<'_>) -> Markup {
-        let (voice, people) = (Voice::of(self.console), self.console.people);
+        let voice = Voice::of(self.console);
+        let people = self.console.people;
         let id = item.id();
         let review = self.reviews.get(item.voted_id()).or(self.reviews.get(id));
         let (author, summary, diffs) = match item {
@@ -42,7 +43,8 @@ impl Cards<'_, '_> {
                 (batch.author, format!("{} changes", batch.size()), diffs)
             }
         };
-        let (author, expires_in) = (&author.to_string(), item.expires_in());
+        let author = &author.to_string();
+        let expires_in = item.expires_in();
         let votes = review.and_then(|review| review.votes.as_ref());
         let own = votes.map_or(&[][..], |votes| &votes.own);
         let message = match item {
@@ -189,7 +191,8 @@ impl Cards<'_, '_> {
 
     /// The command that decides the item, for users who can run it.
     fn command(&self, item: Item<'_>) -> Markup {
-        let (page, id) = (bare(self.place.page), item.id().short());
+        let page = bare(self.place.page);
+        let id = item.id().short();
         match item {
             _ if self.console.keys.is_some() && self.place.seats.is_empty() => html! {},
             _ if item.is_stranded() => html! {},

@@ -104,7 +104,8 @@ pub mod tests {
             "act=lend&page=ab&to=ben&percent=50+%25&until=14d",
             "delegate ab --to=ben=50 --until=14d",
         );
-        let (name, page) = (Name::parse("club").unwrap(), Id::hash(&[b"page"]));
+        let name = Name::parse("club").unwrap();
+        let page = Id::hash(&[b"page"]);
         let line = Invitation { name, page, beacon: None }.to_string();
         check(&format!("act=join&line={line}%0D%0A&name=ben"), &format!("join {line} --name=ben"));
         check("act=new-key&name=ann&passphrase=+x", "key new ann --passphrase");

@@ -97,7 +97,8 @@ fn cookies(headers: &HeaderMap) -> impl Iterator<Item = &str> {
 
 /// Compares secrets in a time that does not depend on where they differ.
 fn is_same(one: &str, other: &str) -> bool {
-    let (one, other) = (one.as_bytes(), other.as_bytes());
+    let one = one.as_bytes();
+    let other = other.as_bytes();
     one.len() == other.len()
         && one.iter().zip(other).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
 }

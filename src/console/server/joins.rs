@@ -58,7 +58,8 @@ impl Joins {
                 // A request that is cancelled and repeated within a second has the same id, but its page is no longer trusted.
                 Some(State::Running { invitation }) => *invitation = line,
                 _ => {
-                    let (joins, builder) = (self.clone(), thread::Builder::new());
+                    let joins = self.clone();
+                    let builder = thread::Builder::new();
                     let state = match builder
                         .name("join".into())
                         .spawn(move || joins.run(&row, petition))

@@ -199,7 +199,8 @@ impl ConsoleSite {
         };
         let sort = if form.folds_notes { form_ui::folded } else { form_ui::sorted };
         let notes = sort(&lock(&notes));
-        let (succeeded, recovery_code) = (refused.is_none(), form.recovery_code);
+        let succeeded = refused.is_none();
+        let recovery_code = form.recovery_code;
         let pass_link = form.pass_link;
         let report =
             ActionReport { command, succeeded, result, notes, refused, recovery_code, pass_link };

@@ -48,7 +48,8 @@ pub fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness)
 
 /// Why the page is served as stale, or `None` if it is not.
 pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
-    let (node, id) = (api.node, page.page().id());
+    let node = api.node;
+    let id = page.page().id();
     let forked = node.forked_at(&id).map(|height| StaleReason::Forked { height });
     let in_repair =
         || node.repair_target(&id).map(|(fault, height)| StaleReason::InRepair { fault, height });
@@ -71,7 +72,8 @@ pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<Stale
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let problem = |page: &Governance| {
-        let (id, name) = (page.page().id(), page.page().name());
+        let id = page.page().id();
+        let name = page.page().name();
         if node.forked_at(&id).is_some() || node.repair_target(&id).is_some() {
             return None;
         }

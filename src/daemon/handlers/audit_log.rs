@@ -101,7 +101,8 @@ pub fn before(
 
 /// The last note before a position in a log.
 fn note_before(node: &Node, page: &Id, mut end: Cursor) -> Result<Option<Note>, Failure> {
-    let (mut note, mut bytes) = (None, LOG_LOOKUP_BYTES);
+    let mut note = None;
+    let mut bytes = LOG_LOOKUP_BYTES;
     while note.is_none() && end != Cursor::START {
         let read = node.store.read_before(page, end, bytes, &mut |record| {
             if record.kind == replay::NOTE {
@@ -195,7 +196,8 @@ impl Reader {
         let (kind, contents) = match statement.body() {
             Body::Operation(operation) => (RowKind::Operation, with_records(operation)),
             Body::Ballot(ballot) => {
-                let (rows, reason) = (ballot.rows.clone(), ballot.reason.clone());
+                let rows = ballot.rows.clone();
+                let reason = ballot.reason.clone();
                 (RowKind::Ballot, Contents::Ballot { rows, reason })
             }
             Body::Batch(batch) => {
@@ -213,7 +215,8 @@ impl Reader {
     /// Adds a row for a seal. With `is_fork` it contradicts a seal of this page (T4).
     fn seal(&mut self, bytes: &[u8], is_fork: bool) {
         let Ok(record) = SealRecord::decode(bytes) else { return };
-        let (seal, contents) = (&record.seal, &record.contents);
+        let seal = &record.seal;
+        let contents = &record.contents;
         self.needs_earlier |= is_fork || record.certificate.is_short();
         let ids = contents.presences.iter().chain(&contents.operations);
         let line = |id: &Id| (*id, self.applied.get(id).cloned().unwrap_or(Contents::Unknown));
@@ -221,7 +224,8 @@ impl Reader {
         let nodes = record.certificate.commits.iter().filter_map(|c| PublicKey::admit(c.node).ok());
         let signers = self.nodes.signers(&record.certificate);
         let signed = Signed { signers, nodes: nodes.collect() };
-        let (height, time) = (seal.height, Timestamp(seal.time));
+        let height = seal.height;
+        let time = Timestamp(seal.time);
         let mut contradicts = None;
         if is_fork {
             contradicts = self.seals.get(&height).cloned();
@@ -230,7 +234,8 @@ impl Reader {
             self.nodes.sealed(contents);
         }
         let sealed = Sealed { height, time, signed, applied, contradicts, voted_twice: Vec::new() };
-        let (operations, presences) = (contents.operations.len(), contents.presences.len());
+        let operations = contents.operations.len();
+        let presences = contents.presences.len();
         self.push(
             if is_fork { RowKind::Fork } else { RowKind::Seal },
             seal.id(),

@@ -77,9 +77,11 @@ pub(crate) fn problems(node: &Node) -> Vec<Problem> {
             if !is_misdated && beacon.expires().saturating_sub(now) > BEACON_REMINDED.as_secs() {
                 continue;
             }
-            let (page, owner) = (page.page().name().clone(), owner.to_string());
+            let page = page.page().name().clone();
+            let owner = owner.to_string();
             let remedy = Remedy::PublishBeacon { page: page.clone(), owner: owner.clone() };
-            let (expires, is_expired) = (Timestamp(beacon.expires()), beacon.is_expired(now));
+            let expires = Timestamp(beacon.expires());
+            let is_expired = beacon.is_expired(now);
             let kind =
                 ProblemKind::BeaconExpiring { page, owner, expires, is_expired, is_misdated };
             problems.push(Problem::new(kind).with(remedy));

@@ -36,7 +36,8 @@ fn unconfirmed(survey: &Survey<'_>) -> Option<Problem> {
 /// The newest seal of a page is dated ahead, this node seals the page alone, and no peer has reported the same.
 /// Then either the date or this machine's clock may be wrong.
 fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
-    let (now, id) = (survey.node.now(), page.page().id());
+    let now = survey.node.now();
+    let id = page.page().id();
     page.check_clock(now).err()?;
     let seats = Seats::of(page, &survey.attendance);
     if seats.own < seats.quorum
@@ -44,7 +45,8 @@ fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
     {
         return None;
     }
-    let (page, sealed) = (page.page().name().clone(), Timestamp(page.page().head().time));
+    let sealed = Timestamp(page.page().head().time);
+    let page = page.page().name().clone();
     Some(Problem::new(ProblemKind::SealAfterClock { page, sealed, now: Timestamp(now) }))
 }
 
@@ -53,7 +55,8 @@ fn far_ahead(survey: &Survey<'_>, governance: &Governance) -> Option<Problem> {
     let node = survey.node;
     let page = governance.page();
     let held_back = survey.api.peers().and_then(|peers| peers.postponed(&page.id()));
-    let (time, now) = (held_back.map_or(page.head().time, |seal| seal.time), node.now());
+    let time = held_back.map_or(page.head().time, |seal| seal.time);
+    let now = node.now();
     if !is_far_ahead(time, now) {
         return None;
     }

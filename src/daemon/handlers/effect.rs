@@ -108,7 +108,8 @@ pub fn of(
             continue;
         };
         bytes += size(&before) + size(&changed.after);
-        let (before, after) = (before.into_vec(), changed.after.into_vec());
+        let before = before.into_vec();
+        let after = changed.after.into_vec();
         let entry = ChangedEntry { owner: changed.owner, before, after, later: Vec::new() };
         effect.entries.push((entry, later(page, &versions, &register, id)));
     }
@@ -184,8 +185,8 @@ fn previous(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) 
 
 /// Why there is nothing to undo, and what to do instead.
 fn without_effect(page: &Governance, versions: &Versions, id: &Id) -> String {
-    let (short, change) =
-        (id.short(), subject(versions, id).map(|subject| subject.to_string()).unwrap_or_default());
+    let short = id.short();
+    let change = subject(versions, id).map(|subject| subject.to_string()).unwrap_or_default();
     if let Some(outcome) = page.outcome(id) {
         return format!(
             "{short} ({change}) never took effect: {outcome}. There is nothing to undo"

@@ -31,7 +31,8 @@ const RECORDS_SHOWN: usize = 8;
 /// [`Failure`] when the history cannot be read.
 pub fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Answer, Failure> {
     let node = api.node;
-    let (mut excerpt, mut details) = (Excerpt::default(), None);
+    let mut excerpt = Excerpt::default();
+    let mut details = None;
     match &of.subject {
         Subject::Overview => {
             if of.names > 0 {
@@ -125,7 +126,8 @@ impl<'p> Search<'p> {
 fn row(owner: Owner, entry: &Ratified) -> NameRow {
     let sets = entry.sets();
     let line = |set: &RecordSet| {
-        let (rtype, ttl) = (set.rtype, set.ttl);
+        let rtype = set.rtype;
+        let ttl = set.ttl;
         let row = move |data: &[u8]| RecordRow {
             rtype: rtype.to_string(),
             ttl,

@@ -121,8 +121,12 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
         NOT_ASKED if api.daemon.is_none() => Reason::Extended(answer_source::NO_DAEMON.to_owned()),
         text => Reason::Extended(text.to_owned()),
     });
-    let (name, status) = (name.clone(), AnswerStatus::OutsidePages);
-    let (page, owner, reasons, operations) = Default::default();
+    let name = name.clone();
+    let status = AnswerStatus::OutsidePages;
+    let page = Default::default();
+    let owner = Default::default();
+    let reasons = Default::default();
+    let operations = Default::default();
     let outside = Explained { name, page, owner, status, code: None, reasons, operations };
     if let Some(reasons) = upstream_answer(api, &answer, &path) {
         return Explained { reasons, ..outside };
@@ -134,7 +138,8 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
         return Explained { code: Some(code(answer.rcode)), reasons, ..outside };
     }
     let mut way = steps(api, &view, &outside.name);
-    let (page, code) = (way.pop(), Some(code(answer.rcode)));
+    let page = way.pop();
+    let code = Some(code(answer.rcode));
     let mut explained = Explained { page, code, status: AnswerStatus::NotFound, ..outside };
     if let Some(light) = explained.page.as_ref().filter(|page| page.is_light && has_answer(&answer))
     {
@@ -214,7 +219,8 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
         roster_of: (index >= of_entry).then(|| page.page().name().clone()),
     }));
     if operations.iter().any(|operation| operation.state.awaits_seal()) {
-        let (node, id) = (api.node, page.page().id());
+        let node = api.node;
+        let id = page.page().id();
         let seal = if seats.are_enough() {
             seats.progress(page).map(ProblemKind::SealPending)
         } else {
@@ -233,7 +239,8 @@ fn entry_state(
     owner: Owner,
     is_contested: bool,
 ) -> (AnswerStatus, Reason) {
-    let ((sets, is_soft), sealed) = (governance.ratified(&owner), governance.page());
+    let (sets, is_soft) = governance.ratified(&owner);
+    let sealed = governance.page();
     let page = sealed.name().clone();
     if is_contested {
         (AnswerStatus::Contested, Reason::Contested { page, owner })

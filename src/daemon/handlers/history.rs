@@ -41,7 +41,8 @@ pub fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer,
     let versions = Versions::read(node, page.page())?;
     let contradicting = node.contradicting_at(&id);
     let mut rows = audit_log::of(node, &id)?.into_iter().skip(after).peekable();
-    let (mut events, mut bytes) = (Vec::new(), 0);
+    let mut events = Vec::new();
+    let mut bytes = 0;
     while bytes < CONTROL_PART_BYTES
         && let Some(row) = rows.next()
     {
@@ -74,7 +75,8 @@ pub fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Fail
     });
     let versions = versions.transpose()?;
     let contradicting = node.contradicting_at(&id);
-    let (mut part, mut bytes) = (Rows { rows: Vec::new(), next: None }, 0);
+    let mut part = Rows { rows: Vec::new(), next: None };
+    let mut bytes = 0;
     for (row, next) in rows {
         let row = completed(row, &contradicting, versions.as_ref());
         bytes += size(&row);
@@ -94,7 +96,9 @@ fn rows_from(
     from: Position,
     count: usize,
 ) -> Result<Vec<(Row, Option<Position>)>, Failure> {
-    let (mut rows, mut next, mut bytes) = (Vec::new(), Some(from), count * EVENT_BYTES);
+    let mut rows = Vec::new();
+    let mut next = Some(from);
+    let mut bytes = count * EVENT_BYTES;
     while let Some(from) = next.filter(|_| rows.len() < count) {
         let (found, start) = audit_log::before(node, page, Cursor::at(from.end), bytes as u64)?;
         let total = found.len();
@@ -160,7 +164,8 @@ const AUDIT_PART: usize = 20_000;
 pub fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
     let mut rows: Vec<AuditRow> = Vec::new();
     for (number, row) in (1..).zip(audit_log::of(node, &page.page().id())?) {
-        let (by, what) = (texts(row.signers()), row.audited(&People::unnamed()));
+        let by = texts(row.signers());
+        let what = row.audited(&People::unnamed());
         let mut audited = AuditRow {
             number,
             time: row.time.map(|time| time.0),

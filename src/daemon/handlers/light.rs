@@ -102,7 +102,8 @@ fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<CopyState, F
 }
 
 fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason> {
-    let (node, id) = (api.node, whole.page().id());
+    let node = api.node;
+    let id = whole.page().id();
     let state = node.state();
     let (is_fetched, is_used) =
         state.pages.get(&id).map_or((false, false), |page| (page.is_fetched, page.is_used));
@@ -154,8 +155,10 @@ fn make_whole(
 }
 
 fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
-    let (node, id) = (api.node, copy.id());
-    let (newest, stale) = (copy.seal.newest, copy.staleness(node.timestamp()));
+    let node = api.node;
+    let id = copy.id();
+    let newest = copy.seal.newest;
+    let stale = copy.staleness(node.timestamp());
     let progress = api.peers().and_then(|peers| peers.progress(&id));
     let entries = copy.buckets.leaves().iter().filter_map(|(_, leaf)| Page::entry_of(leaf));
     let summary = PageSummary {
@@ -187,7 +190,8 @@ fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
 
 /// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
-    let (api, mut problems) = (survey.api, Vec::new());
+    let api = survey.api;
+    let mut problems = Vec::new();
     let copies = api.node.light_copies();
     // Any query can bring a copy of a stranger's page, whose peers do not concern the user.
     let chosen = copies.iter().map(LightCopy::id).filter(|id| api.node.page_choice(id).is_chosen());

@@ -25,7 +25,8 @@ const PAGES_MAX: usize = 12;
 const PARTICIPANTS_MAX: usize = 30;
 
 pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure> {
-    let (node, attendance) = (api.node, Attendance::of(api));
+    let node = api.node;
+    let attendance = Attendance::of(api);
     let (pages, listed) = match of {
         MachinesOf::Nothing => (Vec::new(), 0),
         MachinesOf::Page(page) => (vec![node.select(page)?], 0),
@@ -59,7 +60,8 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
     let accepted = page.proposals().map(|proposal| page.state(proposal));
     let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
     let progress = api.node.seal_progress(&page.page().id());
-    let (sealed, is_possible) = (Timestamp(page.page().head().time), seats.are_enough());
+    let sealed = Timestamp(page.page().head().time);
+    let is_possible = seats.are_enough();
     let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
         Some(Awaited::Votes(nodes)) => nodes.iter().copied().collect_tree(),
         Some(Awaited::Proposal { node, .. }) => node.iter().copied().collect_tree(),

@@ -129,7 +129,8 @@ mod tests {
 
     #[test]
     fn requests_for_one_name_are_listed_together() {
-        let (new, contested) = (Some(Mark::New), Some(Mark::Contested));
+        let new = Some(Mark::New);
+        let contested = Some(Mark::Contested);
         let requests = [
             (1, "shop"),
             (2, "a.users"),

@@ -98,8 +98,10 @@ fn records_to_move(
     let page = typed_page(parent.page().name());
     let owner = owner
         .ok_or_else(|| Failure::refused(format!("{name} is not directly below the page {page}")))?;
-    let (sets, id) = (parent.ratified(&owner).0, parent.page().id());
-    let (name, parent) = (name.clone(), parent.page().name().clone());
+    let sets = parent.ratified(&owner).0;
+    let id = parent.page().id();
+    let name = name.clone();
+    let parent = parent.page().name().clone();
     match sets.page_link() {
         Some(link) if link.page == *own => return Ok(RecordSets::default()),
         Some(link) => {
@@ -200,7 +202,8 @@ fn unclaimed(name: &Name) -> Failure {
 }
 
 fn report(node: &Node, key: &NameKey) -> ClaimReport {
-    let (id, name) = (key.page(), key.name());
+    let id = key.page();
+    let name = key.name();
     let parent = name.parent().and_then(|parent| node.select(&parent.to_string()).ok());
     let links = |sets: &RecordSets| sets.page_link().is_some_and(|link| link.page == id);
     let is_linked = parent.as_ref().is_some_and(|parent| {

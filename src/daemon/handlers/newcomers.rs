@@ -30,7 +30,8 @@ pub(super) fn names(
     let mut names: BTreeMap<RawKey, String> = of_admitted(node, page).into_iter().collect_tree();
     for proposal in page.proposals_on(&Register::Roster) {
         if let Some(RosterChange::Add(new)) = proposal.roster_change() {
-            let (author, id) = (proposal.statement().author(), proposal.statement().id());
+            let author = proposal.statement().author();
+            let id = proposal.statement().id();
             names.extend(
                 proposal
                     .cast_of(&author)
@@ -59,7 +60,8 @@ pub(super) fn names(
 
 /// The participants without a presence, with the names in the votes that their seals list.
 fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
-    let (id, roster) = (page.page().id(), page.page().roster());
+    let id = page.page().id();
+    let roster = page.page().roster();
     let is_nameless = |key: &PublicKey| roster.power(key).is_some() && page.presence(key).is_none();
     let has_changed = page.outcome(&page.page().roster_version()).is_some();
     if !has_changed || page.presences().count() >= roster.len() {
@@ -85,7 +87,8 @@ fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
 
 /// The name in the proposer's vote on an admission that may have ended. Reads the whole log.
 pub(super) fn name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<String> {
-    let (proposer, mut name) = (node.stored_statement(page, operation)?.author(), None);
+    let proposer = node.stored_statement(page, operation)?.author();
+    let mut name = None;
     let read = node.store.read(page, Cursor::START, &mut |record| {
         if name.is_none()
             && Kind::from_tag(record.kind) == Some(Kind::Ballot)

@@ -58,7 +58,8 @@ pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -
 
 /// The news for these keys. Without keys, the news for all members.
 pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
-    let (node, mut clubs) = (api.node, Vec::new());
+    let node = api.node;
+    let mut clubs = Vec::new();
     let setbacks = own_proposals::of(api, keys)?;
     for page in survey::in_order(node) {
         let id = page.page().id();
@@ -159,7 +160,8 @@ fn proposals(
 
     let agenda = agenda::of(page);
     let mut batches: Vec<Statement> = Vec::new();
-    let (mut ended_kinds, mut batches_read) = (Vec::new(), 0);
+    let mut ended_kinds = Vec::new();
+    let mut batches_read = 0;
     for (id, ended) in page.closed() {
         if !heights.contains(&ended.outcome.height()) {
             continue;
@@ -299,7 +301,8 @@ fn needed_machine(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<
     if api.peers().is_none() || !survey::waits_for_a_seal(page) {
         return None;
     }
-    let (attendance, online) = (Attendance::of(api), node.online_sealers(&page.page().id()));
+    let attendance = Attendance::of(api);
+    let online = node.online_sealers(&page.page().id());
     let is_settled = online.as_ref().is_some_and(|online| online.is_settled);
     let is_searching = !is_settled && node.timestamp() < node.started() + PEER_SEARCH;
     if is_searching || Seats::of(page, &attendance).has_quorum_online {

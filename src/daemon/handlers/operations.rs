@@ -152,7 +152,8 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal 
         }
     };
     let expires = Timestamp(proposal.base_time()) + OPERATION_LIFE;
-    let (state_now, cause) = (open_state(proposal, &state), cause(page, seats, proposal, &state));
+    let state_now = open_state(proposal, &state);
+    let cause = cause(page, seats, proposal, &state);
     let awaits_nodes = waits_for_a_seal && page.awaits_nodes(proposal);
     Proposal {
         rivals: rivals_of(page, proposal, &state),
@@ -224,7 +225,8 @@ fn outline(
     state: ProposalState,
     cause: Cause,
 ) -> Proposal {
-    let (track, parameters) = (operation.change.track(), page.page().parameters());
+    let track = operation.change.track();
+    let parameters = page.page().parameters();
     Proposal {
         id: statement.id(),
         track: track as u8,
@@ -359,7 +361,8 @@ fn votes_needed(page: &Governance, proposal: &Open) -> VotesNeeded {
     if silent.iter().any(|(key, _)| page.is_away(key)) {
         return VotesNeeded::Lent;
     }
-    let (track, page) = (proposal.operation().change.track(), page.page());
+    let track = proposal.operation().change.track();
+    let page = page.page();
     let powers: Vec<u32> = silent.iter().map(|(_, power)| *power).collect();
     fewest(&powers, proposal.tally(), |tally| {
         tally.is_eligible(track, page.parameters(), page.roster().len())

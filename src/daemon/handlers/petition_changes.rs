@@ -72,7 +72,8 @@ pub(super) fn other_parts(
     page: &Governance,
     first: &Petition,
 ) -> Result<Vec<Id>, Failure> {
-    let (key, now) = (RequestKey::of(first), node.timestamp());
+    let key = RequestKey::of(first);
+    let now = node.timestamp();
     if matches!(key, RequestKey::Single(_)) {
         return Ok(Vec::new());
     }
@@ -109,7 +110,8 @@ impl Stored {
 }
 
 pub(super) fn find(node: &Node, page: &Governance, id: &Id) -> Result<Option<Stored>, Failure> {
-    let (page_id, now) = (page.page().id(), node.timestamp());
+    let page_id = page.page().id();
+    let now = node.timestamp();
     let sent = outbox::row(node, &page_id, id)?;
     let Some(row) = inbox::with_prefix(node, &page_id, &id.to_string())?.pop() else {
         return Ok(sent.map(|sent| Stored {

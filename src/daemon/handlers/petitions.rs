@@ -75,7 +75,8 @@ pub(crate) fn draft(
     author: RawKey,
     owners: &[Owner],
 ) -> Result<RequestDraft, Failure> {
-    let (node, now) = (api.node, api.node.timestamp());
+    let node = api.node;
+    let now = api.node.timestamp();
     let author = PublicKey::admit(author).map_err(Failure::refused)?;
     let (draft, received) = match node.select(&page.to_owned()) {
         Ok(page) => {
@@ -417,11 +418,13 @@ fn merged<T>(request: &Request<T>, mut reports: Vec<Reported>) -> Reported {
     }
 
     let least = (0..reports.len()).min_by_key(|place| rank(&reports[*place])).unwrap_or_default();
-    let (owner, purpose) = (reports[0].owner.clone(), reports[0].purpose.clone());
+    let owner = reports[0].owner.clone();
+    let purpose = reports[0].purpose.clone();
     let link = reports.iter().find_map(|report| report.link);
     let lines = reports.iter_mut().flat_map(|report| std::mem::take(&mut report.lines)).collect();
     let parts = reports.iter_mut().flat_map(|report| std::mem::take(&mut report.parts)).collect();
-    let (id, is_whole) = (request.id, request.is_whole);
+    let id = request.id;
+    let is_whole = request.is_whole;
     Reported { id, owner, purpose, link, lines, parts, is_whole, ..reports.swap_remove(least) }
 }
 
@@ -447,7 +450,8 @@ fn row_report(
         Fate::Refused(refusal) => (PetitionState::Refused, None, Some(refusal)),
         Fate::Expired => (PetitionState::Expired, None, None),
     };
-    let (received, expires) = (Timestamp(row.received), Timestamp(row.expires()));
+    let received = Timestamp(row.received);
+    let expires = Timestamp(row.expires());
     let responses = sent.iter().flat_map(responses).collect();
     let progress = Progress { origin, state, received, operation, refusal, expires, responses };
     let edit = requested::edit(node, page, row);
@@ -516,7 +520,8 @@ fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> Progress<'a> {
         SentFate::Refused(refusal) => (PetitionState::Refused, None, Some(refusal)),
         SentFate::Expired => (PetitionState::Expired, None, None),
     };
-    let (received, expires) = (Timestamp(row.kept), Timestamp(row.expires()));
+    let received = Timestamp(row.kept);
+    let expires = Timestamp(row.expires());
     let responses = responses(row).collect();
     Progress { origin: Origin::Sent, state, received, operation, refusal, expires, responses }
 }
@@ -554,7 +559,8 @@ pub(crate) fn with_progress(
     status: Progress<'_>,
     now: Timestamp,
 ) -> Reported {
-    let (asking, refusal) = (petition.asking(), status.refusal);
+    let asking = petition.asking();
+    let refusal = status.refusal;
     // Another participant may have proposed it, also on another node.
     let proposed = inbox::proposed(page, petition);
     // After a failed proposal, a second proposal may have admitted the author.
@@ -623,7 +629,8 @@ fn new_link(EntryChange { before, after, .. }: &EntryChange) -> Option<Id> {
 /// When an accepted change of participants becomes final. `None` while too few of them have named a node.
 fn final_from(page: &Governance, operation: &Id) -> Option<Timestamp> {
     let state = page.proposal(operation).map(|proposal| page.state(proposal));
-    let (roster, parameters) = (page.page().roster(), page.page().parameters());
+    let roster = page.page().roster();
+    let parameters = page.page().parameters();
     let seated = roster.iter().filter(|(key, _)| page.speaker(key).is_some());
     let seated: u64 = seated.map(|(_, power)| u64::from(power)).sum();
     let is_due =

@@ -125,7 +125,8 @@ fn settings(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
-    let (node, peers) = (survey.node, survey.api.peers());
+    let node = survey.node;
+    let peers = survey.api.peers();
     let mut problems = Vec::new();
     // A page that is trusted by its own name needs no root.
     if node.anchors().is_empty() {
@@ -168,8 +169,8 @@ fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
     let pending = pending.filter_map(|page| {
         Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)
     });
-    let (blocked, pending) =
-        (blocked.map(ProblemKind::SealBlocked), pending.map(ProblemKind::SealPending));
+    let blocked = blocked.map(ProblemKind::SealBlocked);
+    let pending = pending.map(ProblemKind::SealPending);
     blocked
         .map(Problem::new)
         .chain(held_back)
@@ -187,7 +188,8 @@ pub(super) fn awaiting_votes(page: &Governance) -> Vec<AgendaItem<'_>> {
 
 /// Proposals that wait for votes, and requests that wait for a response.
 fn waiting(survey: &Survey<'_>) -> Vec<Problem> {
-    let (node, mut problems) = (survey.node, Vec::new());
+    let node = survey.node;
+    let mut problems = Vec::new();
     for page in survey.voting() {
         let selector = || node.name_selector(page.page());
         if let count @ 1.. = awaiting_votes(page).len() {

@@ -16,7 +16,8 @@ use crate::{
 };
 
 pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalAnswer, Failure> {
-    let (node, now) = (api.node, api.node.timestamp());
+    let node = api.node;
+    let now = api.node.timestamp();
     let listed = |page: PageSelector,
                   list: &dyn Fn(&Governance) -> Result<ProposalList, Failure>| {
         let page = node.select(&page)?;

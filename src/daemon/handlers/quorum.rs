@@ -65,11 +65,16 @@ enum Voter {
 impl Attendance<'_> {
     /// Collects the current state of a node's peers.
     pub(crate) fn of(api: Api<'_>) -> Attendance<'_> {
-        let (node, peers) = (api.node, api.peers());
+        let node = api.node;
+        let peers = api.peers();
         let met = peers.map(Peers::all_met);
-        let (own, now, new_pages) = (node.key(), node.timestamp(), node.new_pages());
+        let own = node.key();
+        let now = node.timestamp();
+        let new_pages = node.new_pages();
         let connected = peers.filter(|peers| peers.stats().connected > 0).map(|_| node);
-        let (liveness, heard, node) = (RefCell::default(), RefCell::default(), peers.map(|_| node));
+        let liveness = RefCell::default();
+        let heard = RefCell::default();
+        let node = peers.map(|_| node);
         Attendance {
             own,
             now,
@@ -172,7 +177,8 @@ impl Attendance<'_> {
         page: &Governance,
         read: impl FnOnce(&LastHeard) -> Option<T>,
     ) -> Option<T> {
-        let (id, mut pages) = (page.page().id(), self.heard.borrow_mut());
+        let id = page.page().id();
+        let mut pages = self.heard.borrow_mut();
         let listened = || self.node.filter(|node| node.has_listened(&id))?.last_heard(&id);
         read(pages.entry(id).or_insert_with(listened).as_ref()?)
     }
@@ -236,7 +242,8 @@ impl Attendance<'_> {
 
     fn shortfall(&self, page: &Governance, roster: &Roster, quorum: u64) -> Shortfall {
         let shares = Shares::of(roster.iter().map(|(_, power)| power));
-        let (named, able) = (self.power(page, roster, |_| true), self.able(page, roster));
+        let named = self.power(page, roster, |_| true);
+        let able = self.able(page, roster);
         Shortfall { shares, quorum, named, able }
     }
 
@@ -249,7 +256,8 @@ impl Attendance<'_> {
     /// The participants of this roster whose nodes cannot sign.
     fn obstacle(&self, page: &Governance, roster: &Roster, quorum: u64) -> Obstacle {
         let [mut moved, mut lost, mut stranded, mut unnamed] = <[Participants; 4]>::default();
-        let (mut newcomers, mut can_remove_lost) = (0, false);
+        let mut newcomers = 0;
+        let mut can_remove_lost = false;
         for (key, power) in roster.iter() {
             let chosen = page.presence(key).and_then(Statement::as_presence);
             match self.voter(page, key) {
@@ -331,7 +339,10 @@ impl Seats<'_> {
         // The nodes of a new page are still being looked for.
         let is_new = attendance.new_pages.contains(&page.page().id());
         let is_there = |node: &PublicKey| is_new || attendance.is_there(page, node) != Some(false);
-        let (mut own, mut held, mut able, mut has_quorum_online) = (0, 0, 0, false);
+        let mut own = 0;
+        let mut held = 0;
+        let mut able = 0;
+        let mut has_quorum_online = false;
         // Most pages that are only followed have many participants and no node.
         if page.seating().power() > 0 {
             own = attendance.power(page, roster, |node| attendance.is_own(node));
@@ -355,7 +366,8 @@ impl Seats<'_> {
             return None;
         }
         let progress = node.seal_progress(&page.page().id())?;
-        let (own, online) = (self.attendance.own.raw(), self.online.as_ref());
+        let own = self.attendance.own.raw();
+        let online = self.online.as_ref();
         Some(
             SealStatus { progress, own, online, has_quorum_online: self.has_quorum_online }
                 .report(page),
@@ -490,9 +502,12 @@ pub(super) mod tests {
             met.map(|_| LastHeard::new(Timestamp(NOW - 30 * DAY))),
         )]);
         let met = met.map(|met| met.iter().map(seen).collect());
-        let (own, new_pages) = (key(100).public(), OrdSet::new());
-        let (connected, node, liveness, heard) =
-            (None, None, RefCell::default(), RefCell::new(heard));
+        let own = key(100).public();
+        let new_pages = OrdSet::new();
+        let connected = None;
+        let node = None;
+        let liveness = RefCell::default();
+        let heard = RefCell::new(heard);
         Attendance {
             own,
             now: Timestamp(NOW),
@@ -532,7 +547,8 @@ pub(super) mod tests {
         let five = page(5, &[]);
         check(&five, None, 5, None);
         check(&five, Some(&[(1, 0), (2, 3600), (3, 7 * DAY - 1)]), 2, None);
-        let (three, four) = ("3 (not seen for 7 days)", "4 (not seen for 30 days)");
+        let three = "3 (not seen for 7 days)";
+        let four = "4 (not seen for 30 days)";
         // They are listed in the order of their keys.
         let is_third_first = key(3).public().raw() < key(4).public().raw();
         let away = if is_third_first { [three, four] } else { [four, three] }.join(", ");

@@ -31,7 +31,8 @@ impl Reading {
         page: &Governance,
         after: Option<&Owner>,
     ) -> Reading {
-        let (name, serial) = (page.page().name().clone(), page.page().height());
+        let name = page.page().name().clone();
+        let serial = page.page().height();
         let servers = |entry: &Ratified| servers_of(&entry.sets());
         let names = Neighbours::new(&name, page.outline(), &servers);
         let next = after.map_or(0, |after| names.after(after));
@@ -52,7 +53,8 @@ impl Reading {
 
     /// The next part.
     pub fn part(&mut self) -> Answer {
-        let (mut entries, mut refused) = (Vec::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut refused = Vec::new();
         let mut bytes = 0;
         while bytes <= CONTROL_PART_BYTES
             && let Some((owner, entry)) = self.names.get(self.next)
@@ -70,7 +72,9 @@ impl Reading {
             entries.push((owner.clone(), sets));
             self.next += 1;
         }
-        let (name, serial, more) = (self.name.clone(), self.serial, !self.is_done());
+        let name = self.name.clone();
+        let serial = self.serial;
+        let more = !self.is_done();
         Answer::Contents { name, serial, entries, refused, more }
     }
 

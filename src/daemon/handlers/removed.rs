@@ -63,7 +63,8 @@ fn removed_key(statement: &Statement, key: &PublicKey) -> Option<Option<PublicKe
 
 /// The reason that the author of an operation gave with their vote.
 fn reason(node: &Node, page: &Governance, operation: &Statement) -> String {
-    let (mut found, id) = (String::new(), operation.id());
+    let mut found = String::new();
+    let id = operation.id();
     // Without a readable log there is no reason, and the removal is still reported.
     let _ = node.store.read(&page.page().id(), Cursor::START, &mut |record| {
         let is_ballot = Kind::from_tag(record.kind) == Some(Kind::Ballot);
@@ -99,7 +100,8 @@ mod tests {
             removed_key(&operation, &key.public())
         };
         let acceptance = accept(&Id::ZERO, &new);
-        let (from, to) = (old.public().raw(), new.public().raw());
+        let from = old.public().raw();
+        let to = new.public().raw();
         let replaced = RosterChange::Replace(Replacement { old: from, new: to, acceptance });
         assert_eq!(found(replaced.clone(), &old), Some(Some(new.public())));
         assert_eq!(found(replaced, &ann), None);

@@ -34,7 +34,8 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> L
     let running = api.daemon;
     let (answer, is_left) = match running {
         Some(running) if !offline && follow::leads_out(&answer, &path) => {
-            let (dnssec_ok, checking_disabled) = (false, false);
+            let dnssec_ok = false;
+            let checking_disabled = false;
             let wanted = Wanted { name: path, qtype: rtype, dnssec_ok, checking_disabled };
             (running.follow_fetching(&view, answer, wanted, page_source(api)), false)
         }
@@ -50,7 +51,8 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> L
     };
     let mut notes: Vec<Note> = answer.errors.iter().map(note).collect();
     notes.extend(is_left.then_some(if offline { Note::Offline } else { Note::NoDaemon }));
-    let (forwarded, pages) = (forwarded(&answer), steps(api, &view, name));
+    let forwarded = forwarded(&answer);
+    let pages = steps(api, &view, name);
     let doubt = pages.last().and_then(|page| light_doubt(api, page, name, &answer));
     let may_be_absent = matches!(doubt, Some(Note::MayBeAbsent));
     notes.extend(doubt);
@@ -256,8 +258,9 @@ fn proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> Proof {
     if is_soft {
         return Proof::NotFinal { parent };
     }
-    let (state, state_root, key) =
-        (above.page().state(), above.page().state_root(), entry_key(&owner));
+    let state = above.page().state();
+    let state_root = above.page().state_root();
+    let key = entry_key(&owner);
     match state.prove(&key).check(&state_root, &key, state.get(&key)) {
         Ok(()) => Proof::Final { parent, state_root },
         Err(refusal) => Proof::Refused { cause: refusal.to_string() },

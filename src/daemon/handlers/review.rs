@@ -188,7 +188,11 @@ struct Reviewer<'a> {
 
 impl<'a> Reviewer<'a> {
     fn new(api: Api<'a>, page: &'a Governance) -> Reviewer<'a> {
-        let (powers, needed, absences, versions, held) = Default::default();
+        let powers = Default::default();
+        let needed = Default::default();
+        let absences = Default::default();
+        let versions = Default::default();
+        let held = Default::default();
         Reviewer {
             api,
             page,
@@ -218,8 +222,14 @@ impl<'a> Reviewer<'a> {
     }
 
     fn change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
-        let (author, page) = (author.raw(), operations::context(self.page));
-        let (previews, votes, diffs, more_in_seal, requests, links) = Default::default();
+        let author = author.raw();
+        let page = operations::context(self.page);
+        let previews = Default::default();
+        let votes = Default::default();
+        let diffs = Default::default();
+        let more_in_seal = Default::default();
+        let requests = Default::default();
+        let links = Default::default();
         Change {
             id,
             author,
@@ -400,7 +410,8 @@ impl<'a> Reviewer<'a> {
             _ => Tense::Wanted,
         });
         let tense = tense.unwrap_or(Tense::Wanted);
-        let (id, author) = (statement.id(), statement.author());
+        let id = statement.id();
+        let author = statement.author();
         let mut change = if members.is_empty() {
             self.change(id, author, tense, Content::Counted(size))
         } else {
@@ -517,9 +528,11 @@ impl<'a> Reviewer<'a> {
             parts.extend(petition_changes::find(self.api.node, page, &part)?);
         }
         parts.insert(0, Stored { petition: petition.clone(), edit, operation });
-        let (mut entries, mut diffs) = (Vec::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut diffs = Vec::new();
         for Stored { petition, edit, operation } in &parts {
-            let (ratified, edit) = (page.ratified(&petition.asking().owner).0, edit.as_ref());
+            let ratified = page.ratified(&petition.asking().owner).0;
+            let edit = edit.as_ref();
             entries.push(Found::Entry(petition_changes::shown_change(
                 page.page().name(),
                 petition,

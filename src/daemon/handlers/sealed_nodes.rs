@@ -97,7 +97,8 @@ mod tests {
     #[test]
     fn short_certificates_are_for_the_sealed_seats() {
         let key = |n| SecretKey::from_seed(&[n; 32]);
-        let (node, other) = (key(8), key(9));
+        let node = key(8);
+        let other = key(9);
         let mut nodes = SealedNodes::default();
         let presence = |who: u8, node: &SecretKey| {
             let node = vec![node.public().raw()];

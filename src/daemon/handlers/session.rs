@@ -95,7 +95,8 @@ impl Session for NodeSession {
 
 impl NodeSession {
     fn respond(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
-        let (node, daemon) = (self.node.clone(), self.daemon.clone());
+        let node = self.node.clone();
+        let daemon = self.daemon.clone();
         let api = Api { node: &node, daemon: daemon.as_deref() };
         // Answers must cover whole pages, so the session waits for their logs.
         node.wait_until_loaded();
@@ -159,7 +160,8 @@ impl NodeSession {
                 super::proofs::check_history(api, &page, full)?;
                 let report = Box::new(verify::verify(&node, &page, full, progress)?);
                 let id = page.page().id();
-                let (cut, fork) = (node.torn_end(&id), node.fork_problem(&id).map(Box::new));
+                let cut = node.torn_end(&id);
+                let fork = node.fork_problem(&id).map(Box::new);
                 PageAnswer::Verified { report, cut, fork }.into()
             }
             Request::Contents { page, after } => self.contents(&page, None, after, progress)?,
@@ -465,7 +467,8 @@ impl NodeSession {
             _ if from == 0 => self.node.export_snapshot(&page)?,
             _ => return Err(Failure::refused("the page changed during its export: try again")),
         };
-        let (mut records, mut bytes) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut bytes = 0;
         while bytes < CONTROL_PART_BYTES {
             let Some(record) = rest.next() else {
                 return Ok(Answer::Bundle { records, next: None });
@@ -531,7 +534,9 @@ const RECORD_BITS: u32 = 24;
 
 /// The next part of a page's log. `from` is 0, or the place that the last answer named.
 fn bundle(node: &Node, page: &Governance, from: u64) -> Result<Answer, Failure> {
-    let (id, mut records, mut bytes) = (page.page().id(), Vec::new(), 0);
+    let id = page.page().id();
+    let mut records = Vec::new();
+    let mut bytes = 0;
     let mut change = Cursor::at(from >> RECORD_BITS);
     let mut skipped = (from & ((1 << RECORD_BITS) - 1)) as usize;
     while let Some((found, after)) = node.store.read_change(&id, change).map_err(sentence)? {

@@ -26,7 +26,8 @@ pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
     let of_day = |word: &str| day.iter().map(|hour| hour.responses(&[word])).sum::<u64>();
     let day_sources =
         counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect_tree();
-    let (now, started) = (node.now(), node.started().0);
+    let now = node.now();
+    let started = node.started().0;
     Stats {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         process: std::process::id(),

@@ -32,8 +32,12 @@ pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 impl Api<'_> {
     /// The state of this node, and its problems.
     pub(crate) fn node_status(self) -> NodeStatus {
-        let (node, daemon, survey) = (self.node, self.daemon, Survey::of(self));
-        let (pages, problems, anchors) = (&survey.pages, problems::all(&survey), node.anchors());
+        let node = self.node;
+        let daemon = self.daemon;
+        let survey = Survey::of(self);
+        let pages = &survey.pages;
+        let problems = problems::all(&survey);
+        let anchors = node.anchors();
         let root = anchors.get(&Name::root());
         let root_page = pages.iter().find(|page| Some(&page.page().id()) == root);
         let mut petitions = Vec::new();

@@ -30,12 +30,14 @@ pub(super) struct Survey<'a> {
 
 impl<'a> Survey<'a> {
     pub fn of(api: Api<'a>) -> Survey<'a> {
-        let (node, pages) = (api.node, api.node.pages());
+        let node = api.node;
+        let pages = api.node.pages();
         let mut served = pages.clone();
         served.retain(|page| node.role(page.page()).is_current() && !node.is_only_subpage(page));
         let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
         let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
-        let (attendance, peer_problems) = (Attendance::of(api), peer_problems.unwrap_or_default());
+        let attendance = Attendance::of(api);
+        let peer_problems = peer_problems.unwrap_or_default();
         Survey { api, node, pages, served, own, attendance, peers, peer_problems }
     }
 

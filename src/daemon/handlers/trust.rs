@@ -243,7 +243,8 @@ mod tests {
     /// T2 refuses: a signature for another page, a forged signature and a stranger's signature as evidence.
     #[test]
     fn only_valid_signatures_on_the_new_page_count() {
-        let (old, new) = (page(1..=3, 7), page(1..=4, 8));
+        let old = page(1..=3, 7);
+        let new = page(1..=4, 8);
         let presence = |n: u8, page: &Page| {
             let body = Body::Presence(Presence::new(key(n).public().raw(), 1));
             Statement::sign(&page.id(), body, &key(n)).unwrap()

@@ -100,7 +100,8 @@ fn newest(
         if end <= floor {
             break;
         }
-        let (mut own, mut time) = (Vec::new(), 0);
+        let mut own = Vec::new();
+        let mut time = 0;
         let bytes = REVIEW_RECENT_BYTES.min(end.offset() - floor.offset());
         let read = node.store.read_before(&id, end, bytes, &mut |record| {
             if record.kind == replay::NOTE {
@@ -168,7 +169,8 @@ fn step(
     statement: &Statement,
     progress: Progress,
 ) -> Result<UndoStep, Failure> {
-    let (ids, author) = (operations(statement), statement.author());
+    let ids = operations(statement);
+    let author = statement.author();
     let is_open = |proposal: &&Proposal| {
         matches!(page.state(proposal), State::Open | State::Outvoted(_) | State::Waiting)
             && !page.is_disowned(proposal)
@@ -211,7 +213,9 @@ fn revert_step(
     id: Id,
     progress: Progress,
 ) -> Result<UndoStep, Failure> {
-    let (mut entries, mut has_others, mut next) = (Vec::new(), false, Some(0));
+    let mut entries = Vec::new();
+    let mut has_others = false;
+    let mut next = Some(0);
     while let Some(after) = next {
         let effect = effect::of(node, page, &id.to_string(), after, progress)?;
         entries.extend(effect.entries.into_iter().map(|(entry, _)| entry));
@@ -223,7 +227,8 @@ fn revert_step(
         return Ok(UndoStep::Impossible(hindrance));
     }
     let present = |entry: ChangedEntry| (page.ratified(&entry.owner).0.into_vec(), entry);
-    let (mut changes, mut kept) = (0, 0);
+    let mut changes = 0;
+    let mut kept = 0;
     for (now, entry) in entries.into_iter().map(present) {
         let undone = undo(&entry, &now);
         changes += usize::from(undone.sets != now);

@@ -16,7 +16,8 @@ pub fn by(page: &Governance, proposal: &Proposal) -> Option<Id> {
     let newest =
         *page.chain(&register).last().filter(|last| **last != proposal.statement().id())?;
     let before = at_version(page, owner, proposal.operation().change.parent());
-    let (after, (served, _)) = (proposal.sets()?, page.ratified(owner));
+    let after = proposal.sets()?;
+    let (served, _) = page.ratified(owner);
     is_undone(&before, after, &served).then_some(newest)
 }
 

@@ -53,7 +53,8 @@ impl Domains {
         for (name, _) in self.all.extract_if(.., |name, _| !rules.is_domain(name)) {
             notifier.withdraw(&name);
         }
-        let (mut offers, mut has_new_names) = (Vec::new(), false);
+        let mut offers = Vec::new();
+        let mut has_new_names = false;
         for (name, servers) in rules.domains() {
             let domain = self.all.entry(name.clone()).or_insert_with(|| Domain::load(node, name));
             let is_related =
@@ -65,7 +66,8 @@ impl Domains {
             has_new_names |= change == public_zone::Changed::Subpages;
             // An incremental transfer has no changes of the NS records.
             let continues = domain.offered.as_ref() == Some(servers);
-            let (now, before) = (node.timestamp(), domain.serial);
+            let now = node.timestamp();
+            let before = domain.serial;
             if change != public_zone::Changed::Nothing || domain.offered.is_some() && !continues {
                 domain.serial = Some(before.map_or(Serial::first(now), |serial| serial.next(now)));
                 domain.offered = Some(servers.clone());
@@ -121,7 +123,8 @@ impl Domains {
         if !has_new_names {
             return;
         }
-        let (mut bytes, mut rows) = (0, Vec::new());
+        let mut bytes = 0;
+        let mut rows = Vec::new();
         for (name, domain) in &self.all {
             let entries = domain.zone.subpage_entries().take_while(|entry| {
                 bytes += entry.len();
@@ -143,7 +146,8 @@ impl Domain {
 
     /// Takes the newest seals into the zone. A zone that is not offered yet counts as changed.
     fn read(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::Changed {
-        let (meant, domain) = (node.meant_page(name), name.clone());
+        let meant = node.meant_page(name);
+        let domain = name.clone();
         let Meant::Page(id) = meant else {
             self.problem =
                 (meant == Meant::Unclear).then_some(DaemonProblem::DomainAmbiguous { domain });
@@ -178,7 +182,8 @@ impl Domain {
     fn problems(&self) -> impl Iterator<Item = DaemonProblem> {
         let of_subpages = [Absence::Missing, Absence::TooLarge].into_iter().filter_map(|absence| {
             let mut absent = self.absent(absence);
-            let (subpage, is_too_large) = (absent.next()?.name, absence == Absence::TooLarge);
+            let subpage = absent.next()?.name;
+            let is_too_large = absence == Absence::TooLarge;
             Some(DaemonProblem::SubpageNotTransferred {
                 subpage,
                 more: absent.count(),

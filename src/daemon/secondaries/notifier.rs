@@ -52,7 +52,10 @@ impl Notifier {
     /// Starts without secondaries.
     pub(super) fn new(pending: Arc<Pending>) -> Arc<Notifier> {
         let transfers = Transfers::new(clock::now);
-        let (secondaries, checks, domain_problems, woken) = Default::default();
+        let secondaries = Default::default();
+        let checks = Default::default();
+        let domain_problems = Default::default();
+        let woken = Default::default();
         let notifier =
             Arc::new(Notifier { transfers, secondaries, checks, domain_problems, pending, woken });
         let weak = Arc::downgrade(&notifier);
@@ -125,7 +128,8 @@ impl Notifier {
 
     /// The state of each secondary. `None` if zone transfers are off.
     pub(crate) fn states(&self) -> Option<Vec<SecondaryState>> {
-        let (rules, now) = (self.transfers.rules()?, moment());
+        let rules = self.transfers.rules()?;
+        let now = moment();
         let mut states = self.secondaries().all(now, rules.key());
         for (address, state) in &mut states {
             state.problems.extend(lock(&self.checks).problem(*address, now));
@@ -172,7 +176,8 @@ impl Notifier {
             let next_check = lock(&self.checks).next().map(|due| due.0);
             let due = self.secondaries().next().into_iter().chain(next_check).min();
             let wait = due.map(|due| due.saturating_sub(clock::ticks()));
-            let (mut one, mut other) = ([0; NOTIFY_ANSWER], [0; NOTIFY_ANSWER]);
+            let mut one = [0; NOTIFY_ANSWER];
+            let mut other = [0; NOTIFY_ANSWER];
             tokio::select! {
                 () = self.woken.notified() => {}
                 heard = v4.recv_from(&mut one) => self.handle_answer(heard, &one),
@@ -189,7 +194,8 @@ impl Notifier {
             lock(&self.checks).set_secondaries(&[]);
             return self.secondaries().clear();
         };
-        let (now, id) = (moment(), || u16::from_be_bytes(random::bytes()));
+        let now = moment();
+        let id = || u16::from_be_bytes(random::bytes());
         let mut messages = self.secondaries().due(now, rules.key(), id);
         messages.extend(lock(&self.checks).due(now, rules.key(), id));
         let reports = self.secondaries().reports(now, rules.key());

@@ -95,10 +95,14 @@ impl Agenda {
     /// The agenda of the node with this short beacon, which starts now.
     pub fn new(short: &Short, now: Moment) -> Agenda {
         let phase = u64::from(short.phase()) * DHT_SLOT.as_secs() / u64::from(BEACON_PHASES);
-        let (announced, published, searches) = Default::default();
+        let announced = Default::default();
+        let published = Default::default();
+        let searches = Default::default();
         // Nodes that start together do not all announce themselves at once.
         let appears_at = now.tick() + Duration::from_millis(phase * 1000 / DHT_START_SHARE);
-        let (id, is_reachable, retries) = (short.id(), true, Vec::new());
+        let id = short.id();
+        let is_reachable = true;
+        let retries = Vec::new();
         Agenda {
             id,
             phase,

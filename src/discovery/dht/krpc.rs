@@ -111,17 +111,21 @@ impl Query {
             Query::GetPeers(key) => ("get_peers", Body { info_hash: Some(key.into()), ..own }),
             Query::Get(key) => ("get", Body { target: Some(key.into()), ..own }),
             Query::Announce { key, port, token } => {
-                let (info_hash, token) = (Some(key.into()), Some(token.into()));
+                let info_hash = Some(key.into());
+                let token = Some(token.into());
                 ("announce_peer", Body { info_hash, port: Some(port), token, ..own })
             }
             Query::Put { item, token } => {
                 // BEP 44 has no target here, but earlier djdns nodes require it.
                 let target = Some(Item::key(&item.signer, &item.salt).into());
-                let (salt, token) = (Some(item.salt.clone().into()), Some(token.into()));
+                let salt = Some(item.salt.clone().into());
+                let token = Some(token.into());
                 ("put", item.write(Body { target, salt, token, ..own }))
             }
         };
-        let (t, y, q) = (transaction.to_vec().into(), "q".to_owned(), Some(name.to_owned()));
+        let t = transaction.to_vec().into();
+        let y = "q".to_owned();
+        let q = Some(name.to_owned());
         let ro = is_read_only.then_some(1);
         Message { t, y, q, a: Some(body), ro, ..Message::default() }.encode()
     }
@@ -147,7 +151,9 @@ impl Body {
 impl Item {
     pub fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> Item {
         let signature = signer.sign_item(salt, sequence, value).0;
-        let (signer, salt, value) = (*signer.public().as_bytes(), salt.to_vec(), value.to_vec());
+        let signer = *signer.public().as_bytes();
+        let salt = salt.to_vec();
+        let value = value.to_vec();
         Item { signer, salt, sequence, value, signature }
     }
 
@@ -158,7 +164,9 @@ impl Item {
 
     /// The item in a message. `None` if there is none, or its signature is wrong.
     pub fn read(body: &Body, salt: &[u8]) -> Option<Item> {
-        let (signer, signature, sequence) = (*body.k?, *body.sig?, body.seq?);
+        let signer = *body.k?;
+        let signature = *body.sig?;
+        let sequence = body.seq?;
         let value = body.v.as_ref()?.to_vec();
         let head = if salt.is_empty() { String::new() } else { format!("4:salt{}:", salt.len()) };
         let middle = format!("3:seqi{sequence}e1:v{}:", value.len());
@@ -170,7 +178,8 @@ impl Item {
 
     /// Adds the item to a message, without its salt.
     pub fn write(&self, body: Body) -> Body {
-        let (k, sig) = (Some(self.signer.into()), Some(self.signature.into()));
+        let k = Some(self.signer.into());
+        let sig = Some(self.signature.into());
         Body { k, sig, seq: Some(self.sequence), v: Some(self.value.clone().into()), ..body }
     }
 }

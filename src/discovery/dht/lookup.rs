@@ -177,7 +177,8 @@ mod tests {
     #[test]
     fn ever_closer_invented_nodes_end_at_a_limit() {
         let mut lookup = Lookup::new([0; 20]);
-        let (mut invented, mut queries) = (100_000, 0);
+        let mut invented = 100_000;
+        let mut queries = 0;
         lookup.add(None, contact(invented).address);
         while !lookup.is_done(Tick(0)) {
             for address in lookup.next(Tick(0), Tick(1), |_| true) {

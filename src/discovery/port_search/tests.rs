@@ -109,7 +109,8 @@ impl Node {
 fn search(caller: &mut Node, callee: &mut Node) {
     assert!(caller.offer(callee, Tick(0)) && callee.hear(caller, Tick(0)));
     for second in 0..90 {
-        let (now, next) = (Tick(second * 1000), Tick(second * 1000 + 1000));
+        let now = Tick(second * 1000);
+        let next = Tick(second * 1000 + 1000);
         callee.run(&[caller], now, next);
         // The caller keeps hearing the ring, and the callee too.
         assert!(!caller.hear(callee, now) && !callee.hear(caller, now), "a second search");
@@ -151,8 +152,10 @@ fn friends_search_within_the_limits() {
 /// D10 refuses: a node without a seat or a ticket, a copied proof, and a ticket to a page that the user no longer has.
 #[test]
 fn a_stranger_begins_no_search() {
-    let (mut ann, now) = (Node::new(1, true), Tick(0));
-    let (mut ben, mut eve) = (Node::guest(2, &ann), Node::member(3, false));
+    let mut ann = Node::new(1, true);
+    let now = Tick(0);
+    let mut ben = Node::guest(2, &ann);
+    let mut eve = Node::member(3, false);
     assert!(!ann.offer(&eve, now) && ann.item.is_empty());
     assert!(eve.offer(&ann, now) && !ann.hear(&eve, now));
     assert!(ben.offer(&ann, now));
@@ -168,9 +171,11 @@ fn a_stranger_begins_no_search() {
 /// D10 refuses: a note that is changed, is moved to another address, or is for another node.
 #[test]
 fn a_note_cannot_be_redirected() {
-    let (ann, mut ben) = (Node::member(1, true), Node::member(2, false));
+    let ann = Node::member(1, true);
+    let mut ben = Node::member(2, false);
     ben.offer(&ann, Tick(0));
-    let (from, own) = (*ben.place.address.ip(), ann.key.public());
+    let from = *ben.place.address.ip();
+    let own = ann.key.public();
     let victim = Ipv4Addr::new(192, 0, 2, 3);
     assert!(Signed::read(&ben.item, from, &own).is_some());
     assert_eq!(Signed::read(&ben.item, victim, &own), None);
@@ -186,7 +191,8 @@ fn a_note_cannot_be_redirected() {
 /// D10 refuses: notes of an earlier search, also after a restart has erased the nonces.
 #[test]
 fn a_replayed_note_causes_no_probe() {
-    let (mut ann, mut ben) = (Node::member(1, true), Node::member(2, false));
+    let mut ann = Node::member(1, true);
+    let mut ben = Node::member(2, false);
     search(&mut ann, &mut ben);
     assert!(!ann.hear(&ben, Tick(90_000)) && !ben.hear(&ann, Tick(90_000)));
     (ann.searches, ben.searches, ann.probed) = Default::default();
@@ -202,7 +208,8 @@ fn a_replayed_note_causes_no_probe() {
 #[test]
 fn only_public_addresses_are_searched() {
     let begins = |address: &str, is_symmetric| {
-        let (mut ann, mut ben) = (Node::member(1, true), Node::member(2, is_symmetric));
+        let mut ann = Node::member(1, true);
+        let mut ben = Node::member(2, is_symmetric);
         ben.place.address = address.parse().unwrap();
         ben.offer(&ann, Tick(0)) && ann.hear(&ben, Tick(0))
     };
@@ -216,7 +223,8 @@ fn only_public_addresses_are_searched() {
 
 #[test]
 fn a_search_keeps_its_target() {
-    let (mut ann, mut ben) = (Node::member(1, false), Node::member(2, true));
+    let mut ann = Node::member(1, false);
+    let mut ben = Node::member(2, true);
     let first = ben.place.address;
     assert!(ben.offer(&ann, Tick(0)) && ann.hear(&ben, Tick(0)));
     ben.place.address = "192.0.2.3:31415".parse().unwrap();
@@ -227,7 +235,8 @@ fn a_search_keeps_its_target() {
 
 #[test]
 fn a_restarted_prober_uses_the_open_ports() {
-    let (mut ann, mut ben) = (Node::member(1, false), Node::member(2, true));
+    let mut ann = Node::member(1, false);
+    let mut ben = Node::member(2, true);
     assert!(ben.offer(&ann, Tick(0)) && ann.hear(&ben, Tick(0)));
     ann.run(&[&ben], Tick(0), Tick(11_000));
     assert!(ben.offer(&ann, Tick(11_000)) && !ann.hear(&ben, Tick(11_000)));

@@ -47,7 +47,8 @@ pub(in crate::dns) async fn serve(mut session: Session, stream: TcpStream, hands
     let streams = Streams::of(&session, DNS_HTTP_TURNS);
     let mut in_flight = FuturesUnordered::new();
     let mut shutdown = session.shutdown.clone();
-    let (stop, idle) = (shutdown.begun(), sleep(DNS_TCP_IDLE));
+    let stop = shutdown.begun();
+    let idle = sleep(DNS_TCP_IDLE);
     tokio::pin!(stop, idle);
     let mut is_last = false;
     loop {
@@ -97,7 +98,8 @@ async fn begin(
     handshaker: &Handshaker,
     session: &Session,
 ) -> Option<(Line, Arc<Cork>)> {
-    let (stream, config) = (Corked::new(stream), handshaker.tls.now().doh.clone());
+    let stream = Corked::new(stream);
+    let config = handshaker.tls.now().doh.clone();
     let stream = handshaker.accept_tls(stream, config, session).await?;
     if stream.get_ref().1.alpn_protocol() != Some(b"h2") {
         return None;

@@ -59,7 +59,8 @@ impl QuicListener {
         waiting: Arc<Semaphore>,
     ) -> io::Result<QuicListener> {
         let config = server_config(&handshaker);
-        let (options, runtime) = (EndpointConfig::default(), Arc::new(TokioRuntime));
+        let options = EndpointConfig::default();
+        let runtime = Arc::new(TokioRuntime);
         let socket = quic_socket::wrap(socket)?;
         let endpoint = Endpoint::new_with_abstract_socket(options, Some(config), socket, runtime)?;
         Ok(QuicListener { endpoint, handshaker, service, connection_limit, waiting })
@@ -138,7 +139,8 @@ async fn serve(mut session: Session, incoming: Incoming, handshaker: Handshaker)
     let streams = Streams::of(&session, DNS_QUIC_TURNS);
     let mut in_flight = JoinSet::new();
     let mut shutdown = session.shutdown.clone();
-    let (stop, idle) = (shutdown.begun(), sleep(DNS_TCP_IDLE));
+    let stop = shutdown.begun();
+    let idle = sleep(DNS_TCP_IDLE);
     tokio::pin!(stop, idle);
     let mut is_last = false;
     while !(is_last && in_flight.is_empty()) {

@@ -85,7 +85,8 @@ fn read_cookie(option: &[u8]) -> Option<Cookie> {
 const COOKIE_HEAD: [u8; OPTION_HEAD] = option_head(cookie::OPTION, cookie::ANSWER as u16);
 
 const fn option_head(code: u16, len: u16) -> [u8; OPTION_HEAD] {
-    let ([code_high, code_low], [len_high, len_low]) = (code.to_be_bytes(), len.to_be_bytes());
+    let [code_high, code_low] = code.to_be_bytes();
+    let [len_high, len_low] = len.to_be_bytes();
     [code_high, code_low, len_high, len_low]
 }
 

@@ -323,7 +323,8 @@ mod tests {
     #[test]
     fn looping_upstream_is_never_asked() {
         let upstream = |text: &str| text.parse::<Upstream>().unwrap();
-        let (plain, tls) = (upstream("192.0.2.1:853"), upstream("tls://192.0.2.1#dns.example"));
+        let plain = upstream("192.0.2.1:853");
+        let tls = upstream("tls://192.0.2.1#dns.example");
         let mut pool = Pool::new([plain.clone(), tls.clone()]);
         assert_eq!(pool.order(std::slice::from_ref(&tls), 0), [1]);
         pool.failed(1, "it is silent".to_owned(), 0);

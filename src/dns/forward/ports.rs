@@ -64,7 +64,8 @@ impl Ports {
     /// # Errors
     /// When the system has no socket, port or route.
     pub async fn open(&self, server: SocketAddr) -> io::Result<Port> {
-        let (thread, now) = (thread::current().id(), self.now());
+        let thread = thread::current().id();
+        let now = self.now();
         {
             let mut idle = lock(&self.idle);
             idle.retain(|port| port.is_young(now));

@@ -752,7 +752,8 @@ mod tests {
             let verdict = whole(&response([0x81, 0x80 | rcode], [0, 0, 1], &[&opt])).verdict();
             verdict.map(|error| (error.code, error.text.into_owned()))
         };
-        let (unreachable, expired) = (b"\0\x0f\0\x02\0\x16", b"\0\x0f\0\x06\0\x07old\x1b");
+        let unreachable = b"\0\x0f\0\x02\0\x16";
+        let expired = b"\0\x0f\0\x06\0\x07old\x1b";
         assert_eq!(verdict(2, &[&unreachable[..], expired].concat()), Some((7, "old".to_owned())));
         assert_eq!(verdict(2, unreachable), None);
         assert_eq!(verdict(2, &expired[..7]), None);

@@ -86,7 +86,8 @@ impl Line {
             let bootstrap = bootstrap.clone();
             Channel::new(Connector { upstream: upstream.clone(), meeting, bootstrap, ambient })
         };
-        let (checked, undated) = (channel(Dates::Checked), channel(Dates::Ignored));
+        let checked = channel(Dates::Checked);
+        let undated = channel(Dates::Ignored);
         Some(Line { checked, undated, roots: roots.clone() })
     }
 

@@ -41,7 +41,8 @@ impl Builder {
 
     /// The table of all names.
     pub fn finish(self) -> Table {
-        let (mut buckets, mut len) = (RadixVec::new(), 0);
+        let mut buckets = RadixVec::new();
+        let mut len = 0;
         for heap in self.heaps {
             for names in by_bucket(&heap).take(self.count - buckets.len()) {
                 let mut kept: Vec<(u8, &[u8])> = Vec::with_capacity(names.len());

@@ -84,7 +84,8 @@ impl ZoneHistory {
         });
         let mut past = self.past.clone();
         past.push(Past { sealed: self.now.clone(), bytes });
-        let (mut kept, mut sum) = (0, 0);
+        let mut kept = 0;
+        let mut sum = 0;
         for one in past.iter().rev().take(TRANSFER_PAST_MAX) {
             sum += one.bytes;
             if sum > TRANSFER_PAST_BYTES_MAX {

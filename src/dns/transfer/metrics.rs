@@ -176,7 +176,9 @@ impl RunningTransfer {
         let Some((page, serial, end)) = self.what.take() else { return };
         add(&self.seen.ends[end as usize], 1);
         self.seen.report(self.to, &page, Event::Transferred(serial));
-        let (to, records, bytes) = (self.to, self.records, size(self.bytes));
+        let to = self.to;
+        let records = self.records;
+        let bytes = size(self.bytes);
         tracing::info!(
             "transferred {page} with serial {serial} to {to} ({}, {records} records, {bytes})",
             end.label()
@@ -190,7 +192,8 @@ impl Drop for RunningTransfer {
             return;
         };
         add(&self.seen.ends[End::BrokenOff as usize], 1);
-        let (to, records) = (self.to, self.records);
+        let to = self.to;
+        let records = self.records;
         tracing::info!(
             "the transfer of {page} with serial {serial} to {to} ({}) ended after {records} records. The client \
              disconnected or stopped reading",

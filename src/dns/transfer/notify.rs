@@ -214,7 +214,8 @@ mod tests {
         let mut notifier = Notifier::default();
         let page = Name::parse("ct").unwrap();
         notifier.begin(SECONDARY.parse().unwrap(), &page, 7, 1000);
-        let (mut now, mut waits) = (1000, Vec::new());
+        let mut now = 1000;
+        let mut waits = Vec::new();
         while waits.len() < 8 {
             assert!(notifier.waits_for(SECONDARY.parse().unwrap()) == (waits.len() < 7));
             assert_eq!(notifier.due(now, 100, &key(), || 9).len(), 1);
@@ -229,7 +230,8 @@ mod tests {
     #[test]
     fn only_a_signed_answer_ends_a_notification() {
         let mut notifier = Notifier::default();
-        let (page, secondary) = (Name::parse("ct").unwrap(), SECONDARY.parse().unwrap());
+        let page = Name::parse("ct").unwrap();
+        let secondary = SECONDARY.parse().unwrap();
         notifier.begin(secondary, &page, 7, 0);
         let sent = notifier.due(0, 100, &key(), || 9);
         let message = &sent[0].1;
@@ -264,7 +266,8 @@ mod tests {
     #[test]
     fn newer_seal_replaces_pending_notification() {
         let mut notifier = Notifier::default();
-        let (page, secondary) = (Name::parse("ct").unwrap(), SECONDARY.parse().unwrap());
+        let page = Name::parse("ct").unwrap();
+        let secondary = SECONDARY.parse().unwrap();
         notifier.begin(secondary, &page, 7, 0);
         notifier.due(0, 100, &key(), || 9);
         notifier.begin(secondary, &page, 8, 10);

@@ -130,7 +130,8 @@ impl PublicZone {
         top: &Page,
         find: &dyn Fn(&Id) -> Option<Page>,
     ) -> BTreeMap<Labels, Linked> {
-        let (mut pages, mut free) = (BTreeMap::new(), PUBLIC_SUBPAGES_BYTES_MAX);
+        let mut pages = BTreeMap::new();
+        let mut free = PUBLIC_SUBPAGES_BYTES_MAX;
         let mut level = vec![(Labels::default(), top.clone())];
         while !level.is_empty() {
             level.order_by_key(|(_, page)| page.state().bytes());
@@ -182,7 +183,8 @@ impl PublicZone {
     }
 
     fn rebuild(&mut self, top: &Page) {
-        let (pages, mut state) = (&self.pages, top.state().clone());
+        let pages = &self.pages;
+        let mut state = top.state().clone();
         let page_of_leaf = |leaf: &[u8]| page_of(pages, owner_of(leaf)?);
         for (key, leaf) in top.state().iter() {
             if page_of_leaf(leaf).is_some_and(|(labels, _)| !labels.is_empty()) {

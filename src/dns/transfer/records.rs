@@ -74,7 +74,8 @@ fn entry(value: &[u8]) -> Option<Entry> {
 
 impl<'z> Contents<'z> {
     pub fn new(zone: &'z ZoneHistory, state: &'z Trie, servers: &'z Nameservers) -> Contents<'z> {
-        let (page, has_subpages) = (zone.name(), zone.has_subpages);
+        let page = zone.name();
+        let has_subpages = zone.has_subpages;
         let mut contents = Contents { page, state, servers, is_apex_alias: false, has_subpages };
         contents.is_apex_alias = contents.is_alias(&Owner::apex());
         contents
@@ -104,7 +105,8 @@ impl<'z> Contents<'z> {
     /// Records of the next `count` entries after a key, and the key of the last.
     pub fn after(&self, key: Option<&Id>, count: usize) -> Option<(Vec<Item>, Id)> {
         let server = self.server_key();
-        let (mut items, mut last) = (Vec::new(), None);
+        let mut items = Vec::new();
+        let mut last = None;
         for (key, value) in self.state.after(key).take(count) {
             last = Some(*key);
             if server.as_ref().is_none_or(|(_, server)| server != key)

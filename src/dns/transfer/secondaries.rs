@@ -214,7 +214,8 @@ impl Secondaries {
         for secondary in self.secondaries.iter_mut().filter(|(address, _)| address.ip() == from) {
             let before = secondary.1.refused.take().filter(|before| before.reason == reason);
             let since = before.map_or(now, |before| before.since);
-            let (page, fault) = (page.clone(), fault.clone());
+            let page = page.clone();
+            let fault = fault.clone();
             secondary.1.refused = Some(LastRefusal { since, last: now, page, reason, fault });
         }
     }

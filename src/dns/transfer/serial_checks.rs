@@ -146,11 +146,13 @@ impl SerialChecks {
     ) -> Option<Finding> {
         // A response to a standard query.
         let header = bytes.first_chunk::<4>().filter(|header| header[2] & 0xf8 == 0x80)?;
-        let (id, rcode) = (u16::from_be_bytes([header[0], header[1]]), header[3] & 0x0f);
+        let id = u16::from_be_bytes([header[0], header[1]]);
+        let rcode = header[3] & 0x0f;
         let ((page, _), check) = self.checks.iter_mut().find(|((_, address), check)| {
             *address == from && check.sent.as_ref().is_some_and(|(sent, _)| *sent == id)
         })?;
-        let (newest, answers) = (*self.newest.get(page)?, Message::from_vec(bytes).ok()?.answers);
+        let newest = *self.newest.get(page)?;
+        let answers = Message::from_vec(bytes).ok()?.answers;
         let (_, mac) = check.sent.take()?;
         let serial = answers.iter().find_map(|record| match &record.data {
             RData::SOA(soa) => Some(soa.serial),

@@ -163,7 +163,8 @@ impl Transfer {
         let opt = if self.edns.is_some() { OPT } else { 0 };
         let mut free = MESSAGE_MAX - HEADER - self.question.len() - opt - self.signer.octets();
         let zone = self.zone.name().wire().len().min(self.question.len());
-        let (mut records, mut names) = (Vec::with_capacity(COMPRESSED_NAMES_MAX), 0);
+        let mut records = Vec::with_capacity(COMPRESSED_NAMES_MAX);
+        let mut names = 0;
         let mut owner = Vec::new();
         while names + 3 <= COMPRESSED_NAMES_MAX
             && let Some(item) = self.next_item()
@@ -223,7 +224,8 @@ impl Transfer {
 
     /// Queues more records, or returns `None` at the end.
     fn go_on(&mut self) -> Option<()> {
-        let (name, servers) = (self.zone.name(), &self.servers);
+        let name = self.zone.name();
+        let servers = &self.servers;
         let soa = soa(servers, name, self.zone.now().serial);
         let now = Contents::new(&self.zone, &self.zone.now().state, servers);
         self.stage = match std::mem::replace(&mut self.stage, Stage::Done) {

@@ -26,7 +26,8 @@ fn state(page: &str, lines: &[&str]) -> Trie {
         let owner = Owner::parse(label, &page).unwrap();
         let loose = lines.iter().filter_map(|line| {
             let mut words = line.splitn(4, ' ');
-            let (here, ttl) = (words.next()?, words.next()?.parse().unwrap());
+            let here = words.next()?;
+            let ttl = words.next()?.parse().unwrap();
             let rtype: RecordType = words.next()?.parse().unwrap();
             let data = rdata::parse_text(rtype, words.next()?, &page).unwrap();
             (here == label).then_some((rtype, ttl, data))
@@ -308,7 +309,9 @@ fn long_transfer_keeps_one_state() {
     let Handled::Transfer(mut transfer) = handle(&transfers, &request, CLIENT) else {
         panic!("it is allowed");
     };
-    let (mut messages, mut octets, mut count) = (0, 0, 0);
+    let mut messages = 0;
+    let mut octets = 0;
+    let mut count = 0;
     while let Some(message) = transfer.next(NOW) {
         if messages == 1 {
             (0..100).for_each(|n| assert!(state.remove(&sets(n).0)));
@@ -370,7 +373,8 @@ fn a_credential_gets_only_the_granted_records() {
         panic!("it is allowed");
     };
     let [id, zone, name] = ["router", "ct", "a.ct"].map(|name| Name::parse(name).unwrap());
-    let (secret, types) = (Vec::new().into(), vec![RecordType::A]);
+    let secret = Vec::new().into();
+    let types = vec![RecordType::A];
     let credential = Credential { id, secret, page: Id::ZERO, zone, name, types, created: NOW };
     let mut found = records(&mut transfer.limited_to(Arc::new(credential)));
     found.sort();
@@ -392,7 +396,8 @@ fn a_limited_key_gets_only_its_pages() {
 
 #[test]
 fn no_zone_of_a_public_domain_names_localhost() {
-    let (transfers, name) = (transfers(), Name::parse("ct").unwrap());
+    let transfers = transfers();
+    let name = Name::parse("ct").unwrap();
     let servers = Nameservers::new(vec![Name::parse("ns.example.net").unwrap()]);
     let public = BTreeMap::from([(name.clone(), servers)]);
     transfers.set_rules(Some(Rules::new(key(), Vec::new()).with_public(public)));

@@ -263,7 +263,8 @@ impl Record {
         let name = |name: &Name| convert::read_name(name.wire()).unwrap_or_default();
         let algorithm = TsigAlgorithm::Unknown(name(&self.algorithm));
         let error = (self.error != 0).then(|| TsigError::from(self.error));
-        let (mac, other) = (self.mac.clone(), self.other.clone());
+        let mac = self.mac.clone();
+        let other = self.other.clone();
         let data = TSIG::new(algorithm, self.time, self.fudge, mac, self.id, error, other);
         make_tsig_record(name(&self.key), data)
     }
@@ -275,7 +276,8 @@ impl Record {
 
     /// The TSIG variables that a MAC covers (RFC 8945 section 4.3.3).
     fn variables(&self) -> Vec<u8> {
-        let (record, mut bytes) = (self.in_hickory(), Vec::new());
+        let record = self.in_hickory();
+        let mut bytes = Vec::new();
         // The variables are shorter than the record, which fits into a message.
         let _ = record.data.emit_tsig_for_mac(&mut BinEncoder::new(&mut bytes), &record.name);
         bytes
@@ -390,7 +392,9 @@ impl Signed {
         now: u64,
         message: &mut Vec<u8>,
     ) {
-        let (error, id, (mac, other)) = (fault as u16, id(message), Default::default());
+        let error = fault as u16;
+        let id = id(message);
+        let (mac, other) = Default::default();
         let mut record = Record { error, id, mac, other, ..self.record.clone() };
         match fault {
             Fault::Form => return,

@@ -92,7 +92,8 @@ impl<'v> Group<'v> {
     fn walk(&mut self, path: &QueryName, qtype: RecordType) -> Authority<'v> {
         let place = self.view.place(path, qtype);
         if let Authority::Page(AuthoritativePage { page, cut, ttl_max, first: Some(_) }) = place {
-            let (name, labels) = (page.meta.name.wire(), path.labels() - cut);
+            let name = page.meta.name.wire();
+            let labels = path.labels() - cut;
             // Names below the page take another way if the suffix, an anchor or an allowed name may lie there too.
             let is_only_way = path.suffix(cut) == name
                 && !suffix::SUFFIX.ends_with(name)

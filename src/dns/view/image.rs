@@ -83,7 +83,8 @@ impl PageView {
         }
         let (meta, seeds, ends) = read_head(&mut rest).ok_or(ImageFault::Head)?;
         let first = octets.len() - rest.len();
-        let (mut start, mut buckets) = (0, Vec::with_capacity(ends.len()));
+        let mut start = 0;
+        let mut buckets = Vec::with_capacity(ends.len());
         for end in ends.iter().map(|end| u32::from_le_bytes(*end) as usize) {
             if end < start || end > rest.len() {
                 return Err(ImageFault::Names);
@@ -115,7 +116,9 @@ impl PageView {
         encoded: impl Iterator<Item = EntryRef<'e>>,
         entries: impl IntoIterator<Item = (Owner, RecordSets, Option<u32>)>,
     ) -> bool {
-        let (mut counts, mut names, mut built) = (Counts::new(), 0, Vec::new());
+        let mut counts = Counts::new();
+        let mut names = 0;
+        let mut built = Vec::new();
         let mut holds = |owner: &[u8], sets: &dyn Records, ttl_cap: Option<u32>| {
             count_below(&mut counts, owner);
             names += 1;

@@ -82,7 +82,10 @@ impl Agents {
             self.drop_asked(&oldest.ok_or(AgentRefusal::ManyTasks(ASKED_MAX))?);
         }
         let Task { capability, input, deadline, only } = task;
-        let (attempts, words, result, ended) = Default::default();
+        let attempts = Default::default();
+        let words = Default::default();
+        let result = Default::default();
+        let ended = Default::default();
         let asked = Asked {
             id,
             from: from.raw(),
@@ -178,11 +181,14 @@ impl Agents {
     /// Gives a task to an agent.
     fn give(&mut self, asked: &Asked, to: Recipient, task: Id, now: Timestamp) {
         let Some(input) = asked.input.clone() else { return };
-        let (id, capability, deadline) = (asked.id, asked.capability.clone(), asked.deadline);
+        let id = asked.id;
+        let capability = asked.capability.clone();
+        let deadline = asked.deadline;
         let order = Order { id, capability, input, deadline };
         let from = PublicKey::admitted_before(asked.from);
         // Noted first: an agent of this node answers immediately.
-        let (state, words) = (None, String::new());
+        let state = None;
+        let words = String::new();
         let attempt = Attempt { to: to.clone(), task, since: now.0, state, words };
         let mut given = asked.clone();
         given.attempts.push(attempt);
@@ -230,7 +236,8 @@ impl Agents {
             asked.attempts.iter().any(|past| past.task == report.task && past.to.agent == raw)
         };
         let Some(asked) = self.asked.values().find(is_its).cloned() else { return };
-        let (id, state) = (asked.id, report.state);
+        let id = asked.id;
+        let state = report.state;
         self.note_state(&id, &report.task, state, &report.words);
         let Some(asked) = self.asked.get(&id).cloned() else { return };
         // The reason may have waited at a host until after the deadline.
@@ -274,7 +281,8 @@ impl Agents {
         }
         let input = asked.input.as_ref().and_then(Attachment::content);
         self.changes.extend(input.map(|content| Change::Forget(content.content)));
-        let (words, ended) = (words.to_owned(), Some(now.0));
+        let words = words.to_owned();
+        let ended = Some(now.0);
         self.put_asked(Asked { state, words, ended, input: None, ..asked.clone() });
     }
 

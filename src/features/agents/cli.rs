@@ -481,7 +481,8 @@ fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Re
 
 /// How far `what` is on its way, in a sentence.
 fn describe_delivery(sent: &Delivery, what: &str) -> String {
-    let (to, words) = (clean(&sent.to), clean(sent.refusal.as_deref().unwrap_or_default()));
+    let to = clean(&sent.to);
+    let words = clean(sent.refusal.as_deref().unwrap_or_default());
     match (sent.state, sent.stored_by) {
         (DeliveryState::Delivered, _) => format!("delivered to {to}"),
         _ if !words.is_empty() => {
@@ -683,8 +684,9 @@ mod tests {
     #[test]
     fn a_message_is_one_of_three_states() {
         let sent = |state, stored_by, refusal: Option<&str>| {
-            let (id, to, refusal) =
-                (crate::id::Id::ZERO, "a.ct".to_owned(), refusal.map(str::to_owned));
+            let id = crate::id::Id::ZERO;
+            let to = "a.ct".to_owned();
+            let refusal = refusal.map(str::to_owned);
             describe_delivery(&Delivery { id, to, state, stored_by, refusal }, "it")
         };
         assert_eq!(sent(DeliveryState::Delivered, 0, None), "delivered to a.ct");

@@ -61,7 +61,8 @@ pub(crate) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Laun
     let folder = node.data_dir().join(TASKS);
     let _ = spawn_blocking(move || remove_folder(&folder)).await;
     let [jobs, results] = [Arc::new(Busy::default()), Arc::new(Busy::default())];
-    let (working, launcher) = (node.clone(), Arc::new(launcher));
+    let working = node.clone();
+    let launcher = Arc::new(launcher);
     let begin_work = move || {
         working.wait_until_loaded();
         if !working.has_agents() {
@@ -94,9 +95,12 @@ fn begin_jobs(
             if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
         });
         let Ok(Some(assignment)) = next else { return };
-        let (id, all_busy) = (assignment.id, busy);
+        let id = assignment.id;
+        let all_busy = busy;
         lock(busy).insert(id);
-        let (node, peers, busy) = (node.clone(), peers.clone(), busy.clone());
+        let node = node.clone();
+        let peers = peers.clone();
+        let busy = busy.clone();
         let launcher = launcher.clone();
         let started = thread::Builder::new().spawn(move || {
             let outcome = work(&node, &peers, &launcher, &assignment);
@@ -123,7 +127,9 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
             continue;
         }
         let all_busy = busy;
-        let (node, peers, busy) = (node.clone(), peers.clone(), busy.clone());
+        let node = node.clone();
+        let peers = peers.clone();
+        let busy = busy.clone();
         let started = thread::Builder::new().spawn(move || {
             let is_wanted = || {
                 let wanted = node.with_agents(|agents| agents.wanted_results());
@@ -163,8 +169,8 @@ fn work(node: &Node, peers: &PeersHandle, launcher: &Launcher, assignment: &Assi
         tracing::warn!(%error, "cannot remove the task folder {}", folder.display());
     }
     worked.unwrap_or_else(|error| {
-        let (words, note) =
-            ("an error occurred on the agent's machine".to_owned(), error.to_string());
+        let words = "an error occurred on the agent's machine".to_owned();
+        let note = error.to_string();
         Outcome { state: TaskState::Failed, words, note, result: None }
     })
 }
@@ -178,7 +184,8 @@ fn work_in(
 ) -> io::Result<Outcome> {
     let Assignment { id, job, program } = assignment;
     let failed = |words: &str| {
-        let (words, note) = (words.to_owned(), words.to_owned());
+        let note = words.to_owned();
+        let words = words.to_owned();
         Ok(Outcome { state: TaskState::Failed, words, note, result: None })
     };
     // The agent has come from Linux, with its data directory.
@@ -223,7 +230,8 @@ fn work_in(
             failed("the agent's program deleted its own output file")
         }
         Ok(0) => {
-            let (words, result) = (String::new(), Some(attach(node, &output)?));
+            let words = String::new();
+            let result = Some(attach(node, &output)?);
             Ok(Outcome { state: TaskState::Completed, note: words.clone(), words, result })
         }
         Ok(NEEDS_INPUT) => {
@@ -233,7 +241,8 @@ fn work_in(
             } else {
                 words.trim()
             };
-            let (words, state) = (words.to_owned(), TaskState::InputRequired);
+            let words = words.to_owned();
+            let state = TaskState::InputRequired;
             Ok(Outcome { state, note: words.clone(), words, result: None })
         }
         ended => {
@@ -282,7 +291,8 @@ fn decrypt(node: &Node, content: &SealedContent, to: &Path) -> io::Result<()> {
     let store = node.content().map_err(io::Error::other)?;
     let mut from = store.read(&content.content, node.now()).map_err(io::Error::other)?;
     let key = <[u8; 32]>::try_from(&*content.key.0).map_err(io::Error::other)?;
-    let (mut chunks, mut file) = (Chunks::open(&Zeroizing::new(key)), File::create(to)?);
+    let mut chunks = Chunks::open(&Zeroizing::new(key));
+    let mut file = File::create(to)?;
     let mut part = vec![0; CONTENT_PIECE_BYTES];
     loop {
         match from.read(&mut part)? {
@@ -303,7 +313,8 @@ fn attach(node: &Node, path: &PathBuf) -> io::Result<Attachment> {
     }
     let store = node.content().map_err(io::Error::other)?;
     let key = Zeroizing::new(node.random());
-    let (mut chunks, mut part) = (Chunks::seal(&key), vec![0; CONTENT_PIECE_BYTES]);
+    let mut chunks = Chunks::seal(&key);
+    let mut part = vec![0; CONTENT_PIECE_BYTES];
     let mut incoming = store.add(node.nonce()).map_err(io::Error::other)?;
     loop {
         let count = file.read(&mut part)?;
@@ -316,6 +327,8 @@ fn attach(node: &Node, path: &PathBuf) -> io::Result<Attachment> {
     incoming.write(&chunks.finish().map_err(io::Error::other)?).map_err(io::Error::other)?;
     let stored = store.finish(incoming, node.now()).map_err(io::Error::other)?;
     store.pin(&stored.content, Pin::Task).map_err(io::Error::other)?;
-    let (size, root, key) = (stored.tree.size(), stored.tree.root(), Rdata((*key).into()));
+    let size = stored.tree.size();
+    let root = stored.tree.root();
+    let key = Rdata((*key).into());
     Ok(Attachment::Content(SealedContent { content: stored.content, size, root, key }))
 }

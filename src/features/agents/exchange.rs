@@ -85,7 +85,8 @@ impl Request {
             Request::CardOf(_) => codec::encode::<[Rdata; 0]>(&[]),
             Request::Deliver(messages) => codec::encode(&vec![Verdict::Later; messages.len()]),
             Request::Fetch(fetch) => {
-                let (unknown, messages) = (fetch.agents.clone(), Vec::new());
+                let unknown = fetch.agents.clone();
+                let messages = Vec::new();
                 codec::encode(&Messages { unknown, messages, more: false })
             }
         }

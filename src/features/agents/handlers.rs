@@ -102,7 +102,8 @@ pub fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnsw
         }
         AgentRequest::Send { from, to, text } => {
             let from = sender(node, user, from.as_deref())?;
-            let (to, id) = (recipient(node, &to)?, Id::hash(&[&node.random()]));
+            let to = recipient(node, &to)?;
+            let id = Id::hash(&[&node.random()]);
             let now = node.now();
             let body = Body::Text(text);
             change(node, |agents| {
@@ -247,7 +248,8 @@ fn check_name_is_free(
     page: &Governance,
     name: &str,
 ) -> Result<(), Failure> {
-    let (page, name) = (page.page().name(), name.to_lowercase());
+    let page = page.page().name();
+    let name = name.to_lowercase();
     let whole = Owner::parse(&name, page).ok().and_then(|owner| owner.at(page).ok());
     let whole =
         whole.ok_or_else(|| Failure::refused(format!("`{name}` is not a name in {page}")))?;
@@ -373,7 +375,8 @@ fn chosen(node: &Node, user: User, name: Option<&str>) -> Result<Vec<PublicKey>,
 /// The agent that a user sends from: the named one, or the only one without a program, which is made if there is none.
 fn sender(node: &Node, user: User, name: Option<&str>) -> Result<PublicKey, Failure> {
     let name = name.map(|name| local_name(node, name)).transpose()?;
-    let (seed, now) = (node.random(), node.timestamp());
+    let seed = node.random();
+    let now = node.timestamp();
     let (key, has_card) = change(node, |agents| {
         let key = choose_sender(agents, user, name.as_deref(), seed, now)?;
         Ok((key, agents.card_of(&key).is_some()))
@@ -467,7 +470,9 @@ fn report_delivery(node: &Node, row: &Outgoing) -> Delivery {
 fn delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
     let row =
         node.with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
-    let (id, to, words) = (id.to_string(), String::new(), String::new());
+    let id = id.to_string();
+    let to = String::new();
+    let words = String::new();
     Ok(row.unwrap_or(Delivery { id, to, state: DELIVERED.to_owned(), kept_by: 0, words }))
 }
 
@@ -547,7 +552,8 @@ fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
         let pinned = node.content()?.pin(&content.content, Pin::Task);
         pinned.map_err(Failure::refused)?;
     }
-    let (id, now) = (Id::hash(&[&node.random()]), node.now());
+    let id = Id::hash(&[&node.random()]);
+    let now = node.now();
     let task = Task { capability, input, deadline: now.saturating_add(within), only };
     change(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
     node.advance_tasks()?;
@@ -708,7 +714,8 @@ mod tests {
 
     #[test]
     fn the_daemons_user_inherits_moved_agents() {
-        let (own, moved) = (control_socket::user_number(users::real_id()), 1_999_999_999);
+        let own = control_socket::user_number(users::real_id());
+        let moved = 1_999_999_999;
         assert!(User(own).stands_for(own));
         assert_eq!(User(own).stands_for(moved), own != 0);
         assert!(!User(moved - 1).stands_for(moved));

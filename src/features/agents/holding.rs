@@ -78,7 +78,8 @@ impl Agents {
             Ok(card) => card,
             Err(refusal) => return Verdict::Refused(refusal.to_string()),
         };
-        let (agent, body) = (card.agent(), card.body());
+        let agent = card.agent();
+        let body = card.body();
         let is_listed = is_listed(&agent);
         if !card.is_usable(now) || !is_listed && !card.is_current(now.0) {
             return refused(
@@ -162,7 +163,8 @@ impl Agents {
         let new = match known {
             Some(known) => KnownCard { card: card.clone(), ..KnownCard::clone(&known) },
             None => {
-                let (is_kept, is_listed) = (false, false);
+                let is_kept = false;
+                let is_listed = false;
                 KnownCard { card: card.clone(), is_kept, is_listed, source: Rdata(Box::default()) }
             }
         };
@@ -218,7 +220,8 @@ impl Agents {
         if self.held.contains_key(&id) {
             return Verdict::Taken;
         }
-        let (wanted, free) = (message.places(), MAIL_PLACES_MAX.saturating_sub(self.held_places));
+        let wanted = message.places();
+        let free = MAIL_PLACES_MAX.saturating_sub(self.held_places);
         if wanted > free || self.held_from.check(Shares::of_free(free), peer, source).is_err() {
             return Verdict::Later;
         }

@@ -50,7 +50,8 @@ impl Agents {
         if self.jobs.contains_key(&known) {
             return Verdict::Taken;
         }
-        let (from, agent) = (message.from.raw(), message.to);
+        let from = message.from.raw();
+        let agent = message.to;
         let offers = self.own.get(&agent).is_some_and(|own| {
             let names = own.capabilities.iter().any(|capability| capability.name == order.capability);
             own.program.is_some() && names
@@ -125,7 +126,8 @@ impl Agents {
         let program = own.and_then(|own| own.program.clone());
         let (Some(program), true) = (program, now < job.order.deadline) else {
             let words = "the agent did not handle the task in time".to_owned();
-            let (note, result) = (words.clone(), None);
+            let note = words.clone();
+            let result = None;
             self.end_job(&id, Outcome { state: TaskState::Failed, words, note, result }, now);
             return self.next_job(busy, now);
         };
@@ -165,8 +167,8 @@ impl Agents {
             return self.put_job(*id, Job { result: None, ..Job::clone(&job) });
         }
         let words = String::new();
-        let (state, note) =
-            (TaskState::Canceled, "the requesting agent no longer needs the task".to_owned());
+        let state = TaskState::Canceled;
+        let note = "the requesting agent no longer needs the task".to_owned();
         if self.is_wanted(id) {
             self.end_job(id, Outcome { state, words, note, result: None }, now.0);
         }
@@ -174,7 +176,8 @@ impl Agents {
 
     /// Ends a task that an own agent will not do. Another one may get it.
     pub fn reject_job(&mut self, id: &Id, why: &str, now: u64) {
-        let (words, note) = (why.to_owned(), why.to_owned());
+        let words = why.to_owned();
+        let note = why.to_owned();
         if self.is_wanted(id) {
             self.end_job(
                 id,

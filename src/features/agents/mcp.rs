@@ -144,7 +144,9 @@ fn find(call: &mut Call) -> Result<Value> {
 }
 
 fn send(call: &mut Call) -> Result<Value> {
-    let (to, text, from) = (call.given("to"), call.given("text"), call.toolbox.agent.as_deref());
+    let to = call.given("to");
+    let text = call.given("text");
+    let from = call.toolbox.agent.as_deref();
     let delivery = call.client.send_message(to, text, from)?;
     let state = match delivery.state {
         DeliveryState::Delivered => "delivered",
@@ -155,7 +157,8 @@ fn send(call: &mut Call) -> Result<Value> {
 }
 
 fn read_messages(call: &mut Call) -> Result<Value> {
-    let (agent, include_read) = (call.toolbox.agent.as_deref(), call.flag("include_read"));
+    let agent = call.toolbox.agent.as_deref();
+    let include_read = call.flag("include_read");
     let mailbox = call.client.messages_within(agent, include_read, MCP_RESULT_BYTES_MAX)?;
     let own = call.client.agents()?;
     let unread: usize = own
@@ -312,7 +315,8 @@ impl Write for Part {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let skipped = usize::try_from(self.skip).map_or(bytes.len(), |skip| skip.min(bytes.len()));
         self.skip -= skipped as u64;
-        let (rest, free) = (&bytes[skipped..], MCP_RESULT_BYTES_MAX - self.bytes.len());
+        let rest = &bytes[skipped..];
+        let free = MCP_RESULT_BYTES_MAX - self.bytes.len();
         self.bytes.extend(&rest[..rest.len().min(free)]);
         self.has_more = rest.len() > free;
         if self.has_more { Err(io::ErrorKind::StorageFull.into()) } else { Ok(bytes.len()) }

@@ -162,7 +162,8 @@ impl Message {
         if raw.answers.len() > 1 || !raw.body.is_valid() {
             return Err(MessageRefusal::TooLong);
         }
-        let (answers, to) = (raw.answers.first().copied(), *receiver);
+        let answers = raw.answers.first().copied();
+        let to = *receiver;
         let RawMessage { id, created, number, body, .. } = raw;
         Ok(Message { id, from, to, created, number, answers, card, body })
     }

@@ -281,7 +281,8 @@ impl Node {
             let others = hosts.into_iter().filter(|place| place.key != home.key);
             [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_OF_PAGE).collect()
         };
-        let (mut random, now) = (|| (self.env.random)(), self.now());
+        let mut random = || (self.env.random)();
+        let now = self.now();
         let refreshed = self.with_agents(|agents| {
             agents.refresh(&nodes, &mut random, now)?;
             agents.confirm_own(&self.key, Timestamp(now))
@@ -319,10 +320,12 @@ impl Node {
         let mut listed = self.listed_agent();
         let followed = self.with_agents(|agents| agents.followed())?;
         listed.retain(|(.., entry)| followed.contains(&entry.agent));
-        let (mut of_page, mut hosts) = (BTreeMap::new(), BTreeMap::new());
+        let mut of_page = BTreeMap::new();
+        let mut hosts = BTreeMap::new();
         for (page, _, entry) in listed {
             let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
-                let (mut hosts, is_hosted) = (self.agent_hosts_of(&page), self.is_hosted(&page));
+                let mut hosts = self.agent_hosts_of(&page);
+                let is_hosted = self.is_hosted(&page);
                 hosts.retain(|host| is_hosted || host.key != self.key());
                 hosts
             });
@@ -397,7 +400,8 @@ impl Node {
         if !request.brings() && !self.has_agents() {
             return Some(request.decline());
         }
-        let (node, client) = (self.key(), Client { peer, address });
+        let node = self.key();
+        let client = Client { peer, address };
         let is_listed = |agent: &PublicKey| {
             let listed = self.listed_agents(|page| hosts::is_host(self, page));
             listed.iter().any(|(.., entry)| entry.agent == *agent)
@@ -416,7 +420,8 @@ impl Node {
     /// # Errors
     /// When the files cannot be read or written.
     pub fn mail_due(&self, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
-        let (node, now) = (self.key(), self.now());
+        let node = self.key();
+        let now = self.now();
         let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
             seal::seal(key, associated, plain, (self.env.random)())
         };
@@ -435,7 +440,8 @@ impl Node {
             };
             listed.iter().filter(offer).map(|agent| self.recipient(agent)).collect()
         };
-        let (mut random, now) = (|| (self.env.random)(), self.now());
+        let mut random = || (self.env.random)();
+        let now = self.now();
         self.with_agents(|agents| agents.advance(&offers, &mut random, now))
     }
 }

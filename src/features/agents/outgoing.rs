@@ -107,8 +107,10 @@ impl Agents {
         self.sent += 1;
         let sender = sender.ok_or_else(|| AgentRefusal::Unknown(from.to_string()))?;
         if let (Some(agent), Some(card)) = (local, sender.card()) {
-            let (from, card) = (*from, card.clone());
-            let (created, number) = (now, self.sent);
+            let from = *from;
+            let card = card.clone();
+            let created = now;
+            let number = self.sent;
             let message = Message { id, from, to: agent, created, number, answers, card, body };
             return match self.accept(message, Source::Local, Timestamp(now)) {
                 Verdict::Taken => Ok(()),
@@ -119,9 +121,12 @@ impl Agents {
         if self.outgoing_places + body.places() > MAIL_PLACES_MAX {
             return Err(AgentRefusal::OutgoingFull(self.outgoing.len()));
         }
-        let (sealed, kept_by, refusal) = Default::default();
+        let sealed = Default::default();
+        let kept_by = Default::default();
+        let refusal = Default::default();
         let from = from.raw();
-        let (created, number) = (now, self.sent);
+        let created = now;
+        let number = self.sent;
         let row =
             Outgoing { id, from, to, created, number, answers, body, sealed, kept_by, refusal };
         self.store(Row::Outgoing, id, &row);
@@ -201,7 +206,11 @@ impl Agents {
     ) -> Vec<Errand> {
         let now = Timestamp(now);
         self.expire(now);
-        let (errands, deliveries, full, asked_for_cards, introduced) = Default::default();
+        let errands = Default::default();
+        let deliveries = Default::default();
+        let full = Default::default();
+        let asked_for_cards = Default::default();
+        let introduced = Default::default();
         let mut round =
             Round { node, busy, now, errands, deliveries, full, asked_for_cards, introduced };
         let rows: Vec<Arc<Outgoing>> = self.outgoing.values().cloned().collect();
@@ -289,7 +298,8 @@ impl Agents {
     /// The message in its sealed form, which changes only with the receiver's key.
     fn sealed(&mut self, id: &Id, card: &Card, seal: &mut Seal, now: Timestamp) -> Option<Rdata> {
         let row = self.outgoing.get(id).cloned()?;
-        let (to, mail_key) = (card.agent(), card.body().mail_key);
+        let to = card.agent();
+        let mail_key = card.body().mail_key;
         if let Some(sealed) = row.sealed.as_ref().filter(|sealed| *sealed.mail_key.0 == mail_key) {
             return Some(sealed.message.clone());
         }
@@ -436,7 +446,8 @@ impl Agents {
         answer: Option<&[u8]>,
         now: u64,
     ) -> Result<(), String> {
-        let (host, now) = (errand.host.key, Timestamp(now));
+        let host = errand.host.key;
+        let now = Timestamp(now);
         let Some(answer) = answer else { return Ok(()) };
         self.retries.forget(&host);
         match &errand.request {
@@ -536,7 +547,9 @@ impl Agents {
         more: bool,
         now: Timestamp,
     ) {
-        let (mut arrived, mut last, mut is_full) = (Vec::new(), Id::ZERO, false);
+        let mut arrived = Vec::new();
+        let mut last = Id::ZERO;
+        let mut is_full = false;
         for bytes in messages {
             // An unreadable message is of no use there either.
             let Ok(sealed) = SealedMessage::decode(&bytes.0, now.0) else { continue };

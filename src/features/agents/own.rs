@@ -66,8 +66,14 @@ struct MailKey {
 impl OwnAgent {
     /// A new agent without a card.
     pub fn new(name: String, owner: u32, seed: [u8; 32], created: u64) -> OwnAgent {
-        let (page, program, removed, card) = Default::default();
-        let (capabilities, mail_keys, nodes, correspondents) = Default::default();
+        let page = Default::default();
+        let program = Default::default();
+        let removed = Default::default();
+        let card = Default::default();
+        let capabilities = Default::default();
+        let mail_keys = Default::default();
+        let nodes = Default::default();
+        let correspondents = Default::default();
         let seed = Seed(seed);
         OwnAgent {
             name,
@@ -117,7 +123,8 @@ impl OwnAgent {
         random: &mut dyn FnMut() -> [u8; 32],
         now: u64,
     ) -> Result<bool, CardRefusal> {
-        let (now, life) = (Timestamp(now), MAIL_KEY_LIFE);
+        let now = Timestamp(now);
+        let life = MAIL_KEY_LIFE;
         let before = self.mail_keys.len();
         // A key is in use until the next key replaces it, which takes longer while the node is off.
         let mut replaced = Timestamp(u64::MAX);

@@ -67,7 +67,9 @@ impl Shared {
         let mut tasks = HostTasks::new(MAIL_HOSTS_AT_ONCE);
         let mut online_at = self.node.timestamp();
         loop {
-            let (looking, busy, checked) = (self.clone(), tasks.busy(), self.node.timestamp());
+            let looking = self.clone();
+            let busy = tasks.busy();
+            let checked = self.node.timestamp();
 
             // Other nodes have kept the messages while this node was asleep or offline.
             let is_online = !self.connected_peers().is_empty();
@@ -144,7 +146,8 @@ impl Shared {
             return;
         }
         for errand in errands {
-            let (bytes, most) = (errand.request.encode(), errand.request.answer_bytes_max());
+            let bytes = errand.request.encode();
+            let most = errand.request.answer_bytes_max();
             let answer = self.ask_newer(&host, Family::Agents, bytes, most, MAIL_ANSWER_PATIENCE);
             let Some(answer) = answer.await else { return };
             let shared = self.clone();

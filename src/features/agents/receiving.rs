@@ -46,7 +46,8 @@ impl Agents {
 
     /// Accepts a message for an own agent. A repeated one changes nothing.
     pub(super) fn accept(&mut self, message: Message, source: Source, now: Timestamp) -> Verdict {
-        let (from, created) = (message.from, Timestamp(message.created));
+        let from = message.from;
+        let created = Timestamp(message.created);
         let until = created + MESSAGE_LIFE;
         if now >= until || created > now + MESSAGE_AHEAD_MAX {
             return Verdict::Refused(
@@ -139,10 +140,13 @@ impl Agents {
     /// Puts a text that could not be delivered into the inbox of its sender.
     pub(super) fn return_to_sender(&mut self, row: &Outgoing, now: Timestamp) {
         let Body::Text(text) = &row.body else { return };
-        let (from, to, text, source) =
-            (row.to.agent, row.from, text.clone(), Rdata(Box::default()));
+        let from = row.to.agent;
+        let to = row.from;
+        let text = text.clone();
+        let source = Rdata(Box::default());
         let Outgoing { id, created, number, answers, .. } = *row;
-        let (is_read, is_returned) = (false, true);
+        let is_read = false;
+        let is_returned = true;
         let known = known_as(&PublicKey::admitted_before(from), &id);
         let row = Received {
             id,

@@ -102,7 +102,8 @@ mod tests {
 
     /// A node whose agent takes tasks only from this key.
     fn receiver(only_from: PublicKey) -> Agents {
-        let (mut agents, mut own) = (Agents::default(), agent(1, 2, 2));
+        let mut agents = Agents::default();
+        let mut own = agent(1, 2, 2);
         let time = std::time::Duration::from_secs(1);
         own.program = Some(Program { path: "/bin/cat".into(), time, memory: 1, output: 1 });
         agents.add(own).unwrap();
@@ -162,7 +163,8 @@ mod tests {
     #[test]
     fn the_stored_agents_open_in_both_versions() {
         let agents = receiver(key(4).public());
-        let (own, stored) = (key(1).public(), agents.encode_own());
+        let own = key(1).public();
+        let stored = agents.encode_own();
         let as_before: Vec<OwnAgent> = decode(&stored).unwrap();
         let mut reopened = Agents::default();
         reopened.restore_own(&stored).unwrap();

@@ -100,7 +100,8 @@ impl Store {
         records: impl IntoIterator<Item = Record>,
     ) -> Result<MailLog, StoreError> {
         let _one_at_a_time = lock(&self.owner()?.structure);
-        let (path, new) = (self.mail_path(), new_path(&self.dir));
+        let path = self.mail_path();
+        let new = new_path(&self.dir);
         let head = FileHead { page: mail_id(), nonce };
         let written = Log::found(&*self.disk, &new, head, records).and_then(|(log, _)| {
             self.disk.rename(&new, &path).map_err(failed("replace", &path))?;
@@ -121,7 +122,8 @@ impl Store {
     /// # Errors
     /// A disk error.
     pub fn set_mail_aside(&self) -> Result<PathBuf, StoreError> {
-        let (path, aside) = (self.mail_path(), self.dir.join("mail.damaged"));
+        let path = self.mail_path();
+        let aside = self.dir.join("mail.damaged");
         self.disk.rename(&path, &aside).map_err(failed("rename", &path))?;
         Ok(aside)
     }

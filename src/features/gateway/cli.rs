@@ -83,7 +83,8 @@ impl Gateway {
         if self.caddyfile {
             return output::print(&caddyfile(settings));
         }
-        let (address, is_json) = (context.internet_address(), context.json);
+        let address = context.internet_address();
+        let is_json = context.json;
         let mut steps = Vec::new();
         context.check_gateway(&report, &mut |finding: Finding| {
             let step = Step {

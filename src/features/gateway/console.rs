@@ -174,7 +174,8 @@ pub(crate) fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
 
 /// Whether the site or the service of a name opens.
 pub(crate) fn web_card(console: &mut Console<'_>, name: &Name, web: &Web) -> Markup {
-    let (host, is_site) = (name.to_host(), matches!(web.kind, WebKind::Site { .. }));
+    let host = name.to_host();
+    let is_site = matches!(web.kind, WebKind::Site { .. });
     let state = match web.trouble() {
         Some(_) => badge(Tone::Notice, "does not open"),
         None => badge(Tone::Good, if is_site { "site" } else { "service" }),

@@ -135,7 +135,8 @@ impl Backend for NodeBackend {
     }
 
     async fn fetch_page(&self, page: Id, name: Name) -> bool {
-        let (peers, missing) = (self.daemon.peers_handle(), Lacking { page, name });
+        let peers = self.daemon.peers_handle();
+        let missing = Lacking { page, name };
         peers.is_worth_waiting(&missing) && peers.wait(missing).await
     }
 
@@ -179,8 +180,11 @@ impl Backend for NodeBackend {
         name: &WebName,
         visitor: &Visitor,
     ) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
-        let (target, caller) = (target(record, name), self.caller(visitor));
-        let (node, daemon, shared) = (self.node.clone(), self.daemon.clone(), target.clone());
+        let target = target(record, name);
+        let caller = self.caller(visitor);
+        let node = self.node.clone();
+        let daemon = self.daemon.clone();
+        let shared = target.clone();
         let find = move || services::handlers::machine::of(Api::new(&node, &daemon), &shared);
         let machine = async { spawn_blocking(find).await.ok().flatten() };
         match services::daemon::open(&self.node, &self.daemon, target, caller, machine).await {
@@ -204,7 +208,8 @@ impl Backend for NodeBackend {
         name: &WebName,
         visitor: &Visitor,
     ) -> Vec<Name> {
-        let (target, caller) = (target(record, name), self.caller(visitor));
+        let target = target(record, name);
+        let caller = self.caller(visitor);
         let names = services::daemon::allowed_origins(&self.node, &self.daemon, target, caller);
         names.await.unwrap_or_default()
     }

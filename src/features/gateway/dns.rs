@@ -83,7 +83,8 @@ pub(crate) fn gateway_answer(
 ) -> Option<Answer<'static>> {
     let (gateway, labels) = view.gateway()?;
     let question = query.question.as_ref().filter(|_| query.fault.is_none())?;
-    let (name, qtype) = (&question.path, question.qtype);
+    let name = &question.path;
+    let qtype = question.qtype;
     if !question.includes_class_in() || !is_enabled(labels, name, qtype, client) {
         return None;
     }

@@ -180,7 +180,8 @@ impl Register {
         if passes.len() > PASSES_TRIED_MAX {
             return Err(PassRefusal::TooManyPasses);
         }
-        let (mut bearers, mut refusal) = (Vec::new(), PassRefusal::Absent);
+        let mut bearers = Vec::new();
+        let mut refusal = PassRefusal::Absent;
         for pass in passes {
             match pass.verify(domain).and_then(|key| self.check(key, pass.issued, pages_of, now)) {
                 Ok(bearer) => bearers.push(bearer),

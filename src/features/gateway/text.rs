@@ -50,7 +50,8 @@ display_advice!(HttpsProblem);
 impl HttpsProblem {
     pub(crate) fn advice(&self) -> Advice {
         use HttpsProblem::*;
-        let (on, off) = (https_command, |label| https_command(&format!("--off {label}")));
+        let on = https_command;
+        let off = |label| https_command(&format!("--off {label}"));
         match self {
             SettingsUnreadable { file, cause } => advice!(
                 "https is off, because {file} cannot be read";

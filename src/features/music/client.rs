@@ -80,7 +80,8 @@ impl Client {
         download: &Download,
         write: &mut dyn FnMut(&[u8]) -> Result<()>,
     ) -> Result<()> {
-        let (mut at, mut was_damaged) = (0, false);
+        let mut at = 0;
+        let mut was_damaged = false;
         while at < download.size {
             let bytes = self.call(super::calls::read(track.hash, at))?;
             if bytes.0.is_empty() {

@@ -70,7 +70,8 @@ impl NodeSource {
         if known.0 == piece && !known.1.is_empty() {
             return Some(known.1);
         }
-        let (node, content) = (self.node.clone(), self.track.content);
+        let node = self.node.clone();
+        let content = self.track.content;
         let read = spawn_blocking(move || {
             let read = node.content().ok()?.proved_piece(&content, piece, node.now());
             read.ok().flatten().map(Bytes::from)
@@ -116,7 +117,8 @@ impl Library for NodeLibrary {
 
     fn me(&self) -> PeerRow {
         let address = self.daemon.content().unwrap_or(USUAL);
-        let (host, port) = (address.ip().to_string(), address.port());
+        let host = address.ip().to_string();
+        let port = address.port();
         let shelf = self.node.shelf();
         let is_here = |track: &Track| {
             is_audio(&track.media_type)
@@ -152,8 +154,10 @@ impl Library for NodeLibrary {
     fn open(&self, track: &Track) -> Option<Box<dyn Source>> {
         let is_here = self.node.content().is_ok_and(|store| store.get(&track.content).is_some());
         (is_here || self.daemon.peers().is_some()).then(|| {
-            let (piece, arriving) = Default::default();
-            let (node, daemon) = (self.node.clone(), self.daemon.clone());
+            let piece = Default::default();
+            let arriving = Default::default();
+            let node = self.node.clone();
+            let daemon = self.daemon.clone();
             Box::new(NodeSource { node, daemon, track: track.clone(), piece, arriving })
                 as Box<dyn Source>
         })
@@ -209,7 +213,8 @@ pub(crate) fn read_only(
     daemon: &Arc<DaemonHandle>,
     pages: Selection,
 ) -> ReadOnly {
-    let (node, daemon) = (node.clone(), daemon.clone());
+    let node = node.clone();
+    let daemon = daemon.clone();
     let library = Arc::new(NodeLibrary { node, daemon, selection: Some(pages) });
     ReadOnly::new(library.clone(), library)
 }

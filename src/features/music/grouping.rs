@@ -47,7 +47,8 @@ pub(super) fn order(track: &Track, details: &Details) -> (Place, String, String,
 
 /// A sort key in which `part 2` comes before `part 10`.
 fn natural(name: &str) -> String {
-    let (mut key, mut digits) = (String::new(), String::new());
+    let mut key = String::new();
+    let mut digits = String::new();
     for c in name.to_lowercase().chars().chain(['\0']) {
         if c.is_ascii_digit() {
             digits.push(c);

@@ -71,7 +71,8 @@ pub fn handle(
         ContentRequest::Finish => {
             let file = importing.incoming.take().ok_or_else(no_file)?;
             let stored = store.finish(file, now).map_err(Failure::refused)?;
-            let (size, root) = (stored.tree.size(), stored.tree.root());
+            let size = stored.tree.size();
+            let root = stored.tree.root();
             ContentAnswer::Stored(Stored { content: stored.content, size, root })
         }
         ContentRequest::Import(request) => {
@@ -85,7 +86,8 @@ pub fn handle(
                     store.pin(&content, pin).map_err(Failure::refused)?;
                 }
                 copies::accept(api, &held.tree.root());
-                let (size, liars) = (held.tree.size(), Vec::new());
+                let size = held.tree.size();
+                let liars = Vec::new();
                 return Ok(ContentAnswer::Fetched(Fetched { size, liars }));
             }
             let track = listed(node, &content)?.track;
@@ -143,7 +145,8 @@ pub fn handle(
 
 /// The albums of a page, or of all pages.
 fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
-    let (node, store) = (api.node, api.node.content()?);
+    let node = api.node;
+    let store = api.node.content()?;
     let name = page.map(|page| api.select(&page)).transpose()?;
     let shelf = node.shelf();
     let is_meant =

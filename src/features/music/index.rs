@@ -189,11 +189,14 @@ impl Index {
     }
 
     fn add_spelling(&mut self, name: &str) -> usize {
-        let (id, next) = (artist_id(name), self.artists.len());
+        let id = artist_id(name);
+        let next = self.artists.len();
         let at = *self.artist_at.entry(name_key(name)).or_insert(next);
         if at == next {
             let name = if name.is_empty() { "Unknown artist" } else { name }.to_owned();
-            let (folded, albums, songs) = (fold(&name), Vec::new(), Vec::new());
+            let folded = fold(&name);
+            let albums = Vec::new();
+            let songs = Vec::new();
             self.artists.push(Artist { id, name, folded, albums, is_album_artist: false, songs });
         }
         self.items.insert(id, Item::Artist(at));

@@ -30,7 +30,9 @@ const LABEL_BYTES_MAX: usize = 40;
 
 /// Divides the tracks, so that each part fits in an entry.
 pub(crate) fn parts(album: &ListedAlbum) -> Vec<&[Item]> {
-    let (mut parts, mut start, mut bytes) = (Vec::new(), 0, 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    let mut bytes = 0;
     for (at, item) in album.items.iter().enumerate() {
         let tags = item.details.as_ref().map_or(0, |tags| details::rdata("", &tags.tags()).len());
         let length = item.track.to_rdata().len() + tags + TRACK_OVERHEAD;

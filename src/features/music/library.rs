@@ -300,7 +300,10 @@ mod tests {
         let page = Name::parse("music.ct").unwrap();
         let owner = Owner::parse("loop", &page).unwrap();
         let long = track(&"x".repeat(10_000), "Loop", "audio/ogg");
-        let (title, artist, date, cover) = Default::default();
+        let title = Default::default();
+        let artist = Default::default();
+        let date = Default::default();
+        let cover = Default::default();
         let album = Album { title, artist, date, cover, tracks: vec![long.content; 200] };
         let genre = "g".repeat(200);
         let shared = TagsRecord { subject: "", tags: vec![("genre", genre.as_str()); 32] };
@@ -331,7 +334,9 @@ mod tests {
                 let owner = Owner::parse(&format!("book-{n}"), &page).unwrap();
                 let track = track(&format!("chapter {n}"), "Book", "audio/mpeg");
                 let title = format!("Book ({n} of 2)");
-                let (artist, date, cover) = Default::default();
+                let artist = Default::default();
+                let date = Default::default();
+                let cover = Default::default();
                 let album = Album { title, artist, date, cover, tracks: vec![track.content] };
                 (owner.clone(), sets(&page, &owner, &[track], &[album]))
             })

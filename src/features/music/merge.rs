@@ -94,7 +94,8 @@ impl Page {
         let title = Summary::of_files(files).title;
         let mut namesakes = self.by_title.get(&title_key(&title)).cloned().unwrap_or_default();
         namesakes.retain(|at| !self.albums[*at].album.items.is_empty());
-        let (mut best, mut has_namesake) = (None, false);
+        let mut best = None;
+        let mut has_namesake = false;
         for at in &namesakes {
             let album = &self.albums[*at].album;
             let pairing = Pairing::new(album, files, &self.on_disk);

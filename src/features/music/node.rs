@@ -66,7 +66,9 @@ pub(crate) struct Listing {
 
 impl Listing {
     pub(crate) fn new(name: &Name, types: &'static [RecordType]) -> Listing {
-        let (state, sealed, soft) = Default::default();
+        let state = Default::default();
+        let sealed = Default::default();
+        let soft = Default::default();
         Listing { name: name.clone(), types, state, sealed, soft }
     }
 
@@ -84,7 +86,8 @@ impl Listing {
         // The records that were sealed before, at each name that the new state changes.
         let mut replaced: BTreeMap<Owner, Option<RecordSets>> = BTreeMap::new();
         if state.root() != self.state.root() {
-            let (sealed, types) = (&mut self.sealed, self.types);
+            let sealed = &mut self.sealed;
+            let types = self.types;
             self.state.diff(state, &mut |difference| {
                 let listed = |value| Page::entry_with(value, types);
                 if let Some((owner, _)) = difference.left.and_then(listed) {
@@ -141,7 +144,8 @@ impl Node {
 
     /// The names of the pages that list a file, or in which it is proposed.
     pub(crate) fn pages_with_music(&self, content: &Id) -> BTreeSet<Name> {
-        let (shelf, proposed) = (self.shelf(), self.proposed_music(content));
+        let shelf = self.shelf();
+        let proposed = self.proposed_music(content);
         let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
         listed.chain(&proposed).map(|listed| listed.page.clone()).collect_tree()
     }

@@ -60,8 +60,9 @@ impl Peers {
         let roots: Arc<[Id]> = tracks.iter().map(|track| track.root).collect();
         let mut asking = JoinSet::new();
         for PeerLook { key, address, .. } in peers {
-            let (shared, roots, is_able) =
-                (self.shared.clone(), roots.clone(), able.contains(&key));
+            let shared = self.shared.clone();
+            let roots = roots.clone();
+            let is_able = able.contains(&key);
             // The runtime of the peers drives their connections.
             asking.spawn_on(
                 async move {

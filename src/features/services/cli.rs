@@ -210,8 +210,10 @@ impl Share {
             change.service = service;
         }
         show(context, &change)?;
-        let (service, name) = (&change.service, typed_page(&change.service.name));
-        let (page, place) = (page_of(service), service.share().place());
+        let service = &change.service;
+        let name = typed_page(&change.service.name);
+        let page = page_of(service);
+        let place = service.share().place();
         context.note(match self.public {
             true => format!("{place} is shared as {name} with everybody who uses djdns"),
             false => format!("{place} is shared as {name} with the members of {page}"),
@@ -274,7 +276,8 @@ impl Share {
 
     /// The share that the arguments describe.
     fn share(&self, place: &Place, name: Name) -> Result<share::Share> {
-        let (host, omits_forwarding) = (self.host.clone(), self.no_forwarded_headers);
+        let host = self.host.clone();
+        let omits_forwarding = self.no_forwarded_headers;
         let pin = self.pin.as_ref().map(|pin| pin.replace(':', "").to_ascii_lowercase());
         let share = match place {
             Place::Url(url) => {
@@ -319,11 +322,13 @@ fn advise(context: &Context, service: &SharedService) {
 
 impl Unshare {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let (no_propose, propose) = (self.no_propose, self.casting.options());
+        let no_propose = self.no_propose;
+        let propose = self.casting.options();
         let options = ShareOptions { public: false, no_propose, propose };
         let change = context.unshare(&self.name, &options)?;
         show(context, &change)?;
-        let (place, name) = (change.service.share().place(), typed_page(&self.name));
+        let place = change.service.share().place();
+        let name = typed_page(&self.name);
         context.note(format!("{place} is no longer shared as {name}"));
         Ok(())
     }

@@ -70,7 +70,8 @@ pub(crate) struct OpenError {
 impl OpenError {
     /// The failure, and the cause with its remedy.
     pub(crate) fn lines(&self) -> (String, String) {
-        let (error, advice) = (self.error, self.error.advice());
+        let error = self.error;
+        let advice = self.error.advice();
         let Some(machine) = &self.machine else { return (error.to_string(), advice.to_owned()) };
         let place = format!("the service is on {}", machine.title());
         if error == ServiceError::Unreachable {
@@ -202,8 +203,10 @@ pub(crate) fn open_pipe(
 /// Copies between a command and a service until the command disconnects or the stream fails. One thread blocks on each direction.
 fn carry(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::Result<()> {
     let (mut from_service, mut to_service) = tokio::io::split(stream);
-    let (mut from_command, gone) = (command.try_clone()?, Notify::new());
-    let ((failed, failures), blocked) = (mpsc::channel(1), Notify::new());
+    let mut from_command = command.try_clone()?;
+    let gone = Notify::new();
+    let (failed, failures) = mpsc::channel(1);
+    let blocked = Notify::new();
     let is_complete = std::thread::scope(|scope| {
         let upload = std::thread::Builder::new().name("pipe".into()).spawn_scoped(scope, || {
             let is_complete =
@@ -236,7 +239,8 @@ fn upload(
     failures: &mpsc::Sender<io::Error>,
     blocked: &Notify,
 ) -> bool {
-    let (mut is_complete, mut has_failed) = (false, false);
+    let mut is_complete = false;
+    let mut has_failed = false;
     while let Ok(Some(message)) = command.receive() {
         is_complete |= matches!(message, PipeMessage::End);
         let write = async {
@@ -279,7 +283,8 @@ async fn download(
     mut failures: mpsc::Receiver<io::Error>,
     blocked: &Notify,
 ) -> io::Result<()> {
-    let (mut buffer, mut has_ended) = (vec![0; SERVICE_BUFFER_BYTES], false);
+    let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
+    let mut has_ended = false;
     loop {
         let message = tokio::select! {
             biased;

@@ -48,8 +48,8 @@ pub(crate) fn sender(bytes: &[u8], is_all: bool) -> Option<Sender> {
     if may_be_http && memchr::memmem::find(line, b" HTTP/1.").is_some() {
         return Some(Sender::Browser);
     }
-    let (is_open, is_long) =
-        (may_be_http && line.len() == bytes.len(), bytes.len() >= FORWARD_LINE_BYTES_MAX);
+    let is_open = may_be_http && line.len() == bytes.len();
+    let is_long = bytes.len() >= FORWARD_LINE_BYTES_MAX;
     if is_open && is_long && matches!(from(method), [] | [b' '] | [b' ', b'/', ..]) {
         return Some(Sender::Browser);
     }
@@ -64,7 +64,8 @@ mod tests {
     /// W4 refuses: each way in which a browser begins a connection, also if the bytes arrive one by one.
     #[test]
     fn a_browser_is_recognised_by_its_first_bytes() {
-        let (long_path, long_method) = (format!("GET /{}", "a".repeat(9000)), "A".repeat(9000));
+        let long_path = format!("GET /{}", "a".repeat(9000));
+        let long_method = "A".repeat(9000);
         for bytes in [
             &b"GET / HTTP/1.1\r\n"[..],
             b"FLUSHALL /a?b HTTP/1.1\r\n",

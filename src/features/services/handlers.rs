@@ -44,7 +44,8 @@ pub(crate) fn handle(
             vec![check(api, Share { is_public, ..Share::of_port(name, port) })?]
         }
         ServiceRequest::Prepare(share) => {
-            let (share, connector) = (check(api, share)?, Connector::new(node));
+            let share = check(api, share)?;
+            let connector = Connector::new(node);
             vec![trials::block_on(api, Box::pin(trials::settle_url(node, &connector, share)))??]
         }
         ServiceRequest::Try { name } => return try_shares(api, name),
@@ -70,7 +71,8 @@ pub(crate) fn handle(
 }
 
 fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Failure> {
-    let (node, services) = (api.node, api.node.services());
+    let node = api.node;
+    let services = api.node.services();
     let shares = match name {
         Some(name) => vec![services.get(&name).ok_or(ShareError::NotShared(name))?],
         None => services.list(),
@@ -83,7 +85,8 @@ fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Fail
 
 /// Checks a share, and fills in the page that answers for its name.
 fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
-    let (node, name) = (api.node, share.name.clone());
+    let node = api.node;
+    let name = share.name.clone();
     if node.nameable_key().is_none() {
         return Err(ShareError::NoNodeKey);
     }

@@ -79,8 +79,9 @@ pub(crate) async fn serve(stream: DuplexStream, application: Arc<dyn Application
     }
     let Some([near, far]) = lock(&session.tunnel).take() else { return };
     if let Ok((near, far)) = tokio::try_join!(near, far) {
-        let (mut near, mut far, size) =
-            (TokioIo::new(near), TokioIo::new(far), SERVICE_BUFFER_BYTES);
+        let mut near = TokioIo::new(near);
+        let mut far = TokioIo::new(far);
+        let size = SERVICE_BUFFER_BYTES;
         let _ = copy_bidirectional_with_sizes(&mut near, &mut far, size, size).await;
     }
 }
@@ -113,7 +114,8 @@ impl Session {
         let application = &self.application;
         let near = is_websocket(request.headers()).then(|| upgrade::on(&mut request));
         let (mut head, body) = request.into_parts();
-        let (name, hosts) = (application.name(), application.public_hosts());
+        let name = application.name();
+        let hosts = application.public_hosts();
         let translation = Translation::new(&head.headers, name, &hosts, application.proxy());
         translation.rewrite_request(&mut head, &application.visitor(), near.is_some());
         if body.size_hint().exact().is_none() {

@@ -85,7 +85,8 @@ impl LocalPorts {
         let socket = match share.proxy.clone() {
             Some(proxy) => {
                 let (near, far) = duplex(SERVICE_BUFFER_BYTES);
-                let (node, request) = (visitor.key(), request.clone());
+                let node = visitor.key();
+                let request = request.clone();
                 let url =
                     SharedUrl { host: self.clone(), share: share.clone(), proxy, node, request };
                 let _task = OwnedTask(runtime::spawn(http::serve(far, Arc::new(url))));
@@ -143,8 +144,8 @@ impl Application for SharedUrl {
 
     fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Stream>, ServiceFault>> {
         Box::pin(async move {
-            let (connected, visits) =
-                (self.host.connector.open_url(&self.proxy).await, &self.host.visits);
+            let connected = self.host.connector.open_url(&self.proxy).await;
+            let visits = &self.host.visits;
             match &connected {
                 Ok(_) => visits.note_connected(&self.share),
                 Err(fault) => visits.note(&self.share, Visit::Fails(fault.clone()), clock::tick()),

@@ -194,8 +194,10 @@ pub(crate) fn parse(text: &[u8]) -> BTreeMap<Name, Share> {
             return from_named_slice(&BASE64.decode(encoded.as_bytes()).ok()?).ok();
         }
         let mut words = line.splitn(4, ' ');
-        let (page, port) = (Id::from_hex(words.next()?)?, words.next()?.parse().ok()?);
-        let (is_public, name) = (words.next()? == "public", Name::parse(words.next()?).ok()?);
+        let page = Id::from_hex(words.next()?)?;
+        let port = words.next()?.parse().ok()?;
+        let is_public = words.next()? == "public";
+        let name = Name::parse(words.next()?).ok()?;
         Some(Share { page, is_public, ..Share::of_port(name, port) })
     };
     let text = String::from_utf8_lossy(text);

@@ -181,18 +181,21 @@ fn show(
 ) -> Result<()> {
     let PublishedSite { version, files, bytes, new_bytes, .. } = published;
     if dry_run {
-        let (files, bytes) = (counted(*files, "file"), size(*bytes));
+        let files = counted(*files, "file");
+        let bytes = size(*bytes);
         return output::print(&format!("version {}: {files}, {bytes}\n", version.short()));
     }
     if context.details {
-        let (version, stored) = (version.short(), size(*new_bytes));
+        let version = version.short();
+        let stored = size(*new_bytes);
         context.note(format!("version {version}: stored {stored} that this machine did not have"));
     }
     let Some(proposal) = &published.proposal else { return Ok(()) };
     let page = context.site_place(name)?.selector;
     propose::show(context, &page, proposal)?;
     if proposal.votes_needed.is_some() {
-        let (page, id) = (typed_page(&page), proposal.id.short());
+        let page = typed_page(&page);
+        let id = proposal.id.short();
         context.note(format!("other members approve it with `djdns vote {page} {id}`"));
     }
     Ok(())

@@ -253,7 +253,8 @@ impl Client {
         let parts: Vec<_> =
             layout.parts.iter().filter(|(part, _)| missing.remove(&part.root)).collect();
         let total = parts.iter().map(|(part, _)| u64::from(part.size)).sum();
-        let (mut progress, mut done) = (self.progress(), 0);
+        let mut progress = self.progress();
+        let mut done = 0;
         for (part, source) in parts {
             let read =
                 source.read(&folder.files, &mut |file, range, out| folder.read(file, range, out));
@@ -317,7 +318,8 @@ fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
     // Large files are read twice.
     let reads = |size: u64| if size > SITE_PART_BYTES_MAX as u64 { 2 * size } else { size };
     let total = folder.files.iter().map(|file| reads(file.size)).sum();
-    let (mut progress, mut done) = (client.progress(), 0);
+    let mut progress = client.progress();
+    let mut done = 0;
     let task = String::from(ProgressTask::Hashing);
     let layout = Layout::of(&folder.files, &mut |file, range, bytes| {
         done += range.end - range.start;
@@ -331,7 +333,9 @@ fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
 fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> {
     let has = |rtype| place.sets.iter().any(|set| set.rtype == rtype);
     if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|rtype| has(*rtype)) {
-        let (name, page, owner) = (name.clone(), place.selector.clone(), place.owner.clone());
+        let name = name.clone();
+        let page = place.selector.clone();
+        let owner = place.owner.clone();
         return Err(SiteActionError::Excluded { name, page, owner, by }.into());
     }
     if has(RecordType::A) || has(RecordType::AAAA) {

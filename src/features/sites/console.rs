@@ -37,7 +37,8 @@ pub(crate) fn versions_link(host: &str) -> Markup {
 
 fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let name = Name::parse(query.get("name")).map_err(ClientError::refused)?;
-    let (host, versions) = (name.to_host(), console.client.kept_site_versions(&name)?);
+    let host = name.to_host();
+    let versions = console.client.kept_site_versions(&name)?;
     let title = format!("Files of {host}");
     let lead = html! { "A download is a ZIP archive. Double-click it to get the site's folder." };
     let main = html! {

@@ -257,7 +257,8 @@ impl Parts {
             }
         };
 
-        let (node, copy) = (self.node.clone(), bytes.clone());
+        let node = self.node.clone();
+        let copy = bytes.clone();
         if let Ok(Err(error)) =
             spawn_blocking(move || node.write_fetched_site_part(part, &copy)).await
         {

@@ -28,7 +28,8 @@ pub(crate) struct FileNames<'r> {
 
 impl<'r> FileNames<'r> {
     pub(crate) fn new(allowed: &'r dyn Fn(&str) -> String, ignores_case: bool) -> FileNames<'r> {
-        let (chosen, taken) = Default::default();
+        let chosen = Default::default();
+        let taken = Default::default();
         FileNames { allowed, ignores_case, chosen, taken, numbered: 0 }
     }
 

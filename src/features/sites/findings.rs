@@ -68,10 +68,12 @@ impl Findings {
             }
             Ok::<_, String>(bytes)
         };
-        let (redirects, headers) = (rule_file(REDIRECTS)?, rule_file(HEADERS)?);
+        let redirects = rule_file(REDIRECTS)?;
+        let headers = rule_file(HEADERS)?;
         let rules =
             Rules::parse(&redirects, &headers, &mut |rule| findings.ignored_rules.push(rule));
-        let (mut links, mut hosts) = (Links::new(files, &rules), HostSearch::default());
+        let mut links = Links::new(files, &rules);
+        let mut hosts = HostSearch::default();
         findings.has_start_page = links.is_answered("");
         for target in rules.fixed_targets() {
             links.check(REDIRECTS, "", target, &mut findings);
@@ -80,7 +82,9 @@ impl Findings {
             if let Some(meant) = rules::meant_name(&file.path) {
                 findings.misnamed_files.push(MisnamedFile { file: file.path.clone(), meant });
             }
-            let (path, name, mut bytes) = (&*file.path, rules.served_as(&file.path), Vec::new());
+            let path = &*file.path;
+            let name = rules.served_as(&file.path);
+            let mut bytes = Vec::new();
             if !references::is_text(&name) {
                 continue;
             }
@@ -310,7 +314,8 @@ mod tests {
             zipped.write_all(bytes).unwrap();
             zipped.finish().unwrap()
         };
-        let (script, bomb) = (zipped(b"import('https://a.example')"), zipped(&vec![0; 9 << 20]));
+        let script = zipped(b"import('https://a.example')");
+        let bomb = zipped(&vec![0; 9 << 20]);
         let hosts = of_bytes(&[("a.js.br", b"x"), ("a.js.gz", &script), ("b.js.gz", &bomb)]).hosts;
         assert_eq!((hosts.mentioned.first, hosts.unsearched_files), (vec!["a.example".into()], 2));
     }

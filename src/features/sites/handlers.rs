@@ -297,7 +297,8 @@ async fn open_and_search(
     is_open: bool,
     patience: Duration,
 ) -> (Opened, SiteHosts) {
-    let (mut opened, mut hosts) = (late(), SiteHosts::NotSearched);
+    let mut opened = late();
+    let mut hosts = SiteHosts::NotSearched;
     let steps = async {
         opened = sites.open(&record).await;
         if is_open && let Ok(site) = opened.clone() {

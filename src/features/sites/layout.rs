@@ -128,7 +128,9 @@ impl Builder<'_> {
 
     fn add_large(&mut self, at: usize, read: Reader<'_>) -> Result<(), String> {
         let files = self.files;
-        let (file, mut finder, mut bytes) = (&files[at], CutFinder::default(), Vec::new());
+        let file = &files[at];
+        let mut finder = CutFinder::default();
+        let mut bytes = Vec::new();
         for start in (0..file.size).step_by(SITE_PART_BYTES_MAX) {
             bytes.clear();
             read(file, start..file.size.min(start + PART_MAX), &mut bytes)?;
@@ -187,7 +189,8 @@ struct Cut {
 
 /// Divides `0..length` into ranges of at most `max` bytes. `cuts` are sorted, and lie inside the range.
 fn split(cuts: &[Cut], length: u64, max: u64) -> Vec<Range<u64>> {
-    let (mut ranges, mut open) = (Vec::new(), vec![(0..length, cuts)]);
+    let mut ranges = Vec::new();
+    let mut open = vec![(0..length, cuts)];
     while let Some((range, cuts)) = open.pop() {
         let middle = range.start.midpoint(range.end);
         // Ranks are equal only where the data repeats.
@@ -210,7 +213,8 @@ fn split(cuts: &[Cut], length: u64, max: u64) -> Vec<Range<u64>> {
 
 /// Divides items into groups of at most `max` bytes. Each item has a path, and a size from 1 to `max`.
 fn groups<'a>(items: impl Iterator<Item = (u64, &'a str)>, max: u64) -> Vec<Range<usize>> {
-    let (mut starts, mut length) = (Vec::new(), 0);
+    let mut starts = Vec::new();
+    let mut length = 0;
     for (size, path) in items {
         let hash = Id::hash(&[path.as_bytes()]);
         let rank = hash.as_bytes().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
@@ -236,7 +240,9 @@ struct CutFinder {
 
 /// A pseudo-random number for each byte value.
 static BYTE_HASHES: [u64; 256] = {
-    let (mut table, mut n, mut state) = ([0; 256], 0, 1_u64);
+    let mut table = [0; 256];
+    let mut n = 0;
+    let mut state = 1_u64;
     while n < table.len() {
         state = (state ^ state >> 29).wrapping_mul(MIX).wrapping_add(1);
         table[n] = state ^ state >> 32;
@@ -250,7 +256,9 @@ const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
 
 impl CutFinder {
     fn update(&mut self, bytes: &[u8]) {
-        let (mut position, mut rolling, mut rank) = (self.position, self.rolling, self.rank);
+        let mut position = self.position;
+        let mut rolling = self.rolling;
+        let mut rank = self.rank;
         for byte in bytes {
             let hash = BYTE_HASHES[*byte as usize];
             position += 1;

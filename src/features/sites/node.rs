@@ -303,8 +303,8 @@ impl Node {
             let is_same =
                 |version: &Version| (version.page, &version.owner, version.record) == (page, &owner, record);
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
-            let (was_served, unused_since) =
-                (old.is_some_and(|old| old.was_served), self.expiry_time());
+            let was_served = old.is_some_and(|old| old.was_served);
+            let unused_since = self.expiry_time();
             let is_own = true;
             versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
             *priorities = None;

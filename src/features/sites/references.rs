@@ -116,7 +116,8 @@ fn in_html(text: &str, visit: Visit<'_>) {
 
 /// Reads the attributes of a tag, up to its `>`.
 fn in_attributes(tag: &str, rest: &mut &str, visit: Visit<'_>) {
-    let (mut href, mut relation) = (None, String::new());
+    let mut href = None;
+    let mut relation = String::new();
     while let Some((name, value)) = attribute(rest) {
         match &*name.to_ascii_lowercase() {
             "href" | "xlink:href" => href = Some(value),

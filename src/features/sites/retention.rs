@@ -83,7 +83,9 @@ pub(crate) fn update(known: &[Version], listed: &[Listed], now: Timestamp) -> Ve
     listed.sort_by_cached_key(|version| {
         (is_own(version) != Some(true), !version.is_hosted, !version.is_of_subpage, version.proposal.is_some())
     });
-    let (mut versions, mut seen, mut served) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    let mut versions = Vec::new();
+    let mut seen = BTreeSet::new();
+    let mut served = BTreeSet::new();
     for Listed { page, owner, record, proposal, .. } in listed {
         if proposal.is_none() {
             served.insert((*page, owner));
@@ -128,7 +130,9 @@ pub(crate) fn to_fetch(
 ) -> Vec<SiteRecord> {
     let mut hosted: Vec<&Listed> = listed.iter().filter(|version| version.is_hosted).collect();
     hosted.sort_by_key(|version| (version.proposal.is_some(), version.record.bytes));
-    let (mut used, mut seen, mut chosen) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+    let mut used = BTreeMap::new();
+    let mut seen = BTreeSet::new();
+    let mut chosen = Vec::new();
     for one in hosted {
         let used: &mut u64 = used.entry((one.page, one.proposal.is_some())).or_default();
         if one.record.bytes <= bytes_max - *used && seen.insert(one.record) {

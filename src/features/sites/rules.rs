@@ -155,7 +155,8 @@ impl Rules {
     /// Sets the site's headers for a request of `path`, which the file at `file_path` answers.
     pub(crate) fn set_headers(&self, path: &str, file_path: &str, response: &mut HeaderMap) {
         if !self.headers.is_empty() {
-            let (path, file_path) = (paths::composed(path), paths::composed(file_path));
+            let path = paths::composed(path);
+            let file_path = paths::composed(file_path);
             self.headers.iter().for_each(|block| block.apply(&path, &file_path, response));
         }
     }
@@ -168,7 +169,8 @@ impl Rules {
             let value = headers.get(name).and_then(|value| value.to_str().ok());
             value.unwrap_or_default().to_ascii_lowercase()
         };
-        let (media_type, coding) = (value("content-type"), value("content-encoding"));
+        let media_type = value("content-type");
+        let coding = value("content-encoding");
         let types = [("html", "html"), ("xml", "svg"), ("css", "css"), ("script", "js")];
         let extension = types.into_iter().find(|(word, _)| media_type.contains(word));
         let mut name = extension.map_or(path.to_owned(), |(_, end)| format!("{path}.{end}"));

@@ -120,7 +120,8 @@ impl State {
 impl PartStore {
     /// Lists the stored parts, and removes interrupted writes. The directory is created with the first part.
     pub(crate) fn open(data_dir: &Path) -> PartStore {
-        let (dir, mut state) = (data_dir.join(SITES), State::default());
+        let dir = data_dir.join(SITES);
+        let mut state = State::default();
         let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
         for file in entries(&dir).flat_map(|folder| entries(&folder.path())) {
             let root = file.file_name().to_str().and_then(Id::from_hex);
@@ -329,7 +330,8 @@ pub(crate) fn backup_paths(data_dir: &Path) -> Vec<String> {
 
 /// The paths in a data directory of the sites that were published there. Changes nothing, so a daemon may be running.
 pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
-    let (dir, mut roots) = (data_dir.join(SITES), BTreeSet::new());
+    let dir = data_dir.join(SITES);
+    let mut roots = BTreeSet::new();
     for Version { record, .. } in read_versions(&dir).iter().filter(|version| version.is_own) {
         let bytes = read_file(&dir, &record.root).unwrap_or_default();
         let manifest = Manifest::admit(record, &bytes).ok();
@@ -395,10 +397,12 @@ mod tests {
     #[test]
     fn two_hashes_of_a_part_do_not_replace_it() {
         let dir = tempfile::tempdir().unwrap();
-        let (store, bytes) = (PartStore::open(dir.path()), vec![7; 32 * 1024]);
+        let store = PartStore::open(dir.path());
+        let bytes = vec![7; 32 * 1024];
         let leaf = *Id::hash(&[&bytes[..16 * 1024]]).as_bytes();
         let forged = [leaf, leaf].concat();
-        let (part, twin) = (Part::of(&bytes).unwrap(), Part::of(&forged).unwrap());
+        let part = Part::of(&bytes).unwrap();
+        let twin = Part::of(&forged).unwrap();
         assert_eq!(part.root, twin.root);
         for (part, bytes) in [(twin, &forged), (part, &bytes), (twin, &forged)] {
             store.write(part, bytes, u64::MAX).unwrap();

@@ -47,7 +47,8 @@ impl Built {
     }
 
     fn read(&self, index: &Index, path: &str) -> Vec<u8> {
-        let (file, mut bytes) = (index.find(path).unwrap(), Vec::new());
+        let file = index.find(path).unwrap();
+        let mut bytes = Vec::new();
         while let Some((part, range)) = index.locate(&file, bytes.len() as u64) {
             bytes.extend_from_slice(&self.parts[&part][range]);
         }
@@ -73,7 +74,8 @@ fn noise(seed: u8, size: usize) -> Vec<u8> {
 /// W1 accepts: empty, small and large files, which are read back by their exact paths.
 #[test]
 fn every_file_of_a_site_is_read_back() {
-    let (full, large) = (noise(1, SITE_PART_BYTES_MAX), noise(2, SITE_PART_BYTES_MAX + 1));
+    let full = noise(1, SITE_PART_BYTES_MAX);
+    let large = noise(2, SITE_PART_BYTES_MAX + 1);
     let zeroes = vec![0; 2 * SITE_PART_BYTES_MAX + 9];
     let files: [(&str, &[u8]); 8] = [
         (".well-known/security.txt", b"Contact: ann"),
@@ -165,9 +167,11 @@ fn a_change_among_many_site_files_moves_little() {
     files[0].0 = "page-000-new";
     let after = Built::of(&files);
     assert!(after.moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
-    let (before, after) = (before.index(), after.index());
+    let before = before.index();
+    let after = after.index();
     let changes: Vec<_> =
         between(Some(&before), &after).iter().map(|change| (change.path, change.kind)).collect();
-    let (removed, added) = (("page-000", ChangeKind::Removed), ("page-000-new", ChangeKind::Added));
+    let removed = ("page-000", ChangeKind::Removed);
+    let added = ("page-000-new", ChangeKind::Added);
     assert_eq!(changes, [removed, added, ("page-001", ChangeKind::Changed)]);
 }

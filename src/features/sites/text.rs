@@ -118,7 +118,8 @@ impl fmt::Display for SiteActionError {
                 name.to_host()
             ),
             NoSuchVersion { name, has_id } => {
-                let (name, which) = (name.to_host(), if *has_id { "such" } else { "accepted" });
+                let name = name.to_host();
+                let which = if *has_id { "such" } else { "accepted" };
                 format!(
                     "{name} has no {which} version\n`djdns site versions {name}` lists the kept versions"
                 )
@@ -148,7 +149,8 @@ impl SiteNote<'_> {
                 advice!("other nodes can fetch the files only while `djdns serve` runs here")
             }
             SiteNote::Request { place, record } => {
-                let (page, owner) = (typed_page(&place.selector), typed(&place.owner));
+                let page = typed_page(&place.selector);
+                let owner = typed(&place.owner);
                 let mut command = format!("djdns request {page} set {owner} SITE");
                 let data = record.to_rdata();
                 rdata::write_text(RecordType::SITE, &data, Style::Mnemonic, &mut command);

@@ -58,7 +58,8 @@ impl Zip {
             self.bytes.truncate(start);
             return Ok(false);
         }
-        let (crc, size) = (crc32fast::hash(&self.bytes[data..]), (self.bytes.len() - data) as u32);
+        let crc = crc32fast::hash(&self.bytes[data..]);
+        let size = (self.bytes.len() - data) as u32;
         let shared = [
             shorts(&[VERSION, UTF8, 0, self.modified[0], self.modified[1]]),
             longs(&[crc, size, size]),

@@ -697,7 +697,8 @@ fn has_services(root: &Root) -> bool {
 
 /// Runs commands on the real machine. For the directory of a test, only reports them.
 fn runner(client: &Client, root: &Root) -> impl FnMut(&[Vec<String>]) -> Vec<String> {
-    let (is_real, has_services) = (root.is_real(), has_services(root));
+    let is_real = root.is_real();
+    let has_services = has_services(root);
     move |commands| {
         if is_real {
             let (run, skipped) = plan::runnable(commands, has_services);

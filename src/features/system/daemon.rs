@@ -301,7 +301,8 @@ mod tests {
 
     #[test]
     fn names_that_the_public_dns_hides_are_left_out() {
-        let (root, id) = (Name::root(), Id::ZERO);
+        let root = Name::root();
+        let id = Id::ZERO;
         let entry = |text| {
             let owner = Owner::parse(text, &root).unwrap();
             let records = [(RecordType::A, 60, vec![192, 0, 2, 1])];
@@ -321,7 +322,8 @@ mod tests {
     fn an_unwritten_file_is_a_problem() {
         let (node, ..) = crate::node::freshness::tests::home();
         let dir = tempfile::tempdir().unwrap();
-        let (address, file) = ("127.0.0.1:53".parse().unwrap(), dir.path().join("new").join(FILE));
+        let address = "127.0.0.1:53".parse().unwrap();
+        let file = dir.path().join("new").join(FILE);
         let mut writer = Writer {
             node: node.clone(),
             address,

@@ -678,7 +678,8 @@ fn render(status: &SystemStatus) -> String {
         }
     }
     if let Some(HttpsStatus { labels, address, data_dir, .. }) = &status.https {
-        let (labels, data_dir) = (labels.join(", "), data_dir.display());
+        let labels = labels.join(", ");
+        let data_dir = data_dir.display();
         out += &format!("https        for {labels}; at {address}, by the daemon of {data_dir}\n");
     }
     let for_https = status.https.iter().flat_map(|https| &https.changes);

@@ -131,7 +131,8 @@ impl Secrets {
         }
         let mut rows = Table::new(["ID", "NAME", "TYPES", "CREATED"]);
         for secret in &secrets {
-            let (name, created) = (secret.name.to_string(), date(secret.created));
+            let name = secret.name.to_string();
+            let created = date(secret.created);
             rows.row([secret.id.clone(), name, types(secret), created].map(table::text));
         }
         output::print(&rows.render(Style::of_stdout()))

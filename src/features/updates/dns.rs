@@ -81,7 +81,9 @@ impl UpdateService {
         clock: fn() -> u64,
     ) -> UpdateService {
         let replays = Mutex::new(Replays::new(times.at_start()));
-        let (turn, decided, logged) = Default::default();
+        let turn = Default::default();
+        let decided = Default::default();
+        let logged = Default::default();
         UpdateService { updates, clock, replays, times, turn, decided, logged }
     }
 
@@ -263,7 +265,8 @@ fn read(query: &Query<'_>, request: Option<&Request>) -> Result<Update, Rejectio
     let records = |section: &[Record]| {
         section.iter().map(wire_record).collect::<Option<Vec<_>>>().ok_or(Rejection::Malformed)
     };
-    let (prerequisites, changes) = (records(&request.answers)?, records(&request.authorities)?);
+    let prerequisites = records(&request.answers)?;
+    let changes = records(&request.authorities)?;
     Ok(Update::read(zone.path.to_name(), prerequisites, changes)?)
 }
 

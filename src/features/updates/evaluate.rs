@@ -115,7 +115,8 @@ impl<'p> Edits<'p> {
         if let Some(Credential { name: granted, .. }) = credential
             && !change.name().is_at_or_below(granted)
         {
-            let (name, granted) = (change.name().clone(), granted.clone());
+            let name = change.name().clone();
+            let granted = granted.clone();
             return Err(UpdateRefusal::OutsideGrant { name, granted });
         }
         // No update could remove a link again: that takes a Track 2 operation (G4).

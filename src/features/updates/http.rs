@@ -208,7 +208,8 @@ fn update(zone: &Name, hosts: &[Name], addresses: &[IpAddr]) -> Update {
         IpAddr::V4(address) => (RecordType::A, address.octets().to_vec()),
         IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec()),
     };
-    let (mut prerequisites, mut changes) = (Vec::new(), Vec::new());
+    let mut prerequisites = Vec::new();
+    let mut changes = Vec::new();
     for host in hosts {
         // At an alias the additions would be skipped, and the client would get `nochg`.
         prerequisites.push(Prerequisite::SetAbsent(host.clone(), RecordType::CNAME));

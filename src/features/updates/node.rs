@@ -94,7 +94,8 @@ impl Node {
         let state = self.state();
         self.check_credential(&state, credential, zone)?;
         if credential.name != *zone {
-            let (name, granted) = (zone.clone(), credential.name.clone());
+            let name = zone.clone();
+            let granted = credential.name.clone();
             return Err(UpdateRefusal::OutsideGrant { name, granted });
         }
         let page = state.page(&credential.page).cloned();
@@ -197,7 +198,8 @@ impl Node {
         state: &'s State,
         key: &NameKey,
     ) -> Result<&'s Governance, WriteError> {
-        let (id, name) = (key.page(), key.name());
+        let id = key.page();
+        let name = key.name();
         check_not_forked(state, &id).map_err(|failure| failure.message)?;
         if let Some(message) = state.repair_message(&id) {
             return Err(message.into());
@@ -239,7 +241,8 @@ impl Node {
                 Err(UpdateRefusal::ChangesByVote(zone.clone()))
             }
             Some(_) => {
-                let (name, granted) = (zone.clone(), credential.name.clone());
+                let name = zone.clone();
+                let granted = credential.name.clone();
                 Err(UpdateRefusal::OutsideGrant { name, granted })
             }
         }
@@ -255,12 +258,14 @@ impl Node {
         key: &NameKey,
         entries: &Entries,
     ) -> Result<(), WriteError> {
-        let (id, now) = (key.page(), self.now());
+        let id = key.page();
+        let now = self.now();
         let page = self.updatable_page(state, key)?;
         let chains = entries.keys().map(|owner| page.chain(&Register::Entry(owner.clone())).len());
         let chain = chains.max().unwrap_or_default();
         let slots = page.page().parameters().open_operations_max as usize;
-        let (open, sealed_at) = (page.operation_count(), page.page().head().time);
+        let open = page.operation_count();
+        let sealed_at = page.page().head().time;
         let is_full = chain >= SOFT_CHAIN_MAX
             || open >= UPDATE_UNSEALED_MAX
             || open + entries.len() > slots
@@ -289,7 +294,8 @@ impl Node {
         key: &NameKey,
         entries: Entries,
     ) -> Result<(), WriteError> {
-        let (id, count) = (key.page(), entries.len());
+        let id = key.page();
+        let count = entries.len();
         let page = self.updatable_page(state, key)?;
         let mut pending = PendingAppend::new(page.clone(), state.certificates(page));
         for statement in self.sign_update(page, key, entries)? {
@@ -319,7 +325,8 @@ impl Node {
         entries: Entries,
     ) -> Result<Vec<Statement>, String> {
         let sign = |body: Body| key.sign(body).map_err(|refusal| refusal.to_string());
-        let (author, base) = (key.public(), page.base(&key.public(), self.now()));
+        let author = key.public();
+        let base = page.base(&key.public(), self.now());
         // From a random slot on, the search seldom passes a taken one.
         let [a, b, c, d, ..] = self.random();
         let free = |kind| page.free_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));

@@ -63,7 +63,8 @@ impl SignatureTimes {
             Mark { slot, key: (both >> 64) as u64, time: Timestamp(both as u64) }
         };
         let at_start = bytes.as_chunks().0.iter().enumerate().map(mark).collect();
-        let (directory, file) = (directory.to_owned(), Mutex::new(file));
+        let directory = directory.to_owned();
+        let file = Mutex::new(file);
         Ok(SignatureTimes { disk, directory, file, at_start })
     }
 

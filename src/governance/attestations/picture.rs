@@ -195,7 +195,8 @@ pub(super) fn supports(page: &Governance, named: &BTreeMap<(u64, Id), u64>) -> V
 }
 
 pub(super) fn freshness(page: &Governance, best: Option<&Support>) -> Freshness {
-    let (roster, parameters) = (page.page().roster(), page.page().parameters());
+    let roster = page.page().roster();
+    let parameters = page.page().parameters();
     let total = roster.total();
     if page.page().is_demonstration() {
         return Freshness::Demonstration;

@@ -88,7 +88,9 @@ fn bp(picture: &Picture) -> (u16, u16) {
 #[test]
 fn what_agrees_adds_up_and_what_conflicts_cancels() {
     let page = hosted(&[10, 20, 30, 40]);
-    let (held, x, y) = (page.page().head(), foreign(5, 1), foreign(5, 2));
+    let held = page.page().head();
+    let x = foreign(5, 1);
+    let y = foreign(5, 2);
     let check = |said: &[(u8, &Head)], strength_and_coherence, freshness| {
         let mut field = Attestations::default();
         for (of, head) in said {
@@ -171,7 +173,8 @@ fn attestations_ahead_wait_and_far_ahead_are_refused() {
     let page = hosted(&[1]);
     let head = page.page().head();
     let mut field = Attestations::default();
-    let (far, near) = (SEALED + HOUR + 1, SEALED + HOUR);
+    let far = SEALED + HOUR + 1;
+    let near = SEALED + HOUR;
     let refusal = FieldRefusal::Ahead { time: far, clock: SEALED };
     assert_eq!(field.take(&page, &say(&page, 0, &head, far), SEALED), Err(refusal));
     assert_eq!(field.take(&page, &say(&page, 0, &head, near), SEALED), Ok(true));

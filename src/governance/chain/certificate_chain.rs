@@ -389,7 +389,8 @@ fn first_kept(own: &Page, proofs: &[ChainProof]) -> Result<usize, ChainRefusal> 
 
 /// [`climb`], and the index of the first proof used.
 fn climb_at(from: Standpoint, proofs: &[ChainProof]) -> Result<(Known, usize), ChainRefusal> {
-    let (mut known, mut first) = (from.known(), 0);
+    let mut known = from.known();
+    let mut first = 0;
     for n in (0..proofs.len()).rev() {
         // Before any signature is checked: the seats that a certificate lists must be enough.
         if n > 0 && !from.reaches(&proofs[n].certificate) {
@@ -410,7 +411,8 @@ fn climb_at(from: Standpoint, proofs: &[ChainProof]) -> Result<(Known, usize), C
 
 /// Checks one of the proofs by the participants known at the standpoint.
 fn judge_at(from: Standpoint, proofs: &[ChainProof], n: usize) -> Result<Known, ChainRefusal> {
-    let (proof, known) = (&proofs[n], from.known());
+    let proof = &proofs[n];
+    let known = from.known();
     // When the rung below is the seal right below, the proof shows it there.
     let rung = n.checked_sub(1).map(|n| (&proofs[n].seal, &proof.known));
     let rung = rung.filter(|(seal, _)| seal.height > known.head.height);
@@ -425,7 +427,8 @@ impl Standpoint<'_> {
         match self {
             Standpoint::Genesis(genesis) => Known::genesis(genesis),
             Standpoint::Page(page) => {
-                let (head, state_root) = (page.head(), page.state_root());
+                let head = page.head();
+                let state_root = page.state_root();
                 Known { page: page.id(), head, state_root }
             }
         }
@@ -463,7 +466,8 @@ impl Standpoint<'_> {
         let seats: BTreeMap<PublicKey, Seat> =
             seats.filter_map(|key| Some((key, self.seat(&key)?))).collect_tree();
 
-        let (parameters, total) = (parameters.clone(), roster.total());
+        let parameters = parameters.clone();
+        let total = roster.total();
         Standing::new(&self.known().page, Roll { seats, parameters, total, version: Id::ZERO })
     }
 }

@@ -23,7 +23,8 @@ fn changed(before: &Presence, sequence: u64, change: impl FnOnce(&mut Presence))
 }
 
 fn add(presence: &mut Presence, n: u8) {
-    let (mut list, stamp) = (MachineList::of(presence), presence.sequence);
+    let mut list = MachineList::of(presence);
+    let stamp = presence.sequence;
     list.insert(Machine {
         node: key(n),
         lane: Lane(0),

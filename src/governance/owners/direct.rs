@@ -63,8 +63,10 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
     }
     let named: BTreeSet<&Id> = operations.iter().collect_tree();
     let companion = |record: &Proposal| {
-        let (id, at) = (record.statement().id(), name_of(record)?);
-        let (name, sets) = (recorded_name(&at)?, record.sets()?);
+        let id = record.statement().id();
+        let at = name_of(record)?;
+        let name = recorded_name(&at)?;
+        let sets = record.sets()?;
         let records = [page.ratified(&at).0.as_slice(), sets.as_slice()].map(OwnerRecord::read);
         let [before, after] = records.each_ref().map(|record| Some(record.as_ref()?.key));
         let [old_date, new_date] = records.map(|record| Some(record?.date));

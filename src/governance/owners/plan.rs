@@ -85,7 +85,9 @@ impl Verified {
     /// `None` without parts.
     pub fn new(parts: Vec<(Petition, Edit)>) -> Option<Verified> {
         let (first, _) = parts.first()?;
-        let (id, author, date) = (first.id(), first.author(), Timestamp(first.asking().created));
+        let id = first.id();
+        let author = first.author();
+        let date = Timestamp(first.asking().created);
         Some(Verified { id, author, date, parts })
     }
 
@@ -100,7 +102,8 @@ impl Verified {
 
 /// Plans requests in their [`order`], with at most `slots` changes. `registry` has to cover all their names.
 pub(crate) fn plan(registry: &Registry, requests: &[Verified], slots: usize) -> Plan {
-    let (mut planned, mut plan) = (registry.clone(), Plan::default());
+    let mut planned = registry.clone();
+    let mut plan = Plan::default();
     let mut results: BTreeMap<usize, Result<Granted, Obstacle>> = BTreeMap::new();
     for at in order(requests) {
         let request = &requests[at];
@@ -125,7 +128,8 @@ pub(crate) fn plan(registry: &Registry, requests: &[Verified], slots: usize) -> 
             result
         });
         for name in result.iter().flat_map(|granted| &granted.names) {
-            let (parent, sets) = (registry.version(name), planned.sets(name).to_vec());
+            let parent = registry.version(name);
+            let sets = planned.sets(name).to_vec();
             plan.changes.insert(name.clone(), SetEntry { owner: name.clone(), parent, sets });
         }
         results.insert(at, result);
@@ -234,7 +238,8 @@ impl Step<'_> {
     fn grant(&mut self, request: &Verified) -> Result<Granted, Obstacle> {
         let mut parts = Vec::new();
         for (part, _) in &request.parts {
-            let (name, standing) = (&part.asking().owner, self.registry.standing(part));
+            let name = &part.asking().owner;
+            let standing = self.registry.standing(part);
             self.check(name, standing, &request.author)?;
             parts.push((name, standing));
         }

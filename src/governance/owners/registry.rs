@@ -90,8 +90,10 @@ impl Registry {
         page: &Governance,
         names: impl IntoIterator<Item = &'a Owner>,
     ) -> Registry {
-        let (id, page_name) = (page.page().id(), page.page().name());
-        let (mut wanted, mut tops) = (BTreeSet::new(), HashSet::new());
+        let id = page.page().id();
+        let page_name = page.page().name();
+        let mut wanted = BTreeSet::new();
+        let mut tops = HashSet::new();
         for asked in names {
             wanted.insert(asked.clone());
             let name = recorded_name(asked).unwrap_or_else(|| asked.clone());
@@ -116,7 +118,8 @@ impl Registry {
             wanted.extend(below.filter_map(|wire| Owner::from_wire(wire).ok()));
         }
         let open = page.proposals().filter_map(|proposal| {
-            let (register, change) = (proposal.register(), &proposal.operation().change);
+            let register = proposal.register();
+            let change = &proposal.operation().change;
             let Register::Entry(name) = &register else { return None };
             let is_near = wanted.contains(name) || is_below_any(name.wire(), &tops);
             (is_near && change.parent() == page.version(&register)).then(|| OpenChange {
@@ -162,7 +165,8 @@ impl Registry {
 
     /// The standing of one petition.
     pub(crate) fn standing(&self, petition: &Petition) -> Standing {
-        let (asking, author) = (petition.asking(), petition.author());
+        let asking = petition.asking();
+        let author = petition.author();
         let is_new = |held: &Holding| asking.created > held.record.date.0;
         if let Some(name) = recorded_name(&asking.owner) {
             let held = self.holding(&name);

@@ -123,10 +123,11 @@ impl Rule<'_> {
         let mut busy = BTreeSet::new();
         let mut order: Vec<usize> = (0..requests.len()).collect();
         order.sort_by_key(|n| (requests[*n].date, requests[*n].id));
-        let (mut decisions, mut counted) =
-            (vec![Decision::Wait; requests.len()], approvals.clone());
+        let mut decisions = vec![Decision::Wait; requests.len()];
+        let mut counted = approvals.clone();
         for n in order {
-            let (request, owned) = (&requests[n], self.holdings(&requests[n]));
+            let request = &requests[n];
+            let owned = self.holdings(&requests[n]);
             let is_undecided =
                 |held: &&Holding| undecided.iter().any(|name| is_within(name, &held.name));
             if let Some(held) = owned.iter().find(is_undecided) {
@@ -279,7 +280,8 @@ impl Rule<'_> {
         if self.has_approved(request, approvals) {
             return Ok(());
         }
-        let (scope, owner) = (self.scope(), Id::from_bytes(*request.author.as_bytes()));
+        let scope = self.scope();
+        let owner = Id::from_bytes(*request.author.as_bytes());
         let recent = || approvals.0.iter().filter(|approval| self.now.since(approval.time) < WINDOW);
         if recent().filter(|approval| (approval.scope, approval.owner) == (scope, owner)).count() >= PER_OWNER_MAX
         {

@@ -125,7 +125,8 @@ impl Club {
     fn vote(&mut self, by: u8, ids: &[Id], choice: Choice) {
         let mut rows: Vec<(Id, Choice)> = ids.iter().map(|id| (*id, choice)).collect();
         rows.sort_unstable();
-        let (voter, sequence) = (public(by).raw(), u64::from(self.count) + 1);
+        let voter = public(by).raw();
+        let sequence = u64::from(self.count) + 1;
         self.admit(by, Body::Ballot(Ballot { voter, sequence, rows, reason: String::new() }));
     }
 
@@ -133,7 +134,8 @@ impl Club {
     fn propose(&mut self, by: u8, changes: impl IntoIterator<Item = SetEntry>) -> Vec<Id> {
         let mut ids = Vec::new();
         for change in changes {
-            let (author, base) = (public(by).raw(), self.page.page().seal());
+            let author = public(by).raw();
+            let base = self.page.page().seal();
             let operation =
                 Operation { author, slot: self.count, base, change: Change::SetEntry(change) };
             ids.push(self.admit(by, Body::Operation(operation)));
@@ -271,8 +273,8 @@ fn no_request_writes_another_names_owner() {
 #[test]
 fn a_former_owner_is_a_stranger() {
     let mut club = Club::new();
-    let (waiting, heirs_old) =
-        (club.ask(ZOE, 9, "shop A 192.0.2.9"), club.ask(EVE, 4, "shop TXT a"));
+    let waiting = club.ask(ZOE, 9, "shop A 192.0.2.9");
+    let heirs_old = club.ask(EVE, 4, "shop TXT a");
     let handover = club.grant(ZOE, 5, "shop._owners TXT EVE date=99");
     let stranger = Standing::NotFromOwner(public(EVE));
     assert_eq!(club.decide(0, &waiting), Decision::Person(Reason::Standing(stranger)));
@@ -383,7 +385,8 @@ fn the_rule_votes_only_for_what_was_signed() {
     {
         let mut club = Club::new();
         let request = club.ask(ZOE, 5, "shop A 192.0.2.5");
-        let (mut changes, forged) = (approved(club.decide(0, &request)).0, club.changes(forged));
+        let mut changes = approved(club.decide(0, &request)).0;
+        let forged = club.changes(forged);
         changes.retain(|change| change.owner != forged[0].owner);
         club.propose(0, changes.into_iter().chain(forged));
         assert_eq!(club.decide(1, &request), Decision::Person(Reason::Undecided(name("shop"))));
@@ -450,7 +453,8 @@ fn a_moderators_change_stops_the_rule_once() {
 
 #[test]
 fn a_reverted_request_is_not_applied_again() {
-    let (mut club, mut approvals) = (Club::new(), Approvals::default());
+    let mut club = Club::new();
+    let mut approvals = Approvals::default();
     club.grant(ZOE, 4, "shop A 192.0.2.4");
     let before = [name("shop"), name("shop._owners")].map(|at| (at.clone(), club.sets(&at)));
     let request = [club.ask(ZOE, 5, "shop A 192.0.2.5")];
@@ -486,7 +490,8 @@ fn rules_agree_on_the_oldest_request() {
 
 #[test]
 fn limits_of_rate_are_stored_and_end() {
-    let (club, mut approvals) = (Club::new(), Approvals::default());
+    let club = Club::new();
+    let mut approvals = Approvals::default();
     let asked = |date| club.ask(ZOE, date, "shop A 192.0.2.5");
     (1..=rule::PER_OWNER_MAX as u64).for_each(|date| club.remember(&asked(date), &mut approvals));
     let stored = approvals.to_string();

@@ -66,7 +66,8 @@ impl Citation {
         let marked = |mark, is| rest.strip_suffix(mark).map(|key| (key, Some(is)));
         let (key, from_owner) =
             marked(FROM_OWNER, true).or(marked(NOT_FROM_OWNER, false)).unwrap_or((rest, None));
-        let (request, requester) = (Id::from_hex(request)?, PublicKey::parse(key).ok()?);
+        let request = Id::from_hex(request)?;
+        let requester = PublicKey::parse(key).ok()?;
         Some((Citation { request, requester, from_owner, by_rule, words: words.to_owned() }, own))
     }
 
@@ -89,7 +90,8 @@ mod tests {
     use crate::key::SecretKey;
 
     fn citation(words: &str) -> Citation {
-        let (request, requester) = (Id::hash(&[b"r"]), SecretKey::from_seed(&[9; 32]).public());
+        let request = Id::hash(&[b"r"]);
+        let requester = SecretKey::from_seed(&[9; 32]).public();
         Citation { request, requester, from_owner: None, by_rule: false, words: words.to_owned() }
     }
 

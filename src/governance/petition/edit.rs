@@ -46,7 +46,8 @@ impl Edit {
         let types: BTreeSet<RecordType> =
             before.iter().chain(after).map(|set| set.rtype).collect_tree();
         let step = |rtype| {
-            let (old, new) = (set_of(before, rtype), set_of(after, rtype));
+            let old = set_of(before, rtype);
+            let new = set_of(after, rtype);
             let old_data = old.map_or(&[][..], |old| &old.rdata);
             let grown = new.filter(|new| {
                 (adds || old.is_some()) && old_data.iter().all(|data| new.rdata.contains(data))
@@ -145,7 +146,8 @@ impl Edit {
         versions: impl IntoIterator<Item = Version>,
         is_complete: impl FnOnce() -> bool,
     ) -> Option<Edit> {
-        let (mut present, mut newest) = (None, None);
+        let mut present = None;
+        let mut newest = None;
         for Version { sets, is_later } in versions {
             let present = present.get_or_insert_with(|| sets.clone());
             if is_later {
@@ -224,8 +226,8 @@ impl Step {
 impl fmt::Display for Edit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (n, Step { rtype, added, sets_ttl }) in self.0.iter().enumerate() {
-            let (before, ttl) =
-                (if n == 0 { PREFIX } else { "," }, if *sets_ttl { "t" } else { "" });
+            let before = if n == 0 { PREFIX } else { "," };
+            let ttl = if *sets_ttl { "t" } else { "" };
             write!(f, "{before}{}{ttl}", rtype.0)?;
             if let Some(added) = added {
                 let added: Vec<String> = added.iter().map(usize::to_string).collect();

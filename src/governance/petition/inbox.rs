@@ -307,8 +307,11 @@ impl Inbox {
         is_owners: bool,
         now: u64,
     ) -> Result<(), InboxRefusal> {
-        let (author, group) = (petition.author(), source.group());
-        let (mut taken, mut of_address, mut of_key) = (0, 0, Vec::new());
+        let author = petition.author();
+        let group = source.group();
+        let mut taken = 0;
+        let mut of_address = 0;
+        let mut of_key = Vec::new();
         // A withdrawn row counts for its address, or for its owner. Otherwise sending and withdrawing would push out all decided rows.
         let is_withdrawn = |row: &Row| {
             !row.is_past(now) && row.refusal().is_some_and(|refusal| refusal.withdraws(&row.petition))
@@ -476,7 +479,8 @@ tagged! {
 /// Checks the author's date. The author's clock may be wrong, but an old petition must not return
 /// after its outcome was forgotten.
 fn check_date(created: u64, now: u64) -> Result<(), InboxRefusal> {
-    let (age, ahead) = (now.saturating_sub(created), created.saturating_sub(now));
+    let age = now.saturating_sub(created);
+    let ahead = created.saturating_sub(now);
     if age >= PETITION_LIFE.as_secs() {
         return Err(InboxRefusal::TooOld(age));
     }

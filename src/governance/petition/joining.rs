@@ -151,7 +151,8 @@ mod tests {
     fn only_the_lost_key_is_replaced() {
         let [lost, other] = [1, 2].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
         let plain = petition(Id::ZERO, |_| {});
-        let (joining, new) = (plain.joining().unwrap(), plain.asking().author);
+        let joining = plain.joining().unwrap();
+        let new = plain.asking().author;
         let rejoin =
             petition(Id::ZERO, |asking| *asking = joining.asking_to_replace(&lost, new, 1000));
         assert_eq!((rejoin.joining(), rejoin.lost_key()), (Some(joining.clone()), Some(lost)));

@@ -90,7 +90,8 @@ impl Part {
     fn parse(word: &str) -> Option<Part> {
         let (place, digest) = word.strip_prefix(PREFIX)?.split_once(':')?;
         let (number, count) = place.split_once('/')?;
-        let (number, count) = (number.parse().ok()?, count.parse().ok()?);
+        let number = number.parse().ok()?;
+        let count = count.parse().ok()?;
         let part = Part { number, count, digest: u128::from_str_radix(digest, 16).ok()? };
         let is_in_range = (2..=PARTS_MAX).contains(&count) && (1..=count).contains(&number);
         (is_in_range && part.word() == word).then_some(part)
@@ -107,7 +108,9 @@ impl RequestKey {
         match Words::read(petition.asking()).part {
             None => RequestKey::Single(petition.id()),
             Some(Part { count, digest, .. }) => {
-                let (page, author, created) = (petition.page(), author.0, *created);
+                let page = petition.page();
+                let author = author.0;
+                let created = *created;
                 RequestKey::Several { page, author, created, count, digest }
             }
         }
@@ -134,7 +137,9 @@ pub(crate) fn sign(
         } else {
             join(format!("{} {}", part.word(), entry.edit))
         };
-        let (author, owner, sets) = (key.public().raw(), entry.owner.clone(), entry.sets.clone());
+        let author = key.public().raw();
+        let owner = entry.owner.clone();
+        let sets = entry.sets.clone();
         Petition::sign(page, &Asking { author, owner, sets, created, words }, key)
     };
     wanted.iter().zip(1..).map(sign).collect()
@@ -145,7 +150,8 @@ pub(crate) fn group<T>(
     items: impl IntoIterator<Item = T>,
     petition: impl Fn(&T) -> &Petition,
 ) -> Vec<Request<T>> {
-    let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<T>>::new());
+    let mut places = BTreeMap::new();
+    let mut groups = Vec::<Vec<T>>::new();
     for item in items {
         let place = *places.entry(RequestKey::of(petition(&item))).or_insert(groups.len());
         match groups.get_mut(place) {
@@ -159,7 +165,8 @@ pub(crate) fn group<T>(
             (part.map(|part| part.number), petition(item).id())
         });
         let petitions: Vec<&Petition> = parts.iter().map(&petition).collect();
-        let (id, part) = (petitions[0].id(), Words::read(petitions[0].asking()).part);
+        let id = petitions[0].id();
+        let part = Words::read(petitions[0].asking()).part;
         let is_whole = part.is_none_or(|part| fit_together(&petitions, part));
         Request { id, count: part.map_or(1, |part| part.count), is_whole, parts }
     };
@@ -212,7 +219,8 @@ mod tests {
     #[test]
     fn the_parts_of_a_request_find_each_other() {
         let three = [wanted("shop", 1), wanted("www.shop", 2), wanted("mail.shop", 3)];
-        let (ours, theirs) = (signed(9, "my shop", &three), signed(8, "my shop", &three));
+        let ours = signed(9, "my shop", &three);
+        let theirs = signed(8, "my shop", &three);
         let single = signed(9, "", &three[..1]);
         let mixed = [&ours[2], &single[0], &theirs[1], &ours[0], &ours[1]];
         assert_eq!(grouped(&mixed), [(3, true), (1, true), (1, false)]);

@@ -99,7 +99,9 @@ fn add(ways: &mut Vec<(RequiredVotes, usize)>, heard: RequiredVotes, end: usize)
 
 impl Stored {
     fn restart(&self, me: RawKey) -> Rounds {
-        let (round, locked, valid) = (self.round, self.locked, self.valid);
+        let round = self.round;
+        let locked = self.locked;
+        let valid = self.valid;
         let mut rounds = Rounds::restore(me, Memory { round, locked, valid });
         self.votes.iter().for_each(|vote| rounds.recall(*vote));
         rounds
@@ -172,7 +174,8 @@ impl Engine {
         known.number(first);
         let mut histories: Vec<History> = Vec::new();
         while let Some(stored) = known.all.get(histories.len()).cloned() {
-            let (mut next, mut decides) = (Vec::new(), Vec::new());
+            let mut next = Vec::new();
+            let mut decides = Vec::new();
             let twin = known.numbers.get(&stored.mirrored());
             if let Some(twin) = twin.and_then(|twin| histories.get(*twin)) {
                 for (heard, to) in &twin.next {
@@ -259,7 +262,8 @@ impl Engine {
         if node.wait().is_none() && node.wake_at().is_none() {
             return;
         }
-        let (mut apart, mut votes_apart) = (node.clone(), votes.clone());
+        let mut apart = node.clone();
+        let mut votes_apart = votes.clone();
         apart.note_online(&apart_online(), ROUND_LONG_TIME_MAX.as_secs(), &self.electorate);
         step(&mut apart, &mut votes_apart, 0);
         node.note_online(&all_online(&self.electorate), 0, &self.electorate);
@@ -508,7 +512,9 @@ impl Rest {
         let turns = [node(0), node(1), node(2), LIAR];
         let turns = (1..).zip(turns.map(Some)).collect();
         let electorate = Electorate { turns, ..Engine::new(0, &[1; 3], 1, None).electorate };
-        let (votes, proposals, decided) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let votes = Vec::new();
+        let proposals = Vec::new();
+        let decided = BTreeMap::new();
         Rest {
             electorate,
             nodes: nodes.collect(),
@@ -527,7 +533,8 @@ impl Rest {
 
     /// Whether all decide the same in the end.
     fn decide(&mut self, online: &Online) -> bool {
-        let (mut unix, long) = (0, ROUND_LONG_TIME_MAX.as_secs());
+        let mut unix = 0;
+        let long = ROUND_LONG_TIME_MAX.as_secs();
         for node in &mut self.nodes {
             node.note_online(online, unix, &self.electorate);
             node.start(0);

@@ -50,9 +50,11 @@ struct Town {
 impl Town {
     fn new(powers: &[u64]) -> Town {
         let nodes = (0..powers.len()).map(|n| Rounds::new(node(n as u8))).collect();
-        let (said, under_way) = (Vec::new(), Vec::new());
+        let said = Vec::new();
+        let under_way = Vec::new();
         let electorate = electorate(powers);
-        let (decided, done) = (BTreeSet::new(), BTreeSet::new());
+        let decided = BTreeSet::new();
+        let done = BTreeSet::new();
         Town { electorate, nodes, said, under_way, now: 0, decided, done }
     }
 
@@ -362,7 +364,8 @@ fn precommit(round: u32, seal: Option<Id>) -> Vote {
 /// S5 refuses: any other seal.
 #[test]
 fn only_a_later_shown_quorum_ends_a_lock() {
-    let (locked, other) = (seal(1), seal(2));
+    let locked = seal(1);
+    let other = seal(2);
     let actions = |proposed: Id, cited: Option<u32>, prevoters: &[u8]| {
         let mut voter = Voter::new(1, Memory { round: 3, locked: Some((1, locked)), valid: None });
         voter.receive_votes(prevoters, prevote(cited.unwrap_or_default(), Some(proposed)));

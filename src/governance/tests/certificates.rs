@@ -73,7 +73,8 @@ fn a_certificate_is_refused_for_what_is_wrong_with_it() {
         let certificate = Certificate { round: 0, commits, presences: vec![] };
         assert_eq!(refusal(&page, &proposal, certificate), expect);
     };
-    let (host, stranger) = (node().public(), other().public());
+    let host = node().public();
+    let stranger = other().public();
     check(vec![commit(seal, &node(), &[0, 1, 2, 3, 4])], None);
     check(vec![commit(seal, &node(), &[0, 1, 2, 3])], None);
     let few = NoQuorum { signed: 3, quorum: 4, total: 5 };
@@ -259,7 +260,8 @@ fn certificates_are_judged_as_by_released_nodes() {
         commits.push(Commit { signature: seal.sign(node, 1, Step::Precommit), ..short });
         commits.into_iter().map(Some).chain([None]).collect::<Vec<_>>()
     };
-    let (ones, others) = (commits(&node()), commits(&other()));
+    let ones = commits(&node());
+    let others = commits(&other());
     let mut verdicts = std::collections::HashSet::new();
     for enclosed in [&newer[..0], &newer[..1], &newer[2..], &newer[..]] {
         for pair in ones.iter().flat_map(|first| others.iter().map(move |other| [first, other])) {

@@ -144,7 +144,8 @@ fn what_stands_on_an_open_change_waits_for_it() {
 #[test]
 fn every_state_has_a_word_of_its_own() {
     let fault = State::Faulty(Fault::NoPage);
-    let (outvoted, displaced) = (State::Outvoted(Id::ZERO), State::Displaced(Id::ZERO));
+    let outvoted = State::Outvoted(Id::ZERO);
+    let displaced = State::Displaced(Id::ZERO);
     let states = [
         (State::Open, "open"),
         (State::Ratified, "ratified"),

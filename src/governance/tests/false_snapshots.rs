@@ -84,7 +84,8 @@ fn a_window_has_no_surplus_roster_changes() {
 /// N5 refuses: a snapshot with the genesis of another page.
 #[test]
 fn a_snapshot_needs_the_genesis_of_its_page() {
-    let (page, other) = (hosted(2, 2), page(3));
+    let other = page(3);
+    let page = hosted(2, 2);
     let mut snapshot = signed(&page, &Changes::default());
     assert_eq!(page.jumped(&snapshot).err(), None);
     snapshot.genesis = other.page().genesis().encode();
@@ -94,7 +95,8 @@ fn a_snapshot_needs_the_genesis_of_its_page() {
 /// N5 refuses: a seat with a presence that its participant has not signed for this page and membership.
 #[test]
 fn a_seat_in_a_snapshot_needs_its_own_presence() {
-    let (page, other) = (hosted(2, 2), page(3));
+    let other = page(3);
+    let page = hosted(2, 2);
     let seat = key(0).public();
     let refusal = |bytes: &[u8]| {
         let changes = Changes { presences: vec![(seat, bytes.into())], ..Changes::default() };

@@ -66,7 +66,8 @@ impl Table {
                 if self.decided[n].is_some() {
                     continue;
                 }
-                let (node, page) = (&self.nodes[n], pages[n % pages.len()]);
+                let node = &self.nodes[n];
+                let page = pages[n % pages.len()];
                 if page.electorate().power.contains_key(&node.public().raw()) {
                     self.heights[n].start(self.ticks);
                 }
@@ -166,7 +167,8 @@ fn a_seat_that_moves_votes_through_one_node() {
     let mut page = page(5);
     (0..5).for_each(|who| name(&mut page, who, &sealing::node(), false));
     let (mut page, _) = sealed(&page, 100);
-    let (old, new) = (sealing::node(), own(1));
+    let old = sealing::node();
+    let new = own(1);
     (0..5).for_each(|who| name(&mut page, who, &new, false));
     let power = |page: &Governance, node: &SecretKey| {
         page.electorate().power.get(&node.public().raw()).copied().unwrap_or_default()

@@ -73,7 +73,9 @@ enum Deed {
 
 fn deed() -> impl Strategy<Value = Deed> {
     use prop::collection::vec;
-    let (who, slot, index) = (0..PEOPLE, 0u32..4, 0usize..64);
+    let who = 0..PEOPLE;
+    let slot = 0u32..4;
+    let index = 0usize..64;
     let day = 24 * 3600u64;
     prop_oneof![
         6 => (who.clone(), slot.clone(), 0u8..5, index.clone(), 0u8..4)
@@ -126,7 +128,8 @@ fn founded() -> Governance {
 
 impl History {
     fn new(is_honest: bool) -> History {
-        let (said, events) = (Vec::new(), Vec::new());
+        let said = Vec::new();
+        let events = Vec::new();
         let mut history = History { page: founded(), is_honest, said, events };
         (0..PEOPLE).for_each(|who| history.appoint(who));
         history
@@ -256,7 +259,8 @@ impl History {
     }
 
     fn order(&self, what: u8, who: u8, power: u32) -> RosterChange {
-        let (id, key_of) = (self.page.page().id(), raw(who));
+        let id = self.page.page().id();
+        let key_of = raw(who);
         let acceptance = accept(&id, &key(who));
         let stranger = (0..PEOPLE).find(|who| !self.takes_part(*who)).unwrap_or(who);
         match what {
@@ -264,7 +268,8 @@ impl History {
             2 | 3 => RosterChange::Remove(key_of),
             4 => RosterChange::SetPower(Power { key: key_of, power }),
             5 => {
-                let (new, acceptance) = (raw(stranger), accept(&id, &key(stranger)));
+                let new = raw(stranger);
+                let acceptance = accept(&id, &key(stranger));
                 RosterChange::Replace(Replacement { old: key_of, new, acceptance })
             }
             _ => {
@@ -348,7 +353,8 @@ fn whole_picture(page: &Governance) -> impl PartialEq + std::fmt::Debug + use<> 
         .filter(|(_, ids)| !ids.is_empty())
         .collect();
     let head = (page.page.head(), page.page.state_root(), page.page.roster_version());
-    let (lending, ends) = (page.lending.clone(), page.ends.clone());
+    let lending = page.lending.clone();
+    let ends = page.ends.clone();
     (picture(page), head, lending, ends, batches, page.presences.clone(), slots)
 }
 
@@ -363,7 +369,8 @@ fn open_picture(page: &Governance, other: &Governance) -> impl PartialEq + std::
         .map(|p| (p.statement.id(), page.state(p), p.tally(), p.cast.clone()))
         .collect();
     for p in page.proposals().filter(|p| !is_open(&p.statement.id())) {
-        let (state, ended) = (page.state(p), other.outcome(&p.statement.id()));
+        let state = page.state(p);
+        let ended = other.outcome(&p.statement.id());
         assert!(
             matches!(state, State::Waiting | State::Displaced(_)),
             "{state:?}, there {ended:?}"

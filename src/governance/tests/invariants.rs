@@ -126,7 +126,8 @@ fn lending_at_once(page: &Governance) -> Lending {
 
 /// G1: a page always has power, and all participants together reach the quorum.
 fn invariant_the_page_can_be_governed(page: &Governance) {
-    let (parameters, roster) = (page.page.parameters(), page.page.roster());
+    let parameters = page.page.parameters();
+    let roster = page.page.roster();
     assert!(u32::from(parameters.track1_bp) + u32::from(parameters.track2_bp) > 10_000);
     assert!(parameters.track1_bp <= parameters.track2_bp && parameters.track2_bp >= 6666);
     assert!(roster.total() > 0 && roster.iter().all(|(_, power)| power > 0));

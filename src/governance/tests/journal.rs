@@ -89,7 +89,8 @@ impl LockedNode {
 #[test]
 fn the_journal_has_what_a_lock_rests_on() {
     let node = LockedNode::new();
-    let (before, after) = (node.height.all_messages(), node.restarted().all_messages());
+    let before = node.height.all_messages();
+    let after = node.restarted().all_messages();
 
     assert_eq!((after.votes.len(), after.values.len()), (4, 1));
     assert_eq!((after.votes, after.values), (before.votes, before.values));

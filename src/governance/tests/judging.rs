@@ -27,7 +27,8 @@ fn judged(
     alter: impl FnOnce(&mut Seal, &mut Contents),
 ) -> Option<SealRefusal> {
     let proposal = page.propose(100).unwrap();
-    let (mut seal, mut contents) = (proposal.seal.clone(), proposal.contents.clone());
+    let mut seal = proposal.seal.clone();
+    let mut contents = proposal.contents.clone();
     let before = contents.clone();
     alter(&mut seal, &mut contents);
     if contents != before {
@@ -199,11 +200,14 @@ fn text(bytes: usize) -> Vec<RecordSet> {
 fn the_statements_of_a_seal_are_limited() {
     let mut page = page(5);
     let put = |page: &Governance, n: usize, bytes: usize| {
-        let (author, slot, at) = ((n / 256) as u8, (n % 256) as u32, format!("o{n:04}"));
+        let author = (n / 256) as u8;
+        let slot = (n % 256) as u32;
+        let at = format!("o{n:04}");
         let sets = RecordSets::admit(text(bytes), &owner(&at), &name()).unwrap();
         set(page, author, slot, &at, origin(page, &at), sets)
     };
-    let (text, more_than_text) = (60_000, put(&page, 0, 60_000).bytes().len() - 60_000);
+    let text = 60_000;
+    let more_than_text = put(&page, 0, 60_000).bytes().len() - 60_000;
     let full = SEAL_STATEMENTS_BYTES_MAX / (text + more_than_text) - 2;
     let mut ids = Vec::new();
     let mut bytes = 0;

@@ -19,7 +19,9 @@ impl Chunks {
         if bytes.is_empty() {
             return std::mem::take(&mut self.lacks_end).then(|| b"\r\n".to_vec());
         }
-        let (mut mended, mut copied, mut at) = (Vec::new(), 0, 0);
+        let mut mended = Vec::new();
+        let mut copied = 0;
+        let mut at = 0;
         while let Some(&byte) = bytes.get(at) {
             if self.data > 0 {
                 let skipped = self.data.min((bytes.len() - at) as u64);
@@ -41,7 +43,8 @@ impl Chunks {
     /// Notes a byte outside of the data.
     fn note(&mut self, byte: u8) {
         if byte == b'\n' {
-            let (data, lacks_end) = (self.size.unwrap_or(0), self.size == Some(0));
+            let data = self.size.unwrap_or(0);
+            let lacks_end = self.size == Some(0);
             *self = Chunks { data, lacks_end, ..Chunks::default() };
             return;
         }

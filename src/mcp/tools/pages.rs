@@ -127,7 +127,8 @@ impl Call<'_> {
 }
 
 fn resolve(call: &mut Call) -> Result<Value> {
-    let (name, rtype) = (call.name()?, call.record_type()?.unwrap_or(RecordType::A));
+    let name = call.name()?;
+    let rtype = call.record_type()?.unwrap_or(RecordType::A);
     let lookup = call.client.look_up(&name, rtype, false)?;
     let record = |answer: &AnswerRecord| json!({ "name": answer.name.to_string(), "type": answer.rtype.to_string(), "ttl": answer.ttl, "data": answer.data });
     let records: Vec<Value> = lookup.records.iter().map(record).collect();
@@ -194,14 +195,16 @@ fn light_summary(LightReport { summary: copy, .. }: &LightReport) -> Value {
 }
 
 fn list_pages(call: &mut Call) -> Result<Value> {
-    let (pages, copies) = (call.client.pages()?, call.client.light_reports(None)?);
+    let pages = call.client.pages()?;
+    let copies = call.client.light_reports(None)?;
     let all = pages.iter().map(summary).chain(copies.iter().map(light_summary));
     let shown: Vec<Value> = all.skip(call.offset()).take(MCP_ROWS_MAX).collect();
     Ok(json!({ "pages": shown, "total": pages.len() + copies.len() }))
 }
 
 fn read_page(call: &mut Call) -> Result<Value> {
-    let (selector, after) = (call.page()?, call.text("after"));
+    let selector = call.page()?;
+    let after = call.text("after");
     let report = call.client.page_report(&selector)?;
     let page = Page::of(report.summary.clone())?;
     let start = after.map(Cursor::parse).unwrap_or_default();
@@ -261,7 +264,9 @@ fn proposal(proposal: &Proposal, reviews: &Reviews, people: &Acquaintances) -> V
 }
 
 fn list_proposals(call: &mut Call) -> Result<Value> {
-    let (page, offset, all) = (call.page()?, call.offset(), call.flag("include_ended"));
+    let page = call.page()?;
+    let offset = call.offset();
+    let all = call.flag("include_ended");
     let mut list = match call.text("batch") {
         Some(id) => {
             let mut list = call.client.batch(&page, id)?;
@@ -301,7 +306,9 @@ fn propose(call: &mut Call) -> Result<Value> {
     let key = call.toolbox.proposer.as_ref();
     let key =
         key.ok_or_else(|| ClientError::refused("the server was started without --propose-as"))?;
-    let (page, name, rtype) = (call.page()?, call.given("name"), call.record_type()?);
+    let page = call.page()?;
+    let name = call.given("name");
+    let rtype = call.record_type()?;
     let ttl = call.number("ttl").and_then(|seconds| seconds.try_into().ok());
     let record = |rtype, data| NewRecord { ttl, ..NewRecord::new(name, rtype, data) };
     let change = match (call.given("action"), rtype, call.text("data")) {

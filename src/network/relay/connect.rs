@@ -92,7 +92,8 @@ impl Network {
     ) -> impl Stream<Item = PublicKey> + use<> {
         let network = self.clone();
         let ask = move |Candidate { key, .. }| {
-            let (network, request) = (network.clone(), wire::write_request(&to));
+            let network = network.clone();
+            let request = wire::write_request(&to);
             runtime::spawn(async move {
                 let answer = network.ask(&key, request, wire::ANSWER_BYTES, RELAY_PATIENCE).await;
                 (answer == Ok(wire::write_answer(true))).then_some(key)
@@ -126,12 +127,15 @@ impl Network {
         is_caller: bool,
         live: Option<Arc<Live>>,
     ) {
-        let (shared, connection) = (&self.0, &connection);
+        let shared = &self.0;
+        let connection = &connection;
         let give_up = || match &live {
             Some(live) => live.close(Code::Enough, NO_RELAY),
             None => close(connection, Code::Enough, NO_RELAY),
         };
-        let (mut health, mut down_at, mut poor_at) = (Health::default(), Tick::START, Tick::START);
+        let mut health = Health::default();
+        let mut down_at = Tick::START;
+        let mut poor_at = Tick::START;
         while timeout(RELAY_CHECKED_EVERY, connection.closed()).await.is_err() {
             let Some(path) = shared.relaying.switch.path(connection.remote_address()) else {
                 return give_up();
@@ -175,7 +179,8 @@ impl Network {
         old: &Path,
         condition: Condition,
     ) -> bool {
-        let (switch, now) = (&self.0.relaying.switch, self.0.clock.now());
+        let switch = &self.0.relaying.switch;
+        let now = self.0.clock.now();
         if !old.is_broken {
             switch.note_failure(&old.relay);
         }
@@ -248,7 +253,8 @@ impl Shared {
 
     /// Starts what an accepted connection needs: a direct one carries packets, and a relayed one is checked.
     pub(in crate::network) fn begin_relaying(self: &Arc<Shared>, live: &Arc<Live>) {
-        let (connection, Peer { key, outbound, .. }) = (live.connection.clone(), live.peer.clone());
+        let connection = live.connection.clone();
+        let Peer { key, outbound, .. } = live.peer.clone();
         if !live.peer.is_relayed() {
             return self.relaying.switch.attach(&live.peer, connection);
         }

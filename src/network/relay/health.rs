@@ -101,7 +101,8 @@ mod tests {
     }
 
     fn busy(second: u64) -> Sample {
-        let (count, round_trip) = (second * 10, Duration::from_millis(300));
+        let count = second * 10;
+        let round_trip = Duration::from_millis(300);
         let counted = Sample { sent_frames: count, acks: count, ..Sample::default() };
         Sample { sent_packets: count, round_trip, ..counted }
     }
@@ -125,7 +126,8 @@ mod tests {
         assert_eq!(first_trouble(lossy), Some((Condition::Poor, 6)));
         let slow = |at| Sample { round_trip: Duration::from_secs(2), ..busy(at) };
         assert_eq!(first_trouble(slow), Some((Condition::Poor, 3)));
-        let (mut health, left) = (Health::default(), Sample { is_broken: true, ..busy(1) });
+        let mut health = Health::default();
+        let left = Sample { is_broken: true, ..busy(1) };
         assert_eq!(health.check(left, Tick(0)), Condition::Down);
         assert_eq!(health.check(left, Tick(RELAY_GRACE.as_millis() as u64)), Condition::Lost);
     }

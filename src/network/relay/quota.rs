@@ -229,7 +229,8 @@ mod tests {
     /// N11 refuses: packets of a pair that was not requested, has left or was unused, and too many pairs of one node.
     #[test]
     fn pairs_are_limited_and_forgotten() {
-        let (mut quota, mut stats) = (Quota::new(LIMITS, Tick(0)), RelayStats::default());
+        let mut quota = Quota::new(LIMITS, Tick(0));
+        let mut stats = RelayStats::default();
         assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, Tick(0)), Verdict::NoPair);
         let mut open = |is_own, to: std::ops::Range<u16>| {
             to.filter(|n| quota.open(node(1), node(*n), is_own, Tick(0))).count()

@@ -159,7 +159,8 @@ mod tests {
     #[test]
     fn only_its_relay_breaks_a_route() {
         let mut routes = Routes::default();
-        let (old, new) = (path(1, 9, false), path(2, 9, false));
+        let old = path(1, 9, false);
+        let new = path(2, 9, false);
         let address = routes.set_callee(old, Tick(0));
         assert_eq!(routes.set_callee(new, Tick(0)), address);
         routes.gone(&old.relay, &old.peer);

@@ -115,7 +115,8 @@ impl Switch {
         }
         state.detach(&key);
         if connection.max_datagram_size().is_some() {
-            let (is_own, connection) = ((state.own)(&key), connection.clone());
+            let is_own = (state.own)(&key);
+            let connection = connection.clone();
             let carrier = Carrier { key, connection, stream_ip, is_own, sent: 0, failed_at: None };
             state.carriers.insert(*key.as_bytes(), carrier);
         }
@@ -135,7 +136,8 @@ impl Switch {
     }
 
     fn take(&self, from: &PublicKey, message: Message) {
-        let (mut state, now) = (self.state(), self.clock.now());
+        let mut state = self.state();
+        let now = self.clock.now();
         let address = match message.kind {
             Kind::Forward(end) => return state.forward(from, end, message, now),
             Kind::Gone => return state.routes.gone(from, &message.key),
@@ -148,7 +150,9 @@ impl Switch {
 
     /// Decides on the request of a peer to relay between it and another node. Both must be directly connected.
     pub(super) fn open(&self, from: &PublicKey, to: KeyBytes) -> bool {
-        let (mut state, now, from) = (self.state(), self.clock.now(), *from.as_bytes());
+        let mut state = self.state();
+        let now = self.clock.now();
+        let from = *from.as_bytes();
         state.sweep(now);
         let is_own = |key| state.carriers.get(key).map(|carrier| carrier.is_own);
         let (Some(first), Some(second)) = (is_own(&from), is_own(&to)) else { return false };
@@ -179,10 +183,13 @@ impl Switch {
 
     /// Sends the packets for a callee through this relay from now on. `None`: the relay has left.
     pub(super) fn route(&self, relay: PublicKey, to: &PublicKey) -> Option<(SocketAddr, Path)> {
-        let (mut state, now) = (self.state(), self.clock.now());
+        let mut state = self.state();
+        let now = self.clock.now();
         state.sweep(now);
-        let (ip, is_own) = (state.carriers.get(relay.as_bytes())?.ip(), (state.own)(to));
-        let (peer, end) = (*to.as_bytes(), End::Callee);
+        let ip = state.carriers.get(relay.as_bytes())?.ip();
+        let is_own = (state.own)(to);
+        let peer = *to.as_bytes();
+        let end = End::Callee;
         let path = Path { relay, ip, peer, end, is_own, is_broken: false };
         Some((state.routes.set_callee(path, now), path))
     }
@@ -232,7 +239,9 @@ impl Switch {
 
 impl State {
     fn forward(&mut self, from: &PublicKey, end: End, message: Message, now: Tick) {
-        let (from, to, bytes) = (*from.as_bytes(), message.key, message.packet.len());
+        let from = *from.as_bytes();
+        let to = message.key;
+        let bytes = message.packet.len();
         // The key counts too, so that empty packets are not free.
         let bytes = (bytes + to.len()) as u64;
         let pass = |quota: &mut Quota| quota.pass([from, to], bytes, &mut self.stats, now);

@@ -165,7 +165,8 @@ mod tests {
     fn malformed_datagrams_are_ignored() {
         let mut reader = Reader::default();
         let sent = message(Kind::Gone, RELAY_PACKET_BYTES);
-        let ([first, _], [_, second]) = (sent.write(1150, 1), sent.write(1150, 2));
+        let [first, _] = sent.write(1150, 1);
+        let [_, second] = sent.write(1150, 2);
         let [oversize, _] = message(Kind::Gone, RELAY_PACKET_BYTES + 1).write(1400, 0);
         let short = [&[][..], &[0], &[1], &[0, 0, 1], &[0; 33], &[9; 40]].map(Bytes::from_static);
         let unknown = Bytes::from([&[0, 5][..], &[0; 40]].concat());

@@ -54,7 +54,8 @@ pub(super) async fn other_version() -> SocketAddr {
             // The long header: a byte, the version, and two connection ids with their lengths.
             let to = 6 + usize::from(packet[5]);
             let of = to + 1 + usize::from(packet[to]);
-            let (theirs, ours) = (&packet[to..of], &packet[5..to]);
+            let theirs = &packet[to..of];
+            let ours = &packet[5..to];
             let answer = [&[0x80, 0, 0, 0, 0], theirs, ours, &[0xfa, 0xce, 0xb0, 0x0c]].concat();
             let _ = socket.send_to(&answer, from).await;
         }
@@ -109,17 +110,20 @@ fn small_bounds() -> Bounds {
 /// The misbehaviour that bob reports for a peer that does `evil`, while alice sends him requests all the time.
 async fn named(evil: impl AsyncFnOnce(SocketAddr, &Network)) -> Misbehaviour {
     let bob_how = How { bounds: small_bounds(), ..How::default() };
-    let (alice, mut bob) = (node(1), node_with(2, bob_how));
+    let alice = node(1);
+    let mut bob = node_with(2, bob_how);
     alice.connect(&bob).await;
     bob.joined().await;
-    let (honest, to) = (alice.network.clone(), bob.key);
+    let honest = alice.network.clone();
+    let to = bob.key;
     let asking = tokio::spawn(async move {
         loop {
             let answer = honest.ask(&to, b"eme".to_vec(), 2, SURELY).await;
             assert_eq!(answer, Ok(b"me".to_vec()));
         }
     });
-    let (network, address) = (bob.network.clone(), bob.address());
+    let network = bob.network.clone();
+    let address = bob.address();
     evil(address, &network).await;
     let what = bob.misbehaved().await;
     while bob.network.peers().len() > 1 {
@@ -278,7 +282,8 @@ async fn peers_that_do_not_read_are_reported() {
 async fn the_slowest_reader_is_disconnected() {
     let answers_bytes = 2 * NETWORK_ANSWERS_BYTES_PER_PEER;
     let bounds = Bounds { answers_bytes, ..Bounds::default() };
-    let (alice, mut bob) = (node(1), node_with(2, How { bounds, ..How::default() }));
+    let alice = node(1);
+    let mut bob = node_with(2, How { bounds, ..How::default() });
     alice.connect(&bob).await;
     bob.joined().await;
     let long = NETWORK_ANSWER_BYTES_USUAL as u32;

@@ -47,7 +47,8 @@ impl Node {
 /// N11 accepts: requests and notices in both directions, of which the relay's handler sees nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_talk_through_a_relay() {
-    let (alice, mut bob) = (node(1), node(2));
+    let alice = node(1);
+    let mut bob = node(2);
     let mut relay = relay(3, &[&alice, &bob]).await;
     let peer = alice.connect_relayed(&bob).await.unwrap();
     let address = SocketAddr::new(relay.address().ip(), 0);
@@ -72,7 +73,9 @@ async fn nodes_talk_through_a_relay() {
 /// while relaying is off.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_relay_serves_only_its_direct_peers() {
-    let (alice, bob, carol) = (node(1), node(2), node(3));
+    let alice = node(1);
+    let bob = node(2);
+    let carol = node(3);
     let first = relay(4, &[&alice]).await;
     assert_eq!(alice.connect_relayed(&bob).await, None);
     let second = relay(5, &[&first, &bob]).await;
@@ -89,7 +92,8 @@ async fn a_relay_serves_only_its_direct_peers() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_direct_connection_loses_no_answer() {
     for is_called_back in [false, true] {
-        let (alice, bob) = (node(1), node(2));
+        let alice = node(1);
+        let bob = node(2);
         let _relay = relay(3, &[&alice, &bob]).await;
         alice.connect_relayed(&bob).await.unwrap();
         let change = async {
@@ -107,7 +111,8 @@ async fn a_direct_connection_loses_no_answer() {
 /// N11 accepts: one connection for two nodes that call each other through a relay and directly, all at the same time.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn crossing_calls_end_in_one_direct_connection() {
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     let _relay = relay(3, &[&alice, &bob]).await;
     tokio::join!(alice.connect_relayed(&bob), bob.connect_relayed(&alice), alice.connect(&bob));
     // Each node is left with its connections to the relay and to the other node, and no handshake is under way.
@@ -126,7 +131,8 @@ async fn crossing_calls_end_in_one_direct_connection() {
 /// N11 refuses: a relay that drops packets, and one that has left. The connection and its request outlast both.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failing_relay_is_replaced() {
-    let (mut alice, mut bob) = (node(1), node(2));
+    let mut alice = node(1);
+    let mut bob = node(2);
     let dropping = relay(3, &[&alice, &bob]).await;
     dropping.network.set_relay_limits(Some(RelayLimits { stranger_rate: 1, ..UNLIMITED }));
     alice.connect_relayed(&bob).await.unwrap();
@@ -145,7 +151,8 @@ async fn a_failing_relay_is_replaced() {
 /// N11 accepts: an own node as the relay of a new connection, although it has failed and a stranger has not.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_strangers_do_not_displace_an_own_relay() {
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     let own = relay(3, &[&alice, &bob]).await;
     alice.network.set_own_nodes(Arc::new(move |key| *key == own.key));
     own.network.set_relay_limits(Some(RelayLimits { stranger_daily: 1, ..UNLIMITED }));
@@ -160,7 +167,8 @@ async fn new_strangers_do_not_displace_an_own_relay() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_own_relays_get_reserved_handshakes() {
     let bounds = Bounds { half_open: 0, ..Bounds::default() };
-    let (alice, bob) = (node(1), node_with(2, How { bounds, ..How::default() }));
+    let alice = node(1);
+    let bob = node_with(2, How { bounds, ..How::default() });
     let _relay = relay(3, &[&alice, &bob]).await;
     bob.network.set_own_nodes(Arc::new(move |key| *key == alice.key));
     assert_eq!(alice.connect_relayed(&bob).await, None);
@@ -171,10 +179,12 @@ async fn only_own_relays_get_reserved_handshakes() {
 /// An address that leads one node to `to`. Packets towards `to` are delayed by the returned number of milliseconds.
 async fn slow_line(to: SocketAddr) -> (SocketAddr, Arc<AtomicU64>) {
     let socket = Arc::new(UdpSocket::bind("127.0.0.1:0").await.unwrap());
-    let (address, delay) = (socket.local_addr().unwrap(), Arc::new(AtomicU64::new(0)));
+    let address = socket.local_addr().unwrap();
+    let delay = Arc::new(AtomicU64::new(0));
     let milliseconds = delay.clone();
     tokio::spawn(async move {
-        let (mut buffer, mut node) = (vec![0; 2000], to);
+        let mut buffer = vec![0; 2000];
+        let mut node = to;
         while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
             let (next, wait) = match from == to {
                 true => (node, 0),
@@ -183,7 +193,8 @@ async fn slow_line(to: SocketAddr) -> (SocketAddr, Arc<AtomicU64>) {
                     (to, milliseconds.load(Ordering::Relaxed))
                 }
             };
-            let (socket, packet) = (socket.clone(), buffer[..length].to_vec());
+            let socket = socket.clone();
+            let packet = buffer[..length].to_vec();
             tokio::spawn(async move {
                 sleep(Duration::from_millis(wait)).await;
                 socket.send_to(&packet, next).await
@@ -196,7 +207,8 @@ async fn slow_line(to: SocketAddr) -> (SocketAddr, Arc<AtomicU64>) {
 /// N11 refuses: a relay that delays packets, once there is another relay.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_relay_is_replaced() {
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     let slow = relay(3, &[&bob]).await;
     let (line, delay) = slow_line(slow.address()).await;
     alice.network.connect(&[line], Some(slow.key)).await.unwrap();
@@ -215,7 +227,8 @@ async fn a_slow_relay_is_replaced() {
 /// N11 refuses: more than the rate for strangers, until both nodes belong to the relay's pages.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn strangers_are_slowed_down() {
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     let relay = relay(3, &[&alice, &bob]).await;
     relay.network.set_relay_limits(Some(RelayLimits { stranger_pair_rate: 100_000, ..UNLIMITED }));
     alice.connect_relayed(&bob).await.unwrap();

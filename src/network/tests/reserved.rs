@@ -12,7 +12,10 @@ fn small_node() -> Node {
 /// N7 refuses: another stranger.
 #[tokio::test]
 async fn a_preferred_node_gets_into_a_full_node() {
-    let (full, strangers, late, friend) = (small_node(), [node(2), node(3)], node(4), node(9));
+    let full = small_node();
+    let strangers = [node(2), node(3)];
+    let late = node(4);
+    let friend = node(9);
     for stranger in &strangers {
         stranger.connect(&full).await;
     }
@@ -27,10 +30,14 @@ async fn a_preferred_node_gets_into_a_full_node() {
 /// N7 refuses: a call to another stranger.
 #[tokio::test]
 async fn a_full_node_calls_a_preferred_node() {
-    let (full, stranger, late, friend) = (small_node(), node(2), node(3), node(9));
+    let full = small_node();
+    let stranger = node(2);
+    let late = node(3);
+    let friend = node(9);
     full.connect(&stranger).await;
     let silent = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
-    let (network, address) = (full.network.clone(), silent.local_addr().unwrap());
+    let network = full.network.clone();
+    let address = silent.local_addr().unwrap();
     tokio::spawn(async move { network.connect(&[address], None).await });
     timeout(SURELY, silent.recv(&mut [0; 2048])).await.expect("the call begins").unwrap();
     let refused = full.network.connect(&[late.address()], Some(late.key)).await;

@@ -8,7 +8,8 @@ use super::*;
 /// D10 refuses: a probe from an address whose search has ended.
 #[tokio::test]
 async fn a_found_socket_lasts_as_long_as_it_is_used() {
-    let (prober, mut opener) = (node(1), node(2));
+    let prober = node(1);
+    let mut opener = node(2);
     let SocketAddr::V4(to) = opener.address() else { unreachable!() };
     let responder = opener.network.respond_to_probes(to);
     let socket = prober.network.probe_from_new_socket(to).await.unwrap();

@@ -44,7 +44,8 @@ impl ServiceHost for Host {
         request: StreamRequest,
     ) -> BoxFuture<'static, Result<Admitted, Refusal>> {
         let is_admitted = visitor == self.admitted && !request.is_guest;
-        let (address, mut revoked) = (self.address, self.revoked.clone());
+        let address = self.address;
+        let mut revoked = self.revoked.clone();
         Box::pin(async move {
             is_admitted.then_some(()).ok_or(Refusal::NotAdmitted)?;
             let socket = TcpStream::connect(address).await.map_err(|_| Refusal::NotListening)?;
@@ -66,7 +67,8 @@ async fn share(sharing: &Node, visitor: &Node) -> (TcpListener, watch::Sender<()
 async fn open(from: &Node, to: &Node, caller: Caller) -> Result<ServiceStream, ServiceError> {
     let name = Name::parse("films.club").unwrap();
     let target = Target { node: to.key.raw(), page: Id::from_bytes([1; 32]), name };
-    let (network, address) = (from.network.clone(), to.address());
+    let network = from.network.clone();
+    let address = to.address();
     let reach = move |key| -> BoxFuture<'static, Option<Peer>> {
         let network = network.clone();
         Box::pin(async move {
@@ -85,7 +87,8 @@ async fn open(from: &Node, to: &Node, caller: Caller) -> Result<ServiceStream, S
 
 /// Sends a request, ends it, and gets the response after that end.
 async fn exchange(mut stream: ServiceStream, mut service: TcpStream) {
-    let (mut request, mut response) = (String::new(), String::new());
+    let mut request = String::new();
+    let mut response = String::new();
     stream.write_all(b"request").await.unwrap();
     stream.shutdown().await.unwrap();
     service.read_to_string(&mut request).await.unwrap();
@@ -98,7 +101,8 @@ async fn exchange(mut stream: ServiceStream, mut service: TcpStream) {
 /// W4 accepts: a stream that is closed in one direction, and outlasts the N1 connection.
 #[tokio::test]
 async fn a_stream_outlasts_the_peer_connection() {
-    let (alice, mut bob) = (node(1), node(2));
+    let alice = node(1);
+    let mut bob = node(2);
     let (listener, _revoke) = share(&bob, &alice).await;
     let stream = open(&alice, &bob, Caller::Participant).await.unwrap();
     alice.network.close(&bob.key, "enough");
@@ -110,7 +114,8 @@ async fn a_stream_outlasts_the_peer_connection() {
 #[tokio::test]
 async fn streams_pass_a_relay_in_both_directions() {
     for is_called in [false, true] {
-        let (alice, bob) = (node(1), node(2));
+        let alice = node(1);
+        let bob = node(2);
         let relay = relayed::relay(3, &[&alice, &bob]).await;
         let (listener, _revoke) = share(&bob, &alice).await;
         let (from, to) = if is_called { (&bob, &alice) } else { (&alice, &bob) };
@@ -125,7 +130,9 @@ async fn streams_pass_a_relay_in_both_directions() {
 /// W4 refuses: a stranger, a guest, a port without a listener, and one stream more than the limit.
 #[tokio::test]
 async fn each_refusal_has_its_own_error() {
-    let (alice, bob, eve) = (node(1), node(2), node(3));
+    let alice = node(1);
+    let bob = node(2);
+    let eve = node(3);
     let (listener, _revoke) = share(&bob, &alice).await;
     let refusal = async |from, caller| open(from, &bob, caller).await.err();
     assert_eq!(refusal(&eve, Caller::Participant).await, Some(ServiceError::NotAdmitted));
@@ -144,7 +151,8 @@ async fn each_refusal_has_its_own_error() {
 #[tokio::test]
 async fn a_gateway_has_connections_of_its_own() {
     crate::os::open_files::allow_enough();
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     let (listener, _revoke) = share(&bob, &alice).await;
     let gateway = Caller::Gateway { has_pass: true };
 
@@ -164,7 +172,8 @@ async fn a_gateway_has_connections_of_its_own() {
 /// W4 refuses: the rest of a stream after its admission has ended. Both ends see an error.
 #[tokio::test]
 async fn a_revoked_stream_is_reset_at_both_ends() {
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     let (listener, revoke) = share(&bob, &alice).await;
     let mut stream = open(&alice, &bob, Caller::Participant).await.unwrap();
     let (mut service, _) = listener.accept().await.unwrap();
@@ -177,7 +186,8 @@ async fn a_revoked_stream_is_reset_at_both_ends() {
 /// W4 accepts: requests of peers and other streams, while the window of a stream is full.
 #[tokio::test]
 async fn a_stalled_stream_blocks_nothing_else() {
-    let (alice, bob) = (node(1), node(2));
+    let alice = node(1);
+    let bob = node(2);
     let (listener, _revoke) = share(&bob, &alice).await;
     let mut stalled = open(&alice, &bob, Caller::Participant).await.unwrap();
     let _unread = listener.accept().await.unwrap();

@@ -120,7 +120,8 @@ impl History {
         let is_leaving = header("NTS") == Some("ssdp:byebye");
         let boot_id = header("BOOTID.UPNP.ORG").or_else(|| header("01-NLS"));
         let parts = [header("LOCATION"), boot_id].map(|part| part.unwrap_or_default().as_bytes());
-        let (leaving, alive) = (Id::hash(&[b"byebye"]), Id::hash(&parts));
+        let leaving = Id::hash(&[b"byebye"]);
+        let alive = Id::hash(&parts);
         let id = if is_leaving { leaving } else { alive };
         // UPnP 1.0 has no boot id. There a restart shows as a change of the interval.
         let is_irregular = boot_id.is_none() && !is_leaving && self.is_irregular(ticks);
@@ -134,7 +135,8 @@ impl History {
     }
 
     fn is_irregular(&mut self, ticks: Tick) -> bool {
-        let (interval, burst) = (ticks.since(self.burst), ANNOUNCEMENT_BURST);
+        let interval = ticks.since(self.burst);
+        let burst = ANNOUNCEMENT_BURST;
         if interval < burst {
             return false;
         }
@@ -182,8 +184,8 @@ mod tests {
 
     #[test]
     fn without_a_boot_id_the_interval_shows_a_restart() {
-        let (mut history, alive) =
-            (History::new(Tick(0)), notify("InternetGatewayDevice", "alive", ""));
+        let mut history = History::new(Tick(0));
+        let alive = notify("InternetGatewayDevice", "alive", "");
         let seconds = [10, 11, 110, 210, 211, 310, 410, 450, 451, 550, 650];
         let restarts = seconds.into_iter().filter(|at| history.is_restart(&alive, Tick(at * 1000)));
         assert_eq!(restarts.collect::<Vec<_>>(), [10, 110, 450, 550]);

@@ -129,7 +129,8 @@ impl Keeper {
         let Some(target) = target else {
             return publish(&self.state, State::None(NoMapping::NoAddress));
         };
-        let (routers, is_v6) = (&settings.routers, target.is_pinhole());
+        let routers = &settings.routers;
+        let is_v6 = target.is_pinhole();
         let (restarted, retry_max) =
             if is_v6 { (&signals.v6, PINHOLE_RETRY) } else { (&signals.v4, routers.retry) };
         let mut backoff = Backoff::new(retry_max);
@@ -161,7 +162,8 @@ impl Keeper {
 
     /// Requests the mapping once, and publishes the result.
     async fn attempt(&mut self, target: Target, settings: &Settings) {
-        let (state, had_lease) = (self.state.clone(), self.lease.is_some());
+        let state = self.state.clone();
+        let had_lease = self.lease.is_some();
         let result = {
             let mut request = Box::pin(self.request(target, settings));
             tokio::select! {
@@ -359,7 +361,8 @@ mod tests {
         let respond = async |result: u8| {
             let mut message = [0; 60];
             let received = timeout(Duration::from_secs(10), router.recv_from(&mut message)).await;
-            let (from, suggested) = (received.unwrap().unwrap().1, message[56..].to_vec());
+            let from = received.unwrap().unwrap().1;
+            let suggested = message[56..].to_vec();
             message[..8].copy_from_slice(&[2, 0x81, 0, result, 0, 0, 0, 30]);
             message[56..].copy_from_slice(&[203, 0, 113, 7]);
             router.send_to(&message, from).await.unwrap();

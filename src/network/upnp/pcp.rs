@@ -205,7 +205,8 @@ fn pcp_grant(response: &[u8], request: &[u8]) -> Response<Grant, Denial> {
     }
     let why = match result {
         0 => {
-            let (nonce_and_protocol, inside_port) = (24..37, 40..42);
+            let nonce_and_protocol = 24..37;
+            let inside_port = 40..42;
             let is_echoed =
                 |part: std::ops::Range<usize>| response.get(part.clone()) == request.get(part);
             let ip = Ipv6Addr::from(field::<16>(response, 44)?).to_canonical();
@@ -317,7 +318,8 @@ mod tests {
 
     #[test]
     fn a_nat_pmp_response_must_match_its_request() {
-        let (request, ip) = (client().nat_pmp_request(4242, 3600), IpAddr::from([203, 0, 113, 7]));
+        let request = client().nat_pmp_request(4242, 3600);
+        let ip = IpAddr::from([203, 0, 113, 7]);
         assert_eq!(nat_pmp_address(&[0, 128, 0, 0, 0, 0, 0, 5, 203, 0, 113, 7]), Some(Ok(ip)));
         assert_eq!(nat_pmp_address(&[0, 128, 0, 3, 0, 0, 0, 5]), Some(Err(NoMapping::unnamed())));
         let mut response = [&[0, 129, 0, 0, 0, 0, 0, 5], &request[4..]].concat();

@@ -61,7 +61,8 @@ pub(crate) async fn router(manner: Manner) -> Router {
         }
     });
     let step_time = Duration::from_millis(700);
-    let (renewed_after, retry) = (Duration::from_millis(50), Duration::from_millis(50));
+    let renewed_after = Duration::from_millis(50);
+    let retry = Duration::from_millis(50);
     let trusted = vec![IpAddr::from([127, 0, 0, 1])];
     Router { routers: Routers { search_at, trusted, step_time, renewed_after, retry }, asked }
 }

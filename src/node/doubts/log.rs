@@ -45,7 +45,9 @@ impl Node {
 
     /// Reads the vote journal of a page when the page first names this node.
     pub(in crate::node) fn compare_journal(&self, state: &mut State, page: &Governance) {
-        let (id, key, store) = (page.page().id(), self.key(), &self.store);
+        let id = page.page().id();
+        let key = self.key();
+        let store = &self.store;
         if state.of(&id).sealing.voted_height().is_some() || !page.is_named(&key) {
             return;
         }
@@ -67,7 +69,8 @@ impl Node {
 
     /// The same as data.
     pub(crate) fn behind_problem(&self, state: &State, page: &Governance) -> Option<Problem> {
-        let (id, name) = (page.page().id(), page.page().name());
+        let id = page.page().id();
+        let name = page.page().name();
         let held = state.pages.get(&id)?;
         let is_short = self.lost_seal(state, page);
         // Enough nodes of the page have answered before a node votes with them.
@@ -83,7 +86,8 @@ impl Node {
             Some(_) => Some(Remedy::CarryPage),
             None => self.seals_alone(page).then(|| Remedy::ConfirmPage { page: name.clone() }),
         };
-        let (page, height) = (name.clone(), page.page().height());
+        let height = page.page().height();
+        let page = name.clone();
         Some(
             Problem::new(ProblemKind::PageBehind { page, height, signed_height: is_short })
                 .with(remedy),
@@ -123,7 +127,8 @@ impl Node {
     /// # Errors
     /// If the journal knows better, or other nodes seal the page too.
     pub(crate) fn confirm_not_behind(&self, page: &Governance) -> Result<bool, Failure> {
-        let (mut state, id) = (self.state(), page.page().id());
+        let mut state = self.state();
+        let id = page.page().id();
         let message = self.behind_message(&state, page);
         match &message {
             Some(message) if self.lost_seal(&state, page).is_some() => {
@@ -152,7 +157,9 @@ impl Node {
     /// Adds the newest seal to the vote journal of a sole sealer. A restored journal lacks the seals that came back from
     /// peers, and would not show it if the log lost them again. Other sealers store their open height before they vote.
     fn update_journal(&self, page: &Governance) -> Result<(), StoreError> {
-        let (id, key, head) = (page.page().id(), self.key().raw(), page.page().head());
+        let id = page.page().id();
+        let key = self.key().raw();
+        let head = page.page().head();
         // Sealing reports a damaged journal.
         let Ok(vote) = self.store.vote(&id, &key) else { return Ok(()) };
         if vote.map_or(0, |vote| vote.height) < head.height && self.seals_alone(page) {
@@ -163,7 +170,8 @@ impl Node {
 
     /// The height of a seal that the vote journal knows of and the log lacks.
     fn lost_seal(&self, state: &State, page: &Governance) -> Option<u64> {
-        let (id, height) = (page.page().id(), page.page().height());
+        let id = page.page().id();
+        let height = page.page().height();
         let voted = state.sealing(&id)?.voted_height().filter(|voted| *voted > height)?;
         // The vote may belong to a history that the user has rejected (T4). Then other nodes seal the page.
         let forks = state.forks_of(&id);

@@ -52,7 +52,8 @@ fn every_start_on_windows_counts_as_a_copy() {
 #[test]
 fn a_file_with_an_old_modification_time_is_a_copy() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let (path, file) = (file.path(), file.as_file());
+    let path = file.path();
+    let file = file.as_file();
     assert!(!is_copy(path));
     let written = file.metadata().unwrap().modified().unwrap();
     file.set_modified(written - Duration::from_secs(5)).unwrap();

@@ -45,7 +45,8 @@ impl Node {
     /// # Errors
     /// The log is unchanged then.
     pub(crate) fn shorten_log(&self, cut: Cut) -> anyhow::Result<()> {
-        let (id, store) = (cut.id(), &self.store);
+        let id = cut.id();
+        let store = &self.store;
         let window = self.window_of(cut.page.page());
         let snapshot = Node::snapshot_records(&cut.page, cut.certificates, window.clone());
         let mut records: Vec<Record> =

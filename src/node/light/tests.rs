@@ -66,7 +66,8 @@ fn only_entries_of_a_light_copy_are_authentic() {
     let mut lab = Lab::with_light_copy(1, hosts(2000));
     for (asked, expect) in [("n7.ct", true), ("absent.ct", false)] {
         lab.ask(asked);
-        let (view, path) = (lab.node.view().load_full(), (&name(asked)).into());
+        let view = lab.node.view().load_full();
+        let path = (&name(asked)).into();
         let answer = crate::dns::Answer::look_up(&view, &path, RecordType::A);
         assert_eq!((answer.authentic, answer.lacking), (expect, None), "{asked}");
     }

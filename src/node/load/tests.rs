@@ -120,7 +120,8 @@ fn rcode(answer: &[u8]) -> u8 {
 
 /// Checks that two nodes show the same for a page, at every name.
 fn check_same(one: &Node, other: &Node, page: &Id) {
-    let (one, other) = (one.view().load_full(), other.view().load_full());
+    let one = one.view().load_full();
+    let other = other.view().load_full();
     let [one, other] = [&one, &other].map(|view| view.page(page).unwrap());
     assert_eq!(one.meta(), other.meta());
     assert_eq!(one.names(), other.names());

@@ -34,7 +34,8 @@ pub struct PendingAppend {
 impl PendingAppend {
     /// Starts with nothing added.
     pub fn new(page: Governance, certificates: CertificateChain) -> PendingAppend {
-        let (changed, records) = Default::default();
+        let changed = Default::default();
+        let records = Default::default();
         PendingAppend { page, certificates, changed, records, newest: None, seals: 0 }
     }
 

@@ -109,7 +109,8 @@ impl Checkpoint {
         let window = window.map(Window::decode).transpose().ok()?;
         let unsealed = read_statements(from)?.into_iter().map(|statement| (statement.id(), statement)).collect();
         let replayed = Replayed { reopened: Reopened { page, ladder, window }, unsealed };
-        let (origin, mut forks) = (Origin::read(from)?, Vec::new());
+        let origin = Origin::read(from)?;
+        let mut forks = Vec::new();
         for _ in 0..from.number()? {
             forks.push(Record::unnamed(from.byte()?, from.bytes()?.to_vec()));
         }

@@ -62,7 +62,8 @@ mod tests {
 
     #[test]
     fn versions_are_kept_per_log_and_are_bounded() {
-        let (mut lookups, owner) = (Lookups::default(), Owner::apex());
+        let mut lookups = Lookups::default();
+        let owner = Owner::apex();
         let fitting = (LOG_CACHED_VERSIONS_BYTES_MAX / VERSION_BYTES) as u64;
         for log in 0..=fitting {
             lookups.add_version((Id::ZERO, log), owner.clone(), Id::ZERO, RecordSets::NONE);

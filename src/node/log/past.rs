@@ -21,7 +21,8 @@ impl Node {
         height: u64,
         progress: Progress,
     ) -> Result<Governance, Failure> {
-        let (name, newest) = (page.page().name(), page.page().height());
+        let name = page.page().name();
+        let newest = page.page().height();
         if height > newest {
             return Err(Failure::not_found(format!(
                 "{name} has not reached height {height} yet: its newest seal has height {newest}"

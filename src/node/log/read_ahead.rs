@@ -34,8 +34,8 @@ impl ReadAhead {
             return None;
         }
         let read = move |page: Id| {
-            let ((mark, bytes), mut free) =
-                (store.checkpoint(&page, CHECKPOINT_BYTES_MAX)?, u64::MAX);
+            let (mark, bytes) = store.checkpoint(&page, CHECKPOINT_BYTES_MAX)?;
+            let mut free = u64::MAX;
             Some((page, (mark, Checkpoint::decode(&bytes, &mut free)?)))
         };
         let thread =

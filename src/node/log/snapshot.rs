@@ -179,7 +179,8 @@ pub fn leaves_records<'l>(
     let mut leaves = leaves.peekable();
     std::iter::from_fn(move || {
         leaves.peek()?;
-        let (mut part, mut bytes) = (Vec::new(), 0);
+        let mut part = Vec::new();
+        let mut bytes = 0;
         while bytes < LOG_ENTRIES_CHUNK_BYTES
             && let Some((key, value)) = leaves.next()
         {

@@ -64,11 +64,13 @@ fn each_by<R>(
     thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
         for _ in 0..helpers {
-            let (parts, sender) = (&parts, sender.clone());
+            let parts = &parts;
+            let sender = sender.clone();
             scope.spawn(move || parts.check(&sender));
         }
         drop(sender);
-        let (ready, current) = (BTreeMap::new(), Vec::new().into_iter());
+        let ready = BTreeMap::new();
+        let current = Vec::new().into_iter();
         let mut in_order = InOrder { parts: &parts, receiver, ready, current, wanted: 0 };
         let result = take(&mut in_order);
         // `take` may have stopped early: the rest is not checked.
@@ -159,7 +161,8 @@ mod tests {
         let key = SecretKey::from_seed(&[1; 32]);
         let ballot = |sequence: u64| {
             let rows = vec![(Id::ZERO, Choice::Approve)];
-            let (voter, reason) = (key.public().raw(), String::new());
+            let voter = key.public().raw();
+            let reason = String::new();
             let ballot = Ballot { voter, sequence, rows, reason };
             Statement::sign(&Id::ZERO, Body::Ballot(ballot), &key).unwrap().bytes().to_vec()
         };

@@ -175,7 +175,10 @@ impl Versions {
     }
 
     fn new(page: &Page) -> Versions {
-        let (statements, sealed, entries, cached) = Default::default();
+        let statements = Default::default();
+        let sealed = Default::default();
+        let entries = Default::default();
+        let cached = Default::default();
         Versions { page: page.id(), name: page.name().clone(), statements, sealed, entries, cached }
     }
 
@@ -296,7 +299,8 @@ impl Versions {
 
     /// The records of a version of an entry; `None` if the log does not have it.
     fn entry(&self, owner: &Owner, version: Id) -> Option<RecordSets> {
-        let (mut version, mut linked) = (version, None);
+        let mut version = version;
+        let mut linked = None;
         let below = loop {
             match self.operation(&version).map(|operation| &operation.change) {
                 Some(Change::SetEntry(set)) if set.owner == *owner => {

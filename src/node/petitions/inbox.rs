@@ -72,7 +72,8 @@ pub(crate) fn put(
 
 /// Drops a petition that was just put into the inbox.
 pub(crate) fn take_back(node: &Node, petition: &Petition) -> Result<(), Failure> {
-    let (page, id) = (petition.page(), petition.id());
+    let page = petition.page();
+    let id = petition.id();
     with_inbox(node, &page, |inbox| {
         node.store.remove_letter(PetitionBox::Inbox, &page, &id).map_err(sentence)?;
         inbox.remove(&id);
@@ -129,7 +130,8 @@ pub(super) fn stages(
     page: &Governance,
     petitions: &[Id],
 ) -> Result<Response, Failure> {
-    let (now, is_current) = (node.timestamp(), check_current(node, page).is_ok());
+    let now = node.timestamp();
+    let is_current = check_current(node, page).is_ok();
     with_inbox(node, &page.page().id(), |inbox| {
         settle_authors(node, page, inbox, petitions, now);
         let stage = |row: &Row| match row.fate(now.0) {
@@ -335,7 +337,8 @@ fn admit(
 ) -> Result<(), Failure> {
     // What was granted no longer counts against the author's quota.
     settle(node, page, inbox, Some(&BTreeSet::from([petition.author()])), now);
-    let (mut after, is_owners) = (inbox.clone(), is_owners(page, petition));
+    let mut after = inbox.clone();
+    let is_owners = is_owners(page, petition);
     // Dropped petitions are removed first, so that the files never exceed their limit.
     for id in after.admit_as(petition.clone(), source, is_owners, now.0).map_err(refused)? {
         node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
@@ -379,7 +382,8 @@ pub(crate) fn with_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Ro
 /// A waiting request to join is left out once its author has sent a newer request to join.
 pub(crate) fn rows(node: &Node, page: &Id, all: bool, now: Timestamp) -> Result<Vec<Row>, Failure> {
     with_inbox(node, page, |inbox| {
-        let (rows, mut newest) = (inbox.rows(), BTreeMap::new());
+        let rows = inbox.rows();
+        let mut newest = BTreeMap::new();
         for row in rows.iter().filter(|row| row.petition.has_joining_form()) {
             let asking = row.petition.asking();
             let created = newest.entry(asking.author).or_insert(asking.created);
@@ -407,7 +411,8 @@ pub(crate) fn has_joined(page: &Governance, petition: &Petition) -> bool {
 /// Whether a petition needs no answer any more: its author takes part, the page has what it asks for, or a participant has
 /// proposed it on any node.
 pub(crate) fn is_answered(node: &Node, page: &Governance, row: &Row) -> bool {
-    let (petition, asking) = (&row.petition, row.petition.asking());
+    let petition = &row.petition;
+    let asking = row.petition.asking();
     let is_granted = || {
         let present = page.ratified(&asking.owner).0.into_vec();
         // To delete nothing is no request that was granted.
@@ -606,7 +611,8 @@ fn loaded<'a>(
 
 fn read(node: &Node, page: &Id) -> Result<Inbox, Failure> {
     let rows = read_rows(node, PetitionBox::Inbox, page, Row::decode, |row| &row.petition)?;
-    let (mut inbox, page) = (Inbox::default(), node.page(page));
+    let mut inbox = Inbox::default();
+    let page = node.page(page);
     for row in rows {
         let is_owners = page.as_ref().is_some_and(|page| is_owners(page, &row.petition));
         inbox.restore_as(row, is_owners);

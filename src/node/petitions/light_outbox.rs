@@ -25,7 +25,8 @@ pub(super) fn read(node: &Node) -> Vec<Sent> {
 
 /// Adds or replaces a row. A full file loses its oldest row that needs no delivery any more.
 pub(super) fn put(node: &Node, row: &Sent) -> Result<(), Failure> {
-    let (mut rows, now) = (read(node), node.timestamp());
+    let mut rows = read(node);
+    let now = node.timestamp();
     match rows.iter().position(|stored| stored.petition.id() == row.petition.id()) {
         Some(place) => rows[place] = row.clone(),
         None => rows.push(row.clone()),

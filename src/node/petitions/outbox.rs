@@ -170,7 +170,8 @@ pub(crate) fn request_of(
     node: &Node,
     petition: &Petition,
 ) -> Result<Option<Request<Sent>>, Failure> {
-    let (author, key) = (petition.author(), RequestKey::of(petition));
+    let author = petition.author();
+    let key = RequestKey::of(petition);
     with_outbox(node, &petition.page(), |outbox| {
         let own = outbox.rows().filter(|row| row.petition.author() == author);
         let parts = own.filter(|row| RequestKey::of(&row.petition) == key).cloned();

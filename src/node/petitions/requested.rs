@@ -26,10 +26,12 @@ pub(crate) fn edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
     if let (_, Some(edit)) = Edit::read(asking) {
         return Some(edit);
     }
-    let (id, owner) = (page.page().id(), &asking.owner);
+    let id = page.page().id();
+    let owner = &asking.owner;
     let version = page.version(&Register::Entry(owner.clone()));
     let mut present = Some((version, page.ratified(owner).0.into_vec()));
-    let (mut newer, is_complete) = (None, Cell::new(false));
+    let mut newer = None;
+    let is_complete = Cell::new(false);
     // Most petitions fit the present version, so each earlier version is read only when it is needed.
     let versions = std::iter::from_fn(|| {
         let (version, sets) = present.take().or_else(|| replaced_by(node, page, &newer?))?;

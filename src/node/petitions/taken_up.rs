@@ -148,7 +148,8 @@ fn written(
     row: &Row,
     owner: &Owner,
 ) -> Option<Id> {
-    let (id, petition) = (page.page().id(), &row.petition);
+    let id = page.page().id();
+    let petition = &row.petition;
     let present = page.version(&Register::Entry(owner.clone()));
     if present == origin_version(&id, owner) || !inbox.examine(&petition.id(), present) {
         return None;

@@ -90,7 +90,8 @@ impl Node {
             name: name.clone(),
             limit: refusal.advice(),
         });
-        let (what, sentence) = (PageDamage::TooLarge, notice.to_string());
+        let what = PageDamage::TooLarge;
+        let sentence = notice.to_string();
         self.store_damage(
             id,
             Damage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },

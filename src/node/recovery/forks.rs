@@ -49,7 +49,8 @@ pub fn keep_evidence(
     let note = Note::new(node.now(), Cause::Contradicted);
     let records = [note.record(), Record::unnamed(replay::FORK, fork.encode())];
     node.store.append(id, &records).map_err(sentence)?;
-    let (seal, height) = (fork.seal.id(), fork.seal.height);
+    let seal = fork.seal.id();
+    let height = fork.seal.height;
     tracing::warn!(page = %id, %seal, height, "two seals contradict each other");
     let page = state.of(id);
     page.recovery.forks = Some(forks);
@@ -119,7 +120,9 @@ pub fn fork_message(name: &Name, id: &Id, forks: &Forks) -> Option<String> {
 
 fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
     let seal = &forks.lowest()?.seal;
-    let (name, height, other_seal) = (name.clone(), seal.height, seal.id());
+    let name = name.clone();
+    let height = seal.height;
+    let other_seal = seal.id();
     let kind = ProblemKind::PageForked { page, name, height, other_seal };
     Some(Problem::new(kind).with(Remedy::ChooseSeal { page }))
 }
@@ -186,9 +189,11 @@ impl Node {
 
 /// The problem of a page that waits for the seal that the operator chose.
 pub(crate) fn missing_seal(page: &Governance, decisions: &[Decision]) -> Option<Problem> {
-    let (page, height) = (page.page().name().clone(), page.page().height());
+    let height = page.page().height();
+    let page = page.page().name().clone();
     let missing = decisions.iter().find(|decision| decision.height > height)?;
-    let (seal, seal_height) = (missing.seal, missing.height);
+    let seal = missing.seal;
+    let seal_height = missing.height;
     let kind = ProblemKind::ChosenSealMissing { page, height, seal, seal_height };
     Some(Problem::new(kind).with(Remedy::CarryPage))
 }

@@ -277,7 +277,8 @@ impl Node {
             return tracing::warn!("{message}");
         }
         let Some(page) = self.page(id) else { return };
-        let (name, fault) = (page.page().name().clone(), fault.to_string());
+        let name = page.page().name().clone();
+        let fault = fault.to_string();
         self.add_problem(StorageProblem::PageRepaired { page: *id, name, fault });
     }
 
@@ -303,7 +304,8 @@ impl State {
     fn take_passed_seals(&mut self, id: &Id, me: &PublicKey) -> Option<(Vec<SealRecord>, bool)> {
         self.repair_mut(id)?;
         let page = self.page(id)?;
-        let (height, has_peers) = (page.page().height(), page.seats().any(|(_, node)| node != *me));
+        let height = page.page().height();
+        let has_peers = page.seats().any(|(_, node)| node != *me);
         let repair = self.repair_mut(id)?;
         let ahead = repair.seals.split_off(&(height + 1, Id::ZERO));
         let passed = std::mem::replace(&mut repair.seals, ahead);
@@ -320,11 +322,13 @@ impl State {
     fn repair_problem(&self, id: &Id) -> Option<Problem> {
         let held = self.pages.get(id)?;
         let repair = held.recovery.repair.as_ref()?;
-        let (fault, lost_height) = (repair.fault.to_string(), repair.height);
+        let fault = repair.fault.to_string();
+        let lost_height = repair.height;
         let Some(page) = held.governance.as_ref().map(Governance::page) else {
             return Some(Problem::new(ProblemKind::PageRefetching { page: *id, fault }));
         };
-        let (page, height) = (page.name().clone(), page.height());
+        let height = page.height();
+        let page = page.name().clone();
         let kind = ProblemKind::PageInRepair { page, fault, height, lost_height };
         Some(Problem::new(kind).with(Remedy::CarryPage))
     }

@@ -281,7 +281,8 @@ fn replay_since(
 ) -> Option<Vec<Record>> {
     let PendingAppend { page, certificates, .. } = below;
     let mut pending = PendingAppend::new(page.clone(), certificates.clone());
-    let (mut records, mut note) = (Vec::new(), None);
+    let mut records = Vec::new();
+    let mut note = None;
     let mut said: HashMap<Id, Statement> = HashMap::new();
     let listed: HashSet<&Id> = seal.iter().flat_map(|seal| seal.contents.ids()).collect();
     for record in since {

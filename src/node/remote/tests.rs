@@ -188,7 +188,8 @@ fn evidence_is_kept_as_a_pair_after_it_counts() {
 fn evidence_comes_in(answers: usize) {
     let (a, b, id, _) = two();
     let said = a.pass(&id, 7, &[1]);
-    let (op, from) = (said[0].id(), a.node.key());
+    let op = said[0].id();
+    let from = a.node.key();
     let two = [Id::hash(&[b"one"]), op].map(|target| ballot(&id, &key(2), 1, target));
     let newer = ballot(&id, &key(2), 2, op);
     let both = |home: &Home, said: &[Statement]| home.node.admit(&id, &from, bytes(said));

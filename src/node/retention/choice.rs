@@ -83,7 +83,8 @@ impl Node {
 
     /// The pages that this node only seals: a seat names the node, but the user did not choose the page.
     pub(crate) fn only_sealed(&self) -> Vec<Governance> {
-        let (state, key) = (self.state(), self.key());
+        let state = self.state();
+        let key = self.key();
         let named = state.held().filter(|(_, page)| page.is_named(&key));
         let unchosen = named.filter(|(id, _)| !self.page_choice_in(&state, id).is_chosen());
         unchosen.map(|(_, page)| page.clone()).collect()

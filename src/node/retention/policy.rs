@@ -53,7 +53,8 @@ pub fn to_remove(rows: &[Row], bounds: Bounds) -> Vec<Id> {
     let pinned: BTreeSet<Id> =
         pinned.flat_map(|row| row.parents.iter().chain([&row.page])).copied().collect_tree();
     let ranks = ranks(rows, bounds);
-    let (mut pages, mut bytes) = (0, 0u64);
+    let mut pages = 0;
+    let mut bytes = 0u64;
     for row in rows.iter().filter(may_go) {
         (pages, bytes) = (pages + 1, bytes.saturating_add(row.bytes));
     }
@@ -113,7 +114,10 @@ mod tests {
     }
 
     fn row(n: usize, queried_at: u64) -> Row {
-        let (stays, is_hosted, is_fetched, parents) = Default::default();
+        let stays = Default::default();
+        let is_hosted = Default::default();
+        let is_fetched = Default::default();
+        let parents = Default::default();
         Row { page: id(n), bytes: 10, stays, is_hosted, is_fetched, queried_at, parents }
     }
 
@@ -178,7 +182,9 @@ mod tests {
                     Some(parent) => [&rows[parent].parents[..], &[rows[parent].page]].concat(),
                     None => Vec::new(),
                 };
-                let (stays, is_fetched, is_hosted) = (kind == 0, kind == 1, kind == 2);
+                let stays = kind == 0;
+                let is_fetched = kind == 1;
+                let is_hosted = kind == 2;
                 rows.push(Row {
                     bytes,
                     stays,

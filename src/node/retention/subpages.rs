@@ -183,9 +183,11 @@ impl Node {
     /// The links of hosted subpages come last. Links come before proposed links. The
     /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
     pub(crate) fn links_of_hosted_pages(&self) -> Vec<Lacking> {
-        let (node, key) = (self, self.key());
+        let node = self;
+        let key = self.key();
         let mut indexes = lock(&node.subpages.links);
-        let (state, watchlist) = (node.state(), &node.watchlists.subpages);
+        let state = node.state();
+        let watchlist = &node.watchlists.subpages;
         let mut hosted: Vec<(Governance, Choice)> = Vec::new();
         for id in watchlist.take(&state) {
             let page = state.page(&id).filter(|page| !page.page().is_demonstration());

@@ -99,7 +99,8 @@ mod tests {
 
     /// Loads a job with a mock of launchctl. The job is loaded until it has been printed `prints` times.
     fn commands(prints: u32, has_desktop: bool) -> (bool, Vec<String>) {
-        let (prints, commands) = (Cell::new(prints), RefCell::new(Vec::new()));
+        let prints = Cell::new(prints);
+        let commands = RefCell::new(Vec::new());
         let launchctl = |words: &[&str]| {
             commands.borrow_mut().push(words.join(" "));
             let is_gone =
@@ -111,8 +112,8 @@ mod tests {
 
     #[test]
     fn a_loaded_job_ends_before_it_is_loaded_again() {
-        let (print, rest) =
-            ("print gui/501/job", ["enable gui/501/job", "bootstrap gui/501 job.plist"]);
+        let print = "print gui/501/job";
+        let rest = ["enable gui/501/job", "bootstrap gui/501 job.plist"];
         let (is_started, first) = commands(0, true);
         assert!(is_started);
         assert_eq!(first, [print, rest[0], rest[1]]);

@@ -21,7 +21,8 @@ pub(super) fn enable(program: Program, command: &[String]) -> io::Result<Autosta
 }
 
 pub(super) fn entries(program: Program, argument: &str) -> Vec<PathBuf> {
-    let (name, word) = (program.name(), quoted_for_windows(&[argument.to_owned()]));
+    let name = program.name();
+    let word = quoted_for_windows(&[argument.to_owned()]);
     let line = get(name).filter(|line| line.contains(&word));
     Vec::from_iter(line.map(|_| PathBuf::from(format!(r"HKCU\{KEY}\{name}"))))
 }
@@ -78,7 +79,8 @@ pub(super) fn remove(_program: Program) -> io::Result<()> {
 /// A command line that `CommandLineToArgvW` splits into these words. Backslashes are special only before a quote.
 fn quoted_for_windows(command: &[String]) -> String {
     let quote = |word: &String| {
-        let (mut quoted, mut backslashes) = (String::from('"'), 0);
+        let mut quoted = String::from('"');
+        let mut backslashes = 0;
         for c in word.chars() {
             if c == '"' {
                 quoted.push_str(&"\\".repeat(backslashes + 1));

@@ -124,7 +124,8 @@ fn threads_of_user() -> u64 {
     const PRECISION: u64 = 64;
     const THREADS_MAX: u64 = 1 << 22;
     let before = getrlimit(Resource::Nproc);
-    let (mut refused, mut permitted) = (0, before.current.unwrap_or(u64::MAX).min(THREADS_MAX));
+    let mut refused = 0;
+    let mut permitted = before.current.unwrap_or(u64::MAX).min(THREADS_MAX);
     while permitted - refused > PRECISION {
         let tried = refused.midpoint(permitted);
         if setrlimit(Resource::Nproc, Rlimit { current: Some(tried), ..before }).is_err() {

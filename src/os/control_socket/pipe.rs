@@ -54,7 +54,8 @@ pub(super) struct Pipe {
 impl Pipe {
     /// Takes a handle that was opened with `FILE_FLAG_OVERLAPPED`.
     pub fn new(handle: OwnedHandle) -> io::Result<Pipe> {
-        let (handle, closing) = (RwLock::new(Some(handle)), new_event()?);
+        let handle = RwLock::new(Some(handle));
+        let closing = new_event()?;
         Ok(Pipe { handle, closing, timeout_milliseconds: AtomicU32::new(INFINITE) })
     }
 
@@ -90,7 +91,8 @@ impl Pipe {
 
     /// Returns 0 once either end is closed.
     pub fn read(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        let (to, size) = (buffer.as_mut_ptr(), limited(buffer));
+        let to = buffer.as_mut_ptr();
+        let size = limited(buffer);
         // SAFETY: the buffer has `size` bytes, and `run` returns only after the operation has ended.
         match self.run(|pipe, state| unsafe { ReadFile(pipe, to, size, ptr::null_mut(), state) }) {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(0),
@@ -103,7 +105,8 @@ impl Pipe {
         if bytes.is_empty() {
             return Ok(0);
         }
-        let (from, size) = (bytes.as_ptr(), limited(bytes));
+        let from = bytes.as_ptr();
+        let size = limited(bytes);
         // SAFETY: the buffer has `size` bytes, and `run` returns only after the operation has ended.
         self.run(|pipe, state| unsafe { WriteFile(pipe, from, size, ptr::null_mut(), state) })
     }
@@ -111,7 +114,8 @@ impl Pipe {
     /// Starts an operation, and waits until it has ended or was cancelled. Returns the number of transferred bytes.
     fn run(&self, start: impl FnOnce(HANDLE, *mut OVERLAPPED) -> i32) -> io::Result<usize> {
         let result = self.with_handle(|pipe| {
-            let (pipe, done) = (pipe.as_raw_handle(), new_event()?);
+            let pipe = pipe.as_raw_handle();
+            let done = new_event()?;
             let mut state = OVERLAPPED { hEvent: done.as_raw_handle(), ..OVERLAPPED::default() };
             let state = &raw mut state;
             match check(start(pipe, state)) {
@@ -119,7 +123,8 @@ impl Pipe {
                 _ => {}
             }
             let events = [done.as_raw_handle(), self.closing.as_raw_handle()];
-            let (timeout, mut count) = (self.timeout_milliseconds.load(Ordering::Relaxed), 0);
+            let timeout = self.timeout_milliseconds.load(Ordering::Relaxed);
+            let mut count = 0;
             // SAFETY: all handles are open. The last call waits until Windows no longer uses `state` and the buffer.
             let (woken_by, ended) = unsafe {
                 let woken_by = WaitForMultipleObjects(2, events.as_ptr(), 0, timeout);

@@ -177,7 +177,8 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
     }
     let Some(dir) = if_present(directory_of(path).metadata())? else { return Ok(None) };
     let Some(stream) = if_present(connect(&addresses::public(&dir)))? else { return Ok(None) };
-    let ((daemon, group), client) = (peer(&stream)?, geteuid().as_raw());
+    let (daemon, group) = peer(&stream)?;
+    let client = geteuid().as_raw();
     let writes_by_group = group == dir.gid() && dir.mode() & 0o020 != 0;
     if !writes_by_group && !may_serve(daemon, client, dir.uid(), dir.mode()) {
         return Ok(None);
@@ -227,7 +228,9 @@ pub(in crate::os) fn peer(stream: &UnixStream) -> io::Result<(u32, u32)> {
 #[cfg(not(target_os = "linux"))]
 #[expect(unsafe_code, reason = "std's wrapper of getpeereid is not stable")]
 pub(in crate::os) fn peer(stream: &UnixStream) -> io::Result<(u32, u32)> {
-    let (socket, mut user, mut group) = (std::os::fd::AsRawFd::as_raw_fd(stream), 0, 0);
+    let socket = std::os::fd::AsRawFd::as_raw_fd(stream);
+    let mut user = 0;
+    let mut group = 0;
     // SAFETY: the socket is open, and both numbers outlive the call.
     match unsafe { libc::getpeereid(socket, &mut user, &mut group) } {
         0 => Ok((user, group)),
@@ -292,7 +295,8 @@ mod tests {
 
     #[test]
     fn without_a_socket_file_the_address_is_public() {
-        let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let other = tempfile::tempdir().unwrap();
         fs::create_dir(socket_path(dir.path())).unwrap();
         assert!(!is_reached(dir.path()));
         let listener = bind(&socket_path(dir.path())).unwrap();

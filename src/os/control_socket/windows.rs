@@ -85,7 +85,8 @@ impl Stream {
     pub fn peer_user(&self) -> io::Result<u32> {
         let token = self.0.with_handle(client_token)?;
         let user = Sid::of_token(token.as_handle())?;
-        let (group, mut is_admin) = (Sid::ADMINISTRATORS, 0);
+        let group = Sid::ADMINISTRATORS;
+        let mut is_admin = 0;
         // SAFETY: the token is an open impersonation token, and both pointers outlive the call.
         check(unsafe {
             CheckTokenMembership(token.as_raw_handle(), group.as_ptr(), &mut is_admin)
@@ -177,7 +178,9 @@ pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
     // The keys of the hasher come from the system's random generator.
     let random = RandomState::new();
     let token = format!("{:016x}{:016x}", random.hash_one(0), random.hash_one(1));
-    let (daemon, user, clients) = (daemon_name(path, &token)?, Sid::current()?, clients(path));
+    let daemon = daemon_name(path, &token)?;
+    let user = Sid::current()?;
+    let clients = clients(path);
     // Clients trust the administrators as a group, but do not know its members.
     let owner = if is_elevated() { Sid::ADMINISTRATORS } else { user };
     let admit = |rights, users: &[Sid]| {
@@ -186,7 +189,8 @@ pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
     // The events come first, because every user can list the names of pipes.
     signals::accept(&daemon, Request::Reload, &admit(EVENT_MODIFY_STATE, &clients)?)?;
     signals::accept(&daemon, Request::Stop, &admit(EVENT_MODIFY_STATE, &OPERATORS)?)?;
-    let (name, security) = (wide(pipe_name(&daemon))?, admit(CLIENT_RIGHTS, &clients)?);
+    let name = wide(pipe_name(&daemon))?;
+    let security = admit(CLIENT_RIGHTS, &clients)?;
     let next = Mutex::new(create_instance(&name, &security, FILE_FLAG_FIRST_PIPE_INSTANCE)?);
     // A new file belongs to this process.
     remove(path);
@@ -336,7 +340,8 @@ mod tests {
     fn each_start_has_another_pipe() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("control.sock");
-        let (first, second) = (bind(&path).unwrap(), bind(&path).unwrap());
+        let first = bind(&path).unwrap();
+        let second = bind(&path).unwrap();
         assert_ne!(first.name, second.name);
         drop(second);
         assert!(connect(&path, Duration::from_secs(60)).unwrap().is_none());

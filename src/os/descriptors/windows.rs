@@ -26,7 +26,9 @@ pub(crate) fn keep_sockets_from_children() {
 ///
 /// Children can still share the standard streams, because `Command` passes duplicates.
 pub(crate) fn keep_all_from_children() {
-    let (input, output, errors) = (io::stdin(), io::stdout(), io::stderr());
+    let input = io::stdin();
+    let output = io::stdout();
+    let errors = io::stderr();
     for handle in [input.as_raw_handle(), output.as_raw_handle(), errors.as_raw_handle()] {
         keep(handle);
     }

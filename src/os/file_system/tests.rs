@@ -22,7 +22,8 @@ fn no_way_of_renaming_replaces_a_file() {
 #[test]
 fn only_a_busy_file_is_retried_and_not_forever() {
     let run = |failures: usize, kind: ErrorKind| {
-        let (mut errors, mut waited) = (std::iter::repeat_n(kind, failures), Duration::ZERO);
+        let mut errors = std::iter::repeat_n(kind, failures);
+        let mut waited = Duration::ZERO;
         let operation = || errors.next().map_or(Ok(()), |kind| Err(kind.into()));
         let is_busy = |error: &io::Error| error.kind() == ErrorKind::PermissionDenied;
         let result = retry(operation, is_busy, |pause| waited += pause);
@@ -68,7 +69,8 @@ fn closed_files_and_directories_are_synced() {
     fs::write(&path, "bytes").unwrap();
     assert!(free_bytes(&path).unwrap() > 0 && free_bytes(dir.path()).unwrap() > 0);
     let file = open_to_sync(&path).unwrap();
-    let (before, written) = (stamp(&file).unwrap(), modified_at(&file.metadata().unwrap()));
+    let before = stamp(&file).unwrap();
+    let written = modified_at(&file.metadata().unwrap());
     file.set_modified(UNIX_EPOCH + Duration::from_secs(1_000_000_000)).unwrap();
     sync_data(&file).unwrap();
     sync_dir(dir.path()).unwrap();

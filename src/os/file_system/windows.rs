@@ -71,7 +71,8 @@ fn open_any(path: &Path, access: u32) -> io::Result<File> {
 
 #[expect(unsafe_code, reason = "the standard library always replaces the target")]
 pub(super) fn rename_without_replacing(from: &Path, to: &Path) -> io::Result<()> {
-    let (old, new) = (wide(from)?, wide(to)?);
+    let old = wide(from)?;
+    let new = wide(to)?;
     // SAFETY: both strings end with a NUL.
     super::retry_while_busy(to, || check(unsafe { MoveFileExW(old.as_ptr(), new.as_ptr(), 0) }))
 }
@@ -179,7 +180,8 @@ pub(crate) fn write_all_at(file: &File, bytes: &[u8], offset: u64) -> io::Result
 #[expect(unsafe_code, reason = "the standard library creates no sparse files")]
 pub(crate) fn allocate(file: &File, bytes: u64) -> io::Result<()> {
     if bytes >= SPARSE_BYTES_MIN {
-        let (handle, mut count) = (file.as_raw_handle(), 0);
+        let handle = file.as_raw_handle();
+        let mut count = 0;
         // FAT has no sparse files. Writing is only slower then.
         // SAFETY: the handle is open and synchronous, and this request takes no buffers.
         unsafe {
@@ -199,7 +201,8 @@ pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
         dir.pop();
     }
     // The name of a network share has to end with a backslash.
-    let (dir, mut free) = (wide(dir.join(""))?, 0);
+    let dir = wide(dir.join(""))?;
+    let mut free = 0;
     // SAFETY: the string ends with a NUL, and the other two results are optional.
     check(unsafe { GetDiskFreeSpaceExW(dir.as_ptr(), &raw mut free, null_mut(), null_mut()) })?;
     Ok(free)
@@ -228,7 +231,8 @@ pub(crate) struct Version {
 
 impl Version {
     pub fn of(file: &Metadata) -> Version {
-        let (created, modified) = (file.creation_time(), file.last_write_time());
+        let created = file.creation_time();
+        let modified = file.last_write_time();
         Version { created, length: file.len(), modified }
     }
 }
@@ -247,7 +251,8 @@ pub(crate) fn changed_at(path: &Path) -> io::Result<(i64, i64)> {
 
 #[expect(unsafe_code, reason = "the standard library has no stable change time")]
 fn last_change(file: &File) -> io::Result<(i64, i64)> {
-    let (mut times, size) = (FILE_BASIC_INFO::default(), size_of::<FILE_BASIC_INFO>() as u32);
+    let mut times = FILE_BASIC_INFO::default();
+    let size = size_of::<FILE_BASIC_INFO>() as u32;
     let buffer = (&raw mut times).cast();
     // SAFETY: the handle is open, and the buffer has the type and the size of this class.
     check(unsafe {

@@ -77,7 +77,8 @@ fn request(kind: u16, flags: i32, body: &[u8]) -> io::Result<Vec<Vec<u8>>> {
     let message =
         [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), &all_flags.to_ne_bytes(), &[0; 8], body];
     rustix::net::send(&socket, &message.concat(), SendFlags::empty())?;
-    let (mut bodies, mut buffer) = (Vec::new(), vec![0; DATAGRAM_BYTES_MAX]);
+    let mut bodies = Vec::new();
+    let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
     // The kernel queues each part of its response before `send` or the previous `recv` returns.
     while let Ok((length, _)) = rustix::net::recv(&socket, &mut buffer[..], RecvFlags::empty()) {
         let mut rest = &buffer[..length];

@@ -27,7 +27,8 @@ use crate::os::windows::check_code;
 /// The next hop towards `destination` on an interface. `None` if the destination is on the link, as in a tunnel.
 pub(super) fn gateway(interface: u32, destination: IpAddr) -> Option<IpAddr> {
     let destination = SockAddr::from(SocketAddr::new(destination, 0));
-    let (mut route, mut source) = (MIB_IPFORWARD_ROW2::default(), SOCKADDR_INET::default());
+    let mut route = MIB_IPFORWARD_ROW2::default();
+    let mut source = SOCKADDR_INET::default();
     let to = destination.as_ptr().cast();
     // SAFETY: the storage of the destination is larger than a `SOCKADDR_INET`. The interface's LUID and the source may be null.
     let found = unsafe {
@@ -81,7 +82,8 @@ pub(super) fn watch(changed: fn()) -> io::Result<()> {
         }
     }
     CHANGED.get_or_init(|| changed);
-    let (context, mut handle) = (ptr::null(), ptr::null_mut());
+    let context = ptr::null();
+    let mut handle = ptr::null_mut();
     // SAFETY: the callbacks read none of their arguments, and are never unregistered.
     unsafe {
         check_code(NotifyUnicastIpAddressChange(

@@ -83,7 +83,8 @@ mod tests {
     #[test]
     fn an_entry_belongs_to_its_program() {
         let dir = tempfile::tempdir().unwrap();
-        let (file, program) = (dir.path().join(ENTRY_FILE), Path::new("/a b/$djdns"));
+        let file = dir.path().join(ENTRY_FILE);
+        let program = Path::new("/a b/$djdns");
         write(&file, program, "<svg/>").unwrap();
         let text = fs::read_to_string(&file).unwrap();
         assert!(text.contains("\nExec=\"/a b/\\\\$djdns\" menu --open\n"), "{text}");

@@ -36,7 +36,8 @@ const LOAD: usize = 5;
 const SAVE: usize = 6;
 
 pub(super) fn file(_program: &Path) -> io::Result<PathBuf> {
-    let (folder, none) = ((CSIDL_PROGRAMS | CSIDL_FLAG_CREATE).cast_signed(), ptr::null_mut());
+    let folder = (CSIDL_PROGRAMS | CSIDL_FLAG_CREATE).cast_signed();
+    let none = ptr::null_mut();
     let mut path = [0; MAX_PATH as usize];
     // SAFETY: the buffer has `MAX_PATH` units. The window and the token may be null.
     com::check(unsafe { SHGetFolderPathW(none, folder, none, 0, path.as_mut_ptr()) })?;
@@ -44,7 +45,8 @@ pub(super) fn file(_program: &Path) -> io::Result<PathBuf> {
 }
 
 pub(super) fn write(file: &Path, program: &Path, _icon: &str) -> io::Result<()> {
-    let (path, program) = (wide(file)?, wide(program)?);
+    let path = wide(file)?;
+    let program = wide(program)?;
     // SAFETY: each method takes a string that ends with a NUL. `Save` also takes a `BOOL`.
     com::with_object(LINK_CLASS, LINK, |link| unsafe {
         link.call1(SET_PATH, program.as_ptr())?;
@@ -55,7 +57,8 @@ pub(super) fn write(file: &Path, program: &Path, _icon: &str) -> io::Result<()> 
 
 pub(super) fn starts(file: &Path, program: &Path) -> bool {
     let read = |link: &Object| {
-        let (path, mut target) = (wide(file)?, [0_u16; MAX_PATH as usize]);
+        let path = wide(file)?;
+        let mut target = [0_u16; MAX_PATH as usize];
         let no_details = ptr::null_mut::<c_void>();
         // SAFETY: `Load` takes a string and a mode. `GetPath` takes a buffer, its length, an optional result and flags.
         unsafe {

@@ -111,7 +111,8 @@ mod tests {
 
     #[test]
     fn a_private_file_has_one_user() {
-        let (ann, service) = (process(ANN, false), process(SERVICE, true));
+        let ann = process(ANN, false);
+        let service = process(SERVICE, true);
         let check = |owner, others: &[&str], expect: [bool; 2]| {
             let file = access(owner, others);
             assert_eq!([ann.is_private(&file), service.is_private(&file)], expect, "{others:?}");

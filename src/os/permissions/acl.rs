@@ -105,7 +105,8 @@ pub(super) fn create_file(
 
 /// As [`create_file`], for a directory.
 pub(super) fn create_dir(path: &Path, descriptor: Option<&SecurityDescriptor>) -> io::Result<()> {
-    let (path, attributes) = (new_path(path)?, descriptor.map(SecurityDescriptor::attributes));
+    let path = new_path(path)?;
+    let attributes = descriptor.map(SecurityDescriptor::attributes);
     let attributes = attributes.as_ref().map_or(ptr::null(), ptr::from_ref);
     // SAFETY: the path ends with a NUL, and the descriptor outlives the call.
     check(unsafe { CreateDirectoryW(path.as_ptr(), attributes) })
@@ -126,10 +127,12 @@ fn new_path(path: &Path) -> io::Result<Vec<u16>> {
 
 /// Whether the file system of an open file has access control lists. FAT and exFAT have none.
 pub(super) fn is_supported(file: &File) -> io::Result<bool> {
-    let (none, mut flags) = (ptr::null_mut::<u32>(), 0);
+    let none = ptr::null_mut::<u32>();
+    let mut flags = 0;
     // SAFETY: the handle is open, and all results but the flags may be null.
     check(unsafe {
-        let (handle, no_text) = (file.as_raw_handle(), ptr::null_mut());
+        let handle = file.as_raw_handle();
+        let no_text = ptr::null_mut();
         GetVolumeInformationByHandleW(handle, no_text, 0, none, none, &mut flags, no_text, 0)
     })?;
     Ok(flags & FILE_PERSISTENT_ACLS != 0)
@@ -172,8 +175,8 @@ impl Security {
             for index in 0..(*list).AceCount {
                 let mut entry = ptr::null_mut();
                 check(GetAce(list, index.into(), &mut entry))?;
-                let (header, entry) =
-                    (*entry.cast::<ACE_HEADER>(), entry.cast::<ACCESS_ALLOWED_ACE>());
+                let header = *entry.cast::<ACE_HEADER>();
+                let entry = entry.cast::<ACCESS_ALLOWED_ACE>();
                 let grants = [ACCESS_ALLOWED_ACE_TYPE, ACCESS_ALLOWED_CALLBACK_ACE_TYPE];
                 if grants.contains(&u32::from(header.AceType)) {
                     let grant = Grant { rights: (*entry).Mask, flags: header.AceFlags.into() };
@@ -186,7 +189,9 @@ impl Security {
 
     /// Null if there is no list, which admits everyone. It is valid while `self` lives.
     fn list(&self) -> io::Result<*mut ACL> {
-        let (mut is_present, mut list, mut is_default) = (0, ptr::null_mut(), 0);
+        let mut is_present = 0;
+        let mut list = ptr::null_mut();
+        let mut is_default = 0;
         // SAFETY: the descriptor is valid.
         check(unsafe {
             GetSecurityDescriptorDacl(self.0.as_ptr(), &mut is_present, &mut list, &mut is_default)
@@ -196,7 +201,8 @@ impl Security {
 
     /// Whether the list inherits nothing from the directory.
     fn is_protected(&self) -> io::Result<bool> {
-        let (mut control, mut revision) = (0, 0);
+        let mut control = 0;
+        let mut revision = 0;
         // SAFETY: the descriptor is valid.
         check(unsafe {
             GetSecurityDescriptorControl(self.0.as_ptr(), &mut control, &mut revision)
@@ -220,7 +226,8 @@ pub(super) fn set_grant(path: &Path, account: Sid, grant: Option<Grant>) -> io::
         .custom_flags(FILE_FLAG_BACKUP_SEMANTICS | FILE_FLAG_OPEN_REPARSE_POINT)
         .open(path)?;
     let old = Security(SecurityDescriptor::of(file.as_handle())?);
-    let (list, is_protected) = (old.list()?, old.is_protected()?);
+    let list = old.list()?;
+    let is_protected = old.is_protected()?;
     let mut present = old.entries()?.into_iter().filter(|entry| entry.0 == account);
     let is_done = match grant {
         Some(grant) => present.any(|entry| entry.1.includes(grant)),
@@ -266,7 +273,8 @@ unsafe fn write(file: &File, list: *const ACL, is_protected: bool) -> io::Result
             true => PROTECTED_DACL_SECURITY_INFORMATION,
             false => UNPROTECTED_DACL_SECURITY_INFORMATION,
         };
-    let (handle, same) = (file.as_raw_handle(), ptr::null_mut());
+    let handle = file.as_raw_handle();
+    let same = ptr::null_mut();
     // SAFETY: the handle is open, and the caller guarantees the list.
     check_code(unsafe {
         SetSecurityInfo(handle, SE_FILE_OBJECT, what, same, same, list, ptr::null())

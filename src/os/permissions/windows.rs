@@ -132,7 +132,8 @@ pub(crate) fn create_public_dirs(path: &Path) -> io::Result<()> {
 
 /// Gives the user full access to a directory, and all other users none.
 pub(crate) fn make_dir_private(path: &Path) -> io::Result<()> {
-    let (process, dir) = (process()?, access(parent(path)).unwrap_or_default());
+    let process = process()?;
+    let dir = access(parent(path)).unwrap_or_default();
     acl::replace(path, &list(&process.for_new_file(&dir), INHERITED))
 }
 
@@ -163,7 +164,8 @@ pub(crate) fn share_files_in(dir: &Path, account: Sid) -> io::Result<()> {
     }
     acl::set_grant(&dir.canonicalize()?, account, Some(Grant::READ_FILES))?;
     for entry in fs::read_dir(dir)? {
-        let (entry, mut start) = (entry?, Vec::new());
+        let entry = entry?;
+        let mut start = Vec::new();
         if entry.file_type()?.is_file() {
             File::open(entry.path())?.take(6).read_to_end(&mut start)?;
             if start != b"djdns-" {
@@ -303,7 +305,8 @@ pub(crate) fn private_command(path: &Path) -> String {
     let grants = |process: Process| -> String {
         process.for_new_file(&dir).iter().map(|account| format!(" *{account}:F")).collect()
     };
-    let (path, grants) = (path.display(), process().map(grants).unwrap_or_default());
+    let path = path.display();
+    let grants = process().map(grants).unwrap_or_default();
     format!("`icacls \"{path}\" /reset`, then `icacls \"{path}\" /inheritance:r /grant{grants}`")
 }
 
@@ -332,7 +335,8 @@ fn descriptor(path: &Path, kind: Kind) -> io::Result<Option<SecurityDescriptor>>
     if is_remote(parent(path)) {
         return Ok(None);
     }
-    let (process, dir) = (process()?, || access(parent(path)).unwrap_or_default());
+    let process = process()?;
+    let dir = || access(parent(path)).unwrap_or_default();
     let list = match kind {
         Kind::File => list(&process.for_new_file(&dir()), ""),
         Kind::PersonalFile => list(&process.for_personal_file(), ""),
@@ -348,7 +352,8 @@ fn list(accounts: &[&str], flags: &str) -> String {
 }
 
 fn process() -> io::Result<Process> {
-    let (user, service) = (Sid::current()?, Sid::of_service("djdns"));
+    let user = Sid::current()?;
+    let service = Sid::of_service("djdns");
     let acts_for_others = user == service || is_elevated();
     Ok(Process { user: user.to_string(), service: service.to_string(), acts_for_others })
 }
@@ -377,7 +382,8 @@ mod tests {
 
     #[test]
     fn the_service_gets_old_and_new_files_but_no_key() {
-        let (root, service) = (tempfile::tempdir().unwrap(), Sid::of_service("djdns"));
+        let root = tempfile::tempdir().unwrap();
+        let service = Sid::of_service("djdns");
         let data = root.path().join("data");
         let [old, new, key] = ["pages/old", "pages/new", "key"].map(|name| data.join(name));
         create_private_dirs(&data.join("pages")).unwrap();

@@ -30,7 +30,8 @@ pub fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
 
 /// Whether a process has the socket with this inode, or a visible process with the same program name. `process` is an id or `self`.
 pub(in crate::os) fn is_held_by_program(process: &str, inode: u64) -> bool {
-    let (own, socket) = (&Path::new("/proc").join(process), [format!("socket:[{inode}]")]);
+    let own = &Path::new("/proc").join(process);
+    let socket = [format!("socket:[{inode}]")];
     let name = |process: &Path| fs::read(process.join("comm")).ok();
     let own_name = name(own);
     let mut processes = fs::read_dir("/proc").into_iter().flatten().flatten();

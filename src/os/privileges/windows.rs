@@ -22,7 +22,8 @@ use crate::os::windows::{check, owned};
 /// # Errors
 /// When the system refuses.
 pub(crate) fn give_up() -> io::Result<()> {
-    let (mut token, mut kept) = (ptr::null_mut(), LUID { LowPart: 0, HighPart: 0 });
+    let mut token = ptr::null_mut();
+    let mut kept = LUID { LowPart: 0, HighPart: 0 };
     // SAFETY: the name ends with a NUL. On success `token` is a new handle.
     let token = unsafe {
         check(LookupPrivilegeValueW(ptr::null(), SE_CHANGE_NOTIFY_NAME, &mut kept))?;
@@ -32,8 +33,10 @@ pub(crate) fn give_up() -> io::Result<()> {
     };
     // A `TOKEN_PRIVILEGES`: a count, then three words for each privilege. Windows has fewer than 40.
     let mut buffer = [0_u32; 1 + 3 * 128];
-    let (size, mut needed) = (size_of_val(&buffer) as u32, 0);
-    let (token, list) = (token.as_raw_handle(), buffer.as_mut_ptr());
+    let size = size_of_val(&buffer) as u32;
+    let mut needed = 0;
+    let token = token.as_raw_handle();
+    let list = buffer.as_mut_ptr();
     // SAFETY: the buffer has `size` bytes and the alignment of the list, which Windows fills with as many entries as it counts.
     unsafe {
         check(GetTokenInformation(token, TokenPrivileges, list.cast(), size, &mut needed))?;

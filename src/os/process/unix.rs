@@ -51,7 +51,8 @@ pub(crate) fn resident_bytes() -> Option<u64> {
 #[expect(unsafe_code, reason = "proc_pidinfo has no wrapper")]
 pub(crate) fn resident_bytes() -> Option<u64> {
     let mut task = std::mem::MaybeUninit::<libc::proc_taskinfo>::zeroed();
-    let (pid, size) = (std::process::id().cast_signed(), size_of_val(&task) as libc::c_int);
+    let pid = std::process::id().cast_signed();
+    let size = size_of_val(&task) as libc::c_int;
     // SAFETY: the buffer has `size` bytes, and the structure has only integers, which are initialised.
     unsafe {
         let written =

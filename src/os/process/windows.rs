@@ -50,8 +50,10 @@ pub(crate) fn detached(program: impl AsRef<OsStr>) -> Command {
 /// Whether this process is in a job object that lets children leave. Otherwise the request to leave fails.
 fn may_leave_job() -> bool {
     let mut limits = JOBOBJECT_BASIC_LIMIT_INFORMATION::default();
-    let (class, size) = (JobObjectBasicLimitInformation, size_of_val(&limits) as u32);
-    let (own_job, out) = (ptr::null_mut(), (&raw mut limits).cast());
+    let class = JobObjectBasicLimitInformation;
+    let size = size_of_val(&limits) as u32;
+    let own_job = ptr::null_mut();
+    let out = (&raw mut limits).cast();
     // SAFETY: the buffer has `size` bytes, and the last argument may be null.
     let is_known = unsafe { QueryInformationJobObject(own_job, class, out, size, ptr::null_mut()) };
     is_known != 0 && limits.LimitFlags & JOB_OBJECT_LIMIT_BREAKAWAY_OK != 0
@@ -78,7 +80,8 @@ pub(crate) fn start_browser(address: &str) -> bool {
     const LAST_ERROR_CODE: usize = 32;
     let Ok(address) = wide(address) else { return false };
     let apartment = (COINIT_APARTMENTTHREADED | COINIT_DISABLE_OLE1DDE).cast_unsigned();
-    let (window, none) = (ptr::null_mut(), ptr::null());
+    let window = ptr::null_mut();
+    let none = ptr::null();
     // SAFETY: both strings end with a NUL, and the other pointers may be null. Extensions of the shell need COM.
     let result = unsafe {
         CoInitializeEx(ptr::null(), apartment);

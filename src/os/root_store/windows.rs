@@ -19,7 +19,8 @@ use crate::os::windows::check;
 
 /// Adds a certificate, unless the store has it.
 pub(crate) fn add(certificate: &[u8]) -> io::Result<()> {
-    let (store, length) = (Store::open(0)?, certificate.len() as u32);
+    let store = Store::open(0)?;
+    let length = certificate.len() as u32;
     // SAFETY: the store is open, the certificate has this length, and the last argument may be null.
     check(unsafe {
         CertAddEncodedCertificateToStore(
@@ -57,7 +58,8 @@ struct Store(HCERTSTORE);
 
 impl Store {
     fn open(flags: u32) -> io::Result<Store> {
-        let (flags, name) = (CERT_SYSTEM_STORE_LOCAL_MACHINE | flags, w!("Root"));
+        let flags = CERT_SYSTEM_STORE_LOCAL_MACHINE | flags;
+        let name = w!("Root");
         // SAFETY: this provider takes the name of a store, which ends with a NUL.
         let store = unsafe { CertOpenStore(CERT_STORE_PROV_SYSTEM_W, 0, 0, flags, name.cast()) };
         if store.is_null() { Err(io::Error::last_os_error()) } else { Ok(Store(store)) }

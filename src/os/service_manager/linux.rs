@@ -39,7 +39,8 @@ pub(crate) fn sockets() -> io::Result<(Vec<UdpSocket>, Vec<TcpListener>)> {
         Some(pid) if pid == std::process::id() => number("LISTEN_FDS").unwrap_or(0),
         _ => 0,
     };
-    let (mut udp, mut tcp) = (Vec::new(), Vec::new());
+    let mut udp = Vec::new();
+    let mut tcp = Vec::new();
     for fd in (FIRST..).take(count as usize) {
         let socket = take(fd);
         fcntl_setfd(&socket, FdFlags::CLOEXEC)?;

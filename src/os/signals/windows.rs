@@ -51,7 +51,8 @@ pub(crate) fn accept(
     request: Request,
     senders: &SecurityDescriptor,
 ) -> io::Result<()> {
-    let (name, attributes) = (event_name(daemon, request)?, senders.attributes());
+    let name = event_name(daemon, request)?;
+    let attributes = senders.attributes();
     // SAFETY: the name ends with a NUL, the descriptor outlives the call, and the result is null or a new handle.
     let event = unsafe { owned(CreateEventW(&attributes, 0, 0, name.as_ptr())) }?;
     let wait = move || {
@@ -152,7 +153,9 @@ fn stop_and_wait() -> ! {
 /// Creates the hidden window, and handles its messages until the process ends. A service may have no desktop for it.
 fn watch_session() {
     let procedure: extern "system" fn(HWND, u32, WPARAM, LPARAM) -> LRESULT = on_window_message;
-    let (class, title, none) = (w!("STATIC"), w!("djdns"), ptr::null_mut());
+    let class = w!("STATIC");
+    let title = w!("djdns");
+    let none = ptr::null_mut();
     let mut message = MSG::default();
     // SAFETY: the strings are static, the handles may be null, and the procedure has the type that Windows calls.
     unsafe {

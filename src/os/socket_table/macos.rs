@@ -27,7 +27,8 @@ pub(in crate::os) fn udp() -> io::Result<Vec<Entry>> {
 }
 
 fn sockets(list: &CStr, protocol: u32) -> io::Result<Vec<Entry>> {
-    let (mut entries, user) = (pcb_list::read(&sysctl::read_named(list)?), users::effective_id());
+    let mut entries = pcb_list::read(&sysctl::read_named(list)?);
+    let user = users::effective_id();
     // A list with a socket of another user is not filtered.
     if entries.iter().all(|entry| entry.user == user) {
         for process in processes_of(user)? {
@@ -72,8 +73,10 @@ fn sockets_of(process: i32, protocol: u32, user: u32) -> Vec<Entry> {
         if i32::from_ne_bytes(field(file, 4)?) != libc::PROX_FDTYPE_SOCKET {
             return None;
         }
-        let (number, mut info) = (i32::from_ne_bytes(field(file, 0)?), [0_u8; socket_info::BYTES]);
-        let (buffer, size) = (info.as_mut_ptr().cast(), socket_info::BYTES as i32);
+        let number = i32::from_ne_bytes(field(file, 0)?);
+        let mut info = [0_u8; socket_info::BYTES];
+        let buffer = info.as_mut_ptr().cast();
+        let size = socket_info::BYTES as i32;
         // SAFETY: the kernel writes at most `size` bytes.
         let written =
             unsafe { libc::proc_pidfdinfo(process, number, PROC_PIDFDSOCKETINFO, buffer, size) };
@@ -88,7 +91,8 @@ fn sockets_of(process: i32, protocol: u32, user: u32) -> Vec<Entry> {
 pub(in crate::os) fn program_name(process: u32) -> Option<String> {
     // SAFETY: all zeros is a value of this type, which has only numbers.
     let mut info: libc::proc_bsdshortinfo = unsafe { std::mem::zeroed() };
-    let (process, size) = (process.try_into().ok()?, size_of_val(&info) as i32);
+    let process = process.try_into().ok()?;
+    let size = size_of_val(&info) as i32;
     // SAFETY: the kernel writes at most `size` bytes.
     let written = unsafe {
         libc::proc_pidinfo(process, libc::PROC_PIDT_SHORTBSDINFO, 0, (&raw mut info).cast(), size)

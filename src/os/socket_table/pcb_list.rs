@@ -31,7 +31,8 @@ const LAST_PROCESS: usize = 68;
 const SS_NOFDREF: u16 = 1;
 
 pub(super) fn read(list: &[u8]) -> Vec<Entry> {
-    let (mut entries, mut addresses) = (Vec::new(), None);
+    let mut entries = Vec::new();
+    let mut addresses = None;
     let mut rest = list.get(FRAME_BYTES..).unwrap_or_default();
     while let Some(length) = field(rest, 0).map(|length| u32::from_ne_bytes(length) as usize)
         && let Some(record) = rest.get(..length).filter(|_| length > FRAME_BYTES)
@@ -95,8 +96,11 @@ mod tests {
         let socket = |handle: u8, state: u8| {
             record(76, XSO_SOCKET, &[(8, &[handle]), (26, &[state]), (64, &[245, 1]), (68, &[9])])
         };
-        let (frame, buffer) = (record(FRAME_BYTES, XSO_SOCKET, &[]), record(32, 2, &[]));
-        let (open, closed, missing) = (socket(1, 2), socket(1, 3), socket(0, 0));
+        let frame = record(FRAME_BYTES, XSO_SOCKET, &[]);
+        let buffer = record(32, 2, &[]);
+        let open = socket(1, 2);
+        let closed = socket(1, 3);
+        let missing = socket(0, 0);
         let list = [&frame, &v4, &open, &buffer, &v4, &closed, &v4, &missing, &v6, &open, &frame];
         let list = list.map(Vec::as_slice).concat();
         let entry = |local: &str, remote: &str, serial| Entry {

@@ -27,7 +27,8 @@ pub(in crate::os) fn read_line(line: &str) -> Option<Line> {
     };
     let fields: Vec<&str> = line.split_whitespace().collect();
     let [_, from, to, _, _, _, _, user, _, inode, ..] = fields[..] else { return None };
-    let (user, inode) = (user.parse().ok()?, inode.parse().ok()?);
+    let user = user.parse().ok()?;
+    let inode = inode.parse().ok()?;
     Some(Line { local: address(from)?, remote: address(to)?, user, inode })
 }
 

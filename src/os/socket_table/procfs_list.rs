@@ -13,7 +13,8 @@ pub(in crate::os) fn udp() -> io::Result<Vec<Entry>> {
 }
 
 fn list(transport: &str) -> io::Result<Vec<Entry>> {
-    let (tables, processes) = (procfs::tables(transport)?, processes_by_inode()?);
+    let tables = procfs::tables(transport)?;
+    let processes = processes_by_inode()?;
     let lines = tables.iter().flat_map(|table| table.lines()).filter_map(procfs::read_line);
     let entries = lines.filter(|line| line.inode != 0).map(|line| Entry {
         local: line.local,

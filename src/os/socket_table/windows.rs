@@ -102,7 +102,8 @@ unsafe fn tables<V4: Copy, V6: Copy>(
         unsafe { slice::from_raw_parts(start.byte_add(align_of::<Row>()).cast(), *start as usize) }
             .to_vec()
     }
-    let (v4, v6) = (table(AF_INET)?, table(AF_INET6));
+    let v4 = table(AF_INET)?;
+    let v6 = table(AF_INET6);
     let v6 = match v6 {
         Err(error) if error.raw_os_error() == Some(ERROR_NOT_SUPPORTED) => vec![0; 2],
         v6 => v6?,

@@ -33,7 +33,8 @@ pub(crate) fn is_input_piped() -> bool {
 
 /// Waits until standard input has data or is closed. Returns false after the timeout or a signal.
 pub(crate) fn wait_for_input(timeout: Duration) -> bool {
-    let (stdin, timeout) = (io::stdin(), Timespec::try_from(timeout).ok());
+    let stdin = io::stdin();
+    let timeout = Timespec::try_from(timeout).ok();
     let ready = poll(&mut [PollFd::new(&stdin, PollFlags::IN)], timeout.as_ref());
     !matches!(ready, Ok(0) | Err(Errno::INTR))
 }

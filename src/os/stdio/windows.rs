@@ -50,7 +50,8 @@ pub(crate) fn is_input_piped() -> bool {
 /// Waits until standard input, which is a pipe, has data or is closed. Returns false after the timeout.
 pub(crate) fn wait_for_input(timeout: Duration) -> bool {
     let is_ready = || {
-        let (input, mut bytes) = (io::stdin().as_raw_handle(), 0);
+        let input = io::stdin().as_raw_handle();
+        let mut bytes = 0;
         // SAFETY: only `bytes` is written, and the other pointers may be null.
         let is_open =
             unsafe { PeekNamedPipe(input, null_mut(), 0, null_mut(), &mut bytes, null_mut()) };

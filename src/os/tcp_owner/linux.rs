@@ -107,7 +107,8 @@ fn look_up(local: SocketAddr, remote: SocketAddr) -> Option<Socket> {
         &[0xff; 8],
     ]
     .concat();
-    let (family, protocol) = (AddressFamily::NETLINK, Some(netlink::SOCK_DIAG));
+    let family = AddressFamily::NETLINK;
+    let protocol = Some(netlink::SOCK_DIAG);
     let kernel = socket_with(family, SocketType::DGRAM, SocketFlags::CLOEXEC, protocol).ok()?;
     send(&kernel, &request, SendFlags::empty()).ok()?;
     // The kernel has queued its response when `send` returns.

@@ -22,7 +22,8 @@ use crate::{limits::PROMPT_BYTES_MAX, os::windows::check};
 
 impl<T: IsTerminal + AsHandle> Screen for T {
     fn size(&self) -> Option<Size> {
-        let (screen, mut info) = (self.as_handle(), CONSOLE_SCREEN_BUFFER_INFO::default());
+        let screen = self.as_handle();
+        let mut info = CONSOLE_SCREEN_BUFFER_INFO::default();
         // SAFETY: the handle is open, and `info` outlives the call.
         check(unsafe { GetConsoleScreenBufferInfo(screen.as_raw_handle(), &mut info) }).ok()?;
         // The buffer also has the lines that have scrolled away.
@@ -87,14 +88,18 @@ pub(crate) fn read_hidden(console: &Console, prompt: &str) -> io::Result<Zeroizi
 impl Console {
     fn write(&self, text: &str) -> io::Result<()> {
         let units: Vec<u16> = text.encode_utf16().collect();
-        let (output, count, mut written) = (self.output.as_raw_handle(), units.len() as u32, 0);
+        let output = self.output.as_raw_handle();
+        let count = units.len() as u32;
+        let mut written = 0;
         // SAFETY: the buffer has `count` units, and the last argument must be null.
         check(unsafe { WriteConsoleW(output, units.as_ptr(), count, &mut written, ptr::null()) })
     }
 
     fn read_line(&self) -> io::Result<Zeroizing<String>> {
         let mut units = Zeroizing::new(vec![0_u16; PROMPT_BYTES_MAX as usize]);
-        let (input, size, mut count) = (self.input.as_raw_handle(), units.len() as u32, 0);
+        let input = self.input.as_raw_handle();
+        let size = units.len() as u32;
+        let mut count = 0;
         // SAFETY: the buffer has `size` units, and the last argument may be null.
         check(unsafe {
             ReadConsoleW(input, units.as_mut_ptr().cast(), size, &mut count, ptr::null())

@@ -23,9 +23,11 @@ pub(crate) fn send_with_ttl(
     ttl: u8,
 ) -> io::Result<()> {
     use nix::sys::socket::{ControlMessage, sendmsg};
-    let (payload, ttl) = ([io::IoSlice::new(&[0])], i32::from(ttl));
+    let payload = [io::IoSlice::new(&[0])];
+    let ttl = i32::from(ttl);
     // A socket for both families takes IPv4 addresses as they are.
-    let (options, to) = ([ControlMessage::Ipv4Ttl(&ttl)], SockaddrIn::from(to));
+    let options = [ControlMessage::Ipv4Ttl(&ttl)];
+    let to = SockaddrIn::from(to);
     sendmsg(socket.as_raw_fd(), &payload, &options, MsgFlags::MSG_DONTWAIT, Some(&to))?;
     Ok(())
 }
@@ -41,9 +43,11 @@ pub(crate) fn router_at(
     socket.send(&[0])?;
     let timeout = Timespec::try_from(timeout).map_err(io::Error::other)?;
     poll(&mut [PollFd::new(socket, PollFlags::IN)], Some(&timeout))?;
-    let (mut payload, mut control) = ([0], nix::cmsg_space!([u8; 128]));
+    let mut payload = [0];
+    let mut control = nix::cmsg_space!([u8; 128]);
     let mut payload = [IoSliceMut::new(&mut payload)];
-    let (socket, flags) = (socket.as_raw_fd(), MsgFlags::MSG_ERRQUEUE);
+    let socket = socket.as_raw_fd();
+    let flags = MsgFlags::MSG_ERRQUEUE;
     let message = recvmsg::<SockaddrIn>(socket, &mut payload, Some(&mut control), flags)?;
     Ok(message.cmsgs()?.find_map(|control| match control {
         ControlMessageOwned::Ipv4RecvErr(error, from) if error.ee_type == TIME_EXCEEDED => {

@@ -22,7 +22,8 @@ pub(crate) fn router_at(
     icmp.set_read_timeout(Some(timeout))?;
     socket.set_ttl(ttl.into())?;
     socket.send(&[0])?;
-    let (from, mut packet) = (socket.local_addr()?, [0; 256]);
+    let from = socket.local_addr()?;
+    let mut packet = [0; 256];
     for _ in 0..PACKETS_MAX {
         let length = icmp.read(&mut packet)?;
         if let Some(router) = reporting_router(&packet[..length], from) {
@@ -57,7 +58,8 @@ mod tests {
             [&[0x45, 0, 0, 0, 0, 0, 0, 0, 1, protocol, 0, 0][..], &from, &[0; 4]].concat()
         };
         let packet = |kind: u8| {
-            let (icmp, udp) = (vec![kind, 0, 0, 0, 0, 0, 0, 0], vec![1, 2, 0, 9, 0, 9, 0, 0]);
+            let icmp = vec![kind, 0, 0, 0, 0, 0, 0, 0];
+            let udp = vec![1, 2, 0, 9, 0, 9, 0, 0];
             [header(1, [10, 0, 0, 1]), icmp, header(17, [10, 0, 0, 7]), udp].concat()
         };
         let from = |port: u16| SocketAddr::from(([10, 0, 0, 7], port));

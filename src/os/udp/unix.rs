@@ -34,8 +34,10 @@ pub(super) fn request_packet_info(socket: &UdpSocket) -> io::Result<()> {
 
 /// Receives a datagram, and does not block. A datagram that is longer than the buffer is cut.
 pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<Received> {
-    let (mut parts, mut control) = ([IoSliceMut::new(buffer)], nix::cmsg_space!(libc::in6_pktinfo));
-    let (socket, flags) = (socket.as_raw_fd(), MsgFlags::MSG_DONTWAIT);
+    let mut parts = [IoSliceMut::new(buffer)];
+    let mut control = nix::cmsg_space!(libc::in6_pktinfo);
+    let socket = socket.as_raw_fd();
+    let flags = MsgFlags::MSG_DONTWAIT;
     let message = recvmsg::<SockaddrStorage>(socket, &mut parts, Some(&mut control), flags)?;
     let from = message.address.and_then(|from| {
         let v4 = from.as_sockaddr_in().map(|from| SocketAddr::from(*from));
@@ -78,7 +80,8 @@ pub(in crate::os) fn try_send(
         PacketInfo::V4(info) => ControlMessage::Ipv4PacketInfo(info),
         PacketInfo::V6(info) => ControlMessage::Ipv6PacketInfo(info),
     });
-    let (parts, to) = ([IoSlice::new(datagram)], SockaddrStorage::from(to));
+    let parts = [IoSlice::new(datagram)];
+    let to = SockaddrStorage::from(to);
     sendmsg(socket.as_raw_fd(), &parts, control.as_slice(), MsgFlags::MSG_DONTWAIT, Some(&to))?;
     Ok(())
 }

@@ -74,7 +74,8 @@ pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Resu
     let receive = receive_function(socket)?.ok_or(io::ErrorKind::Unsupported)?;
     let mut local = LocalAddress { control: [0; HEADER + 24], length: 0 };
     let capacity = u32::try_from(buffer.len()).unwrap_or(u32::MAX);
-    let (mut part, mut length) = (WSABUF { len: capacity, buf: buffer.as_mut_ptr() }, 0);
+    let mut part = WSABUF { len: capacity, buf: buffer.as_mut_ptr() };
+    let mut length = 0;
     // SAFETY: the message leads to the storage for the address, to `buffer` and to the control buffer, with their lengths.
     // The call is not overlapped, so it keeps no pointer. It writes an address and its length, or leaves the zeros.
     let ((), from) = unsafe {
@@ -129,7 +130,8 @@ pub(in crate::os) fn try_send(
     to: SocketAddr,
     from: Option<&LocalAddress>,
 ) -> io::Result<()> {
-    let (to, parts) = (SockAddr::from(to), [IoSlice::new(datagram)]);
+    let to = SockAddr::from(to);
+    let parts = [IoSlice::new(datagram)];
     let Some(from) = from else { return socket.send_to(datagram, &to).map(drop) };
     let message = MsgHdr::new().with_addr(&to).with_buffers(&parts);
     socket.sendmsg(&message.with_control(&from.control[..from.length]), 0).map(drop)
@@ -160,8 +162,11 @@ pub(crate) fn router_at(
     let options = IP_OPTION_INFORMATION { Ttl: ttl, ..Default::default() };
     // The replies after the first are the space for the echoed octet and for an ICMP error.
     let mut replies = [ICMP_ECHO_REPLY::default(); 4];
-    let (size, timeout) = (size_of_val(&replies) as u32, timeout.as_millis() as u32);
-    let (to, request, out) = (u32::from_ne_bytes(to.octets()), [0_u8], replies.as_mut_ptr());
+    let size = size_of_val(&replies) as u32;
+    let timeout = timeout.as_millis() as u32;
+    let to = u32::from_ne_bytes(to.octets());
+    let request = [0_u8];
+    let out = replies.as_mut_ptr();
     // SAFETY: the request and the replies have the stated sizes, and the call returns only when it is done with them. The
     // handle is closed once.
     unsafe {

@@ -137,12 +137,14 @@ impl Batch {
     fn fill(&mut self, socket: RawFd, most: usize) -> io::Result<usize> {
         self.received = 0;
         for n in 0..most {
-            let (part, header) = (&mut self.parts[n], &mut self.headers[n]);
+            let part = &mut self.parts[n];
+            let header = &mut self.headers[n];
             *part = part_of(&mut self.queries[n][..DNS_UDP_QUERY_BYTES_MAX]);
             header.msg_hdr = message(&mut self.slots[n].from, ADDRESS_BYTES, part);
             attach(&mut header.msg_hdr, &mut self.controls[n], size_of::<Control>() as u32);
         }
-        let (list, len) = (self.headers.as_mut_ptr(), most as libc::c_uint);
+        let list = self.headers.as_mut_ptr();
+        let len = most as libc::c_uint;
         let no_timeout = ptr::null_mut::<libc::c_void>();
         // The C library's recvmmsg would also enable and disable the cancellation of the thread.
         // SAFETY: each of the `len` headers leads to an address, a control and one part, with correct lengths, in a slot
@@ -152,7 +154,8 @@ impl Batch {
         };
         let count = usize::try_from(count).map_err(|_| io::Error::last_os_error())?;
         for n in 0..count {
-            let (slot, control) = (&mut self.slots[n], &mut self.controls[n]);
+            let slot = &mut self.slots[n];
+            let control = &mut self.controls[n];
             let header = &self.headers[n];
             slot.control_len =
                 if header.msg_hdr.msg_controllen == 0 { 0 } else { control.reverse() };
@@ -180,11 +183,13 @@ impl Batch {
     /// The received datagrams, and the buffers for their answers.
     #[inline]
     pub(crate) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
-        let (queries, controls) = (&self.queries, &self.controls);
+        let queries = &self.queries;
+        let controls = &self.controls;
         let mut slots = self.slots[..self.received].iter_mut().enumerate();
         let mut answers = self.answers.iter_mut();
         iter::from_fn(move || {
-            let ((n, slot), buffer) = (slots.next()?, answers.next()?);
+            let (n, slot) = slots.next()?;
+            let buffer = answers.next()?;
             Some(Datagram {
                 query: &queries[n][..slot.query_len],
                 buffer,
@@ -213,16 +218,19 @@ impl Batch {
             if slot.answer_len == 0 {
                 continue;
             }
-            let (part, header) = (&mut self.parts[total], &mut self.headers[total]);
+            let part = &mut self.parts[total];
+            let header = &mut self.headers[total];
             *part = part_of(&mut self.answers[n][..slot.answer_len]);
             header.msg_hdr = message(&mut slot.from, slot.from_len, part);
             attach(&mut header.msg_hdr, &mut self.controls[n], slot.control_len);
             total += 1;
         }
-        let (mut done, mut lost) = (0, 0);
+        let mut done = 0;
+        let mut lost = 0;
         while done < total {
             let rest = &mut self.headers[done..total];
-            let (list, len) = (rest.as_mut_ptr(), rest.len() as libc::c_uint);
+            let list = rest.as_mut_ptr();
+            let len = rest.len() as libc::c_uint;
             // On 64 bits, musl's sendmmsg makes one system call for each datagram.
             // SAFETY: each of the `len` headers was made above, and leads to the address, control and part of
             // a slot of its own, with correct lengths. Its padding is zero, as the kernel requires.
@@ -339,7 +347,8 @@ impl Address {
                 Some(SocketAddr::new(IpAddr::V4(ip), u16::from_be(v4.sin_port)))
             }
             libc::AF_INET6 if has(size_of::<libc::sockaddr_in6>()) => {
-                let (ip, port) = (Ipv6Addr::from(v6.sin6_addr.s6_addr), u16::from_be(v6.sin6_port));
+                let ip = Ipv6Addr::from(v6.sin6_addr.s6_addr);
+                let port = u16::from_be(v6.sin6_port);
                 Some(SocketAddrV6::new(ip, port, v6.sin6_flowinfo, v6.sin6_scope_id).into())
             }
             _ => None,

@@ -92,7 +92,8 @@ impl Batch {
 
     /// A received datagram, the buffer for its answer, and its source address.
     pub fn slot(&mut self, n: usize) -> (&[u8], &mut Room, Option<SocketAddr>) {
-        let (slot, (query, buffer)) = (&self.slots[n], &mut self.buffers[n]);
+        let slot = &self.slots[n];
+        let (query, buffer) = &mut self.buffers[n];
         (&query[..slot.query_len], buffer, Some(slot.path.to))
     }
 

@@ -18,7 +18,8 @@ pub(crate) fn all() -> Vec<User> {
 /// The ids of a user's groups, from passwd(5) and group(5). Groups of a directory service are not found.
 pub(crate) fn groups(user: u32) -> Vec<u32> {
     let read = |path| String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned();
-    let (accounts, groups) = (read("/etc/passwd"), read("/etc/group"));
+    let accounts = read("/etc/passwd");
+    let groups = read("/etc/group");
     let account = accounts.lines().find_map(|line| {
         let fields: Vec<&str> = line.split(':').collect();
         let [name, _, id, primary, ..] = fields[..] else { return None };

@@ -25,7 +25,8 @@ pub(crate) fn with_object<T>(
     interface: u128,
     work: impl FnOnce(&Object) -> io::Result<T>,
 ) -> io::Result<T> {
-    let (class, interface) = (GUID::from_u128(class), GUID::from_u128(interface));
+    let class = GUID::from_u128(class);
+    let interface = GUID::from_u128(interface);
     let mut raw = ptr::null_mut();
     // SAFETY: the pointers outlive the calls, and the object is released before COM is. If the thread already has COM in another
     // mode, the first call fails, and that mode serves as well.
@@ -53,7 +54,8 @@ impl Object {
         interface: u128,
         work: impl FnOnce(&Object) -> io::Result<T>,
     ) -> io::Result<T> {
-        let (interface, mut raw) = (GUID::from_u128(interface), ptr::null_mut::<c_void>());
+        let interface = GUID::from_u128(interface);
+        let mut raw = ptr::null_mut::<c_void>();
         // SAFETY: every interface has this method, which takes these two pointers.
         unsafe { self.call2(QUERY_INTERFACE, &raw const interface, &raw mut raw) }?;
         work(&Object(raw))

@@ -33,7 +33,8 @@ unsafe impl Sync for SecurityDescriptor {}
 impl SecurityDescriptor {
     /// Parses the Security Descriptor Definition Language, such as `D:P(A;;FA;;;SY)`.
     pub(crate) fn from_sddl(sddl: &str) -> io::Result<SecurityDescriptor> {
-        let (text, mut descriptor) = (wide(sddl)?, ptr::null_mut());
+        let text = wide(sddl)?;
+        let mut descriptor = ptr::null_mut();
         // SAFETY: the text ends with a NUL, and the size may be null.
         check(unsafe {
             ConvertStringSecurityDescriptorToSecurityDescriptorW(
@@ -68,7 +69,8 @@ impl SecurityDescriptor {
 
     /// The owner. What an elevated process creates belongs to [`Sid::ADMINISTRATORS`], unless its SDDL names an owner.
     pub(crate) fn owner(&self) -> Option<Sid> {
-        let (mut owner, mut is_default) = (ptr::null_mut(), 0);
+        let mut owner = ptr::null_mut();
+        let mut is_default = 0;
         // SAFETY: the descriptor is valid, and so is the owner in it unless it is null.
         unsafe {
             check(GetSecurityDescriptorOwner(self.0, &mut owner, &mut is_default)).ok()?;

@@ -45,7 +45,8 @@ impl Sid {
 
     /// Keeps at most [`MAX_PARTS`] parts.
     pub(crate) const fn new(authority: u8, given: &[u32]) -> Sid {
-        let (mut parts, mut count) = ([0; MAX_PARTS], 0);
+        let mut parts = [0; MAX_PARTS];
+        let mut count = 0;
         while count < given.len() && count < MAX_PARTS {
             parts[count] = given[count];
             count += 1;
@@ -84,8 +85,10 @@ impl Sid {
     pub(crate) fn of_token(token: BorrowedHandle<'_>) -> io::Result<Sid> {
         // Aligned for `TOKEN_USER`, and large enough for it and the longest SID.
         let mut buffer = [0_u64; 16];
-        let (size, mut needed) = (size_of_val(&buffer) as u32, 0);
-        let (token, out) = (token.as_raw_handle(), buffer.as_mut_ptr());
+        let size = size_of_val(&buffer) as u32;
+        let mut needed = 0;
+        let token = token.as_raw_handle();
+        let out = buffer.as_mut_ptr();
         // SAFETY: the buffer has `size` bytes. On success it starts with a `TOKEN_USER` whose SID lies in the buffer.
         unsafe {
             check(GetTokenInformation(token, TokenUser, out.cast(), size, &mut needed))?;
@@ -98,7 +101,8 @@ impl Sid {
     /// # Safety
     /// `sid` points to a valid SID.
     pub(crate) unsafe fn copy(sid: PSID) -> Sid {
-        let (from, mut copy) = (sid.cast::<u8>(), Sid::new(0, &[]));
+        let from = sid.cast::<u8>();
+        let mut copy = Sid::new(0, &[]);
         // SAFETY: a SID is 8 bytes, of which the second counts the 4-byte parts that follow. `Sid` has that layout.
         unsafe {
             let count = usize::from(*from.add(1)).min(MAX_PARTS);
@@ -114,8 +118,11 @@ impl Sid {
 
     /// The name of the account, as `DOMAIN\name`. It may ask a domain controller, so it is for messages only.
     pub(crate) fn name(&self) -> Option<String> {
-        let (mut name, mut domain) = ([0_u16; 257], [0_u16; 257]);
-        let (mut name_size, mut domain_size, mut kind) = (257, 257, 0);
+        let mut name = [0_u16; 257];
+        let mut domain = [0_u16; 257];
+        let mut name_size = 257;
+        let mut domain_size = 257;
+        let mut kind = 0;
         // SAFETY: both buffers have the stated number of units.
         let found = unsafe {
             LookupAccountSidW(
@@ -129,7 +136,8 @@ impl Sid {
             )
         };
         check(found).ok()?;
-        let (name, domain) = (from_wide(&name), from_wide(&domain));
+        let name = from_wide(&name);
+        let domain = from_wide(&domain);
         Some(match domain.is_empty() {
             true => name.display().to_string(),
             false => format!("{}\\{}", domain.display(), name.display()),
@@ -149,7 +157,8 @@ fn token_of(process: HANDLE) -> io::Result<OwnedHandle> {
 
 /// Whether this process has administrator rights. Under User Account Control that takes "Run as administrator".
 pub(crate) fn is_elevated() -> bool {
-    let (group, mut is_member) = (Sid::ADMINISTRATORS, 0);
+    let group = Sid::ADMINISTRATORS;
+    let mut is_member = 0;
     // SAFETY: a null token means the token of this thread, and both pointers outlive the call.
     let asked = unsafe { CheckTokenMembership(ptr::null_mut(), group.as_ptr(), &mut is_member) };
     asked != 0 && is_member != 0

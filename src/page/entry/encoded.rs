@@ -171,7 +171,9 @@ impl<'e> EntryRef<'e> {
     pub fn read(bytes: &'e [u8]) -> Option<EntryRef<'e>> {
         let mut rest = Cursor(bytes);
         (rest.list()? == 3).then_some(())?;
-        let (owner, version, left) = (rest.octets()?, rest.id()?, rest.list()?);
+        let owner = rest.octets()?;
+        let version = rest.id()?;
+        let left = rest.list()?;
         Some(EntryRef { owner, version, sets: Sets { left, rest } })
     }
 
@@ -193,7 +195,8 @@ impl<'e> EntryRef<'e> {
     /// Whether this is an ordinary entry that [`Entry::decode`](super::Entry::decode) accepts. It may accept others too.
     pub fn is_plain(bytes: &[u8], page: &Name) -> bool {
         let Some(entry) = EntryRef::read(bytes) else { return false };
-        let (mut sets, mut last) = (entry.sets, None);
+        let mut sets = entry.sets;
+        let mut last = None;
         for set in sets.by_ref() {
             if !set.is_plain() || last.replace(set.rtype) >= Some(set.rtype) {
                 return false;

@@ -26,7 +26,8 @@ impl AgentEntry {
     pub fn from_rdata(rdata: &[u8]) -> Option<AgentEntry> {
         let mut texts = read_strings(rdata)?.into_iter().map(str::to_owned);
         let agent = PublicKey::parse(&texts.next()?).ok()?;
-        let (beacon, capabilities) = (texts.next()?, texts.collect::<Vec<String>>());
+        let beacon = texts.next()?;
+        let capabilities = texts.collect::<Vec<String>>();
         (!capabilities.is_empty()).then_some(AgentEntry { agent, beacon, capabilities })
     }
 

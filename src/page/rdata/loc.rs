@@ -128,9 +128,12 @@ pub(super) fn write(octets: &[u8], out: &mut String) -> Option<()> {
 
 fn write_angle(wire: u32, [plus, minus]: [&str; 2], out: &mut String) {
     let angle = i64::from(wire) - MIDDLE;
-    let (total, side) = (angle.abs(), if angle < 0 { minus } else { plus });
-    let (degrees, minutes) = (total / DEGREE, total / 60_000 % 60);
-    let (seconds, thousandths) = (total / 1000 % 60, total % 1000);
+    let total = angle.abs();
+    let side = if angle < 0 { minus } else { plus };
+    let degrees = total / DEGREE;
+    let minutes = total / 60_000 % 60;
+    let seconds = total / 1000 % 60;
+    let thousandths = total % 1000;
     word(out, format_args!("{degrees} {minutes} {seconds}.{thousandths:03} {side}"));
 }
 

@@ -377,7 +377,8 @@ fn locations_are_on_the_globe_with_valid_sizes() {
         let angles = [latitude, longitude].map(|angle| angle.wrapping_add(1 << 31));
         format!("00000000{:08x}{:08x}00989680", angles[0], angles[1])
     };
-    let (pole, date_line) = (90 * 3_600_000, 180 * 3_600_000);
+    let pole = 90 * 3_600_000;
+    let date_line = 180 * 3_600_000;
     let loc = RecordType::LOC.0;
     sound(loc, &at(pole, date_line));
     unsound(loc, &at(pole + 1, 0), &Fault::LocationRange);

@@ -241,7 +241,9 @@ fn check_substitution(text: &[u8]) -> Result<(), Fault> {
     if delimiter.is_ascii_digit() || matches!(delimiter, 0 | b'\\' | b'i') {
         return Err(Fault::Substitution);
     }
-    let (mut delimiters, mut groups, mut escaped) = (0, 0, false);
+    let mut delimiters = 0;
+    let mut groups = 0;
+    let mut escaped = false;
     for (i, byte) in rest.iter().enumerate() {
         match byte {
             0 => return Err(Fault::Substitution),

@@ -82,7 +82,8 @@ impl Builder {
 
 /// The subtree at `depth` with the child of each nibble.
 fn joined(parts: impl Iterator<Item = Option<Arc<Node>>>, depth: usize) -> Option<Arc<Node>> {
-    let (mut mask, mut children) = (0, Vec::with_capacity(16));
+    let mut mask = 0;
+    let mut children = Vec::with_capacity(16);
     for (n, part) in parts.enumerate() {
         mask |= u16::from(part.is_some()) << n;
         children.extend(part);

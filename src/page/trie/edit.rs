@@ -94,7 +94,8 @@ pub fn graft(node: Option<&Arc<Node>>, new: &Arc<Node>, at: usize, depth: usize)
     if depth >= at && node.hash() == new.hash() {
         return new.clone();
     }
-    let (mut mask, mut children) = (0, Vec::with_capacity(16));
+    let mut mask = 0;
+    let mut children = Vec::with_capacity(16);
     // Above its own depth, the new subtree has one child: itself.
     let is_above = depth < at;
     for n in 0..16 {

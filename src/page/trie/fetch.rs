@@ -280,7 +280,8 @@ fn assemble_sorted(parts: &[Placed], depth: usize) -> Arc<Node> {
             return node;
         }
     }
-    let (mut mask, mut children) = (0, Vec::with_capacity(16));
+    let mut mask = 0;
+    let mut children = Vec::with_capacity(16);
     for group in parts.chunk_by(|a, b| nibble(a.first, depth) == nibble(b.first, depth)) {
         mask |= 1 << nibble(group[0].first, depth);
         children.push(assemble_sorted(group, depth + 1));

@@ -98,7 +98,8 @@ mod tests {
 
     #[test]
     fn every_node_has_the_hash_of_its_definition() {
-        let (empty, child) = (empty_hash(), |n: u8| Id::from_bytes([n; 32]));
+        let empty = empty_hash();
+        let child = |n: u8| Id::from_bytes([n; 32]);
         for mask in 0..=u16::MAX {
             let has = |n: &u8| mask & 1 << n != 0;
             let mut expect = Sha256::new_with_prefix([1]);

@@ -214,7 +214,9 @@ fn joined_hash(rows: &[Row], hashes: &[Id], depth: usize) -> Id {
     if let [one] = hashes {
         return *one;
     }
-    let (mut mask, mut children, mut from) = (0, [Id::ZERO; 16], 0);
+    let mut mask = 0;
+    let mut children = [Id::ZERO; 16];
+    let mut from = 0;
     let mut count = 0;
     for group in rows.chunk_by(|(a, _), (b, _)| nibble(a, depth) == nibble(b, depth)) {
         mask |= 1 << nibble(group[0].0, depth);

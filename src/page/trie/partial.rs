@@ -116,7 +116,8 @@ pub struct PartialTrie {
 
 impl PartialTrie {
     pub fn new(root: Id) -> PartialTrie {
-        let (opened, leaves) = Default::default();
+        let opened = Default::default();
+        let leaves = Default::default();
         PartialTrie { root, hidden: [(Path::ROOT, root)].into(), opened, leaves }
     }
 
@@ -386,7 +387,8 @@ impl Buckets {
             return BucketUpdate::Missing(vec![Want { path, hash, bytes_max }]);
         }
         let subtrees: Vec<Path> = prefix.subtrees().collect();
-        let (mut same, mut missing) = (Vec::new(), Vec::new());
+        let mut same = Vec::new();
+        let mut missing = Vec::new();
         for (path, hash) in subtrees.iter().flat_map(|path| trie.hidden_below(path)) {
             if self.leaves.hash_at(path) == Some(*hash) {
                 same.push(path.clone());

@@ -148,7 +148,8 @@ fn of_equal_keys_the_later_counts() {
 fn forged_proofs_are_refused() {
     let keys: Vec<Id> = (0u8..20).map(|n| Id::hash(&[&[n]])).collect();
     let trie = Trie::from_pairs(keys.iter().map(|key| (*key, Box::from(*b"v"))));
-    let (root, key) = (trie.root(), keys[3]);
+    let root = trie.root();
+    let key = keys[3];
     let proof = trie.prove(&key);
     let foreign = Proof { end: vec![keys[4], Id::hash(&[b"v"])], ..proof.clone() };
     assert_eq!(foreign.check(&root, &key, None), Err(ProofRefusal::ForeignLeaf));

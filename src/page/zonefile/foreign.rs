@@ -186,7 +186,8 @@ impl<S> Search<'_, S> {
         let mut left: HashMap<usize, usize> = HashMap::new();
         let entries = self.all.entries.iter().enumerate();
         for (index, entry) in entries.filter(|(_, entry)| entry.kinds.has_ns) {
-            let (known, targets) = (open.len(), servers(&entry.sets));
+            let known = open.len();
+            let targets = servers(&entry.sets);
             for (nth, target) in targets.iter().enumerate() {
                 if let Ok(target) = target.relative_to(self.page) {
                     open.push((index, nth, target));

@@ -112,11 +112,13 @@ impl Records {
         let runs = self.sorted_runs();
         let same = |a: &u32, b: &u32| self.key_of(*a as usize) == self.key_of(*b as usize);
         let mut first_fault: Option<Located> = None;
-        let (mut records, mut entry) = (Vec::new(), Vec::new());
+        let mut records = Vec::new();
+        let mut entry = Vec::new();
         for group in runs.chunk_by(same) {
             records.clear();
             group.iter().for_each(|run| records.extend(self.records_of(*run as usize)));
-            let (at, owner) = (self.records[records[0]].at, self.owner_of(group[0] as usize));
+            let at = self.records[records[0]].at;
+            let owner = self.owner_of(group[0] as usize);
             self.encode(owner, &mut records, text, contents, &mut entry);
             match check(owner, &entry, page) {
                 Ok(()) => each(&entry),
@@ -203,7 +205,8 @@ impl Records {
         text: &[u8],
         contents: &mut ZoneContents,
     ) -> u32 {
-        let (mut least, mut most) = (&self.records[set[0]], &self.records[set[0]]);
+        let mut least = &self.records[set[0]];
+        let mut most = &self.records[set[0]];
         for i in &set[1..] {
             let record = &self.records[*i];
             least = if record.ttl < least.ttl { record } else { least };

@@ -114,7 +114,8 @@ impl Shared {
                 }
             }
         }
-        let (own, state) = (own_addresses(settings.address), self.dht.state());
+        let own = own_addresses(settings.address);
+        let state = self.dht.state();
         let is_own =
             |node: &SocketAddrV4| state.serves_at == Some(node.port()) && own.contains(node.ip());
         nodes.extend(self.dht_nodes_of_peers().await.into_iter().filter(|node| !is_own(node)));

@@ -27,9 +27,12 @@ impl Shared {
     /// Never returns.
     pub(super) async fn run_ipv6_dht(&self, settings: &DhtSettings) {
         let mut joined: Option<Dht> = None;
-        let (mut announced, mut searches, mut tries_at) = (None, 0_u32, Tick::START);
+        let mut announced = None;
+        let mut searches = 0_u32;
+        let mut tries_at = Tick::START;
         loop {
-            let (now, slot) = (clock::tick(), Topic::slot(clock::now()));
+            let now = clock::tick();
+            let slot = Topic::slot(clock::now());
             let reachability = self.reachability();
             let port = self.global_ipv6().map(|address| address.port());
             let is_open =
@@ -70,7 +73,8 @@ impl Shared {
             return Some(dht);
         }
         let entries = self.public_entries(settings, RecordType::AAAA).await?;
-        let (address, seed) = ((Ipv6Addr::UNSPECIFIED, 0).into(), Id::from_bytes(random::bytes()));
+        let address = (Ipv6Addr::UNSPECIFIED, 0).into();
+        let seed = Id::from_bytes(random::bytes());
         let dht = Dht::bind(address, Role::Client, seed, Clock(clock::ticks)).ok()?;
         dht.set_entries(entries);
         let has_joined = dht.has_joined().await;

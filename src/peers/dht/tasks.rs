@@ -42,9 +42,12 @@ impl Shared {
             (engine.peers(), sources.collect::<Vec<_>>(), engine.wants_helpers())
         })?;
         let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect_tree();
-        let (kept, inviters) = (self.node.all_kept(), self.dht.state().inviters);
-        let (mut pages, mut counts) = (Vec::new(), BTreeMap::new());
-        let (mut announced, mut sought) = (Vec::new(), Vec::new());
+        let kept = self.node.all_kept();
+        let inviters = self.dht.state().inviters;
+        let mut pages = Vec::new();
+        let mut counts = BTreeMap::new();
+        let mut announced = Vec::new();
+        let mut sought = Vec::new();
         for (page, why, count, seeks_hosts) in sources {
             // The parents' hosts lead to the pages of a tree, which may be thousands (N14).
             if !is_used(why, kept.get(&page).copied()) || self.node.is_only_in_tree(&page) {
@@ -150,7 +153,8 @@ impl Shared {
 
     /// Connects to nodes in a slot that answer a probe. Anyone can announce there, and a probe costs less than a call.
     pub(super) async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
-        let (mut found, now) = (Vec::new(), clock::tick());
+        let mut found = Vec::new();
+        let now = clock::tick();
         dht.find_at(topic.key(), Priority::Routine, |address| {
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
             let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new(&address);
@@ -185,7 +189,8 @@ impl Shared {
 
     /// Whether a peer is connected at an address, or names it as its public address.
     pub(in crate::peers) fn has_peer_at(&self, address: &SocketAddr) -> bool {
-        let (peers, named) = (self.network().map(Network::peers), self.dht.peer_at(address));
+        let peers = self.network().map(Network::peers);
+        let named = self.dht.peer_at(address);
         peers.iter().flatten().any(|peer| peer.address == *address || Some(peer.key) == named)
     }
 
@@ -205,7 +210,8 @@ impl Shared {
         let (Some(dht), Some(me)) = (self.dht.joined(), self.me.upgrade()) else {
             return Err(None);
         };
-        let (mut calls, mut silent) = (JoinSet::new(), None);
+        let mut calls = JoinSet::new();
+        let mut silent = None;
         // Many may claim one id, and only TLS shows which of them has the key.
         let places = Arc::new(Semaphore::new(DHT_TRIED_MAX));
         let short = *short;
@@ -215,7 +221,8 @@ impl Shared {
                 self.meet(Callee::at(address.into()), true);
             }
             if calls.len() < DHT_CLAIMS_MAX {
-                let (shared, places) = (me.clone(), places.clone());
+                let shared = me.clone();
+                let places = places.clone();
                 calls.spawn(async move {
                     let _place = places.acquire_owned().await;
                     shared.connect_if_meant(address.into(), &short).await

@@ -64,7 +64,8 @@ async fn the_dht_of_earlier_nodes_is_understood() {
         }
         builder.build().unwrap().as_async()
     };
-    let (old_server, new_server) = (earlier(&[]), Dht::start(&options(Vec::new())).unwrap());
+    let old_server = earlier(&[]);
+    let new_server = Dht::start(&options(Vec::new())).unwrap();
     for port in [old_server.info().await.local_addr().port(), new_server.serving().await.0] {
         let server = vec![SocketAddrV4::new(Ipv4Addr::LOCALHOST, port)];
         let old = earlier(&server);

@@ -44,7 +44,8 @@ pub struct Machine {
 
 impl Machine {
     pub fn new(key: RawKey, rule: Rule, has_change: bool) -> Machine {
-        let (rounds, messages) = (Rounds::new(key), BTreeSet::new());
+        let rounds = Rounds::new(key);
+        let messages = BTreeSet::new();
         Machine { rule, rounds, messages, was_off: false, has_change, has_seal: false }
     }
 
@@ -68,7 +69,8 @@ impl Machine {
 
     /// Forgets what is not stored. The released rule stores only the journal.
     pub fn shut_down(&mut self) {
-        let (me, valid) = (self.rounds.me(), self.rounds.memory().valid);
+        let me = self.rounds.me();
+        let valid = self.rounds.memory().valid;
         let is_in_journal = |message: &Message| match message {
             Message::Vote(Vote { round, step, seal }, node) => {
                 *node == me
@@ -90,7 +92,9 @@ impl Machine {
         if !std::mem::take(&mut self.was_off) || self.has_seal {
             return;
         }
-        let (me, memory, wait) = (self.rounds.me(), self.rounds.memory(), self.rounds.wait());
+        let me = self.rounds.me();
+        let memory = self.rounds.memory();
+        let wait = self.rounds.wait();
         self.rounds = Rounds::restore(me, memory);
         for message in std::mem::take(&mut self.messages) {
             self.take(&message, electorate);
@@ -109,7 +113,8 @@ impl Machine {
         if self.has_seal {
             return (false, None);
         }
-        let (me, round) = (self.rounds.me(), self.rounds.round());
+        let me = self.rounds.me();
+        let round = self.rounds.round();
         let mut is_changed = false;
         for message in messages {
             is_changed |= !self.messages.contains(message) && self.take(message, electorate);
@@ -161,7 +166,8 @@ impl Machine {
                 is_kept
             }
             Message::Vote(vote, node) => {
-                let (is_new, present) = (self.rounds.vote(node, vote), self.rounds.round());
+                let is_new = self.rounds.vote(node, vote);
+                let present = self.rounds.round();
                 if is_new && vote.round > present {
                     let is_passed = |old: &Vote| (present + 1..vote.round).contains(&old.round);
                     self.messages.retain(

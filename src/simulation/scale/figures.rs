@@ -91,7 +91,8 @@ pub fn part<T: Copy + Default>(sorted: &[T], percent: usize) -> T {
 fn flood(network: &Network, from: usize) -> Flood {
     let mut arrived: Vec<Option<u64>> = vec![None; network.nodes.len()];
     let mut queue = BinaryHeap::from([Reverse((0, from))]);
-    let (mut copies, mut last) = (0, 0);
+    let mut copies = 0;
+    let mut last = 0;
     while let Some(Reverse((at, n))) = queue.pop() {
         if arrived[n].is_some() {
             continue;

@@ -389,7 +389,8 @@ impl Network {
     }
 
     fn request(&mut self, from: usize, to: usize, ask: u64, request: &[u8]) {
-        let (asker, node) = (&self.nodes[from], &self.nodes[to]);
+        let asker = &self.nodes[from];
+        let node = &self.nodes[to];
         let handed = match &node.engine {
             Some(engine) => engine.handed(),
             None => self.decoys.get(to % DECOYS).cloned().unwrap_or_default(),
@@ -413,7 +414,8 @@ impl Network {
         self.nodes[to].links.insert(from, false);
         for (one, other, outbound) in [(from, to, true), (to, from, false)] {
             self.nodes[one].upkeep += HANDSHAKE_BYTES;
-            let (peer, address) = (self.nodes[other].key, self.nodes[other].address);
+            let peer = self.nodes[other].key;
+            let address = self.nodes[other].address;
             if self.is_linked(one, other) {
                 self.input(one, Input::Joined { peer, address, outbound });
             }
@@ -431,7 +433,8 @@ impl Network {
 
     /// Passes input to a node, and executes the output.
     fn input(&mut self, n: usize, input: Input) {
-        let (now, node) = (self.now, &mut self.nodes[n]);
+        let now = self.now;
+        let node = &mut self.nodes[n];
         let Some(engine) = &mut node.engine else { return self.deceive(n, &input) };
         let outputs = engine.handle(moment(now), input, &node.replica);
         let calls = engine.take_calls();

@@ -155,7 +155,8 @@ impl SharedPage {
 }
 
 fn held(page: &Governance, chain: &CertificateChain) -> LocalPage {
-    let (field, forks) = (Default::default(), Forks::default());
+    let field = Default::default();
+    let forks = Forks::default();
     let open = open_set(page, &field, &forks, std::iter::empty()).into();
     LocalPage { governance: page.clone(), ladder: chain.clone(), forks: forks.into(), open }
 }
@@ -177,7 +178,8 @@ fn seal(
 
 impl LightReplica {
     pub fn new(me: PublicKey, page: Rc<SharedPage>) -> LightReplica {
-        let (giver, repeated) = Default::default();
+        let giver = Default::default();
+        let repeated = Default::default();
         LightReplica {
             me,
             page,

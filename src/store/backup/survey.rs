@@ -130,7 +130,8 @@ impl Survey {
 
     /// The files of the directory that the table does not declare, except temporary files.
     pub(crate) fn unknown_files(&self) -> Vec<String> {
-        let (mut unknown, mut folders) = (Vec::new(), vec![String::new()]);
+        let mut unknown = Vec::new();
+        let mut folders = vec![String::new()];
         while let Some(folder) = folders.pop() {
             for entry in fs::read_dir(self.dir.join(&folder)).into_iter().flatten().flatten() {
                 let name = entry.file_name().to_string_lossy().into_owned();

@@ -42,7 +42,8 @@ impl ContentStore {
         now: u64,
     ) -> Result<Digested, ContentError> {
         let digested = std::mem::take(&mut incoming.digester).finish().ok_or(ContentError::Size)?;
-        let (content, size) = (digested.content, digested.tree.size());
+        let content = digested.content;
+        let size = digested.tree.size();
         if self.get(&content).is_some() && !self.verify(&content, &mut |_| {}).unwrap_or(false) {
             self.demote(&content)?;
         }

@@ -32,7 +32,8 @@ pub(super) fn rebuild_lost_trees(files: &[PathBuf]) -> Vec<PathBuf> {
 
 /// Writes the tree of a file again, if the file has the right bytes.
 pub(super) fn rebuild_tree(file: &Path, content: &Id, pin: Pin) -> Option<Tree> {
-    let (mut opened, mut digester) = (File::open(file).ok()?, Digester::default());
+    let mut opened = File::open(file).ok()?;
+    let mut digester = Digester::default();
     let mut piece = vec![0; CONTENT_PIECE_BYTES];
     while let count @ 1.. = opened.read(&mut piece).ok()? {
         digester.update(&piece[..count]);

@@ -126,7 +126,8 @@ impl Store {
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
     pub(crate) fn save(&self, file: &'static Declared, content: &[u8]) -> Result<(), StoreError> {
         self.owner()?;
-        let (mut ledger, bytes) = (self.ledger(), framed(file, content)?);
+        let mut ledger = self.ledger();
+        let bytes = framed(file, content)?;
         if let Some(lost) = ledger.blocked.get(file.name) {
             return Err(failed("replace", &self.dir.join(file.name))(io::Error::other(
                 lost.title(),
@@ -167,7 +168,8 @@ impl Store {
     pub(crate) fn check_files(&self) -> Vec<FileNotice> {
         let is_empty =
             self.ledger().written.is_none() && self.pages().is_ok_and(|pages| pages.is_empty());
-        let (mut ledger, mut messages) = (self.ledger(), Vec::new());
+        let mut ledger = self.ledger();
+        let mut messages = Vec::new();
         if ledger.written.is_none() {
             let read = Inventory::read(&*self.disk, &self.dir);
             if read.is_none() && self.disk.exists(&self.dir.join(INVENTORY.name)).unwrap_or(true) {
@@ -300,7 +302,8 @@ impl Store {
         ledger: &mut Ledger,
         file: &'static Declared,
     ) -> Result<(), StoreError> {
-        let (path, repaired) = (self.dir.join(file.name), self.beside(file, REPAIRED));
+        let path = self.dir.join(file.name);
+        let repaired = self.beside(file, REPAIRED);
         if file.class == Class::Cache
             || matches!(Found::at(&*self.disk, &repaired, file), Found::Lost(_))
         {

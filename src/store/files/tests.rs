@@ -27,7 +27,8 @@ fn paths_find_their_declarations() {
 
 #[test]
 fn damage_is_mended_from_memory() {
-    let (disk, path) = (FakeDisk::new(), Path::new("/data/name-keys"));
+    let disk = FakeDisk::new();
+    let path = Path::new("/data/name-keys");
     let store = open(&disk);
     store.save(NAME_KEYS, b"keys").unwrap();
     let sound = disk.bytes(path);
@@ -39,7 +40,8 @@ fn damage_is_mended_from_memory() {
 
 #[test]
 fn a_damaged_secret_is_never_overwritten() {
-    let (disk, path) = (FakeDisk::new(), Path::new("/data/agents"));
+    let disk = FakeDisk::new();
+    let path = Path::new("/data/agents");
     open(&disk).save(AGENTS, b"keys").unwrap();
     disk.set_bytes(path, b"garbage");
     let store = open(&disk);

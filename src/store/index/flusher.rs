@@ -33,7 +33,8 @@ enum State {
 impl Flusher {
     /// `flush` is called when `delay` has passed since the first write after the previous call.
     pub fn new(delay: Duration, flush: Box<dyn Fn() + Send + Sync>) -> Flusher {
-        let (state, stopped) = (Mutex::new(State::Flushed), Condvar::new());
+        let state = Mutex::new(State::Flushed);
+        let stopped = Condvar::new();
         Flusher {
             shared: Arc::new(Shared { delay, flush, state, stopped }),
             thread: Mutex::default(),
@@ -44,7 +45,8 @@ impl Flusher {
     pub fn written(&self) {
         let mut state = lock(&self.shared.state);
         if *state == State::Flushed {
-            let (shared, thread) = (self.shared.clone(), thread::Builder::new());
+            let shared = self.shared.clone();
+            let thread = thread::Builder::new();
             // Without a thread the next write tries again.
             let Ok(thread) = thread.name("index".to_owned()).spawn(move || shared.run()) else {
                 return;

@@ -76,7 +76,8 @@ fn with_slack<T>(call: impl FnOnce() -> T) -> T {
 
 /// The flusher that makes writes durable.
 fn flusher(db: &sled::Db, dir: &Path) -> Flusher {
-    let (db, file) = (db.clone(), dir.join("db"));
+    let file = dir.join("db");
+    let db = db.clone();
     let flush = move || {
         // sled keeps an error, and returns it from the next call.
         let _ = guarded(|| with_slack(|| db.flush()));
@@ -98,7 +99,8 @@ impl OnDisk {
             let db = open_unlocked(&config)?;
             let flusher = flusher(&db, dir);
             let slack = TimerSlack::set(TIMER_SLACK);
-            let (spots, places) = (db.open_tree("spots")?, db.open_tree("places")?);
+            let spots = db.open_tree("spots")?;
+            let places = db.open_tree("places")?;
             let age = match db.get(FORMAT_KEY)? {
                 Some(format) if format == FORMAT => Age::Old,
                 Some(_) => return Err(unsupported("it has another format")),
@@ -110,7 +112,8 @@ impl OnDisk {
                     Age::New
                 }
             };
-            let (short_places, additions) = (db.open_tree("short places")?, AtomicU64::new(0));
+            let short_places = db.open_tree("short places")?;
+            let additions = AtomicU64::new(0);
             // The flusher's thread must not inherit the slack.
             drop(slack);
             if age == Age::New {

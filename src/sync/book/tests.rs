@@ -185,7 +185,8 @@ fn remembered_liars_are_limited() {
 fn pauses_grow_after_failed_attempts() {
     let mut book = book();
     met(&mut book, 1, "10.0.0.1:1", How::Lan);
-    let (mut now, mut pauses) = (NOW, Vec::new());
+    let mut now = NOW;
+    let mut pauses = Vec::new();
     for _ in 0..12 {
         assert_eq!(keys(&book.candidates(&[], 1, now)), [Some(key(1))]);
         book.failed(Some(&key(1)), &[], now);
@@ -195,7 +196,8 @@ fn pauses_grow_after_failed_attempts() {
         assert_eq!(book.candidates(&[], 1, Moment { ticks: next - 1, ..now }), []);
         now = later(next - NOW.ticks);
     }
-    let (first, most) = (BOOK_RETRY_FIRST.as_millis() as u64, BOOK_RETRY_MAX.as_millis() as u64);
+    let first = BOOK_RETRY_FIRST.as_millis() as u64;
+    let most = BOOK_RETRY_MAX.as_millis() as u64;
     assert!((first * 3 / 4..=first * 5 / 4).contains(&pauses[0]), "{pauses:?}");
     assert!(pauses[..4].is_sorted(), "{pauses:?}");
     assert!((most / 2..=most * 5 / 4).contains(&pauses[11]), "{pauses:?}");
@@ -219,7 +221,8 @@ fn pauses_for_a_needed_node_grow_slowly() {
     book.hear(&beacon(2, "10.0.0.2:1"), by(How::Page), NOW);
     assert_eq!([1, 2].map(|n| book.may_need(&key(n))), [true, false]);
     book.need(&key(1));
-    let (mut now, mut attempts) = (NOW, 0);
+    let mut now = NOW;
+    let mut attempts = 0;
     while now.ticks - NOW.ticks < 86_400_000 {
         book.failed(Some(&key(1)), &[], now);
         let next = book.next_try(&[], now).unwrap();
@@ -238,7 +241,8 @@ fn long_pauses_end_at_shared_moments() {
     let calls = |me: u32, peer: u32, begin: u64| {
         let mut book = Book::new(key(me), me.into());
         met(&mut book, peer, "192.0.2.1:1", How::Page);
-        let (mut now, mut times) = (later(begin), BTreeSet::new());
+        let mut now = later(begin);
+        let mut times = BTreeSet::new();
         while now.unix < NOW.unix + 6 * 3600 {
             book.failed(Some(&key(peer)), &[], now);
             let next = book.next_try(&[], now).unwrap() - NOW.ticks;
@@ -254,7 +258,9 @@ fn long_pauses_end_at_shared_moments() {
 #[test]
 fn pauses_grow_after_short_connections() {
     let mut book = book();
-    let (address, mut now, mut pauses) = (at("10.0.0.1:1"), NOW, Vec::new());
+    let address = at("10.0.0.1:1");
+    let mut now = NOW;
+    let mut pauses = Vec::new();
     book.hear_place(address, How::Told);
     for _ in 0..4 {
         book.joined(key(1), address, true, now);
@@ -290,7 +296,8 @@ fn unreachable_nodes_are_forgotten_unless_configured() {
 fn named_again_a_node_keeps_its_failures() {
     let mut book = book();
     let source = Source { how: How::Exchange, teller: Some(key(9)) };
-    let (mut now, mut tried) = (NOW, 0);
+    let mut now = NOW;
+    let mut tried = 0;
     let day = NOW.ticks + 24 * 3_600_000;
     while now.ticks < day {
         book.hear(&beacon(1, "10.0.0.1:1"), source, now);

@@ -43,7 +43,8 @@ fn batch(count: u32) -> Vec<Statement> {
     let mut said: Vec<Statement> = (0..count).map(operation).collect();
     said.sort_by_key(Statement::id);
     let operations = said.iter().map(Statement::id).collect();
-    let (author, base) = (key().public().raw(), Id::hash(&[b"seal"]));
+    let author = key().public().raw();
+    let base = Id::hash(&[b"seal"]);
     let batch = Batch { author, slot: 0, base, operations };
     said.push(Statement::sign(&page(), Body::Batch(batch), &key()).unwrap());
     said
@@ -63,7 +64,8 @@ fn bytes(said: &[Statement]) -> Vec<Vec<u8>> {
 #[test]
 fn a_batch_costs_little_more_than_its_signatures() {
     let said = bytes(&batch(500));
-    let (whole, operations) = (check(&said), check(&said[..500]));
+    let whole = check(&said);
+    let operations = check(&said[..500]);
     assert!(operations < 500 * 100, "{operations} bytes");
     assert!(whole - operations < 200, "{} bytes", whole - operations);
     // Alone, a batch costs its whole list.

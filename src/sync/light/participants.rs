@@ -34,7 +34,8 @@ impl LightSync {
         if !page.peers.values().any(|state| state.standing.seal == copy.seal.newest.id) {
             return Ok(false);
         }
-        let (mut keys, mut wants) = (copy.seal.missing_seats(), Vec::new());
+        let mut keys = copy.seal.missing_seats();
+        let mut wants = Vec::new();
         keys.retain(|key| !seats.contains_key(key));
         for key in keys {
             match trie.leaf(&key) {

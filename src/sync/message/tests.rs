@@ -99,7 +99,8 @@ fn the_rows_of_requests_are_limited() {
 
 #[test]
 fn requests_without_rows_round_trip() {
-    let (page, height) = (id(0), 7);
+    let page = id(0);
+    let height = 7;
     check_request(Request::Genesis(page), Ok(()));
     check_request(Request::Chain(CertificatesRequest { page, height }), Ok(()));
     check_request(Request::Window(WindowRequest { page, seal: id(1) }), Ok(()));

@@ -73,7 +73,9 @@ fn asked(errands: &[Errand]) -> Vec<(PublicKey, bool)> {
 /// G13 accepts: a petition for all hosts. Each is asked until its answer is final.
 #[test]
 fn all_hosts_get_the_petition_and_are_asked() {
-    let (mut outbox, hosts, page) = (outbox(), [host(7), host(8)], page());
+    let mut outbox = outbox();
+    let hosts = [host(7), host(8)];
+    let page = page();
     let errands = outbox.due(&hosts, &[], NOW);
     assert_eq!(asked(&errands), [(host(7), true), (host(8), true)]);
     assert_eq!(fate(&outbox, NOW), "on its way");
@@ -96,7 +98,8 @@ fn all_hosts_get_the_petition_and_are_asked() {
 /// A petition that is added while its host is busy is sent later.
 #[test]
 fn requests_to_busy_hosts_stay_due() {
-    let (mut outbox, hosts) = (outbox(), [host(7), host(8)]);
+    let mut outbox = outbox();
+    let hosts = [host(7), host(8)];
     assert_eq!(asked(&outbox.due(&hosts, &[host(7)], NOW)), [(host(8), true)]);
     assert_eq!(outbox.next(&hosts, NOW), Some(NOW));
     assert_eq!(asked(&outbox.due(&hosts, &[], NOW)), [(host(7), true)]);
@@ -105,7 +108,8 @@ fn requests_to_busy_hosts_stay_due() {
 
 #[test]
 fn pauses_grow_without_answers() {
-    let (mut outbox, hosts) = (outbox(), [host(7)]);
+    let mut outbox = outbox();
+    let hosts = [host(7)];
     let mut pauses = Vec::new();
     let mut now = NOW;
     for _ in 0..9 {
@@ -124,7 +128,8 @@ fn pauses_grow_without_answers() {
 #[test]
 fn refusals_need_a_valid_signature() {
     let check = |answer: PetitionAnswer, expect: &str| {
-        let (mut outbox, page) = (outbox(), page());
+        let mut outbox = outbox();
+        let page = page();
         let errand = outbox.due(&[host(7)], &[], NOW).remove(0);
         let kept = outbox.told(&errand, Some(answer), &page, NOW);
         assert_eq!((fate(&outbox, NOW), kept), (expect, expect != "on its way"));
@@ -143,10 +148,11 @@ fn refusals_need_a_valid_signature() {
 #[test]
 fn the_most_conclusive_answer_counts() {
     let taken = PetitionAnswer::TakenUp(Id::ZERO);
-    let (waiting, not_taken) =
-        (PetitionAnswer::Waiting(NOW), PetitionAnswer::NotTaken("no".into()));
+    let waiting = PetitionAnswer::Waiting(NOW);
+    let not_taken = PetitionAnswer::NotTaken("no".into());
     let check = |answers: &[&PetitionAnswer], now: u64, expect: &str| {
-        let (mut outbox, page) = (outbox(), page());
+        let mut outbox = outbox();
+        let page = page();
         let hosts: Vec<PublicKey> = (10..).take(answers.len()).map(host).collect();
         let errands = outbox.due(&hosts, &[], NOW);
         for (errand, answer) in errands.iter().zip(answers) {
@@ -167,7 +173,9 @@ fn the_most_conclusive_answer_counts() {
 
 #[test]
 fn hosts_that_lost_the_petition_get_it_again() {
-    let (mut outbox, page, hosts) = (outbox(), page(), [host(7)]);
+    let mut outbox = outbox();
+    let page = page();
+    let hosts = [host(7)];
     let errand = outbox.due(&hosts, &[], NOW).remove(0);
     outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
     let later = NOW + PETITION_FATE_INTERVAL.as_secs();
@@ -190,7 +198,9 @@ fn a_new_petition_goes_out_before_a_backlog() {
 /// G13 accepts: delivery to a late host while the vote is open.
 #[test]
 fn a_new_stage_is_worth_a_question() {
-    let (mut outbox, page, hosts) = (outbox(), page(), [host(10), host(11)]);
+    let mut outbox = outbox();
+    let page = page();
+    let hosts = [host(10), host(11)];
     let errand = outbox.due(&hosts[..1], &[], NOW).remove(0);
     let id = errand.petition;
     outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
@@ -221,7 +231,8 @@ fn only_its_host_takes_an_acceptance_back() {
 /// G13 accepts: a grant at one host after a refusal at another.
 #[test]
 fn a_refused_petition_can_still_be_granted() {
-    let (mut outbox, page) = (outbox(), page());
+    let mut outbox = outbox();
+    let page = page();
     let errands = outbox.due(&[host(10), host(11)], &[], NOW);
     let id = errands[0].petition;
 
@@ -254,7 +265,9 @@ fn a_withdrawal_goes_to_each_host_once() {
         let PetitionAnswer::Refused(bytes) = refusal(by) else { unreachable!() };
         Refusal::admit(&bytes.0).unwrap()
     };
-    let (mut outbox, page, hosts) = (outbox(), page(), [host(10), host(11)]);
+    let mut outbox = outbox();
+    let page = page();
+    let hosts = [host(10), host(11)];
     let id = petition(1).id();
     for errand in outbox.due(&hosts, &[], NOW) {
         outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
@@ -296,7 +309,8 @@ fn petitions_and_hosts_are_limited() {
 
 #[test]
 fn rows_round_trip() {
-    let (mut outbox, page) = (outbox(), page());
+    let mut outbox = outbox();
+    let page = page();
     let errands = outbox.due(&[host(7), host(8)], &[], NOW);
     outbox.told(&errands[0], Some(PetitionAnswer::Waiting(NOW)), &page, NOW + 5);
     outbox.told(&errands[1], Some(refusal(1)), &page, NOW + 6);

@@ -25,7 +25,8 @@ pub fn items(request: &Request, answer: &[u8]) -> Vec<Vec<u8>> {
     let items = match common(request) {
         Some(common) => request.read_packed(answer, |bits| match request {
             Request::Seals(next) if bits != 0 => {
-                let (versions, liar) = (Versions::Origin(next.page), node_key(1).public());
+                let versions = Versions::Origin(next.page);
+                let liar = node_key(1).public();
                 Some(common.with_base(&next.batches[0], versions, &liar))
             }
             _ => Some(common),

@@ -72,7 +72,8 @@ pub fn host(page: &Governance, who: u8, sequence: u64) -> Statement {
 pub fn proposal(page: &Governance, author: u8, slot: u32, at: &str, to: u8) -> Statement {
     let parent = page.page().version(&owner(at));
     let change = SetEntry { owner: owner(at), parent, sets: a(to).into_vec() };
-    let (author, base) = (person(author), page.page().seal());
+    let author = person(author);
+    let base = page.page().seal();
     let change = Change::SetEntry(change);
     let operation = Operation { author: author.public().raw(), slot, base, change };
     Statement::sign(&page.page().id(), Body::Operation(operation), &author).unwrap()

@@ -49,7 +49,8 @@ impl Lone {
 
     /// Gives a node the seat of a participant.
     pub fn seat(&mut self, participant: u8, node: &Beacon) {
-        let (page, author) = (self.page(), person(participant));
+        let page = self.page();
+        let author = person(participant);
         let mut presence = Presence::new(author.public().raw(), 1);
         (presence.node, presence.beacons) = (vec![node.key().raw()], vec![node.to_string()]);
         self.house.shelf.say(&Statement::sign(&page, Body::Presence(presence), &author).unwrap());
@@ -58,7 +59,8 @@ impl Lone {
 
     /// Connects a node. Returns the peer that is disconnected for it, or the node itself if it is refused.
     pub fn connect(&mut self, node: &Beacon, outbound: bool) -> Option<PublicKey> {
-        let (peer, address) = (node.key(), node.addresses()[0]);
+        let peer = node.key();
+        let address = node.addresses()[0];
         self.input(Input::Joined { peer, address, outbound }).iter().find_map(closed)
     }
 
@@ -82,7 +84,8 @@ impl Lone {
     }
 
     fn fail(&mut self, node: &Beacon) {
-        let (key, addresses) = (Some(node.key()), node.addresses().to_vec());
+        let key = Some(node.key());
+        let addresses = node.addresses().to_vec();
         self.input(Input::ConnectFailed { key, addresses, why: String::new() });
     }
 }
@@ -186,7 +189,8 @@ fn one_address_takes_only_its_share() {
 #[test]
 fn nodes_with_seats_are_called_among_strangers() {
     for has_seat in [true, false] {
-        let (mut lone, friend) = (Lone::new(), remote(2000));
+        let mut lone = Lone::new();
+        let friend = remote(2000);
         if has_seat {
             lone.seat(0, &beacon(0));
         }
@@ -212,7 +216,8 @@ fn nodes_with_seats_are_called_among_strangers() {
 /// N7 accepts: calls to a node that the user named, after strangers have taken its outbound place.
 #[test]
 fn a_node_that_the_user_named_is_called_again() {
-    let (mut lone, friend) = (Lone::new(), remote(2000));
+    let mut lone = Lone::new();
+    let friend = remote(2000);
     lone.surround();
     lone.input(Input::Found { beacon: friend.clone(), how: How::Told });
     lone.fail(&friend);
@@ -289,10 +294,12 @@ fn helpers_are_called_beyond_the_default_places() {
 /// N7 refuses: recommendations of a stranger.
 #[test]
 fn a_follower_calls_recommended_peers() {
-    let (mut lone, host) = (Lone::new(), remote(2000));
+    let mut lone = Lone::new();
+    let host = remote(2000);
     lone.surround();
     lone.seat(0, &host);
-    let (page, others) = (lone.page(), (100..116).map(remote).collect::<Vec<Beacon>>());
+    let page = lone.page();
+    let others = (100..116).map(remote).collect::<Vec<Beacon>>();
     lone.house.sync.note_recommended(&page, &remote(0).key(), others.clone());
     assert_eq!(lone.until(2 * MINUTE, called), Some(host.key()));
     lone.connect(&host, true);
@@ -327,7 +334,8 @@ fn a_follower_calls_recommended_peers() {
 /// N7 refuses: frequent visits to a node with a seat that has no place to spare.
 #[test]
 fn visits_back_off_until_a_local_change() {
-    let (mut lone, host) = (Lone::new(), remote(2000));
+    let mut lone = Lone::new();
+    let host = remote(2000);
     lone.surround();
     lone.seat(0, &host);
     let mut visits = Vec::new();

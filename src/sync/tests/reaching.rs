@@ -129,7 +129,8 @@ fn states_are_fetched_despite_a_silent_peer() {
     };
     let most = LATE_FIRST.as_millis() as u64 + 2 * 160;
     for seed in 0..6 {
-        let (well, killed) = (check(seed, false), check(seed, true));
+        let well = check(seed, false);
+        let killed = check(seed, true);
         assert!(killed <= well + most, "{killed} ms, where it takes {well} ms, seed {seed}");
     }
 }
@@ -330,7 +331,8 @@ fn misnamed_pages_and_demonstrations_are_refused() {
 fn the_search_for_a_missing_page_ends() {
     let mut town = Town::new(2, 26);
     town.join(0, 1);
-    let (page, name) = (Id::hash(&[b"nowhere"]), name());
+    let page = Id::hash(&[b"nowhere"]);
+    let name = name();
     town.input(0, Input::Want { page, name, beacons: vec![], why: Want::Resolve });
     town.run(90_000);
     let why = "no peer has it".to_owned();

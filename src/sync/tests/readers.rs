@@ -160,7 +160,8 @@ fn a_reader_leaves_the_host_that_is_behind() {
 /// D6 accepts: a host whose address in dynamic DNS has changed, without a wait for the next reading of the page.
 #[test]
 fn a_host_name_is_resolved_for_each_call() {
-    let (mut lone, host) = (Lone::driven(), remote(0));
+    let mut lone = Lone::driven();
+    let host = remote(0);
     let id = lone.page();
     let mut presence = Presence::new(person(0).public().raw(), 1);
     presence.node = vec![host.key().raw()];
@@ -184,7 +185,8 @@ fn a_club_adds_only_its_own_connections() {
 
     // The page with the lower id is the page that the node reads.
     let club: Governance = (4..).map(page).find(|club| club.page().id() > lone.page()).unwrap();
-    let (id, friend) = (club.page().id(), remote(50));
+    let id = club.page().id();
+    let friend = remote(50);
     let mut presence = Presence::new(person(1).public().raw(), 1);
     presence.node = vec![friend.key().raw()];
     presence.beacons = vec![friend.to_string()];
@@ -237,7 +239,8 @@ fn a_reader_keeps_a_host_and_three_readers() {
     assert_eq!(kept, [1, 3, 4, 5, 7]);
     assert!(lone.house.sync.is_settled());
 
-    let (page, stranger) = (lone.page(), remote(99));
+    let page = lone.page();
+    let stranger = remote(99);
     lone.house.sync.on_announced(&page, stranger.addresses()[0]);
     assert!(!lone.house.sync.may_call_indirectly(Some(&stranger.key()), stranger.addresses()));
     assert_eq!(lone.house.sync.take_calls(), []);
@@ -277,7 +280,8 @@ fn a_member_leaves_no_peer_and_relaxes_no_member() {
 /// N19 accepts: the referral and the pause of a full host.
 #[test]
 fn a_full_host_names_other_nodes_and_a_pause() {
-    let (mut lone, host) = (Lone::driven(), remote(2000));
+    let mut lone = Lone::driven();
+    let host = remote(2000);
     lone.seat(0, &host);
     (0..4).for_each(|n| lone.source(&remote(n), 1));
     lone.source(&host, 0);
@@ -306,7 +310,8 @@ fn a_full_host_names_other_nodes_and_a_pause() {
 /// N19 refuses: a forged beacon in a referral, and a report beyond its limits.
 #[test]
 fn bad_reports_are_refused() {
-    let (mut lone, liar) = (Lone::driven(), remote(0));
+    let mut lone = Lone::driven();
+    let liar = remote(0);
     let forged =
         Referral { page: lone.page(), hosts: Vec::new(), readers: vec![Rdata([0; 99].into())] };
     lone.source(&liar, 1);
@@ -365,7 +370,8 @@ fn direct_attempts_back_off_until_a_new_address() {
 
 #[test]
 fn a_recommended_inbound_peer_is_not_replaced() {
-    let (mut lone, host) = (Lone::driven(), remote(2000));
+    let mut lone = Lone::driven();
+    let host = remote(2000);
     lone.seat(0, &host);
     lone.source(&host, 0);
     lone.connect(&remote(0), false);

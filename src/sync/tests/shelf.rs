@@ -67,7 +67,10 @@ struct Volume {
 impl Volume {
     fn new(governance: Governance, ladder: CertificateChain) -> Volume {
         let past = BTreeMap::from([(governance.page().height(), governance.clone())]);
-        let (field, forks, log, window) = Default::default();
+        let field = Default::default();
+        let forks = Default::default();
+        let log = Default::default();
+        let window = Default::default();
         Volume { governance, ladder, field, forks, log, past, window }
     }
 
@@ -103,7 +106,11 @@ impl Volume {
 
 impl Shelf {
     pub fn new(me: PublicKey) -> Shelf {
-        let (books, opens, stash, now, counts) = Default::default();
+        let books = Default::default();
+        let opens = Default::default();
+        let stash = Default::default();
+        let now = Default::default();
+        let counts = Default::default();
         Shelf { me, books, opens, stash, now, counts }
     }
 
@@ -204,7 +211,8 @@ impl Shelf {
         let Some(volume) = books.get_mut(page) else {
             return Verdict::NotNow("not held".to_owned());
         };
-        let (id, height) = (record.seal.id(), record.seal.height);
+        let id = record.seal.id();
+        let height = record.seal.height;
         let ours = volume.past.get(&height).map(|page| page.page().seal());
         if ours == Some(id) || volume.forks.has(&id) {
             return Verdict::Known;

@@ -151,7 +151,8 @@ impl Town {
         if a == b || !self.links.insert((a.min(b), a.max(b))) {
             return;
         }
-        let (key_a, key_b) = (self.houses[a].key.public(), self.houses[b].key.public());
+        let key_a = self.houses[a].key.public();
+        let key_b = self.houses[b].key.public();
         self.input(a, Input::Joined { peer: key_b, address: address(b), outbound: true });
         self.input(b, Input::Joined { peer: key_a, address: address(a), outbound: false });
     }
@@ -160,7 +161,8 @@ impl Town {
         if !self.links.remove(&(a.min(b), a.max(b))) {
             return;
         }
-        let (key_a, key_b) = (self.houses[a].key.public(), self.houses[b].key.public());
+        let key_a = self.houses[a].key.public();
+        let key_b = self.houses[b].key.public();
         self.input(a, Input::Left { peer: key_b });
         self.input(b, Input::Left { peer: key_a });
     }
@@ -177,7 +179,8 @@ impl Town {
 
     /// Passes an input to a house.
     pub fn input(&mut self, at: usize, input: Input) {
-        let (unix, ticks) = (self.unix(), self.ticks);
+        let unix = self.unix();
+        let ticks = self.ticks;
         let house = &mut self.houses[at];
         let now = Moment { unix: unix.saturating_add_signed(house.clock_off), ticks };
         *house.shelf.now.borrow_mut() = now.unix;

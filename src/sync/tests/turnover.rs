@@ -61,7 +61,8 @@ fn chosen_peers_get_news_first() {
     let page = page(3);
     let id = page.page().id();
     let count = NEWS_AT_ONCE + 4;
-    let (ours, mut standing) = (Standing::of(&lone.house.shelf.held(&id).unwrap()), None);
+    let ours = Standing::of(&lone.house.shelf.held(&id).unwrap());
+    let mut standing = None;
     for n in 1..=count {
         lone.join(n, address(n), n > 4);
         let follow = Follow { live: true, standings: vec![ours] };
@@ -113,7 +114,8 @@ fn news_of_a_busy_page_stays_within_the_budget() {
     lone.join(1, address(1), true);
     let follow = Follow { live: true, standings: vec![standing(&lone)] };
     lone.input(Input::Told { peer: node_key(1).public(), notice: Notice::Follow(follow).encode() });
-    let (changes, mut outputs) = (5000, Vec::new());
+    let changes = 5000;
+    let mut outputs = Vec::new();
     for sequence in 1..=changes {
         lone.ticks += 1;
         lone.house.shelf.say(&host(&page, 0, sequence));
@@ -122,7 +124,8 @@ fn news_of_a_busy_page_stays_within_the_budget() {
     // The pause has a jitter of a quarter.
     lone.ticks += NEWS_PAUSE.as_millis() as u64 * 5 / 4;
     outputs.extend(lone.input(Input::Wake));
-    let (mut bytes, mut newest) = (0, None);
+    let mut bytes = 0;
+    let mut newest = None;
     for output in outputs {
         let Output::Tell { notice, .. } = output else { continue };
         bytes += notice.len() as u64;
@@ -213,7 +216,8 @@ fn a_full_node_that_a_page_names_is_tried_again() {
         lone.input(Input::Found { beacon: beacon(n), how: How::Dht });
         lone.join(n, address(n), true);
     }
-    let (named, hour) = (OUTBOUND_WANTED + 1, 3_600_000);
+    let named = OUTBOUND_WANTED + 1;
+    let hour = 3_600_000;
     let key = node_key(named).public();
     let connects = |output: &Output| match output {
         Output::Connect { key, .. } => *key,

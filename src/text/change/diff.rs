@@ -132,9 +132,12 @@ pub fn data_text(rtype: RecordType, rdata: &[u8]) -> String {
 
 /// Says what a new link to a subpage grants, and how to take it back (U1).
 fn grant_notes(diff: &Diff) -> Option<[Line; 3]> {
-    let (page, owner) = (diff.grant.as_ref()?, &diff.entry.owner);
-    let (name, votes) = (typed_page(owner.at(&page.name).ok()?), percent(page.track2_bp));
-    let (page, label) = (typed_page(&page.name), typed(owner));
+    let page = diff.grant.as_ref()?;
+    let owner = &diff.entry.owner;
+    let name = typed_page(owner.at(&page.name).ok()?);
+    let votes = percent(page.track2_bp);
+    let page = typed_page(&page.name);
+    let label = typed(owner);
     let notes = [
         format!("this grants {name} and all names below it to the owner of that subpage"),
         format!("the owner then changes these names without a vote of {page}"),
@@ -255,7 +258,8 @@ mod tests {
             let records = records.iter().map(|(rtype, data)| (*rtype, 60, data.to_vec()));
             RecordSets::gather(records, &owner, &page).unwrap()
         };
-        let (before, after) = (Some(sets(before)), sets(after));
+        let before = Some(sets(before));
+        let after = sets(after);
         let entry = EntryChange { owner, before, after };
         Diff { id: Id::ZERO, entry, lists_unchanged: true, grant: None, site: None }
     }

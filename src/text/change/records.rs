@@ -114,8 +114,10 @@ impl<'a> Entry<'a> {
     }
 
     fn describe(&self, rtype: RecordType, description: &mut Description) {
-        let (before, after) = (records(self.before, rtype), records(self.after, rtype));
-        let (removed, added) = (without(&before, &after), without(&after, &before));
+        let before = records(self.before, rtype);
+        let after = records(self.after, rtype);
+        let removed = without(&before, &after);
+        let added = without(&after, &before);
         if removed.is_empty() && added.is_empty() {
             return;
         }
@@ -162,7 +164,8 @@ impl<'a> Entry<'a> {
         if added.is_empty() {
             return Clause::act("remove", words![self.things(rtype, removed), " from ", name]);
         }
-        let (new, old) = (self.values(added), self.values(removed));
+        let new = self.values(added);
+        let old = self.values(removed);
         if new == old {
             // The records differ in a field that sentences leave out, such as the address of a service's machine.
             let things = self.things(rtype, added);

@@ -76,7 +76,8 @@ pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
             Description::of(Clause::act("replace", words![member, " key"]))
         }
         RosterChange::Replace(keys) => {
-            let (old, new) = (Word::Possessive(key_text(keys.old)), key_stub(keys.new));
+            let old = Word::Possessive(key_text(keys.old));
+            let new = key_stub(keys.new);
             let rest = words![old.clone(), format!(" key with the new key {new}")];
             let mut description = Description::of(Clause::act("replace", rest));
             if is_open {
@@ -136,7 +137,8 @@ pub fn second_member(name: &str) -> String {
 
 /// A request to take the place of a lost key.
 pub(super) fn of_rejoin(change: &Change, lost: RawKey) -> Description {
-    let (whose, page) = (Word::Possessive(key_text(lost)), name(&change.page.name, &Owner::apex()));
+    let whose = Word::Possessive(key_text(lost));
+    let page = name(&change.page.name, &Owner::apex());
     let mut description =
         Description::of(Clause::act("replace", words![whose.clone(), " lost key in ", page]));
     description.warn(words![
@@ -177,7 +179,8 @@ fn note_thresholds(thresholds: &Thresholds, description: &mut Description) {
     for (threshold, what) in thresholds.iter().zip(["names", "members or rules"]) {
         let Some((old, new)) = threshold else { continue };
         if old != new {
-            let (old, new) = (votes(old), votes(new));
+            let old = votes(old);
+            let new = votes(new);
             description.note(format!("A change of {what} then needs {new} votes (now {old})."));
         }
         if new.least == 1 && old.least > 1 {

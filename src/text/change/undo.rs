@@ -32,7 +32,8 @@ impl Effect {
                 command(&typed(&self.page), subject, previous)
             ),
             Irreversible::RecordsNotStored(owner) => {
-                let (page, owner) = (self.page.clone(), owner.to_string());
+                let page = self.page.clone();
+                let owner = owner.to_string();
                 ProposalError::RecordsNotStored { page, owner, operation: *id }.to_string()
             }
         };

@@ -307,7 +307,8 @@ impl Display for ActionError {
                 format!("the request is already {}{}", state.word(), vote.unwrap_or_default())
             }
             VoteOnPetition { page, petition, state, proposal, proposal_state } => {
-                let (page, petition) = (typed(page), petition.short());
+                let page = typed(page);
+                let petition = petition.short();
                 let rest = match (proposal.map(|id| id.short()), *proposal_state) {
                     (None, _) if *state == PetitionState::Waiting => format!(
                         "which no participant has proposed yet\n\
@@ -365,7 +366,9 @@ pub fn host_command(page: &str, own: Option<&str>, node: &str) -> String {
 
 impl Display for MoreSlots {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let (page, slots, needed) = (typed(&self.page), self.slots, percent(self.needed_bp));
+        let page = typed(&self.page);
+        let slots = self.slots;
+        let needed = percent(self.needed_bp);
         write!(
             f,
             "`djdns propose {page} params open_operations_max={slots}`, which needs {needed} of the votes"
@@ -378,7 +381,8 @@ impl Display for FullSlots {
         let FullSlots { name, slots, reserved, occupied, sealing, has_open, more } = self;
         let states: Vec<String> =
             occupied.iter().map(|(state, count)| format!("{count} {state}")).collect();
-        let (states, page) = (states.join(", "), typed(&more.page));
+        let states = states.join(", ");
+        let page = typed(&more.page);
         let all = if *reserved == 0 { "all".into() } else { format!("all but {reserved}") };
         writeln!(
             f,

@@ -22,7 +22,8 @@ impl fmt::Display for OwnerError {
         use OwnerError::*;
         f.write_str(&match self {
             LeftOut { page, request, obstacle } => {
-                let (page, request) = (typed(page), request.short());
+                let page = typed(page);
+                let request = request.short();
                 let remedy = match &**obstacle {
                     Obstacle::NoFreeSlot => "Approve it when your other proposals are final".into(),
                     Obstacle::Contested { proposal, .. } => format!(

@@ -208,7 +208,8 @@ impl BindFailure {
 
 impl Display for BindFailure {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let (address, udp) = (self.address, if self.is_udp { " (udp)" } else { "" });
+        let address = self.address;
+        let udp = if self.is_udp { " (udp)" } else { "" };
         match &self.reason {
             BindReason::Taken(Some(by)) => write!(f, "{address}{udp} is taken by {by}"),
             BindReason::Taken(None) if self.is_udp => write!(

@@ -137,9 +137,11 @@ mod tests {
 
     #[test]
     fn a_refused_join_blames_no_other_machine() {
-        let (to, cause) = ([192, 168, 7, 1].into(), "not permitted".to_owned());
+        let to = [192, 168, 7, 1].into();
+        let cause = "not permitted".to_owned();
         let problem = PeerProblem::SendsRefused { to, is_on_link: true, cause };
-        let (progress, unreached) = (FetchProgress::SendsRefused, Some(problem.clone()));
+        let progress = FetchProgress::SendsRefused;
+        let unreached = Some(problem.clone());
         assert_eq!(JoinProgress::Wanted { progress, unreached }.to_string(), problem.to_string());
     }
 }

@@ -279,7 +279,8 @@ pub fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
 
 fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
     let Obstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
-    let (host, names) = (format!("djdns host {}", typed_page(page)), |them| listed(them, reader));
+    let host = format!("djdns host {}", typed_page(page));
+    let names = |them| listed(them, reader);
     let needed = shortfall.shares.members(shortfall.quorum);
     let fact = format!(
         "{when}changes of {} cannot become final until the machines of {needed} can sign",

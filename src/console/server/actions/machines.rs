@@ -10,13 +10,15 @@ use crate::{
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
-    let (fields, short_page) = (form.fields, form.short("page"));
+    let fields = form.fields;
+    let short_page = form.short("page");
     if matches!(form.get("act"), "add-machine" | "remove-machine" | "host-on" | "merge-machines") {
         form.back = link("page", &[("id", fields.get("page")), ("show", "people")]);
     }
     match form.get("act") {
         "add-machine" => {
-            let (page, name) = (form.page()?, form.optional("name"));
+            let page = form.page()?;
+            let name = form.optional("name");
             form.command
                 .arguments(&["machines", "add", &short_page])
                 .option("name", fields.get("name"));
@@ -27,7 +29,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "remove-machine" => {
-            let (page, is_lost) = (form.page()?, form.is_checked("lost"));
+            let page = form.page()?;
+            let is_lost = form.is_checked("lost");
             let node = PublicKey::parse(&form.required("node")?).at("node")?;
             form.command
                 .arguments(&["machines", "remove", fields.get("name"), &short_page])
@@ -48,7 +51,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "host-on" => {
-            let (page, node) = (form.page()?, form.required("node")?);
+            let page = form.page()?;
+            let node = form.required("node")?;
             form.command.arguments(&["host", &short_page]).option("node", &node);
             action(move |client, form| {
                 let node = Some(KeyRef::from(node));

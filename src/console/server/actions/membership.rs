@@ -12,11 +12,13 @@ use crate::{
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
-    let (page_word, id_word) = (form.short("page"), form.short("id"));
+    let page_word = form.short("page");
+    let id_word = form.short("id");
     match form.get("act") {
         "remove-member" => {
             form.back = link("page", &[("id", form.get("page")), ("show", "people")]);
-            let (page, member) = (form.page()?, form.required("member")?);
+            let page = form.page()?;
+            let member = form.required("member")?;
             form.command.arguments(&["people", &page_word, "remove", &member]);
             let ends_grants = form.is_checked("end-grants");
             form.command.flag("end-grants", ends_grants);

@@ -23,14 +23,16 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             let data = form.optional("data").ok_or_else(|| {
                 Refusal::at("data", "enter the record's data, such as an address")
             })?;
-            let (owner, rtype) = (form.required("owner")?, form.required("type")?);
+            let owner = form.required("owner")?;
+            let rtype = form.required("type")?;
             let verb = if act == "set" { "propose" } else { "request" };
             form.command.arguments(&[verb, &short_page, "set", &owner, &rtype, &data]);
             let rtype = rtype.parse::<RecordType>().at("type")?;
             if rtype == RecordType::A && data.parse::<Ipv4Addr>().is_err() {
                 return Err(Refusal::at("data", "enter an IPv4 address, such as 192.0.2.1"));
             }
-            let (page, change) = (form.page()?, Change::Set(NewRecord::new(owner, rtype, data)));
+            let page = form.page()?;
+            let change = Change::Set(NewRecord::new(owner, rtype, data));
             if act == "set" {
                 return action(move |client, form| {
                     let proposal = client.propose(&page, &change, &form.propose_options())?;
@@ -46,7 +48,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "delete" => {
-            let (page, name) = (form.page()?, form.required("owner")?);
+            let page = form.page()?;
+            let name = form.required("owner")?;
             form.command.arguments(&["propose", &short_page, "delete", &name]);
             let change = Change::Delete { name, rtype: None };
             action(move |client, form| {
@@ -69,7 +72,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "forget" => {
-            let (page, force) = (form.page()?, form.is_checked("force"));
+            let page = form.page()?;
+            let force = form.is_checked("force");
             form.command
                 .arguments(&["page", "forget", &short_page])
                 .flag("untrust", true)

@@ -10,7 +10,8 @@ use crate::{
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
-    let (fields, short_page) = (form.fields, form.short("page"));
+    let fields = form.fields;
+    let short_page = form.short("page");
     if matches!(form.get("act"), "take-back" | "name-key") {
         form.back = link("page", &[("id", fields.get("page")), ("show", "people")]);
     }
@@ -28,7 +29,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "name-key" => {
-            let (name, key) = (form.required("name")?, form.required("key")?);
+            let name = form.required("name")?;
+            let key = form.required("key")?;
             form.command.arguments(&["key", "name", &name, &key]);
             action(move |client, _| {
                 client.name_key(&name, &key).at("name")?;

@@ -79,7 +79,8 @@ pub fn record(
             (RecordType::MX, [&octets("priority")?[..], target.wire()].concat(), "target")
         }
         Kind::Server => {
-            let (target, port) = (target()?, octets("port")?);
+            let target = target()?;
+            let port = octets("port")?;
             (
                 RecordType::SRV,
                 [&octets("priority")?[..], &octets("weight")?, &port, target.wire()].concat(),
@@ -148,7 +149,8 @@ mod tests {
 
     /// The owner and the record of a form for the page `club`, or the field with the error.
     fn read(fields: &str) -> Result<String, &'static str> {
-        let (fields, page) = (Fields::read(fields.as_bytes()), Name::parse("club").unwrap());
+        let fields = Fields::read(fields.as_bytes());
+        let page = Name::parse("club").unwrap();
         let form = Submission::new(&fields, 0);
         let read = owner(&form, &page).and_then(|owner| {
             let client = Client::new(Options::default());

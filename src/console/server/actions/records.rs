@@ -137,7 +137,8 @@ fn change(
     form: &mut Submission<'_>,
     target: &Target,
 ) -> Result<String, Refusal> {
-    let (record, old) = (Typed::read(client, form, target)?, old_record(form)?);
+    let record = Typed::read(client, form, target)?;
+    let old = old_record(form)?;
     submit(client, form, target, Some(&record), &|sets| {
         let was_last = take_out(sets, &old)?;
         record.add_to(sets, target, record.field)?;
@@ -165,7 +166,8 @@ fn remove_name(
     target: &Target,
 ) -> Result<String, Refusal> {
     if form.is_checked("below") {
-        let (page, name) = (form.short("page"), target.owner.to_string());
+        let page = form.short("page");
+        let name = target.owner.to_string();
         form.command.arguments(&["propose", &page, "delete", &name]).flag("below", true);
         let batch =
             client.remove_with_below(&target.page, &target.owner, &form.propose_options())?;
@@ -273,7 +275,8 @@ fn submit(
         }
     };
     if !words.is_empty() {
-        let (page, ttl) = (form.short("page"), form.get("ttl"));
+        let page = form.short("page");
+        let ttl = form.get("ttl");
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         form.command.arguments(&[verb, &page]).arguments(&words);
         form.command.option("ttl", if words[0] == "delete" { "" } else { ttl });

@@ -153,7 +153,8 @@ fn restore(form: &mut Submission<'_>) -> Parsed {
 
 fn request_new_key(form: &mut Submission<'_>) -> Parsed {
     let (line, Invitation { name, page, .. }) = invitation(form)?;
-    let (lost, person) = (PublicKey::parse(form.get("member")).at("member")?, form.get("name"));
+    let lost = PublicKey::parse(form.get("member")).at("member")?;
+    let person = form.get("name");
     form.command.arguments(&["join", &line]).option("name", person).flag("lost-key", true);
     form.back = link("joining", &[("id", &page.to_string())]);
     action(move |client, form| {

@@ -47,7 +47,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 fn parse_fields(form: &mut Submission<'_>) -> Parsed {
-    let (fields, short_page) = (form.fields, form.short("page"));
+    let fields = form.fields;
+    let short_page = form.short("page");
     let replace = form.is_checked("replace");
     match form.get("act") {
         "trust" => {
@@ -85,7 +86,8 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
         }
         "found" => {
             form.command.arguments(&["page", "create", fields.get("name")]);
-            let (name, founder) = (form.name()?, form.required("me")?);
+            let name = form.name()?;
+            let founder = form.required("me")?;
             let friends = form.get("friends").split([',', ' ']).filter(|friend| !friend.is_empty());
             let mut participants = Vec::new();
             for text in [founder.as_str()].into_iter().chain(friends) {
@@ -103,7 +105,8 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
         "admit" => admit(form),
         "admit-all" => admit_all(form),
         "decline" => {
-            let (id, page) = (form.required("id")?, form.page()?);
+            let id = form.required("id")?;
+            let page = form.page()?;
             form.command
                 .arguments(&["request", "refuse", &abbreviated(&id)])
                 .option("reason", DECLINED);
@@ -341,7 +344,8 @@ fn found(form: &mut Submission<'_>) -> Parsed {
 
 /// Admits a person, or after the founding proposes that.
 fn admit(form: &mut Submission<'_>) -> Parsed {
-    let (page, person) = (form.page()?, form.required("person")?);
+    let page = form.page()?;
+    let person = form.required("person")?;
     form.command.arguments(&["admit", &abbreviated(&page), &person]);
     form.back = invitation_view(&page);
     action(move |client, form| {
@@ -459,8 +463,8 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             Some(request) => Some(request),
             None => {
                 let joined = client.begin_to_fetch(&line, replace).map_err(consent_refusal)?;
-                let (id, person) =
-                    (page.to_string(), options.name.clone().or(form.key()).unwrap_or_default());
+                let id = page.to_string();
+                let person = options.name.clone().or(form.key()).unwrap_or_default();
                 let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();
                 if own.is_empty() && !client.namesakes(page, &person).is_empty() {
                     form.back = link("namesake", &[("id", &id), ("name", &person)]);

@@ -12,7 +12,8 @@ use crate::{
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {
         "undo" => {
-            let (page, step) = (form.page()?, form.required("step")?);
+            let page = form.page()?;
+            let step = form.required("step")?;
             let id = Id::from_hex(form.get("id")).ok_or_else(|| Refusal::new("reload the page"))?;
             form.command.arguments(&["undo"]);
             action(move |client, form| {

@@ -18,10 +18,12 @@ use crate::{
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
-    let (page_word, id_word) = (form.short("page"), form.short("id"));
+    let page_word = form.short("page");
+    let id_word = form.short("id");
     match form.get("act") {
         act @ ("approve" | "reject" | "withdraw") => {
-            let (page, id) = (form.page()?, form.required("id")?);
+            let page = form.page()?;
+            let id = form.required("id")?;
             form.command.arguments(&["vote", &page_word, &id_word]).flag(act, act != "approve");
             let choice = match act {
                 "approve" => Choice::Approve,
@@ -46,7 +48,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "take-up" => {
-            let (page, id) = (form.page()?, form.required("id")?);
+            let page = form.page()?;
+            let id = form.required("id")?;
             form.command.arguments(&["propose", &page_word]).option("from-request", &id_word);
             action(move |client, form| Ok(take_up(client, &page, &id, form)?))
         }
@@ -76,7 +79,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "revert" => {
-            let (page, id) = (form.page()?, form.required("id")?);
+            let page = form.page()?;
+            let id = form.required("id")?;
             form.command.arguments(&["propose", &page_word, "revert", &id_word]);
             action(move |client, form| revert(client, &page, &id, form))
         }

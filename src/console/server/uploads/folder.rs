@@ -204,7 +204,8 @@ mod tests {
     use super::*;
 
     fn piece(path: &str, offset: u64, data: &str) -> Vec<u8> {
-        let (path_bytes, data_bytes) = (path.len() as u16, data.len() as u32);
+        let path_bytes = path.len() as u16;
+        let data_bytes = data.len() as u32;
         let head =
             [&path_bytes.to_be_bytes()[..], &data_bytes.to_be_bytes(), &offset.to_be_bytes()]
                 .concat();

@@ -47,7 +47,8 @@ impl Machine {
     }
 
     fn open(&self) -> Arc<Node> {
-        let (clock, counter) = (self.1.clone(), AtomicU64::new(0));
+        let clock = self.1.clone();
+        let counter = AtomicU64::new(0);
         let milliseconds = Arc::new(move || clock.load(Ordering::Relaxed) * 1000);
         let random = move || Id::hash(&[&counter.fetch_add(1, Ordering::Relaxed).to_be_bytes()]);
         let env = Environment {
@@ -72,7 +73,8 @@ fn name(text: &str) -> Name {
 
 /// A page of [`person`] with one record at each of these owners.
 fn page_log(page: &str, records: &[(String, RecordType, Vec<u8>)]) -> PageLog {
-    let (page, roster) = (name(page), roster_rows([(person().public(), 1)]));
+    let page = name(page);
+    let roster = roster_rows([(person().public(), 1)]);
     let genesis = RawGenesis::new(page.clone(), roster, Parameters::default(), BEGIN, Id::ZERO);
     let mut log = PageLog::default();
     log.raw.genesis = Genesis::admit(genesis).unwrap().encode();
@@ -172,7 +174,8 @@ fn a_name_follows_only_real_changes() {
     };
     let seen =
         |last, own: &[&str]| Evidence { dht: Some([9, 9, 9, last].into()), ..interfaces(own) };
-    let (both, ipv4) = (["10.0.0.2", "2001:db8::2"], ["10.0.0.2"]);
+    let both = ["10.0.0.2", "2001:db8::2"];
+    let ipv4 = ["10.0.0.2"];
     check(interfaces(&ipv4), "[]", false);
     assert!(problems(&node)[0].to_string().contains("not known yet"));
     check(seen(1, &both), "[9.9.9.1, 2001:db8::2]", true);
@@ -218,7 +221,8 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     let node = Machine::new().open();
     let text = [&[250][..], &[b'x'; 250]].concat().repeat(100);
     let texts: Vec<_> = (0..11).map(|n| (format!("t{n}"), RecordType::TXT, text.clone())).collect();
-    let (small, large) = (found(&node, "small.club", &[]), found(&node, "large.club", &texts));
+    let small = found(&node, "small.club", &[]);
+    let large = found(&node, "large.club", &texts);
     for id in [small, large] {
         node.state().update(&id, |page| page.is_fetched = true);
     }
@@ -258,7 +262,8 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
 #[test]
 fn an_unlinked_fetched_page_lists_nothing() {
     let node = Machine::new().open();
-    let (linked, unlinked) = (found(&node, "a.club", &[]), found(&node, "b.club", &[]));
+    let linked = found(&node, "a.club", &[]);
+    let unlinked = found(&node, "b.club", &[]);
     host(&node, &unlinked, &node.key());
     for id in [linked, unlinked] {
         node.state().update(&id, |page| (page.is_fetched, page.is_used) = (true, false));
@@ -290,7 +295,8 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
     named_by_stranger(&node, &page);
     let gets = |words: &str| {
         let key = crate::key::SecretKey::from_seed(&[77; 32]);
-        let (author, owner) = (key.public().raw(), Owner::parse("x", &name("a.far")).unwrap());
+        let author = key.public().raw();
+        let owner = Owner::parse("x", &name("a.far")).unwrap();
         let asking =
             Asking { author, owner, sets: Vec::new(), created: BEGIN, words: words.into() };
         let petition = Petition::sign(&page, &asking, &key).unwrap();
@@ -317,7 +323,8 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
 #[test]
 fn a_kept_subpage_counts_as_chosen() {
     let node = Machine::new().open();
-    let (kept, unlinked) = (found(&node, "a.ct", &[]), found(&node, "b.ct", &[]));
+    let kept = found(&node, "a.ct", &[]);
+    let unlinked = found(&node, "b.ct", &[]);
     let parent = found(&node, "ct", &[link("a", kept)]);
     node.join(&name("ct"), &parent).unwrap();
     [kept, unlinked].iter().for_each(|id| named_by_stranger(&node, id));

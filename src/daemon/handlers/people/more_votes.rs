@@ -35,19 +35,22 @@ pub(super) fn cause(
     let (since, earlier) =
         changes.split_at(changes.iter().take_while(|sealed| sealed.height > Some(base)).count());
     let newest = since.first()?.id;
-    let (sealed, id) = (page.page(), proposal.statement().id());
+    let sealed = page.page();
+    let id = proposal.statement().id();
     let genesis = sealed.genesis();
     let power_then = |key: RawKey| {
         let founding = || genesis.roster().power(&PublicKey::admit(key).ok()?);
         power_after(earlier, key, &founding)
     };
-    let (mut then, mut participants) = (proposal.tally(), sealed.roster().len());
+    let mut then = proposal.tally();
+    let mut participants = sealed.roster().len();
     let changed: BTreeSet<RawKey> =
         since.iter().flat_map(|sealed| keys(&sealed.change)).flatten().collect_tree();
     let logged = LazyCell::new(|| logged_choices(node, &sealed.id(), &id, &changed));
     for raw in changed.iter().copied() {
         let key = PublicKey::admit(raw).ok()?;
-        let (old, new) = (power_then(raw), sealed.roster().power(&key));
+        let old = power_then(raw);
+        let new = sealed.roster().power(&key);
         // The page has forgotten the ballots of a key that has left.
         let choice = match new {
             Some(_) => proposal.cast_of(&key).map(|cast| cast.choice),

@@ -59,7 +59,8 @@ pub(in crate::daemon::handlers) fn of(
     api: Api<'_>,
     authors: &[PublicKey],
 ) -> Result<Vec<OwnProposal>, Failure> {
-    let (node, mut all) = (api.node, Vec::new());
+    let node = api.node;
+    let mut all = Vec::new();
     for page in survey::in_order(node) {
         let id = page.page().id();
         let is_known = |key: &PublicKey| {
@@ -224,7 +225,8 @@ impl History<'_> {
         let page = self.page;
         let id = proposal.statement().id();
         let own_choice = proposal.last_vote(author).map(|vote| vote.choice);
-        let (state, hindrance) = (page.state(proposal), page.hindrance(proposal));
+        let state = page.state(proposal);
+        let hindrance = page.hindrance(proposal);
         let setback = |setback, cause| Row::new(id, setback, cause);
         Some(match (&state, hindrance) {
             (State::Ratified | State::Faulty(Fault::ChainFull), _) | (State::Passed, None) => {
@@ -294,9 +296,11 @@ impl History<'_> {
 
     fn of_failed(&self, id: Id, ended: Ended) -> Option<Row> {
         let statement = self.statement(&id)?;
-        let (operation, sealed) = (statement.as_operation()?, self.page.page());
-        let (track, rules, parent) =
-            (operation.change.track(), sealed.parameters(), operation.change.parent());
+        let operation = statement.as_operation()?;
+        let sealed = self.page.page();
+        let track = operation.change.track();
+        let rules = sealed.parameters();
+        let parent = operation.change.parent();
         let is_rejected =
             ended.tally.is_some_and(|tally| tally.reject > 0 && tally.is_defeated(track, rules));
         let had_votes =

@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn the_days_count_from_the_first_report() {
-        let (mut reported, days) = (Reported::default(), SUPERSEDED_TOLD.as_secs());
+        let mut reported = Reported::default();
+        let days = SUPERSEDED_TOLD.as_secs();
         assert_eq!(reported.old_height(Timestamp(100 * days)), None);
         assert!(reported.mark(5, Timestamp(1000)) && !reported.mark(5, Timestamp(9000)));
         assert!(reported.mark(6, Timestamp(1001)) && reported.mark(9, Timestamp(9000)));

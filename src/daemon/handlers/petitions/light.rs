@@ -61,7 +61,8 @@ pub(super) fn draft(
     author: &PublicKey,
     owners: &[Owner],
 ) -> Result<RequestDraft, Failure> {
-    let (page, seat) = (copy.id(), participant_key(author));
+    let page = copy.id();
+    let seat = participant_key(author);
     let keys = owners.iter().map(entry_key).chain([seat]).chain(hosts::seat_keys(&copy));
     let keys: Vec<Id> = keys.collect();
     if let Some(peers) = api.peers() {
@@ -104,12 +105,16 @@ pub(super) fn report(copy: &LightCopy, request: &Request<Sent>, now: Timestamp) 
 }
 
 fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
-    let (petition, fate) = (&row.petition, row.fate(now.0));
-    let (asking, progress) = (petition.asking(), sent_progress(row, &fate));
-    let (id, words) = (petition.id(), Words::read(asking));
+    let petition = &row.petition;
+    let fate = row.fate(now.0);
+    let asking = petition.asking();
+    let progress = sent_progress(row, &fate);
+    let id = petition.id();
+    let words = Words::read(asking);
     let before = copy.sets(&asking.owner).unwrap_or_default();
     let entry = shown_change(&copy.name, petition, words.edit.as_ref(), before);
-    let (purpose, link) = (Purpose::Records(Subject::of_entry(&entry)), super::new_link(&entry));
+    let purpose = Purpose::Records(Subject::of_entry(&entry));
+    let link = super::new_link(&entry);
     let lines = full(&Diff { id, entry, lists_unchanged: false, grant: None, site: None });
     Reported {
         id,

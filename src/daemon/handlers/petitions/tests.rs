@@ -115,7 +115,8 @@ fn carry(from: &Node, to: &Node, now: u64) -> usize {
 #[test]
 fn a_petition_reaches_its_host_and_is_answered() {
     let disks = [FakeDisk::new(), FakeDisk::new()];
-    let (host, mine) = (node(7, &disks[0]), node(8, &disks[1]));
+    let host = node(7, &disks[0]);
+    let mine = node(8, &disks[1]);
     let page = hold(&host);
     assert_eq!(hold(&mine), page);
     let asked = petition(&page, 9, 1);
@@ -163,7 +164,8 @@ fn a_petition_reaches_its_host_and_is_answered() {
 /// G13 accepts: a petition made on a host of the page reaches the other hosts, and the first decision counts.
 #[test]
 fn a_host_sends_its_petitions_to_the_others() {
-    let (host, mine) = (node(7, &FakeDisk::new()), node(8, &FakeDisk::new()));
+    let host = node(7, &FakeDisk::new());
+    let mine = node(8, &FakeDisk::new());
     let page = hold(&host);
     hold(&mine);
     [&host, &mine].iter().for_each(|node| name_host(node, &page, 2, 8));
@@ -226,12 +228,14 @@ fn a_citation_takes_up_a_request_on_any_host() {
     let before = stages();
     assert_eq!(before.stages, [Stage::Waiting; 2]);
 
-    let (held, owner) = (host.page(&page).unwrap(), asked.asking().owner.clone());
+    let held = host.page(&page).unwrap();
+    let owner = asked.asking().owner.clone();
     let parent = held.version(&Register::Entry(owner.clone()));
     let change = Change::SetEntry(SetEntry { owner, parent, sets });
     let operation = Operation { author: key(1).public().raw(), slot: 0, base: page, change };
     let operation = Statement::sign(&page, Body::Operation(operation), &key(1)).unwrap();
-    let (rows, reason) = (vec![(operation.id(), Choice::Approve)], Citation::of(&asked).reason(""));
+    let rows = vec![(operation.id(), Choice::Approve)];
+    let reason = Citation::of(&asked).reason("");
     let ballot = Ballot { voter: key(1).public().raw(), sequence: 1, rows, reason };
     let ballot = Statement::sign(&page, Body::Ballot(ballot), &key(1)).unwrap();
     host.submit(&[operation, ballot]).unwrap();
@@ -260,7 +264,8 @@ fn an_owner_gets_through_a_thousand_keys() {
     host.admit_page(PageLog { raw, ..PageLog::default() }, &mut |_, _, _| {}).unwrap();
     name_host(&host, &page.id(), 1, 7);
     let waits = |key: SecretKey, owner: &str| {
-        let (author, owner) = (key.public().raw(), Owner::parse(owner, &name).unwrap());
+        let author = key.public().raw();
+        let owner = Owner::parse(owner, &name).unwrap();
         let asking = Asking { author, owner, sets: Vec::new(), created: NOW, words: String::new() };
         let petition = Petition::sign(&page.id(), &asking, &key).unwrap();
         inbox::hand_in(&host, [192, 0, 2, 1].into(), petition.bytes(), NOW)
@@ -277,7 +282,8 @@ fn an_owner_gets_through_a_thousand_keys() {
 fn petitions_wait_for_the_first_other_host() {
     for is_host in [false, true] {
         let disk = FakeDisk::new();
-        let (host, mine) = (node(7, &FakeDisk::new()), node(8, &disk));
+        let host = node(7, &FakeDisk::new());
+        let mine = node(8, &disk);
         let page = hold_unhosted(&host, NOW - 9);
         assert_eq!(hold_unhosted(&mine, NOW - 9), page);
         if is_host {
@@ -333,7 +339,8 @@ fn a_renewed_page_sends_petitions_to_its_successor() {
 fn a_request_that_any_node_proposed_is_taken_up() {
     let mine = node(8, &FakeDisk::new());
     let page = hold(&mine);
-    let (acceptance, name) = (accept(&page, &key(9)), "zoe".to_owned());
+    let acceptance = accept(&page, &key(9));
+    let name = "zoe".to_owned();
     let asking = Joining { acceptance, name }.asking(key(9).public().raw(), NOW);
     let asked = Petition::sign(&page, &asking, &key(9)).unwrap();
     let found = |answer: Result<Answer, Failure>| match answer.unwrap() {
@@ -344,14 +351,16 @@ fn a_request_that_any_node_proposed_is_taken_up() {
     assert_eq!(found(ask(&mine, &bytes, NOW)), ("on its way".to_owned(), None));
 
     let held = mine.page(&page).unwrap();
-    let (author, parent) = (key(1).public().raw(), held.version_for_newcomer());
+    let author = key(1).public().raw();
+    let parent = held.version_for_newcomer();
     let new = NewParticipant { key: key(9).public().raw(), power: 1, acceptance };
     let change = Change::SetRoster(SetRoster { parent, change: RosterChange::Add(new) });
     let operation = Operation { author, slot: 0, base: page, change };
     let operation = Statement::sign(&page, Body::Operation(operation), &key(1)).unwrap();
     let rows = vec![(operation.id(), Choice::Approve)];
     let ballot = |n| {
-        let (voter, rows) = (key(n).public().raw(), rows.clone());
+        let voter = key(n).public().raw();
+        let rows = rows.clone();
         let ballot = Ballot { voter, sequence: 1, rows, reason: String::new() };
         Statement::sign(&page, Body::Ballot(ballot), &key(n)).unwrap()
     };
@@ -368,7 +377,8 @@ fn a_request_that_any_node_proposed_is_taken_up() {
 /// is no host.
 #[test]
 fn petitions_of_peers_have_limits() {
-    let (host, mine) = (node(7, &FakeDisk::new()), node(8, &FakeDisk::new()));
+    let host = node(7, &FakeDisk::new());
+    let mine = node(8, &FakeDisk::new());
     let page = hold(&host);
     hold(&mine);
     let hand = |by: u8, words: usize, last: u8| {

@@ -128,7 +128,8 @@ fn entry_effect(reviewer: &Reviewer<'_>, author: &PublicKey, entry: &EntryChange
         });
         changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::read).map(|service| service.node).collect()
     };
-    let (before, after) = (entry.known_before(), &entry.after);
+    let before = entry.known_before();
+    let after = &entry.after;
     let nodes = nodes_only_in(before, after).into_iter().chain(nodes_only_in(after, before));
     EntryEffect {
         entry: entry.clone(),

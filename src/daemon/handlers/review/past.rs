@@ -87,7 +87,11 @@ impl Tail {
     /// The tail of the log as it was at an earlier position.
     fn ending_at(node: &Node, page: &Id, end: Cursor) -> Result<Tail, Failure> {
         let floor = node.statements_start(page)?;
-        let (seals, heights, ballots, batches, presences) = Default::default();
+        let seals = Default::default();
+        let heights = Default::default();
+        let ballots = Default::default();
+        let batches = Default::default();
+        let presences = Default::default();
         let mut tail = Tail { start: end, floor, seals, heights, ballots, batches, presences };
         tail.extend(node, page)?;
         Ok(tail)
@@ -282,7 +286,8 @@ fn is_citing(ballot: &Statement) -> bool {
 
 /// The proposals that the viewers have voted on, by page.
 pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, Failure> {
-    let (node, attendance) = (api.node, Attendance::of(api));
+    let node = api.node;
+    let attendance = Attendance::of(api);
     let mut pages = Vec::new();
     for (page, keys) in pages_of(node, viewers) {
         let tail = Tail::read(node, &page.page().id())?;
@@ -293,7 +298,8 @@ pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, F
         let mut reviewer = Reviewer::new(api, &page);
         let mut reviews = reviewer.complete(&ids, &keys)?;
         let seats = Seats::of(&page, &attendance);
-        let (mut batches, mut reports) = (Vec::new(), Vec::new());
+        let mut batches = Vec::new();
+        let mut reports = Vec::new();
         for review in &mut reviews {
             if review.votes.is_none() {
                 tail.add_votes(&page, review, &keys);
@@ -370,7 +376,9 @@ pub(super) fn timeline(
     count: usize,
     is_recent: bool,
 ) -> Result<Timeline<Change>, Failure> {
-    let (node, id, count) = (api.node, page.page().id(), count.clamp(1, REVIEW_ENDED_MAX));
+    let node = api.node;
+    let id = page.page().id();
+    let count = count.clamp(1, REVIEW_ENDED_MAX);
     let is_meant = |seal: &&Sealed| below.is_none_or(|below| seal.height < below);
     let mut tail = Tail::read(node, &id)?;
     // The changes that are asked for are below this height. The first seal has height 1.
@@ -391,7 +399,8 @@ pub(super) fn timeline(
     }
     let newer = tail.seals.iter().take_while(|seal| !is_meant(seal)).count();
     tail.add_support(node, &id, newer..newer + count);
-    let (mut seals, mut listed) = (Vec::new(), 0);
+    let mut seals = Vec::new();
+    let mut listed = 0;
     let mut rest = tail.seals.iter().filter(is_meant).peekable();
     while listed < count
         && let Some(seal) = rest.next()

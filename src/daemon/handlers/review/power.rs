@@ -81,7 +81,8 @@ fn fewest(
             ..tally
         };
         if is_enough(&with(*count)) {
-            let (mut low, mut high) = (0, *count);
+            let mut low = 0;
+            let mut high = *count;
             while low < high {
                 let middle = low.midpoint(high);
                 if is_enough(&with(middle)) { high = middle } else { low = middle + 1 }

@@ -144,7 +144,9 @@ impl Reviewer<'_> {
 
     /// The requests behind operations. Of several ballots that cite one request, the first counts.
     pub(super) fn requests(&self, ids: &[Id], ballots: &[&Statement], tense: Tense) -> Requests {
-        let (mut all, mut read, mut cited) = (Requests::default(), HashSet::new(), HashSet::new());
+        let mut all = Requests::default();
+        let mut read = HashSet::new();
+        let mut cited = HashSet::new();
         let mut members: Option<HashSet<&Id>> = None;
         for statement in ballots.iter().filter(|statement| read.insert(statement.id())) {
             let Some(ballot) = statement.as_ballot() else { continue };
@@ -251,7 +253,8 @@ impl Reviewer<'_> {
             let found = ids.iter().map(|id| self.find(id));
             found.filter_map(|entry| if let Found::Entry(entry) = entry { Some(entry) } else { None }).collect()
         };
-        let (changes, requester) = (entries(&shown), citation.requester);
+        let changes = entries(&shown);
+        let requester = citation.requester;
         let name = |change: &EntryChange| recorded_name(&change.owner).unwrap_or_else(|| change.owner.clone());
         let mut names: Vec<Owner> = changes.iter().map(name).collect();
         let link = self.only_link(&shown);

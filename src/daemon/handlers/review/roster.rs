@@ -89,7 +89,8 @@ impl Club {
             changes.push(&set.change);
             version = set.parent;
         }
-        let (powers, parameters) = (reviewer.powers().clone(), page.page().parameters().clone());
+        let powers = reviewer.powers().clone();
+        let parameters = page.page().parameters().clone();
         let mut club =
             Club { powers, parameters, changed: BTreeMap::new(), earlier: changes.len() };
         changes.iter().rev().for_each(|change| club.apply(reviewer, change));

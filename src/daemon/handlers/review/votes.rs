@@ -179,8 +179,10 @@ fn outlook(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) 
 }
 
 fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -> Needed {
-    let (page, track) = (reviewer.page, proposal.operation().change.track());
-    let (roster, parameters) = (page.page().roster(), page.page().parameters());
+    let page = reviewer.page;
+    let track = proposal.operation().change.track();
+    let roster = page.page().roster();
+    let parameters = page.page().parameters();
     let is_enough = |tally: &Tally| tally.is_eligible(track, parameters, roster.len());
     let is_lent = page.has_lent_power(proposal);
     if is_lent && (1..=REVIEW_COMBINED_VOTERS_MAX).contains(&missing.len()) {

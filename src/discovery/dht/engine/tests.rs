@@ -41,7 +41,8 @@ impl World {
 
     /// Delivers datagrams until a node has no jobs. Returns its responses, and the result of its last job.
     fn run(&mut self, node: usize) -> (Vec<Body>, Vec<Responder>) {
-        let (mut responses, mut closest) = (Vec::new(), Vec::new());
+        let mut responses = Vec::new();
+        let mut closest = Vec::new();
         let mut due = VecDeque::from([node]);
         while let Some(from) = due.pop_front() {
             for output in self.engines[from].advance(Tick(self.now)) {

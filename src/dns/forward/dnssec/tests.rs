@@ -215,7 +215,8 @@ fn keys_need_an_anchor_and_a_signature() {
 
 #[test]
 fn child_is_unsigned_only_by_a_proof() {
-    let ((signing, zone), child) = (root(), Signing::new("org", 3));
+    let (signing, zone) = root();
+    let child = Signing::new("org", 3);
     let below = |kept: &Kept| zone.below(&path("org"), kept, context()).map(|(status, _)| status);
     let digest = |algorithm| answer(signing.sign("org", RecordType::DS, &child.digest(algorithm)));
     let Ok(Below::Signed(digests)) = below(&digest(ED25519)) else { panic!("it is signed") };

@@ -151,7 +151,8 @@ pub async fn run<S: AsyncRead + AsyncWrite>(
 ) {
     let (mut reader, mut writer) = tokio::io::split(stream);
     let mut waiting = Waiting::default();
-    let (mut chunk, mut batch) = (vec![0; CHUNK_BYTES], Vec::new());
+    let mut chunk = vec![0; CHUNK_BYTES];
+    let mut batch = Vec::new();
     let mut can_send = true;
     let why = loop {
         tokio::select! {

@@ -50,8 +50,11 @@ struct Recorder(Mutex<Vec<Update>>, Mutex<Option<String>>);
 
 impl Updates for Recorder {
     fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        let (secret, zone) = (SECRET.to_vec().into(), name("home.ct"));
-        let (page, types, created) = (Id::hash(&[b"home"]), Vec::new(), NOW);
+        let secret = SECRET.to_vec().into();
+        let zone = name("home.ct");
+        let page = Id::hash(&[b"home"]);
+        let types = Vec::new();
+        let created = NOW;
         let credential =
             Credential { id: id.clone(), secret, page, name: zone.clone(), zone, types, created };
         (*id == name("router")).then(|| Arc::new(credential))
@@ -111,7 +114,8 @@ impl Server {
 
     /// Stores the page `home.ct`, but has no anchor for it.
     fn on(disk: FakeDisk) -> Server {
-        let (disk, recorder) = (Arc::new(disk), Arc::new(Recorder::default()));
+        let disk = Arc::new(disk);
+        let recorder = Arc::new(Recorder::default());
         let times = SignatureTimes::open(disk.clone(), Path::new("/data")).unwrap();
         let transfers = Transfers::new(|| NOW);
         transfers.set_rules(Some(Rules::new(key("mirror"), Vec::new())));
@@ -125,7 +129,8 @@ impl Server {
                 times,
                 || NOW,
             ))));
-        let (permits, stop) = (Arc::new(Semaphore::new(PERMITS)), watch::channel(()).0);
+        let permits = Arc::new(Semaphore::new(PERMITS));
+        let stop = watch::channel(()).0;
         Server { service, recorder, disk, permits, stop, client: "127.0.0.1" }
     }
 
@@ -201,7 +206,8 @@ fn query(asked: &str, qtype: u16) -> Vec<u8> {
 fn add(zone: &str, rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
     let mut message = query(zone, 6);
     message[2..12].copy_from_slice(&[5 << 3, 0, 0, 1, 0, 0, 0, 1, 0, 1]);
-    let (rtype, length) = (rtype.0.to_be_bytes(), (rdata.len() as u16).to_be_bytes());
+    let rtype = rtype.0.to_be_bytes();
+    let length = (rdata.len() as u16).to_be_bytes();
     let opt = [0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0];
     [&message[..], &[0xc0, 12], &rtype, &[0, 1, 0, 0, 0, 60], &length, rdata, &opt].concat()
 }
@@ -288,7 +294,8 @@ async fn each_bad_update_has_its_code() {
 #[tokio::test]
 async fn a_replay_does_not_undo_a_later_update() {
     let server = Server::new();
-    let (first, second) = (sign(update(1), NOW + 100), sign(update(2), NOW + 100));
+    let first = sign(update(1), NOW + 100);
+    let second = sign(update(2), NOW + 100);
     let replayed = "NOTAUTH 18 signed - the update is a replay";
     server.expect(&first, Via::Stream, "NOERROR").await;
     server.expect(&second, Via::Stream, "NOERROR").await;

@@ -121,7 +121,8 @@ fn page_of_another_name_adds_no_names() {
 
 #[test]
 fn large_subpage_displaces_no_small_subpage() {
-    let (small, large) = (found("b.example.org", &["@ A 192.0.2.2"]), found("a.example.org", &[]));
+    let small = found("b.example.org", &["@ A 192.0.2.2"]);
+    let large = found("a.example.org", &[]);
     let entry = |n: usize| {
         let owner = Owner::parse(&format!("n{n}"), large.name()).unwrap();
         let record = (RecordType(65_400), 60, vec![7; 60_000]);

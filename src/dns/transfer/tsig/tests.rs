@@ -135,7 +135,8 @@ fn key_name_pointers_must_not_loop() {
 #[test]
 fn each_mac_covers_the_previous_one() {
     let (key, request) = dig(0);
-    let (key, request) = (Arc::new(key), signed(&request));
+    let key = Arc::new(key);
+    let request = signed(&request);
     let mut signer = request.signer(key.clone());
     let mut answers = [vec![1; 12], vec![2; 12], vec![3; 12]];
     answers.iter_mut().for_each(|answer| answer[4..].fill(0));

@@ -49,7 +49,8 @@ pub(super) fn delivery(Delivery { id, to, state, stored_by, refusal }: Delivery)
         DeliveryState::Stored => api::KEPT,
         DeliveryState::Pending => api::PENDING,
     };
-    let (id, words) = (id.to_string(), refusal.unwrap_or_default());
+    let id = id.to_string();
+    let words = refusal.unwrap_or_default();
     api::Delivery { id, to, state: state.to_owned(), kept_by: stored_by, words }
 }
 

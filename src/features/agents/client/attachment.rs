@@ -94,7 +94,9 @@ pub(super) fn attach(
     client.call(music::calls::append(Rdata(last.into())))?;
     let stored = client.call(music::calls::finish_file())?;
     let key = Rdata((*key).into());
-    let (content, size, root) = (stored.content, stored.size, stored.root);
+    let content = stored.content;
+    let size = stored.size;
+    let root = stored.root;
     Ok(Attachment::Content(SealedContent { content, size, root, key }))
 }
 
@@ -116,7 +118,8 @@ pub(super) fn read(
         Attachment::Inline(bytes) => write(&bytes.0),
         Attachment::Content(sealed) => {
             let key = <[u8; 32]>::try_from(&*sealed.key.0).map_err(ClientError::refused)?;
-            let (mut chunks, mut at) = (Chunks::open(&Zeroizing::new(key)), 0);
+            let mut chunks = Chunks::open(&Zeroizing::new(key));
+            let mut at = 0;
             while at < sealed.size {
                 let bytes = client.call(music::calls::read(sealed.content, at))?;
                 if bytes.0.is_empty() {

@@ -35,7 +35,8 @@ impl Client {
         agent: &Agent,
     ) -> Result<Option<Proposal>> {
         let page = &plan.page.selector;
-        let (identity, beacon) = (agent.key, self.beacon_for_record()?);
+        let identity = agent.key;
+        let beacon = self.beacon_for_record()?;
         let capabilities = agent.capabilities.clone();
         let data = AgentEntry { agent: identity, beacon: beacon.clone(), capabilities }.to_rdata();
         let data = Rdata(data.ok_or(ClientError::UnexpectedResponse)?.into());

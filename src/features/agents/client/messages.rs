@@ -88,7 +88,8 @@ impl Client {
         if text.trim().is_empty() {
             return Err(ClientError::invalid("the message is empty"));
         }
-        let (to, from) = (pasted::key(to), from.map(str::to_owned));
+        let to = pasted::key(to);
+        let from = from.map(str::to_owned);
         let mut sent = Delivery::of(self.call(calls::send(from, &to, text))?)?;
 
         // Other nodes take copies while the recipient's node is still being called.

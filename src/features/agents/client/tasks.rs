@@ -140,7 +140,8 @@ impl Client {
         self.require_daemon()?;
         let to = options.to.as_deref().map(pasted::key);
         let input = attachment::attach(self, source, capability, to.as_deref())?;
-        let (from, within) = (options.from.clone(), options.within.unwrap_or(TASK_TIME).as_secs());
+        let from = options.from.clone();
+        let within = options.within.unwrap_or(TASK_TIME).as_secs();
         let new = NewTask { from, to, capability: capability.to_owned(), input, within };
         task(self.call(calls::start_task(new))?)
     }

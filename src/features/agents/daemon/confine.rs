@@ -194,7 +194,9 @@ impl Meter<'_> {
 
     /// Measures the folder. Links are not followed.
     fn check_files(&self, deleted_bytes: u64) -> Result<(), Stop> {
-        let (mut bytes, mut count, mut folders) = (deleted_bytes, 0, vec![self.folder.to_owned()]);
+        let mut bytes = deleted_bytes;
+        let mut count = 0;
+        let mut folders = vec![self.folder.to_owned()];
         while let Some(folder) = folders.pop() {
             if confinement::make_listable(&folder)
                 .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)

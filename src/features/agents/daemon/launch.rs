@@ -120,7 +120,8 @@ impl Launcher {
 pub(super) fn remove_folder(top: &Path) -> io::Result<()> {
     // FAT has no modes to change.
     let _ = permissions::make_dir_private(top);
-    let (mut folders, mut moved) = (vec![top.to_owned()], 0_u64);
+    let mut folders = vec![top.to_owned()];
+    let mut moved = 0_u64;
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder)?.flatten() {
             let mut path = entry.path();

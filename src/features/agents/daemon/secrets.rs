@@ -60,7 +60,8 @@ pub(super) fn linked(directories: &[PathBuf]) -> Vec<PathBuf> {
 
 /// Searches a folder for data directories of other nodes, exported keys and backups. The upper levels come first.
 pub(super) fn stray(folder: &Path, known: &[PathBuf]) -> Vec<PathBuf> {
-    let (mut found, mut folders) = (Vec::new(), VecDeque::from([folder.to_owned()]));
+    let mut found = Vec::new();
+    let mut folders = VecDeque::from([folder.to_owned()]);
     let mut budget = JOB_SEARCHED_ENTRIES_MAX;
     while let Some(folder) = folders.pop_front() {
         if known.contains(&folder) {

@@ -64,7 +64,11 @@ fn place(n: u8) -> NodeContact {
 impl World {
     fn new(nodes: impl IntoIterator<Item = u8>) -> World {
         let nodes = nodes.into_iter().map(|n| (key(n), Agents::default())).collect();
-        let (off, cheats, seen, offers, strangers) = Default::default();
+        let off = Default::default();
+        let cheats = Default::default();
+        let seen = Default::default();
+        let offers = Default::default();
+        let strangers = Default::default();
         World { nodes, off, cheats, seen, offers, strangers, now: NOW, random: 0 }
     }
 
@@ -92,7 +96,8 @@ impl World {
         let public = agent.public();
         self.node(n).add(agent).unwrap();
         let places: Vec<NodeContact> = [n].iter().chain(relays).map(|n| place(*n)).collect();
-        let (mut number, now) = (self.random, self.now);
+        let mut number = self.random;
+        let now = self.now;
         let mut random = || {
             number += 1;
             *Id::hash(&[b"mail", &number.to_be_bytes()]).as_bytes()
@@ -109,7 +114,8 @@ impl World {
     }
 
     fn send(&mut self, n: u8, from: &PublicKey, to: Recipient, text: &str) -> Id {
-        let (id, now) = (Id::hash(&[&self.random()]), self.now);
+        let id = Id::hash(&[&self.random()]);
+        let now = self.now;
         self.node(n).send(from, to, Body::Text(text.to_owned()), None, id, now).unwrap();
         id
     }
@@ -127,7 +133,8 @@ impl World {
     }
 
     fn step(&mut self, node: &PublicKey) {
-        let (now, offers) = (self.now, self.offers.clone());
+        let now = self.now;
+        let offers = self.offers.clone();
         let mut seed = self.random();
         let mut random = || {
             seed = *Id::hash(&[&seed]).as_bytes();
@@ -153,7 +160,8 @@ impl World {
 
     fn answer(&mut self, node: &PublicKey, host: &PublicKey, request: &Request) -> Vec<u8> {
         let client = Client { peer: *node, address: [192, 0, 2, node.as_bytes()[0]].into() };
-        let (cheat, now) = (self.cheats.get(host).copied(), self.now);
+        let cheat = self.cheats.get(host).copied();
+        let now = self.now;
         match (cheat, request) {
             (Some(Cheat::Refuses), Request::Deliver(messages)) => {
                 return codec::encode(&vec![Verdict::Refused("no".to_owned()); messages.len()]);
@@ -172,7 +180,8 @@ impl World {
                     }),
                     Cheat::Repeats => {}
                 }
-                let (unknown, more) = (Vec::new(), false);
+                let unknown = Vec::new();
+                let more = false;
                 return codec::encode(&Messages { unknown, messages, more });
             }
             _ => {}
@@ -248,7 +257,9 @@ fn an_idle_agent_knows_when_a_request_is_due() {
     let mut world = World::new([1, 2, 3]);
     world.agent(1, &[2, 3], None);
     world.off.insert(key(3));
-    let (mut due, mut looks, mut requests) = (0, 0, 0);
+    let mut due = 0;
+    let mut looks = 0;
+    let mut requests = 0;
     for _ in 0..600 {
         let now = world.now + 1;
         let errands = world.node(1).clone().due(&key(1), &[], &mut |_, _, _| None, now);
@@ -271,7 +282,8 @@ fn an_idle_agent_knows_when_a_request_is_due() {
 fn agents_recover_from_a_clock_that_was_ahead() {
     let mut world = World::new([1, 2]);
     world.now = 2 * NOW;
-    let (ann, ben) = (world.agent(1, &[], None), world.agent(2, &[], None));
+    let ann = world.agent(1, &[], None);
+    let ben = world.agent(2, &[], None);
     let to = world.to(&ben, &[2]);
     world.send(1, &ann, to.clone(), "first");
     world.run(5);
@@ -344,7 +356,8 @@ fn only_the_node_of_an_agent_fetches_its_messages() {
 #[test]
 fn a_changed_message_does_not_open() {
     let mut world = World::new([1, 2]);
-    let (ann, ben) = (world.agent(1, &[], None), world.agent(2, &[], None));
+    let ann = world.agent(1, &[], None);
+    let ben = world.agent(2, &[], None);
     world.cheats.insert(key(2), Cheat::Drops);
     let to = world.to(&ben, &[2]);
     world.send(1, &ann, to, "hello");
@@ -409,7 +422,8 @@ fn order(input: &str, only: Option<Recipient>, now: u64) -> Task {
 
 impl World {
     fn ask(&mut self, n: u8, from: &PublicKey) -> Id {
-        let (id, now) = (Id::hash(&[&self.random()]), self.now);
+        let id = Id::hash(&[&self.random()]);
+        let now = self.now;
         self.node(n).ask(from, order("ab", None, now), id, now).unwrap();
         id
     }
@@ -421,7 +435,8 @@ impl World {
         let Attachment::Inline(input) = &next.job.order.input else { return None };
         let result = Attachment::Inline(Rdata([&*input.0, &input.0].concat().into()));
         let result = (state == TaskState::Completed).then_some(result);
-        let (words, note) = ("because".to_owned(), String::new());
+        let words = "because".to_owned();
+        let note = String::new();
         self.node(n).end_job(&next.id, Outcome { state, words, note, result }, now);
         Some(next.id)
     }
@@ -523,7 +538,8 @@ fn agents_of_one_node_wait_for_space() {
         world.run(1);
     }
     assert!(tasks.iter().all(|task| world.task(1, task).0 == TaskState::Completed));
-    let (to, now) = (world.to(&ben, &[]), world.now);
+    let to = world.to(&ben, &[]);
+    let now = world.now;
     world.node(1).remove("agent-1", now).unwrap();
     let text = Body::Text("hello".to_owned());
     let refused = world.node(1).send(&from, to, text, None, Id::hash(&[b"late"]), now);
@@ -543,11 +559,13 @@ fn tasks_of_others_are_not_touched() {
     let task = world.node(1).asked()[0].attempts[0].task;
     let result = vec![Attachment::Inline(Rdata(Box::new(*b"false")))];
     let report = Report { task, state: TaskState::Completed, words: String::new(), result };
-    let (to, now) = (world.to(&ann, &[1]), world.now);
+    let to = world.to(&ann, &[1]);
+    let now = world.now;
     world.node(3).send(&eve, to, Body::Report(report), None, Id::hash(&[b"x"]), now).unwrap();
     world.run(5);
     assert!(!world.task(1, &id).0.is_final());
-    let (second, now) = (Id::hash(&[b"second"]), world.now);
+    let second = Id::hash(&[b"second"]);
+    let now = world.now;
     let only = Some(world.to(&eve, &[3]));
     world.node(1).ask(&ann, order("ab", only, now), second, now).unwrap();
     world.run(5);

@@ -51,7 +51,8 @@ impl Pass {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let domain = parse_domain(&self.domain)?;
         let pass = context.issue_pass(&domain, self.author.key.as_deref())?;
-        let (link, expires) = (pass.link.as_str(), pass.expires);
+        let link = pass.link.as_str();
+        let expires = pass.expires;
         let header = pass.header.as_str();
         if context.json {
             return output::print_json(&PassJson {

@@ -148,7 +148,8 @@ async fn find_proxy(addresses: &[IpAddr]) -> Finding {
 /// Asks the domain for its node key. This makes the proxy get the certificate.
 async fn visit(report: &PublicReport, address: SocketAddr) -> Finding {
     let domain: &Name = &report.settings.domain;
-    let (host, name) = (domain.to_host(), Host::Name(domain.clone()));
+    let host = domain.to_host();
+    let name = Host::Name(domain.clone());
     let socket = match connect(address).await {
         Ok(socket) => socket,
         Err(cause) => return Finding::NoProxy { address, cause },
@@ -164,7 +165,8 @@ async fn visit(report: &PublicReport, address: SocketAddr) -> Finding {
         return Finding::OtherServer(None);
     };
     let Ok(response) = upstream.send(request).await else { return Finding::OtherServer(None) };
-    let (status, key) = (response.status().as_u16(), report.node.to_string());
+    let status = response.status().as_u16();
+    let key = report.node.to_string();
     let body = Limited::new(response.into_body(), key.len()).collect().await;
     if body.is_ok_and(|body| body.to_bytes() == key) {
         return Finding::Certified(host);

@@ -39,7 +39,8 @@ pub(crate) fn parse_domain(text: &str) -> Result<Name> {
 impl Client {
     /// Signs a pass for the gateway at this domain. The gateway is not contacted.
     pub(crate) fn issue_pass(&mut self, domain: &Name, key: Option<&str>) -> Result<IssuedPass> {
-        let (key, issued) = (signing::signer(self, key)?, clock::timestamp());
+        let key = signing::signer(self, key)?;
+        let issued = clock::timestamp();
         if self.clubs_of(&key.public()).is_ok_and(|clubs| clubs.is_empty()) {
             self.warn("this key is a member of no club on this machine. A gateway accepts only members' passes");
         }

@@ -23,7 +23,8 @@ pub(super) fn link(console: &Console<'_>) -> Markup {
 
 fn view(console: &mut Console<'_>, _: &Fields) -> Result<View> {
     let own_domain = console.client.gateway_scope()?.map(|scope| scope.domain.to_host());
-    let (form, keys) = (console.form("make-pass"), console.keys.unwrap_or_default());
+    let form = console.form("make-pass");
+    let keys = console.keys.unwrap_or_default();
     let domain = Input::new("domain", "Domain of the gateway")
         .value(own_domain.as_deref().unwrap_or_default())
         .hint("Such as club.example. Ask the member who runs the gateway.");

@@ -165,8 +165,8 @@ impl Https {
     }
 
     pub fn problems(&self) -> Vec<HttpsProblem> {
-        let (mut problems, signers) =
-            (lock(&self.state).problems.clone(), self.certificates.signers.load());
+        let mut problems = lock(&self.state).problems.clone();
+        let signers = self.certificates.signers.load();
         let authorities = signers.iter().map(|signer| &signer.authority);
         let expiring = authorities.filter(|authority| authority.needs_renewal(clock::timestamp()));
         problems.extend(expiring.map(|authority| HttpsProblem::RootExpiring {
@@ -257,7 +257,8 @@ fn is_same_dir(dir: &Path, canonical: &Path) -> bool {
 
 /// Reads the key of an authority.
 fn load(dir: &Path, authority: &Authority) -> Result<Signer, HttpsProblem> {
-    let (label, path) = (&authority.label, dir.join(format!("{}.key", authority.name())));
+    let label = &authority.label;
+    let path = dir.join(format!("{}.key", authority.name()));
     // ICANN may have delegated the label since the root was made.
     authority::check_label(label).map_err(|why| HttpsProblem::LabelRefused {
         label: label.clone(),

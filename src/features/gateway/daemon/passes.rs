@@ -54,7 +54,9 @@ impl Passes {
         let is_sole = passes.windows(2).all(|pair| pair[0].has_key_of(&pair[1]));
 
         let bearer = self.admit(passes, Some(page)).await?;
-        let (node, domain, key) = (self.node.clone(), settings.domain.clone(), bearer.key);
+        let node = self.node.clone();
+        let domain = settings.domain.clone();
+        let key = bearer.key;
         let ended = move || until_ended(node.clone(), domain.clone(), bearer.clone());
         Ok(Holder { key, is_sole, ended: Arc::new(ended) })
     }

@@ -45,7 +45,8 @@ pub(super) async fn answer(
         Ok(request) => Arc::new(request),
         Err(answer) => return converted(*answer),
     };
-    let (shared, asked) = (passes.clone(), request.clone());
+    let shared = passes.clone();
+    let asked = request.clone();
     let sign_in = move |node: &Node, scope: &Scope| {
         let search = |is_allowed: &dyn Fn(&RawKey) -> bool| {
             node.bearer_of_password(scope, is_allowed, &|password| asked.has_password(password))

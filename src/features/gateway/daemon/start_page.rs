@@ -100,7 +100,8 @@ fn overview(
     settings: &PublicSettings,
     bearer: Result<Bearer, PassRefusal>,
 ) -> Overview {
-    let (node, view) = (&*passes.node, passes.node.view().load_full());
+    let node = &*passes.node;
+    let view = passes.node.view().load_full();
     let is_site = |found: &WebName| matches!(found.destination, Destination::Site(_));
     let (sites, mut services): (Vec<_>, Vec<_>) =
         dns::public::list(&view, settings).into_iter().partition(is_site);

@@ -17,8 +17,10 @@ use crate::{
 
 /// `None` unless this machine is a public gateway.
 pub(crate) fn report(api: Api<'_>) -> Option<Box<PublicReport>> {
-    let (settings, view) = (api.node.public_settings()?, api.node.view().load_full());
-    let (node, all) = (api.node.key(), public::list(&view, &settings));
+    let settings = api.node.public_settings()?;
+    let view = api.node.view().load_full();
+    let node = api.node.key();
+    let all = public::list(&view, &settings);
     let page = |name: &Name| {
         let id = public::page(&view, name).map(|page| page.meta().id);
         let names = |is_site: bool| -> Vec<Name> {

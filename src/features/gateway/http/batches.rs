@@ -107,7 +107,8 @@ mod tests {
             let request = Request::get("https://a.club/").body(()).unwrap();
             let (response, _) = client.send_request(request, true).unwrap();
             let receive = async {
-                let (mut body, mut received) = (response.await.unwrap().into_body(), 0);
+                let mut body = response.await.unwrap().into_body();
+                let mut received = 0;
                 while let Some(bytes) = body.data().await {
                     received += bytes.unwrap().len();
                 }

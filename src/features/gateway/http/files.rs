@@ -49,7 +49,8 @@ pub(super) async fn serve(
         None => timeout(WEB_FETCH_TIME, site.rules()).await.map_err(|_| cache::timed_out())??,
     };
     let code = |status: u16| StatusCode::from_u16(status).unwrap_or(StatusCode::NOT_FOUND);
-    let (index, query) = (site.index(), request.uri().query());
+    let index = site.index();
+    let query = request.uri().query();
     let route = rules.route(&path, query, &|path| choose(index, path, request.headers()));
     let (file_path, (file, coding), status) = match route {
         Route::File { path, file, status } => (path, file, code(status)),

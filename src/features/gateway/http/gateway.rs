@@ -124,7 +124,8 @@ impl Gateway {
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
     pub async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor, is_http2: bool) {
         let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.admit()).await else { return };
-        let (activity, router) = (slot.activity.clone(), self.router.clone());
+        let activity = slot.activity.clone();
+        let router = self.router.clone();
         let conversation: BoxFuture<'static, ()> = if is_http2 {
             let connection = Connection::new(Socket::Http2(Box::new(Batches::new(io))), slot);
             Box::pin(http2::converse(router, connection, visitor, self.http2_streams.clone()))
@@ -157,8 +158,11 @@ enum Answering {
 
 /// Answers the requests of one connection by HTTP/1.1.
 async fn converse(router: Answering, connection: Connection, visitor: Visitor) {
-    let (activity, files) = (connection.slot.activity.clone(), connection.file_queue());
-    let (router, visitor, activity) = (&router, &visitor, &activity);
+    let activity = connection.slot.activity.clone();
+    let files = connection.file_queue();
+    let router = &router;
+    let visitor = &visitor;
+    let activity = &activity;
     let upstreams = &Upstreams::default();
     let ticket = connection.ticket.clone();
     let service = service_fn(move |mut request: Request<Incoming>| {

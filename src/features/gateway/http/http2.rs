@@ -71,7 +71,8 @@ pub(super) async fn converse(
     let service = service_fn(|mut request: Request<Incoming>| {
         activity.begin_request();
         request.extensions_mut().insert(upstreams.clone());
-        let (router, visitor) = (router.clone(), visitor.clone());
+        let router = router.clone();
+        let visitor = visitor.clone();
         let is_full = all_streams.available_permits() == 0;
         let answering: BoxFuture<'static, Result<Response<Watched>, Infallible>> =
             Box::pin(async move {
@@ -125,7 +126,8 @@ async fn answer(
     let (mut head, body) = request.into_parts();
     let fields = head.headers.iter().map(|(name, value)| name.as_str().len() + value.len());
     if fields.sum::<usize>() > WEB_BUFFER_BYTES {
-        let (status, text) = (StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, "Delete its cookies.");
+        let status = StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE;
+        let text = "Delete its cookies.";
         return error_page(status, "The request to this site is too large", text);
     }
     let proof = into_http1(&mut head);
@@ -194,7 +196,8 @@ struct Streams {
 
 impl Streams {
     fn run(&self, mut stream: BoxFuture<'static, ()>) {
-        let (open, permit) = (self.open.clone(), self.all.clone().try_acquire_owned());
+        let open = self.open.clone();
+        let permit = self.all.clone().try_acquire_owned();
         open.send_modify(|count| *count += 1);
         // Dropping a stalled stream resets it.
         let until_stalled = poll_fn(move |cx| match stream.as_mut().poll(cx) {

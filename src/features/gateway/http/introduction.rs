@@ -20,7 +20,8 @@ pub(super) fn page(
     has_https: &dyn Fn(&Name) -> bool,
 ) -> Response<Body> {
     let row = |found: &WebName| -> Option<Markup> {
-        let (url, name) = (host::name_url(&found.name, port)?, found.name.to_host());
+        let url = host::name_url(&found.name, port)?;
+        let name = found.name.to_host();
         let kind = match found.destination {
             Destination::Site(_) => "site",
             Destination::Service(_) => "service",

@@ -174,7 +174,8 @@ mod tests {
     /// W2 refuses: what another origin loads or submits, also below the same top-level label.
     #[test]
     fn requests_of_other_origins_are_refused() {
-        let (sibling, window) = (("sec-fetch-site", "same-site"), ("sec-fetch-dest", "document"));
+        let sibling = ("sec-fetch-site", "same-site");
+        let window = ("sec-fetch-dest", "document");
         assert!(is_refused("POST", &[sibling, window]));
         assert!(is_refused(
             "GET",

@@ -78,7 +78,8 @@ async fn connect_to_any(
         dane::client_config(&origin.tlsa, base).map_err(|_| OriginError::NoUsableRecord)?;
     let connector = TlsConnector::from(config);
     let mut addresses = alternate_families(&origin.addresses).into_iter();
-    let (mut attempts, mut failure) = (FuturesUnordered::new(), OriginError::Timeout);
+    let mut attempts = FuturesUnordered::new();
+    let mut failure = OriginError::Timeout;
     loop {
         if let Some(address) = addresses.next() {
             attempts.push(attempt(&connector, server_name.clone(), address));
@@ -151,7 +152,9 @@ impl OriginError {
 
     /// The error page, with the status that RFC 9209 section 2.3 recommends.
     fn page(&self, host: &Name, base: &Name) -> Response<Body> {
-        let (name, host, show) = (host, host.to_host(), Notice::ShowTlsa(base));
+        let name = host;
+        let host = host.to_host();
+        let show = Notice::ShowTlsa(base);
         let (title, text) = match self {
             OriginError::NoUsableRecord => (
                 "The server cannot be checked",

@@ -405,7 +405,8 @@ mod tests {
     #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
     async fn the_timeout_begins_after_the_upload() {
         let (gateway, _silent_server) = tokio::io::duplex(4096);
-        let (begun, upload_time) = (Instant::now(), 2 * PROXY_RESPONSE_TIMEOUT);
+        let begun = Instant::now();
+        let upload_time = 2 * PROXY_RESPONSE_TIMEOUT;
         let upload = stream::once(async move {
             sleep(upload_time).await;
             Ok::<_, BodyError>(Frame::data(Bytes::from_static(b"late")))

@@ -62,7 +62,8 @@ pub(super) struct Router {
 
 impl Router {
     pub fn new(backend: Arc<dyn Backend>, owners: Owners) -> Router {
-        let (cache, owners) = (Arc::new(Cache::new()), Mutex::new(owners));
+        let cache = Arc::new(Cache::new());
+        let owners = Mutex::new(owners);
         Router {
             backend,
             cache,

@@ -28,8 +28,8 @@ impl Node {
         scope: &Scope,
         passes: &[Pass],
     ) -> Result<Bearer, PassRefusal> {
-        let (now, pages_of) =
-            (self.timestamp(), |key: &PublicKey| self.pages_of_member(scope, key));
+        let now = self.timestamp();
+        let pages_of = |key: &PublicKey| self.pages_of_member(scope, key);
         let bearer = self.pass_register()?.admit(passes, &scope.domain, &pages_of, now)?;
         let _writing = lock(&self.gateway_state().writing_passes);
         let mut register = self.pass_register()?;

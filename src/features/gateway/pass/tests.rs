@@ -67,7 +67,8 @@ fn forged_old_and_foreign_passes_are_refused() {
 
 #[test]
 fn a_newer_pass_ends_the_older_passes() {
-    let (mut register, old) = (Register::default(), NOW - SECOND);
+    let mut register = Register::default();
+    let old = NOW - SECOND;
     assert_eq!(register.note(&bearer(ANN, old), NOW), Ok(true));
     assert_eq!(register.note(&bearer(ANN, old), NOW), Ok(false));
     assert_eq!(admit(&register, &[pass(ANN, old), pass(ANN, NOW)]), Ok(bearer(ANN, NOW)));
@@ -79,7 +80,8 @@ fn a_newer_pass_ends_the_older_passes() {
 
 #[test]
 fn cookies_before_a_pass_do_not_hide_it() {
-    let (register, own) = (Register::default(), pass(ANN, NOW));
+    let register = Register::default();
+    let own = pass(ANN, NOW);
     let mut passes = vec![pass(STRANGER, NOW); PASSES_TRIED_MAX - 1];
     passes.push(own);
     assert_eq!(admit(&register, &passes), Ok(bearer(ANN, NOW)));
@@ -101,7 +103,9 @@ fn only_expired_passes_make_room() {
 
 #[test]
 fn each_pass_has_its_own_password() {
-    let (node, ann, other) = (key(9), key(ANN).public().raw(), Name::root());
+    let node = key(9);
+    let ann = key(ANN).public().raw();
+    let other = Name::root();
     let passwords = std::collections::BTreeSet::from([
         password(&node, &domain(), &ann, NOW),
         password(&node, &domain(), &ann, NOW + SECOND),

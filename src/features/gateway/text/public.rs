@@ -138,8 +138,8 @@ impl Display for Finding {
                 write!(f, "{}", GatewayProblem::PageMissing(name.clone()))
             }
             Page(PublicPage { name, sites, services, .. }) => {
-                let (sites, services) =
-                    (counted(sites.len(), "site"), counted(services.len(), "service"));
+                let sites = counted(sites.len(), "site");
+                let services = counted(services.len(), "service");
                 write!(f, "{} has {sites} and {services}", typed_page(name))
             }
         }

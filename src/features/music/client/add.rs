@@ -78,7 +78,8 @@ impl Client {
         };
         let user = plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
         let user = user.ok_or(ClientError::UnexpectedResponse)?;
-        let (files, now) = (files::find(self, paths)?, clock::now());
+        let files = files::find(self, paths)?;
+        let now = clock::now();
 
         let listing = Listing::read(self, page, &user)?;
         let listed = entries::albums(&listing.entries);
@@ -110,7 +111,8 @@ impl Client {
     /// # Errors
     /// If a file cannot be read or is not music.
     pub fn store_music(&mut self, paths: &[PathBuf]) -> Result<Vec<String>> {
-        let (files, now) = (files::find(self, paths)?, clock::now());
+        let files = files::find(self, paths)?;
+        let now = clock::now();
         let mut found = folders::group(self, paths, files, &BTreeSet::new(), now);
         storing::store_files(self, &mut found, false)?;
         let mut albums = merge(Vec::new(), &found.groups);
@@ -240,7 +242,8 @@ fn confirm_replacements(
         return Ok(());
     }
     let track = |item: &Item| {
-        let (track, hash) = (&item.track, item.track.content.to_string());
+        let track = &item.track;
+        let hash = item.track.content.to_string();
         format!("{} ({}, {})", track.title, minutes(track.duration), &hash[..12])
     };
     let mut lines = Vec::new();
@@ -250,7 +253,8 @@ fn confirm_replacements(
             let place = new.details.as_ref().filter(|details| details.place.number > 0);
             let place =
                 place.map(|details| format!(", track {}", details.place.label(has_discs, 0)));
-            let (album, place) = (album_heading(album), place.unwrap_or_default());
+            let album = album_heading(album);
+            let place = place.unwrap_or_default();
             lines.push(format!("  {album}{place}: {} -> {}", track(old), track(new)));
         }
     }

@@ -20,8 +20,10 @@ pub struct TaggedFile {
 /// Finds the music at these paths, and reads its tags. Every file comes once. Notes name the music that is left out.
 pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
     let Walk { files, mut left_out, .. } = Walk::of(paths)?;
-    let (mut progress, count) = (client.progress(), files.len() as u64);
-    let (mut found, mut errors) = (Vec::new(), Vec::new());
+    let mut progress = client.progress();
+    let count = files.len() as u64;
+    let mut found = Vec::new();
+    let mut errors = Vec::new();
     for (n, Candidate { path, is_named }) in files.into_iter().enumerate() {
         progress.update("reading tags", n as u64, count);
         match tags::read(&path) {

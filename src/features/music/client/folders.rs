@@ -113,7 +113,9 @@ pub fn group(
         folder.added.insert(parent.join(file.path.file_name().unwrap_or_default()));
         folder.files.push((file, location, true));
     }
-    let (mut found, mut progress, count) = (Found::default(), client.progress(), folders.len());
+    let mut found = Found::default();
+    let mut progress = client.progress();
+    let count = folders.len();
     for (n, (path, mut folder)) in folders.into_iter().enumerate() {
         progress.update("finding albums", n as u64, count as u64);
         folder.read_others(&path);
@@ -126,7 +128,8 @@ pub fn group(
                 tags.album.clone_from(&name);
             }
             if is_added || !tags.album.is_empty() {
-                let (source, has_picture) = (found.sources.len(), tags.has_picture);
+                let source = found.sources.len();
+                let has_picture = tags.has_picture;
                 let (track, details) = describe(&path, tags, &location, now);
                 files.push(File { source, track, details, is_added });
                 found.sources.push(Source { path, location, has_picture });

@@ -34,7 +34,8 @@ impl Import {
         let mut file = file_system::open_without_blocking(path).map_err(failed)?;
         let size = file.metadata().map_err(failed)?.len();
         if size > CONTENT_BYTES_MAX {
-            let (path, most) = (path.display(), exact_size(CONTENT_BYTES_MAX));
+            let path = path.display();
+            let most = exact_size(CONTENT_BYTES_MAX);
             return Err(ClientError::refused(format!(
                 "{path} is too large\nThe limit for a track is {most}"
             )));
@@ -63,7 +64,9 @@ impl Import {
         size: u64,
         name: &Path,
     ) -> Result<Stored> {
-        let (mut digester, mut progress, mut at) = (Digester::default(), client.progress(), 0);
+        let mut digester = Digester::default();
+        let mut progress = client.progress();
+        let mut at = 0;
         loop {
             let is_last = size - at <= PART_BYTES;
             let length = (size - at).min(PART_BYTES);
@@ -89,7 +92,8 @@ impl Import {
         }
         let digested =
             digester.finish().ok_or_else(|| ClientError::refused("the file is empty"))?;
-        let (size, root) = (digested.tree.size(), digested.tree.root());
+        let size = digested.tree.size();
+        let root = digested.tree.root();
         Ok(Stored { content: digested.content, size, root })
     }
 
@@ -101,7 +105,8 @@ impl Import {
         is_first: bool,
         is_last: bool,
     ) -> Result<Option<Stored>> {
-        let (file, bytes) = (self.files, Rdata(part.into()));
+        let file = self.files;
+        let bytes = Rdata(part.into());
         match client
             .call(crate::features::music::calls::import_part(file, is_first, is_last, bytes))
         {

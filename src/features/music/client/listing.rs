@@ -174,7 +174,8 @@ fn adds_only(own: &BTreeSet<Id>, before: &[RecordSet], after: &[RecordSet]) -> b
     let tracks = |sets: &[RecordSet]| -> Vec<Track> {
         data(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
     };
-    let (old, new) = (tracks(before), tracks(after));
+    let old = tracks(before);
+    let new = tracks(after);
     layout::entry(before, Vec::new()) == layout::entry(after, Vec::new())
         && new.iter().all(|track| own.contains(&track.content) || old.contains(track))
         && old.iter().all(|track| new.iter().any(|kept| kept.content == track.content))

@@ -68,7 +68,9 @@ pub fn find(all: &Albums, name: &str) -> Result<Match> {
         AlbumRow { tracks: files.map(|file| file.clone().into()).collect(), ..AlbumRow::default() };
 
     let lower = |text: &str| text.to_lowercase().nfc().collect::<String>();
-    let (exact, folded, query) = (lower(name), fold(name), Query::new(name));
+    let exact = lower(name);
+    let folded = fold(name);
+    let query = Query::new(name);
     let is_similar = |item: Item| !query.is_empty() && query.matches(&item.texts());
     let has_title = |item: Item| {
         let title = fold(item.title());
@@ -146,7 +148,8 @@ mod tests {
                 TrackRow { title: (*title).to_owned(), artist: artist.to_owned(), ..file.into() }
             };
             let id = Id::hash(&[artist.as_bytes(), title.as_bytes()]).to_string();
-            let (artist, title) = (artist.to_owned(), title.to_owned());
+            let artist = artist.to_owned();
+            let title = title.to_owned();
             AlbumRow {
                 id,
                 artist,

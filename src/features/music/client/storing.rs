@@ -52,7 +52,8 @@ pub fn recognize(client: &mut Client, found: &mut Found, listed: &[ListedAlbum])
     let added = found.groups.iter().filter(|files| files.iter().any(|file| file.is_added));
     let titles: BTreeSet<String> =
         added.filter_map(|files| Some(title_key(&files.first()?.track.album))).collect_tree();
-    let (mut hasher, mut progress) = (Import::new(true), client.progress());
+    let mut hasher = Import::new(true);
+    let mut progress = client.progress();
     for file in found.groups.iter_mut().flatten() {
         let key = (title_key(&file.track.album), file.track.size);
         let Some(tracks) = known.get(&key).filter(|_| titles.contains(&key.0)) else { continue };
@@ -72,9 +73,11 @@ pub fn store_files(client: &mut Client, found: &mut Found, dry_run: bool) -> Res
     let mut albums: Vec<&mut Vec<File>> =
         found.groups.iter_mut().filter(|files| files.iter().any(|file| file.is_added)).collect();
     let added = || albums.iter().flat_map(|files| files.iter()).filter(|file| file.is_added);
-    let (count, total) = (albums.len(), added().map(|file| file.track.size).sum::<u64>());
+    let count = albums.len();
+    let total = added().map(|file| file.track.size).sum::<u64>();
     let (task, past) = if dry_run { ("hashing", "read") } else { ("storing", "stored") };
-    let (mut import, mut done) = (Import::new(dry_run), 0);
+    let mut import = Import::new(dry_run);
+    let mut done = 0;
     // One bar until the next note, which would tear it.
     let mut progress = client.progress();
     for (files, number) in albums.iter_mut().zip(1usize..) {
@@ -122,8 +125,10 @@ pub fn store_covers(
     dry_run: bool,
     now: u64,
 ) -> Result<BTreeSet<Id>> {
-    let (mut import, mut covers) = (Import::new(dry_run), BTreeSet::new());
-    let (mut progress, count) = (client.progress(), albums.len() as u64);
+    let mut import = Import::new(dry_run);
+    let mut covers = BTreeSet::new();
+    let mut progress = client.progress();
+    let count = albums.len() as u64;
     for (Merged { album, groups, has_first_track, .. }, n) in albums.iter_mut().zip(0..) {
         if album.cover.is_some() && !*has_first_track {
             continue;

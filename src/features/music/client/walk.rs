@@ -39,7 +39,8 @@ pub struct Walk {
 
 impl Walk {
     pub fn of(paths: &[PathBuf]) -> Result<Walk> {
-        let (mut walk, mut folders) = (Walk::default(), Vec::new());
+        let mut walk = Walk::default();
+        let mut folders = Vec::new();
         for path in paths {
             let meta = path.metadata().map_err(|error| ClientError::file("read", path, &error))?;
             if !walk.is_new(path) {

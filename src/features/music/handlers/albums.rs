@@ -54,7 +54,8 @@ pub(crate) fn proposed(
             open.entry(&set.owner).or_default().push(proposal);
         }
     }
-    let (mut entries, mut bytes) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut bytes = 0;
     let mut chains = open.into_iter().filter_map(|(owner, open)| chain(page, owner, open, user));
     while bytes < CONTROL_PART_BYTES
         && let Some(entry) = chains.next()
@@ -89,7 +90,9 @@ fn chain(
     let is_own = |proposal: &Proposal| proposal.statement().author().raw() == *user;
     open.order_by_key(|proposal| (!is_own(proposal), proposal.statement().id()));
     let mut last = page.version(&Register::Entry(owner.clone()));
-    let (mut by_user, mut by_others, mut sets) = (Vec::new(), Vec::new(), None);
+    let mut by_user = Vec::new();
+    let mut by_others = Vec::new();
+    let mut sets = None;
     while let Some(next) = open.iter().find(|next| next.operation().change.parent() == last) {
         last = next.statement().id();
         if is_own(next) { &mut by_user } else { &mut by_others }.push(last);

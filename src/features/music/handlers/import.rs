@@ -57,7 +57,8 @@ impl Importing {
                 let staged = store.stage(&mut self.batch, incoming, node.now());
                 let staged = staged.map_err(Failure::refused)?;
                 self.count += 1;
-                let (size, root) = (staged.tree.size(), staged.tree.root());
+                let size = staged.tree.size();
+                let root = staged.tree.root();
                 Ok(ContentAnswer::Stored(Stored { content: staged.content, size, root }))
             }
             ImportRequest::Commit { files } if files == self.count => {

@@ -67,7 +67,8 @@ fn edit(old: &Release, new: &Release) -> AlbumAction {
         let other: HashSet<Id> = other.songs.iter().map(|song| song.track.content).collect();
         release.songs.iter().filter(|song| !other.contains(&song.track.content)).count()
     };
-    let (added, removed) = (only_in(new, old), only_in(old, new));
+    let added = only_in(new, old);
+    let removed = only_in(old, new);
     let old_songs: HashMap<Id, &Song> =
         old.songs.iter().rev().map(|song| (song.track.content, song)).collect();
     let is_retagged = |song: &Song| {

@@ -124,7 +124,8 @@ impl Stream {
             return Poll::Ready(None);
         }
         let next = self.next.get_or_insert_with(|| {
-            let (source, at) = (self.source.clone(), self.at);
+            let source = self.source.clone();
+            let at = self.at;
             let most = (self.end - at).min(PART_BYTES as u64) as usize;
             Box::pin(async move { source.read(at, most).await })
         });

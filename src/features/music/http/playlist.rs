@@ -26,7 +26,8 @@ pub fn write(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
         for Listed { track, .. } in shelf.tracks(album) {
             let names = [&track.artist, &track.title].into_iter().filter(|name| !name.is_empty());
             let names = names.map(|name| line(name)).collect::<Vec<_>>().join(" - ");
-            let (seconds, content) = (track.duration, track.content);
+            let seconds = track.duration;
+            let content = track.content;
             let _ = writeln!(text, "#EXTINF:{seconds},{names}\n{base}/content/{content}");
         }
     }

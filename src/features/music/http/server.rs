@@ -111,7 +111,8 @@ impl Http {
         host: Option<Arc<dyn subsonic::Host>>,
         admits: Admits,
     ) -> std::io::Result<Serving> {
-        let (music, names) = (Arc::new(subsonic::Server::new(library, host)), self.routes.names);
+        let music = Arc::new(subsonic::Server::new(library, host));
+        let names = self.routes.names;
         let server = Server {
             name: "the music server",
             admits,
@@ -132,7 +133,8 @@ async fn converse(client: Client, server: Arc<subsonic::Server>, names: ProxyNam
     let service = service_fn(|mut request: Request<Incoming>| {
         slot.mark_used();
         names.mark(&mut request);
-        let (server, slot) = (server.clone(), slot.clone());
+        let server = server.clone();
+        let slot = slot.clone();
         async move {
             let mut answer = match request.uri().path().starts_with("/rest/") {
                 true => server.serve(request).await,

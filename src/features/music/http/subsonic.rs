@@ -106,7 +106,8 @@ impl Server {
                 );
                 return document(Writer::failed(&query, &Refusal::other(words)));
             }
-            let (method, is_head) = (method_at(parts.uri.path()), parts.method == Method::HEAD);
+            let method = method_at(parts.uri.path());
+            let is_head = parts.method == Method::HEAD;
             respond_to(method, &query, &parts.headers, is_head, &*server.library, &server.state)
         };
         self.work(job).await

@@ -148,7 +148,8 @@ impl<'a> Pairing<'a> {
         }
         let items = &self.album.items;
         for (at, file) in self.unpaired_files() {
-            let (new, here) = (&file.track, slot(&file.details));
+            let new = &file.track;
+            let here = slot(&file.details);
             // Another order of the same recordings can be another album, unless the folder has some of the album's bytes.
             let may_move = self.shared > 0 || !self.slots.contains(&Some(here));
             if !file.is_added || !may_move || new.duration < DURATION_DISTINCTIVE {
@@ -171,7 +172,8 @@ impl<'a> Pairing<'a> {
 
     /// Pairs a disc with consecutive tracks without TAGS records, if all of its titles and durations agree.
     fn pair_discs_without_places(&mut self, on_disk: &HashSet<Id>) {
-        let (items, files) = (&self.album.items, self.files);
+        let items = &self.album.items;
+        let files = self.files;
         let mut discs: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
         for (at, file) in files.iter().enumerate() {
             discs.entry(file.details.place.normal().disc).or_default().push(at);

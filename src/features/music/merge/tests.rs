@@ -67,7 +67,9 @@ impl Records {
     /// Lists tracks as version 0.2 did.
     fn list_without_tags(&mut self, name: &str, title: &str, files: &[File]) {
         let tracks = files.iter().map(|file| file.track.content).collect();
-        let (title, artist, date) = (title.to_owned(), "X".to_owned(), String::new());
+        let title = title.to_owned();
+        let artist = "X".to_owned();
+        let date = String::new();
         let album = Album { title, artist, date, cover: None, tracks };
         let tracks = files.iter().map(|file| (RecordType::TRACK, file.track.to_rdata()));
         let records = tracks.chain([(RecordType::ALBUM, album.to_rdata())]).collect();
@@ -132,7 +134,9 @@ fn chosen(album: &[File], bits: u8) -> Vec<File> {
 
 /// Adds an album step by step. With `has_folder`, each command sees the files that it does not add.
 fn check_steps(album: &[File], steps: &[u8], has_folder: bool) {
-    let (mut whole, mut page, mut added) = (Records::default(), Records::default(), 0u8);
+    let mut whole = Records::default();
+    let mut page = Records::default();
+    let mut added = 0u8;
     whole.add(album);
     for bits in steps {
         let mut files = chosen(album, *bits);
@@ -211,7 +215,8 @@ fn namesakes_stay_apart() {
 #[test]
 fn the_artist_of_an_album_follows_its_tracks() {
     let check = |artists: [&str; 2], album_artist: &str, expect: &str| {
-        let (mut page, mut files) = (Records::default(), disc(1, &["a", "b"], ""));
+        let mut page = Records::default();
+        let mut files = disc(1, &["a", "b"], "");
         files.iter_mut().zip(artists).for_each(|(file, name)| file.track.artist = name.into());
         files[1].details.album_artist = album_artist.to_owned();
         page.add(&files);
@@ -229,7 +234,8 @@ fn the_artist_of_an_album_follows_its_tracks() {
 fn a_box_of_1000_tracks_is_one_album() {
     let titles = ["Concerto for two violins in D minor"; 250];
     let discs = [1, 2, 3, 4].map(|number| disc(number, &titles, ""));
-    let (mut page, mut whole) = (Records::default(), Records::default());
+    let mut page = Records::default();
+    let mut whole = Records::default();
     page.add(&discs[2][..100]);
     let id = page.shelf().releases()[0].id;
     page.add(&discs[0]);
@@ -279,7 +285,8 @@ fn numbers_artists_and_genres_are_kept() {
 #[test]
 fn albums_of_version_0_2_gain_their_details() {
     let discs = [disc(1, &["Intro", "a"], ""), disc(2, &["Intro", "b"], "")];
-    let (mut old, mut whole) = (Records::default(), Records::default());
+    let mut old = Records::default();
+    let mut whole = Records::default();
     whole.add(&discs.concat());
     old.list_without_tags("x-night", "Night", &discs.concat());
     let before = old.shelf().releases()[0].clone();
@@ -353,7 +360,8 @@ fn a_box_with_a_long_title_is_found_again() {
 
 #[test]
 fn extra_pictures_stay_in_their_entry() {
-    let (mut page, files) = (Records::default(), disc(1, &["a", "b"], ""));
+    let mut page = Records::default();
+    let files = disc(1, &["a", "b"], "");
     page.add(&files[..1]);
     let mut back = file(0, 0, "Back", "back").track;
     back.media_type = "image/png".to_owned();

@@ -27,7 +27,8 @@ pub struct Forward {
 impl Forward {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let forwarding = context.forward(&self.name, self.port)?;
-        let (address, name) = (forwarding.address(), typed_page(&self.name));
+        let address = forwarding.address();
+        let name = typed_page(&self.name);
         if context.json {
             output::print_json(&json!({ "name": self.name.to_string(), "address": address }))?;
         } else {

@@ -56,7 +56,8 @@ impl Pipe {
         });
         thread::spawn(move || output_ended.send(receive(reader, &output_ended)));
         // A person at a terminal does not end the input after the service has closed.
-        let (mut is_input_done, mut is_output_done) = (io::stdin().is_terminal(), false);
+        let mut is_input_done = io::stdin().is_terminal();
+        let mut is_output_done = false;
         while !(is_input_done && is_output_done) {
             match events.recv().unwrap_or(Ok(Ended::Both)) {
                 Ok(Ended::Input) => is_input_done = true,

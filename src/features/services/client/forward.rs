@@ -187,7 +187,8 @@ impl Port {
         // A browser speaks at once, and then the service does not even get a connection.
         let _ = timeout(FORWARD_PATIENCE, first.as_mut()).await;
         let early = first.as_mut().take_output().transpose()?;
-        let (options, name) = (self.options.clone(), self.name.clone());
+        let options = self.options.clone();
+        let name = self.name.clone();
         let opened = spawn_blocking(move || Client::new(options).pipe(&name)).await;
         let (reader, writer) = opened.map_err(|_| Ended::Left)?.map_err(Ended::Failed)?;
         let _closing = Closing(writer.0.try_clone().map_err(ForwardError::Broken)?);

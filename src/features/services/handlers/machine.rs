@@ -15,7 +15,8 @@ use crate::{
 /// The machine of a service. `None` if its page is not stored here, or its key is invalid. May block.
 pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let node = api.node;
-    let (page, key) = (node.page(&target.page)?, PublicKey::admit(target.node).ok()?);
+    let page = node.page(&target.page)?;
+    let key = PublicKey::admit(target.node).ok()?;
     let member = member(node, &page, target);
     let owner = member.and_then(|member| Some(page.presence(&member)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
@@ -30,7 +31,8 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let Some(peers) = api.peers() else {
         return Some(ServiceMachine { owner, state: MachineState::Unknown });
     };
-    let (attendance, now) = (Attendance::of(api), node.timestamp());
+    let attendance = Attendance::of(api);
+    let now = node.timestamp();
     let sighting = Sighting {
         is_connected: peers.is_connected(&key),
         is_there: attendance.is_there(&page, &key) == Some(true),

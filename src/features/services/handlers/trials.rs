@@ -47,9 +47,11 @@ pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>, daemon: &Arc<DaemonHand
 }
 
 async fn repeat(node: Arc<Node>, connector: Connector) {
-    let (services, mut pause) = (node.services(), TRIAL_FAILED_AGE);
+    let services = node.services();
+    let mut pause = TRIAL_FAILED_AGE;
     loop {
-        let (mut due, now) = (services.list(), clock::tick());
+        let mut due = services.list();
+        let now = clock::tick();
         due.retain(|share| services.visits.is_due(share, now));
         try_shares(&node, &connector, due).await;
         let fails =

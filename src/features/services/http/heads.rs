@@ -222,7 +222,8 @@ mod tests {
                      x.forwarded.for Forwarded X-Real-IP Remote_User Tailscale-User-Login";
         let mut sent: Vec<_> = names.split(' ').map(|name| (name, "forged")).collect();
         sent.push(("Connection", "djdns-node, x-forwarded-for"));
-        let (proxy, visitor) = (proxy(), visitor());
+        let proxy = proxy();
+        let visitor = visitor();
         let headers = passed(&proxy, &visitor, &sent);
         assert_eq!(headers, passed(&proxy, &visitor, &[]));
         assert_eq!(headers["djdns-node"], visitor.node.to_string());

@@ -135,7 +135,8 @@ impl Network {
             return Err(ServiceError::Busy);
         }
         let (result, call) = watch::channel(None);
-        let (network, reaching) = (self.clone(), reach(key));
+        let network = self.clone();
+        let reaching = reach(key);
         // A task of its own, since the stream that began the call may be cancelled.
         runtime::spawn(async move {
             let calling = async { network.call(reaching.await?, lane).await };
@@ -148,7 +149,8 @@ impl Network {
 
     /// Opens a service connection on the way that the N1 connection takes. `None`: the node does not respond.
     async fn call(&self, peer: Peer, lane: Lane) -> Option<Result<Link, ServiceError>> {
-        let (shared, key) = (&self.0, peer.key);
+        let shared = &self.0;
+        let key = peer.key;
         let (endpoint, address, is_relayed) = match shared.table.get(&key) {
             Some(live) if live.peer.is_relayed() => {
                 let (endpoint, address) = self.relayed_way(&key)?;

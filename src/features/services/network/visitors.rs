@@ -194,7 +194,8 @@ async fn copy(
     recv: &mut RecvStream,
     Visitor { connection, window, .. }: &Visitor,
 ) -> io::Result<()> {
-    let ((from_service, to_service), is_last) = (split(socket), AtomicBool::new(false));
+    let (from_service, to_service) = split(socket);
+    let is_last = AtomicBool::new(false);
     let mut upload = pin!(upload(recv, to_service, window, &is_last));
     let mut download = pin!(download(from_service, send, connection));
     let both = async {
@@ -226,7 +227,8 @@ async fn upload(
     window: &Window,
     is_last: &AtomicBool,
 ) -> io::Result<()> {
-    let (mut buffer, mut stall) = (vec![0; SERVICE_BUFFER_BYTES], None);
+    let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
+    let mut stall = None;
     while let Some(count) = recv.read(&mut buffer).await? {
         let written = tokio::select! {
             biased;

@@ -31,7 +31,8 @@ impl Window {
 
     /// Counts an upload as stalled until the result is dropped.
     pub fn stall(&self) -> InUse {
-        let (stall, mut taken) = (self.stalled.begin(), lock(&self.taken));
+        let stall = self.stalled.begin();
+        let mut taken = lock(&self.taken);
         if self.stalled.count() > taken.len()
             && let Ok(permit) = self.reserve.clone().try_acquire_owned()
         {

@@ -84,8 +84,8 @@ mod tests {
 
     #[test]
     fn only_web_applications_are_tried_again() {
-        let (visits, share) =
-            (Visits::default(), Share::of_port(Name::parse("a.club").unwrap(), 80));
+        let visits = Visits::default();
+        let share = Share::of_port(Name::parse("a.club").unwrap(), 80);
         assert!(visits.is_due(&share, Tick::START));
         assert!(!visits.is_due(&Share { is_unchecked: true, ..share.clone() }, Tick::START));
         let times = [Tick::START, Tick::START + TRIAL_FAILED_AGE, Tick::START + TRIAL_WORKING_AGE];

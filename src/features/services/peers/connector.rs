@@ -136,7 +136,9 @@ impl Connector {
 
     async fn resolve(&self, name: &Name) -> Result<Vec<IpAddr>, ServiceFault> {
         static LOOKUPS: Semaphore = Semaphore::const_new(SERVICE_LOOKUPS_MAX);
-        let (view, resolver, name) = (self.view.load_full(), self.resolver.clone(), name.clone());
+        let view = self.view.load_full();
+        let resolver = self.resolver.clone();
+        let name = name.clone();
         let found = run_limited(&LOOKUPS, move || addresses_of(&name, &view, resolver.get())).await;
         found.unwrap_or(Err(ServiceFault::NoAddress))
     }
@@ -191,7 +193,9 @@ fn addresses_of(
 ) -> Result<Vec<IpAddr>, ServiceFault> {
     let is_in_page =
         |name: &QueryName| Answer::look_up(view, name, RecordType::A).source == Source::Page;
-    let (asked, mut addresses, mut is_left) = (QueryName::from(name), Vec::new(), true);
+    let asked = QueryName::from(name);
+    let mut addresses = Vec::new();
+    let mut is_left = true;
     if is_in_page(&asked) {
         return Err(ServiceFault::NameInPage);
     }

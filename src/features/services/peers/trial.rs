@@ -166,7 +166,9 @@ impl Trial {
         };
         let hosts: Vec<String> =
             self.share.gateways.iter().map(|gateway| gateway.host_of(&self.share.name)).collect();
-        let (mut path, mut visited, mut has_cookie) = ("/".to_owned(), Vec::new(), false);
+        let mut path = "/".to_owned();
+        let mut visited = Vec::new();
+        let mut has_cookie = false;
         loop {
             let request = Request::get(&path)
                 .header(header::HOST, format!("{}{suffix}", self.share.name.to_host()))

@@ -62,8 +62,10 @@ impl ServiceFault {
     /// The fault and its remedy. If [`ServiceFault::mended`] has a share, the text leads up to its command.
     pub(crate) fn explain(&self, share: &Share) -> Advice {
         use ServiceFault::*;
-        let (name, url) = (share.name.to_host(), share.url());
-        let (place, host) = (share.place(), &url.host);
+        let name = share.name.to_host();
+        let url = share.url();
+        let place = share.place();
+        let host = &url.host;
         match self {
             NotListening => advice!("no program listens on {place} of 127.0.0.1 or ::1 yet"),
             Unreachable(error) => advice!(
@@ -153,7 +155,8 @@ impl Display for ProxyError {
 
 impl Rejection {
     fn explain(&self, share: &Share) -> Advice {
-        let (name, status) = (share.name.to_host(), self.status);
+        let name = share.name.to_host();
+        let status = self.status;
         let address = match (self.below_localhost, self.with_https) {
             (true, false) => format!("http://{name}.localhost"),
             (false, true) => format!("https://{name}"),

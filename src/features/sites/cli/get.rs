@@ -77,7 +77,8 @@ impl Get {
         } else {
             "To fetch from other machines, start the daemon with `djdns serve`. Then use a new folder"
         };
-        let (count, are) = (copy.missing.len(), agree(copy.missing.len(), "file is", "files are"));
+        let count = copy.missing.len();
+        let are = agree(copy.missing.len(), "file is", "files are");
         Err(Failure::unreachable(format!("{count} {are} missing\n{remedy}")).into())
     }
 }

@@ -110,7 +110,8 @@ impl Folder {
         let mut lowercase = HashSet::new();
         for entry in fs::read_dir(&dir).map_err(failed)? {
             let entry = entry.map_err(failed)?;
-            let (name, kind) = (entry.file_name(), entry.file_type().map_err(failed)?);
+            let name = entry.file_name();
+            let kind = entry.file_type().map_err(failed)?;
             let path = format!("{prefix}{}", name.to_string_lossy());
             let checked = check_path(&path);
             let reason = match checked {
@@ -164,7 +165,8 @@ impl Folder {
         range: Range<u64>,
         bytes: &mut Vec<u8>,
     ) -> Result<(), String> {
-        let (path, length) = (self.dir.join(&file.path), range.end - range.start);
+        let path = self.dir.join(&file.path);
+        let length = range.end - range.start;
         let mut read = || {
             let mut opened = file_system::open_without_blocking(&path)?;
             if opened.metadata()?.len() != file.size {
@@ -261,7 +263,8 @@ mod tests {
     fn a_folder_with_secrets_is_refused() {
         use std::io::Write;
         let (dir, folder) = scan(&["index.html", ".config/djdns/djdns.toml", "keys.html"]);
-        let (dir, folder) = (dir.path(), folder.unwrap());
+        let dir = dir.path();
+        let folder = folder.unwrap();
         assert!(folder.refuse_secrets(&[dir.join("missing")]).is_ok());
         for own in [dir.join(".config/djdns"), dir.join("..")] {
             assert!(folder.refuse_secrets(&[own]).is_err());

@@ -87,7 +87,9 @@ impl Client {
         let (mut parts, index) = Parts::open(self, record)?;
         let allowed = |name: &str| allowed_name(Platform::CURRENT, name);
         let mut names = FileNames::new(&allowed, Platform::CURRENT != Platform::Linux);
-        let (mut copy, mut progress, mut done) = (SiteCopy::default(), parts.client.progress(), 0);
+        let mut copy = SiteCopy::default();
+        let mut progress = parts.client.progress();
+        let mut done = 0;
         for (path, file) in index.files() {
             let local = names.of(path);
             let target: PathBuf =
@@ -116,7 +118,8 @@ impl Client {
     ) -> Result<(Vec<u8>, SiteCopy)> {
         let (mut parts, index) = Parts::open(self, record)?;
         let allowed = |name: &str| allowed_name(Platform::Windows, name);
-        let (top, mut names) = (allowed(top), FileNames::new(&allowed, true));
+        let top = allowed(top);
+        let mut names = FileNames::new(&allowed, true);
         let sizes =
             index.files().map(|(path, file)| (top.len() + 1 + names.of(path).len(), file.size));
         let mut zip =

@@ -42,8 +42,8 @@ impl OpenSite {
     /// Reads the rules, and fetches them if necessary.
     pub(crate) async fn rules(&self) -> Result<&Rules, SiteError> {
         let read = || async {
-            let (redirects, headers) =
-                (self.rule_file(REDIRECTS).await?, self.rule_file(HEADERS).await?);
+            let redirects = self.rule_file(REDIRECTS).await?;
+            let headers = self.rule_file(HEADERS).await?;
             Ok(Rules::parse(&redirects, &headers, &mut |_| {}))
         };
         self.contents.rules.get_or_try_init(read).await
@@ -71,7 +71,9 @@ impl OpenSite {
     async fn search(&self) -> Result<Hosts, SiteError> {
         let mut search = HostSearch::default();
         // A small file costs its whole part, and a compressed file its unpacked text.
-        let (mut fetched, mut searched, mut last) = (0, 0, None);
+        let mut fetched = 0;
+        let mut searched = 0;
+        let mut last = None;
         let rules = self.rules().await?;
         let files: Vec<(&str, &File)> = self.index.files().collect();
         for (path, file) in files {

@@ -54,7 +54,8 @@ impl Fetches {
                 let permits = (of_site, self.all.clone().acquire_owned().await);
                 let mut running = lock(&self.running);
                 let start = || {
-                    let (fetches, result) = (self.clone(), watch::Sender::new(None));
+                    let fetches = self.clone();
+                    let result = watch::Sender::new(None);
                     let shared = result.clone();
                     runtime::spawn(async move {
                         fetches.run(part, download, &result).await;
@@ -125,7 +126,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_absent_site_holds_few_permits_briefly() {
-        let (fetches, part) = (Fetches::new(), |byte| Part { root: id(byte), size: 1 });
+        let fetches = Fetches::new();
+        let part = |byte| Part { root: id(byte), size: 1 };
         let absent =
             (0..40).map(|byte| fetches.clone().join(id(1), part(byte), Box::pin(pending())));
         let mut absent = Box::pin(join_all(absent));

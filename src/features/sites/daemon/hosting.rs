@@ -43,7 +43,8 @@ pub(super) fn start(runtime: &Spawner, sites: &Arc<Sites>) {
 
 /// The served sites that this node hosts, and could not fetch completely.
 pub(crate) fn problems(sites: &Sites) -> Vec<Problem> {
-    let (node, failures) = (&sites.parts.node, lock(&sites.failures).clone());
+    let node = &sites.parts.node;
+    let failures = lock(&sites.failures).clone();
     // Listing the sites searches the pages.
     if failures.is_empty() {
         return Vec::new();
@@ -76,7 +77,8 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
     let node = &sites.parts.node;
     loop {
         let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
-        let (tidying, begun) = (node.clone(), clock::tick());
+        let tidying = node.clone();
+        let begun = clock::tick();
         let planned = spawn_blocking(move || {
             let plan = tidying.tidy_sites();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
@@ -110,7 +112,8 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
 }
 
 async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRecord>>) {
-    let (mut done, mut pause) = (BTreeSet::new(), Duration::ZERO);
+    let mut done = BTreeSet::new();
+    let mut pause = Duration::ZERO;
     loop {
         let wanted = hosted.borrow_and_update().clone();
         done.retain(|record| wanted.contains(record));
@@ -173,7 +176,8 @@ async fn wait_for_retry(sites: &Sites, pause: &mut Duration) {
 /// Stores all parts of a version. The index comes first, so that no data of an invalid version is fetched.
 async fn fetch_version(sites: &Sites, record: SiteRecord) -> Result<(), SiteError> {
     let manifest = sites.manifest(&record).await?;
-    let (node, first) = (sites.parts.node.clone(), Part::manifest(&record)?);
+    let node = sites.parts.node.clone();
+    let first = Part::manifest(&record)?;
     let missing = spawn_blocking(move || {
         let store = node.site_store();
         store.need(&record, &manifest);

@@ -145,8 +145,10 @@ mod tests {
     #[tokio::test]
     async fn a_changed_file_is_verified_again() {
         let dir = tempfile::tempdir().unwrap();
-        let (path, other) = (dir.path().join("part"), dir.path().join("other"));
-        let (verified, part) = (VerifiedFiles::new(), Part::of(b"right").unwrap());
+        let path = dir.path().join("part");
+        let other = dir.path().join("other");
+        let verified = VerifiedFiles::new();
+        let part = Part::of(b"right").unwrap();
         assert!(verified.open(part, path.clone()).await.is_none());
         std::fs::write(&path, "right").unwrap();
         assert!(verified.open(part, path.clone()).await.is_some());

@@ -37,7 +37,8 @@ impl Pattern {
         if path.len() > SITE_RULE_BYTES_MAX {
             return None;
         }
-        let (mut rest, mut captures) = (path, Vec::new());
+        let mut rest = path;
+        let mut captures = Vec::new();
         for (at, segment) in self.start.split('/').enumerate() {
             if at > 0 && !rest.is_empty() {
                 rest = rest.strip_prefix('/')?;

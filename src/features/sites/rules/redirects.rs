@@ -31,7 +31,8 @@ impl Redirect {
         let is_forced = status.ends_with('!');
         let status = status.trim_end_matches('!').parse::<u16>().ok();
         let status = status.filter(|status| STATUSES.contains(status)).ok_or(Unsupported::Status)?;
-        let (from, to) = (Pattern::parse(from)?, target(to)?);
+        let from = Pattern::parse(from)?;
+        let to = target(to)?;
         if !to.starts_with('/') && !(300..400).contains(&status) {
             return Err(Unsupported::Proxy);
         }

@@ -134,10 +134,12 @@ fn rules_that_are_not_supported_are_named() {
 
 #[test]
 fn rules_and_their_results_are_bounded() {
-    let (large, long) = ("/a /b\n".repeat(20_000), format!("/*\n/{}", "a".repeat(5000)));
+    let large = "/a /b\n".repeat(20_000);
+    let long = format!("/*\n/{}", "a".repeat(5000));
     assert_eq!(parse(&large, &long).1, [Unsupported::LargeFile, Unsupported::LongLine]);
     assert_eq!(answer(&large, "/a"), "404 404.html");
-    let (growing, path) = (format!("/* /{}", ":splat".repeat(600)), format!("/{}", "a".repeat(99)));
+    let growing = format!("/* /{}", ":splat".repeat(600));
+    let path = format!("/{}", "a".repeat(99));
     assert_eq!(answer(&growing, &path), "404 404.html");
 }
 

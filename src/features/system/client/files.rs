@@ -314,7 +314,8 @@ fn read(at: &Path) -> io::Result<Thing> {
     if !meta.is_file() {
         return Err(io::Error::other("it is neither a file nor a symbolic link"));
     }
-    let (mode, owner) = (permissions::mode(&meta), Some(permissions::owner(&meta)));
+    let mode = permissions::mode(&meta);
+    let owner = Some(permissions::owner(&meta));
     Ok(Thing::File { content: Content::of(file::read(at, TEXT_FILE_BYTES_MAX)?), mode, owner })
 }
 

@@ -133,7 +133,8 @@ impl Client {
         }
         done.notes.extend(root.is_real().then(|| nameserver_advice(&root, &settings)).flatten());
         finish(self, &done)?;
-        let (labels, address) = (settings.labels(), settings.address);
+        let labels = settings.labels();
+        let address = settings.address;
         Ok(SystemChange::HttpsEnabled { labels, address, already: done.already })
     }
 
@@ -283,7 +284,8 @@ impl Client {
                 daemon.data_dir.display()
             )));
         }
-        let (now, mut keys) = (clock::timestamp(), Vec::new());
+        let now = clock::timestamp();
+        let mut keys = Vec::new();
         for label in &labels {
             let is_usable = |authority: &Authority| !authority.needs_renewal(now) && has_key(&authority.name());
             if !authorities.iter().any(|authority| authority.label == *label && is_usable(authority)) {
@@ -381,7 +383,8 @@ impl Client {
         let failed = runner(self, root)(&plan.commands);
         daemon::call(&held.settings.data_dir, gateway::calls::reload_https());
         finish(self, &Done { failed, ..Done::default() })?;
-        let (labels, address) = (held.settings.labels(), held.settings.address);
+        let labels = held.settings.labels();
+        let address = held.settings.address;
         Ok(Some(SystemChange::HttpsEnabled { labels, address, already: false }))
     }
 }
@@ -446,7 +449,8 @@ fn disabling(
     names: &[Name],
     options: &SystemOptions,
 ) -> Result<Option<(Settings, Transition, Vec<String>)>> {
-    let (machine, labels) = (machine(root, options)?, labels(names)?);
+    let machine = machine(root, options)?;
+    let labels = labels(names)?;
     let Some(held) = &machine.held else { return Ok(None) };
     let is_removed = |label: &String| labels.is_empty() || labels.contains(label);
     let removed: Vec<String> = held.settings.labels().into_iter().filter(is_removed).collect();
@@ -504,7 +508,8 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
             difference,
         })
         .collect();
-    let (labels, Settings { address, data_dir, .. }) = (held.settings.labels(), &held.settings);
+    let labels = held.settings.labels();
+    let Settings { address, data_dir, .. } = &held.settings;
     let running = Running::of(root, Some(&held.settings));
     let mut advice = Vec::new();
     if held.phase != Phase::Enabled {
@@ -522,7 +527,8 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
             advice.push(Advice::HttpsHoldsPorts { labels: labels.clone() }.to_string());
         }
     }
-    let (address, data_dir) = (*address, data_dir.clone());
+    let address = *address;
+    let data_dir = data_dir.clone();
     Ok(Some((HttpsStatus { labels, address, data_dir, changes }, advice)))
 }
 

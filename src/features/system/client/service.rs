@@ -44,7 +44,8 @@ pub(super) fn enable(
     let (previous, record, steps) = enabling(client, machine, nameserver, options)?;
     let already = steps == plan::reroute(&record) && previous.as_ref() == Some(&record);
     if let Err(error) = apply::run(client, machine, &steps) {
-        let (platform, cause) = (machine.platform(), error.to_string());
+        let platform = machine.platform();
+        let cause = error.to_string();
         let roll_back = roll_back(client, machine, previous, &record);
         return Err(SystemError::EnableFailed { platform, cause, roll_back }.into());
     }

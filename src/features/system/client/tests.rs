@@ -330,7 +330,8 @@ fn old_files_are_restored_after_every_interruption() {
 #[test]
 fn disable_removes_new_directories() {
     let dir = resolved();
-    let (root, before) = (Root::new(dir.path()), picture(dir.path()));
+    let root = Root::new(dir.path());
+    let before = picture(dir.path());
     enable_on(&root, false).unwrap();
     disable_on(&root, false).unwrap();
     assert_eq!(picture(dir.path()), before);
@@ -339,7 +340,8 @@ fn disable_removes_new_directories() {
 #[test]
 fn edited_files_stay_unless_forced() {
     let dir = plain();
-    let (root, before) = (Root::new(dir.path()), picture(dir.path()));
+    let root = Root::new(dir.path());
+    let before = picture(dir.path());
     enable_on(&root, false).unwrap();
     fs::write(dir.path().join("etc/resolv.conf"), "nameserver 203.0.113.9\n").unwrap();
     let edited = picture(dir.path());
@@ -399,7 +401,8 @@ fn enabling_with_other_options_keeps_old_files() {
 #[test]
 fn a_pause_restores_old_files_until_it_ends() {
     let dir = plain();
-    let (root, before) = (Root::new(dir.path()), text(dir.path(), "/etc/resolv.conf"));
+    let root = Root::new(dir.path());
+    let before = text(dir.path(), "/etc/resolv.conf");
     let mut run = |_: &[Vec<String>]| Vec::new();
     assert!(apply::pause(&root, 600, false, &mut run, &mut || Ok(())).is_err());
     enable_on(&root, false).unwrap();
@@ -428,7 +431,8 @@ fn a_pause_restores_old_files_until_it_ends() {
 fn an_interrupted_pause_can_be_finished_or_ended() {
     for steps in 0..30 {
         let dir = network_manager();
-        let (root, before) = (Root::new(dir.path()), text(dir.path(), "/etc/resolv.conf"));
+        let root = Root::new(dir.path());
+        let before = text(dir.path(), "/etc/resolv.conf");
         enable_on(&root, false).unwrap();
         let mut run = |_: &[Vec<String>]| Vec::new();
         root.fuse.set(Some(steps));
@@ -446,7 +450,8 @@ fn an_interrupted_pause_can_be_finished_or_ended() {
 #[test]
 fn a_failed_command_is_reported_and_can_be_undone() {
     let dir = resolved();
-    let (root, before) = (Root::new(dir.path()), picture(dir.path()));
+    let root = Root::new(dir.path());
+    let before = picture(dir.path());
     let mut fails = |_: &[Vec<String>]| vec!["`systemctl` did not run".to_owned()];
     let done = apply::enable(&root, &desired(false), false, &mut fails).unwrap();
     assert_eq!(done.failed, ["`systemctl` did not run"]);

@@ -37,10 +37,13 @@ pub(crate) struct Recipe {
 /// The recipes of all clients that can work with the secret's name and types.
 pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
     let NewSecret { grant, secret, .. } = new;
-    let (id, name, zone) = (&grant.id, &grant.name, &grant.zone);
+    let id = &grant.id;
+    let name = &grant.name;
+    let zone = &grant.zone;
     let allows = |rtype: RecordType| grant.types.is_empty() || grant.types.contains(&rtype);
     let dns = reachable(places.dns);
-    let (ip, port) = (dns.ip(), dns.port());
+    let ip = dns.ip();
+    let port = dns.port();
     let recipe = |client, heading: &str, lines| Recipe { client, heading: heading.into(), lines };
     let examples = [
         (RecordType::A, "192.0.2.1"),
@@ -101,7 +104,9 @@ pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
 
 /// The recipes for ddclient and a router, which set IPv4 addresses, IPv6 addresses or both.
 fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Recipe; 3] {
-    let (id, secret, host) = (&new.grant.id, &new.secret, host(&new.grant.name));
+    let id = &new.grant.id;
+    let secret = &new.secret;
+    let host = host(&new.grant.name);
     // The default is an address.
     let default = HttpListen::default().address().unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
     let http = places.http.unwrap_or(default);

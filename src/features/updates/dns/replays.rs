@@ -117,7 +117,8 @@ impl Replays {
         now: Timestamp,
     ) -> Admission {
         let Some(slot) = self.slot_for(signature.key, now) else { return Admission::Full };
-        let (window, stamp) = (&mut self.windows[slot], signature.stamp);
+        let window = &mut self.windows[slot];
+        let stamp = signature.stamp;
         match window.seen.get(&stamp) {
             None if stamp.0 >= window.floor => {}
             // A client may retry from another port or over TCP, but then it has sent no other update in between.

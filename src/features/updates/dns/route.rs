@@ -92,7 +92,8 @@ impl UpdateService {
         let updates = self.clone();
         if query.is_update() {
             let port = if let Via::Datagram(port) = via { Some(port) } else { None };
-            let (update, source) = (read(query, request)?, (exchange.client.address, port));
+            let update = read(query, request)?;
+            let source = (exchange.client.address, port);
             let job = SignedUpdate { updates, holder, update, source };
             return Ok(Route::Wait(Work::Job(Box::new(job))));
         }
@@ -188,7 +189,8 @@ impl Job for SignedTransfer {
         Box::pin(async move {
             match updates.current(holder.credential.clone(), query).await {
                 Ok(page) => {
-                    let (signer, credential) = (holder.signer(), holder.credential);
+                    let signer = holder.signer();
+                    let credential = holder.credential;
                     let transfer =
                         transfers.for_credential(query, &page, credential, signer, running);
                     JobResult::Transfer(Box::new(transfer))

@@ -98,7 +98,9 @@ impl Node {
         }
         let random = Zeroizing::new(self.random());
         let (id, secret) = credential::generate(&name, &random, &|id| all.contains_key(id));
-        let (page, zone, created) = (key.page(), key.name().clone(), self.now());
+        let page = key.page();
+        let zone = key.name().clone();
+        let created = self.now();
         let new = Arc::new(Credential { id, secret, page, zone, name, types, created });
         all.insert(new.id.clone(), new.clone());
         self.replace_credentials(all)?;

@@ -61,7 +61,8 @@ impl UpdateQueue {
 async fn run(node: Arc<Node>, mut receiver: Receiver<Queued>) {
     let mut waiting = Vec::new();
     while receiver.recv_many(&mut waiting, UPDATES_WAITING_MAX).await > 0 {
-        let (node, group) = (node.clone(), std::mem::take(&mut waiting));
+        let node = node.clone();
+        let group = std::mem::take(&mut waiting);
         let _ = spawn_blocking(move || commit(&node, group)).await;
     }
 }
@@ -72,7 +73,8 @@ fn commit(node: &Node, mut waiting: Vec<Queued>) {
         let group = waiting.extract_if(.., |(id, ..)| *id == page);
         let (jobs, senders): (Vec<Job>, Vec<_>) =
             group.map(|(_, job, sender)| (job, sender)).unzip();
-        let (mut done, mut senders) = (0, senders.into_iter());
+        let mut done = 0;
+        let mut senders = senders.into_iter();
         while done < jobs.len() {
             let results = node.commit_update(&page, &jobs[done..]);
             done += results.len();

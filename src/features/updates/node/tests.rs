@@ -132,7 +132,8 @@ fn a_refused_update_writes_nothing() {
     let home = Home::new();
     assert_eq!(home.send("?home IN SOA 0 localhost. nobody.invalid. 0 3600 600 604800 60"), 0);
     assert_eq!(home.send("a.b.home IN A 60 192.0.2.1; a.b.home IN A 60 192.0.2.2"), 0);
-    let (before, link) = (home.log_bytes(), format!("p.home IN PAGE 60 {}", home.key.page()));
+    let before = home.log_bytes();
+    let link = format!("p.home IN PAGE 60 {}", home.key.page());
     for (text, code) in [
         ("?a.b.home ANY A 60", 1),
         ("?a.b.home NONE A 0 192.0.2.1", 1),

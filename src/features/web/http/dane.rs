@@ -245,7 +245,8 @@ mod tests {
     #[test]
     fn every_form_of_record_names_its_certificate() {
         let issuer = authority();
-        let (good, odd) = (leaf(NAME, 2030, &issuer), leaf("other.club", 2020, &issuer));
+        let good = leaf(NAME, 2030, &issuer);
+        let odd = leaf("other.club", 2020, &issuer);
         for form in EVERY_FORM {
             assert!(accepts(record(3, form, &odd), &[&odd]), "{form:?}");
             assert!(accepts(record(2, form, issuer.der()), &[&good, issuer.der()]), "{form:?}");
@@ -256,9 +257,12 @@ mod tests {
     /// W5 refuses: another key, an issuer that did not sign, another name, an expired certificate, and other usages.
     #[test]
     fn other_certificates_are_refused() {
-        let (issuer, impostor) = (authority(), authority());
-        let (good, forged) = (leaf(NAME, 2030, &issuer), leaf(NAME, 2030, &impostor));
-        let (other, expired) = (leaf("other.club", 2030, &issuer), leaf(NAME, 2020, &issuer));
+        let issuer = authority();
+        let impostor = authority();
+        let good = leaf(NAME, 2030, &issuer);
+        let forged = leaf(NAME, 2030, &impostor);
+        let other = leaf("other.club", 2030, &issuer);
+        let expired = leaf(NAME, 2020, &issuer);
         for form in EVERY_FORM {
             assert!(!accepts(record(3, form, &good), &[&forged, &good]), "{form:?}");
             assert!(!accepts(record(3, form, issuer.der()), &[&good, issuer.der()]), "{form:?}");

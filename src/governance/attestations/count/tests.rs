@@ -23,11 +23,13 @@ use crate::{
 
 /// The picture, computed seat by seat: the model for the incremental count.
 fn seat_by_seat(field: &Attestations, page: &Governance, now: u64) -> Picture {
-    let (roster, parameters) = (page.page().roster(), page.page().parameters());
+    let roster = page.page().roster();
+    let parameters = page.page().parameters();
     let head = page.page().head();
     let mut rows: BTreeMap<(u64, Id), BTreeMap<PublicKey, Voice>> = BTreeMap::new();
     rows.entry((head.height, head.seal)).or_default();
-    let (mut naming, mut attested) = (0, 0);
+    let mut naming = 0;
+    let mut attested = 0;
     for (key, power) in roster.iter().map(|(key, power)| (key, u64::from(power))) {
         let nodes = page.nodes_of(key);
         naming += if nodes == [None, None] { 0 } else { power };
@@ -52,7 +54,8 @@ fn seat_by_seat(field: &Attestations, page: &Governance, now: u64) -> Picture {
         candidates.push(Candidate { height, seal, support, is_held, voices });
     }
     candidates.sort_by_key(|c| (Reverse(c.support), Reverse(c.height), c.seal));
-    let (best, total) = (&candidates[0], roster.total());
+    let best = &candidates[0];
+    let total = roster.total();
     let share = |whole: u64| (best.support * u64::from(BASIS_POINTS) / whole.max(1)) as u16;
     let is_enough = |bp: u16| best.support * u64::from(BASIS_POINTS) >= u64::from(bp) * total;
     let freshness = if naming < quorum(parameters.track2_bp, total) {
@@ -67,7 +70,8 @@ fn seat_by_seat(field: &Attestations, page: &Governance, now: u64) -> Picture {
     } else {
         Freshness::Stale(Stale::Behind(best.height))
     };
-    let (strength_bp, coherence_bp) = (share(total), share(attested));
+    let strength_bp = share(total);
+    let coherence_bp = share(attested);
     Picture { total, attested, candidates, strength_bp, coherence_bp, freshness }
 }
 
@@ -110,7 +114,8 @@ struct Story {
 
 impl Story {
     fn new(powers: &[u32]) -> Story {
-        let (page, field) = (page(powers), Attestations::default());
+        let page = page(powers);
+        let field = Attestations::default();
         Story { page, field, now: SEALED, count: Count::default() }
     }
 
@@ -200,8 +205,10 @@ fn work_of(seats: u16) -> u64 {
     let rows = roster_rows(keys.iter().map(|key| (key.public(), 1)));
     let raw = RawGenesis::new(Name::root(), rows, Parameters::default(), 1, Id::ZERO);
     let mut page = Governance::new(Page::found(raw, []).unwrap().0);
-    let (mut field, mut count) = (Attestations::default(), Count::default());
-    let (id, head) = (page.page().id(), page.page().head());
+    let mut field = Attestations::default();
+    let mut count = Count::default();
+    let id = page.page().id();
+    let head = page.page().head();
     for key in &keys {
         let node = vec![key.public().raw()];
         let presence = Presence { node, ..Presence::new(key.public().raw(), 1) };

@@ -83,7 +83,8 @@ fn a_ladder_goes_on_after_a_jump() {
     let mut story = Story::of(6);
     (0..8).for_each(|n| if n % 3 == 2 { story.turn_over(2) } else { story.seal_time() });
     let ladders = story.ladders();
-    let (own, top) = (&story.pages[2], &story.pages[6]);
+    let own = &story.pages[2];
+    let top = &story.pages[6];
     let new = CertificateChain::of_snapshot(own.genesis(), &ladders[6].above(0), top);
     let jumped = ladders[2].jumped(own, &ladders[6].above(2), top).unwrap();
     for mut ladder in [new, jumped] {

@@ -82,7 +82,8 @@ fn fate(inbox: &Inbox, petition: &Petition, now: u64) -> Fate {
 #[test]
 fn a_petition_waits_until_it_is_taken_up_or_refused() {
     let mut inbox = Inbox::default();
-    let (one, two) = (petition(1, 1, START), petition(1, 2, START));
+    let one = petition(1, 1, START);
+    let two = petition(1, 2, START);
     for petition in [&one, &two] {
         assert_eq!(inbox.admit(petition.clone(), Source::Local, START), Ok(vec![]));
         assert_eq!(fate(&inbox, petition, START), Fate::Waiting);
@@ -243,7 +244,8 @@ fn a_full_inbox_drops_expired_then_decided_rows() {
     let dropped = inbox.admit(number(PETITIONS_MAX), Source::Local, now);
     assert_eq!(dropped, Ok(vec![number(3).id()]), "the oldest that is decided");
     // The first three have expired: they are dropped before the decided one, which is younger.
-    let (now, fresh) = (START + LIFE + 2, |n| petition(n, 0, START + LIFE));
+    let now = START + LIFE + 2;
+    let fresh = |n| petition(n, 0, START + LIFE);
     for (by, expect) in [(2000, 0), (2001, 1), (2002, 2), (2003, 7)] {
         let dropped = inbox.admit(fresh(by), Source::Local, now);
         assert_eq!(dropped, Ok(vec![number(expect).id()]));
@@ -254,7 +256,8 @@ fn a_full_inbox_drops_expired_then_decided_rows() {
 #[test]
 fn the_largest_petition_and_refusal_fit_a_row() {
     let large = |bytes: usize| {
-        let (author, rdata) = (key(1).public().raw(), vec![Rdata(vec![0; bytes].into())]);
+        let author = key(1).public().raw();
+        let rdata = vec![Rdata(vec![0; bytes].into())];
         let sets = vec![RecordSet { rtype: RecordType(65_400), ttl: 60, rdata }];
         let words = "x".repeat(REASON_BYTES_MAX);
         let asking = Asking { author, owner: owner(), sets, created: START, words };
@@ -276,7 +279,8 @@ fn the_largest_petition_and_refusal_fit_a_row() {
 #[test]
 fn a_row_is_kept_with_all_that_is_known_of_it() {
     let one = petition(1, 1, START);
-    let (refused, taken) = (refusal(&one.id()), Id::hash(&[b"an operation"]));
+    let refused = refusal(&one.id());
+    let taken = Id::hash(&[b"an operation"]);
     let verdicts = [None, Some(Verdict::TakenUp(taken)), Some(Verdict::Refused(refused))];
     for (verdict, source) in verdicts.into_iter().zip([Source::Local, from(1), v6()]) {
         let row = Row { petition: one.clone(), source, received: START, verdict };
@@ -401,7 +405,8 @@ proptest! {
 /// G13 refuses: an entry, or another participant, for such a petition.
 #[test]
 fn a_request_to_take_part_is_taken_up_by_its_author() {
-    let (asks, other) = (key(7), key(8));
+    let asks = key(7);
+    let other = key(8);
     let acceptance = operation::accept(&page(), &asks);
     let asking = Joining { acceptance, name: "ben".to_owned() }.asking(asks.public().raw(), START);
     let petition = Petition::sign(&page(), &asking, &asks).unwrap();
@@ -411,7 +416,8 @@ fn a_request_to_take_part_is_taken_up_by_its_author() {
         let acceptance = operation::accept(&page(), new);
         let new = NewParticipant { key: new.public().raw(), power: 1, acceptance };
         let set = SetRoster { parent: Id::ZERO, change: RosterChange::Add(new) };
-        let (author, change) = (key(1).public().raw(), Change::SetRoster(set));
+        let author = key(1).public().raw();
+        let change = Change::SetRoster(set);
         let operation = Operation { author, slot: 0, base: Id::ZERO, change };
         Statement::sign(&page(), Body::Operation(operation), &key(1)).unwrap()
     };

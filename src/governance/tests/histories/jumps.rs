@@ -16,7 +16,8 @@ struct Served {
 impl History {
     fn served(&self) -> Served {
         let mut page = founded();
-        let (mut ladder, mut records) = (CertificateChain::new(page.page()), Vec::new());
+        let mut ladder = CertificateChain::new(page.page());
+        let mut records = Vec::new();
         for event in &self.events {
             match event {
                 Event::Said(statement) => drop(page.admit(statement)),

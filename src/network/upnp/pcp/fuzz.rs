@@ -9,7 +9,8 @@ fn client() -> Client {
 
 /// A datagram grants a mapping only if it repeats the request's nonce and port.
 pub(crate) fn run(bytes: &[u8]) {
-    let (pcp, nat_pmp) = (client().pcp_request(None, 5, 60), client().nat_pmp_request(5, 60));
+    let pcp = client().pcp_request(None, 5, 60);
+    let nat_pmp = client().nat_pmp_request(5, 60);
     if let Some(Ok(grant)) = pcp_grant(bytes, &pcp) {
         assert!(bytes[24..36] == client().nonce && bytes[40..42] == pcp[40..42]);
         assert!(!is_announcement(bytes));

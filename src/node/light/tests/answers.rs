@@ -36,7 +36,8 @@ fn random_page(chance: &mut Chance, sub: Id) -> Vec<Record> {
         records.insert("*".to_owned(), (RecordType::A, vec![10, 0, 0, 0]));
     }
     for n in 0..24 {
-        let (owner, address) = (chance.owner(3), (RecordType::A, vec![10, 0, 1, n]));
+        let owner = chance.owner(3);
+        let address = (RecordType::A, vec![10, 0, 1, n]);
         let (owner, record) = match chance.below(12) {
             0 => {
                 let server = format!(
@@ -123,7 +124,8 @@ fn answers_equal_those_of_the_whole_page() {
             let rtype =
                 if n == 0 { RecordType::BEACON } else { types[chance.below(8).saturating_sub(3)] };
             lab.fetch(&asked, rtype);
-            let (asked, context) = (name(&asked), format!("seed {seed}: {asked} {rtype}"));
+            let context = format!("seed {seed}: {asked} {rtype}");
+            let asked = name(&asked);
             let [light_view, whole_view] =
                 [&lab.node, &lab.peers[0]].map(|node| node.view().load_full());
             let path = QueryName::from(&asked);
@@ -142,7 +144,8 @@ fn answers_equal_those_of_the_whole_page() {
             assert_eq!(light.authoritative, whole.authoritative, "{context}");
             assert_eq!(rows(&light.answer), rows(&whole.answer), "{context}");
             assert_eq!(rows(&light.authority), rows(&whole.authority), "{context}");
-            let (additional, all) = (rows(&light.additional), rows(&whole.additional));
+            let additional = rows(&light.additional);
+            let all = rows(&whole.additional);
             let is_referral = whole.authority.iter().any(|part| part.rtype == RecordType::NS);
             assert!(additional.iter().all(|row| all.contains(row)), "{context}");
             assert!(!is_referral || additional == all, "{context}");

@@ -122,7 +122,8 @@ fn engine(node: &Node) -> SyncEngine {
 impl Lab {
     /// Peers that have the page `ct`, and a node that trusts it and is not connected yet.
     pub fn new(peers: u8, records: Vec<Record>) -> Lab {
-        let (clock, disk) = (Arc::default(), FakeDisk::new());
+        let clock = Arc::default();
+        let disk = FakeDisk::new();
         let (page, raw) = found("ct", records);
         let peers: Vec<_> = (0..peers).map(|n| open(&FakeDisk::new(), 20 + n, &clock)).collect();
         let node = open(&disk, 10, &clock);
@@ -130,8 +131,10 @@ impl Lab {
         for one in peers.iter().chain([&node]) {
             one.set_anchor(&name("ct"), Some(page)).unwrap();
         }
-        let (faults, engine) = (peers.iter().map(|_| None).collect(), engine(&node));
-        let (events, exchanges) = Default::default();
+        let faults = peers.iter().map(|_| None).collect();
+        let engine = engine(&node);
+        let events = Default::default();
+        let exchanges = Default::default();
         Lab {
             clock,
             page,
@@ -182,7 +185,8 @@ impl Lab {
 
     fn seal(&mut self, peer: usize, statements: &[Statement]) {
         let height = |node: &Node| node.page(&self.page).unwrap().page().height();
-        let (node, before) = (&self.peers[peer], height(&self.peers[peer]));
+        let node = &self.peers[peer];
+        let before = height(&self.peers[peer]);
         node.submit(statements).unwrap();
         self.clock.fetch_add(61_000, Ordering::Relaxed);
         node.seal_due();
@@ -191,17 +195,20 @@ impl Lab {
 
     /// Seals a new address of a name on a peer, or the name's deletion. The node does not run meanwhile.
     pub fn change(&mut self, peer: usize, owner: &str, last: Option<u8>) {
-        let (page, author) = (self.peers[peer].page(&self.page).unwrap(), founder().public());
+        let page = self.peers[peer].page(&self.page).unwrap();
+        let author = founder().public();
         let record = (owner.to_owned(), RecordType::A, vec![192, 0, 2, last.unwrap_or(0)]);
         let (owner, sets) = entry(&name("ct"), record);
         let parent = page.version(&Register::Entry(owner.clone()));
         let sets = last.map_or_else(Vec::new, |_| sets.into_vec());
         let change = Change::SetEntry(SetEntry { owner, parent, sets });
-        let (slot, base) = (page.free_slots(&author, 1)[0], page.page().seal());
+        let slot = page.free_slots(&author, 1)[0];
+        let base = page.page().seal();
         let operation = Operation { author: author.raw(), slot, base, change };
         let operation =
             Statement::sign(&self.page, Body::Operation(operation), &founder()).unwrap();
-        let (rows, sequence) = (vec![(operation.id(), Choice::Approve)], self.node.milliseconds());
+        let rows = vec![(operation.id(), Choice::Approve)];
+        let sequence = self.node.milliseconds();
         let ballot = Ballot { voter: author.raw(), sequence, rows, reason: String::new() };
         let ballot = Statement::sign(&self.page, Body::Ballot(ballot), &founder()).unwrap();
         self.seal(peer, &[operation, ballot]);
@@ -253,8 +260,8 @@ impl Lab {
         match output {
             Output::Ask { ask, peer, request: bytes, .. } => {
                 let peer = self.peers.iter().position(|node| node.key() == peer).unwrap();
-                let (from, request) =
-                    (SocketAddr::from(([10, 9, 0, 1], 1)), Request::decode(&bytes).unwrap());
+                let from = SocketAddr::from(([10, 9, 0, 1], 1));
+                let request = Request::decode(&bytes).unwrap();
                 if self.has_small_pages
                     && let Some(page) = self.engine.small_page_of(ask, &*self.node)
                 {
@@ -303,7 +310,8 @@ impl Lab {
 
     /// Fetches the buckets that a query needs, as far as peers send them. Returns the names of these buckets.
     pub fn fetch(&mut self, asked: &str, rtype: RecordType) -> Vec<String> {
-        let (path, mut fetched) = (QueryName::from(&name(asked)), Vec::new());
+        let path = QueryName::from(&name(asked));
+        let mut fetched = Vec::new();
         loop {
             let view = self.node.view().load_full();
             let lacking = Answer::look_up(&view, &path, rtype).lacking;

@@ -40,7 +40,8 @@ pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
     repair.height = highest_height(page, last.as_ref(), &rest, &later);
     repair.is_incomplete = has_fault;
     fault.clone_into(&mut repair.fault);
-    let (mut local, mut causes) = (Vec::new(), BTreeSet::new());
+    let mut local = Vec::new();
+    let mut causes = BTreeSet::new();
     for (record, is_checked) in rest.into_iter().map(|record| (record, true)).chain(later) {
         match record.kind {
             replay::REPAIR if is_checked => Repair::read(&mut earlier, &record.bytes),

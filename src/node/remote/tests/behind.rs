@@ -31,7 +31,8 @@ fn a_restored_sole_sealer_waits() {
     for is_confirmed in [false, true] {
         let (a, b, id) = sole_sealer(true);
         let said = b.pass(&id, 7, &[1, 2, 3]);
-        let (a, newcomer) = (restored(&a), key(99).public());
+        let a = restored(&a);
+        let newcomer = key(99).public();
         a.node.note_fetched_by(&id, &newcomer);
         let a = a.again();
         in_step(&a, &id, &newcomer);
@@ -85,7 +86,8 @@ fn a_short_log_waits_for_the_missing_seals() {
 fn a_log_that_is_cut_after_a_restore_is_noticed() {
     let (a, b, id) = sole_sealer(true);
     let log = a.node.store.log_path(&id);
-    let (short, journal) = (a.disk.bytes(&log), a.node.store.vote(&id, &a.node.key().raw()));
+    let short = a.disk.bytes(&log);
+    let journal = a.node.store.vote(&id, &a.node.key().raw());
     a.pass(&id, 7, &[1, 2, 3]);
     let lost = a.sealed(&id);
     a.disk.set_bytes(&log, &short);

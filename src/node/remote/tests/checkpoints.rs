@@ -39,7 +39,8 @@ fn restarted() -> (Home, Id) {
 
 /// Starts a node on a copy of the disk after a change of it. Also returns how many records were replayed.
 fn start(home: &Home, change: impl FnOnce(&FakeDisk)) -> (Home, usize) {
-    let (disk, mut replayed) = (home.disk.reboot(KEPT), 0);
+    let disk = home.disk.reboot(KEPT);
+    let mut replayed = 0;
     change(&disk);
     let env = Environment { disk: Arc::new(disk.clone()), ..home.node.env.clone() };
     let mut progress = |what: &str, done, total| {
@@ -50,7 +51,8 @@ fn start(home: &Home, change: impl FnOnce(&FakeDisk)) -> (Home, usize) {
 }
 
 fn picture(home: &Home, id: &Id) -> impl PartialEq + std::fmt::Debug + use<> {
-    let (page, attested) = (home.page(id), home.node.picture(&home.page(id)));
+    let page = home.page(id);
+    let attested = home.node.picture(&home.page(id));
     let state = home.node.state();
     let held = &state.pages[id];
     let closed: Vec<_> = page.closed().map(|(id, ended)| (*id, ended)).collect();
@@ -110,7 +112,8 @@ fn a_checkpoint_that_was_read_ahead_is_used() {
     let read_ahead = ReadAhead::begin(Arc::new(home.disk.clone()), Path::new("/data"), true);
     let read = read_ahead.unwrap().finish();
     assert_eq!(read.keys().collect::<Vec<_>>(), [&id]);
-    let (expect, mut is_replayed) = (picture(&home, &id), false);
+    let expect = picture(&home, &id);
+    let mut is_replayed = false;
     *home.node.checkpoints.lock().unwrap() = read;
     home.node.store.remove_checkpoint(&id).unwrap();
     home.node.load_page(&id, &mut |_, _, _| is_replayed = true);
@@ -120,7 +123,8 @@ fn a_checkpoint_that_was_read_ahead_is_used() {
 #[test]
 fn an_unusable_checkpoint_is_replaced() {
     let (home, id) = restarted();
-    let (path, expect) = (file(&id, "checkpoint"), picture(&home, &id));
+    let path = file(&id, "checkpoint");
+    let expect = picture(&home, &id);
     let sound = home.disk.bytes(&path);
     let check = |change: &dyn Fn(&FakeDisk)| {
         let (started, replayed) = start(&home, change);
@@ -161,7 +165,8 @@ fn a_checkpoint_hides_no_damage_of_the_log() {
 #[test]
 fn a_running_node_renews_checkpoints_safely() {
     let (home, id) = restarted();
-    let (path, expect) = (file(&id, "checkpoint"), picture(&home, &id));
+    let path = file(&id, "checkpoint");
+    let expect = picture(&home, &id);
     home.node.store.remove_checkpoint(&id).unwrap();
     home.node.renew_checkpoints(&mut home.node.log_sizes());
     assert!(!home.disk.exists(&path).unwrap(), "the log has not grown");
@@ -179,13 +184,15 @@ fn a_running_node_renews_checkpoints_safely() {
 #[test]
 fn a_renewal_without_memory_keeps_the_checkpoint() {
     let (home, id) = restarted();
-    let (path, log_bytes) = (file(&id, "checkpoint"), home.node.store.bytes(&id).unwrap());
+    let path = file(&id, "checkpoint");
+    let log_bytes = home.node.store.bytes(&id).unwrap();
     let mut tried = 0;
     // From a limit that the page hardly fits in, to a limit that it fits in twice.
     for limit in (4..16).map(|halves| halves * log_bytes / 2) {
         let disk = Arc::new(home.disk.reboot(KEPT));
         let env = Environment { disk: disk.clone(), ..home.node.env.clone() };
-        let (dir, progress) = (Path::new("/data"), &mut |_: &str, _, _| {});
+        let dir = Path::new("/data");
+        let progress = &mut |_: &str, _, _| {};
         let node = Node::begin(env, dir, "a test", Opening::Whole, Some(limit), progress).unwrap();
         if node.page(&id).is_some() && disk.exists(&path).unwrap() {
             node.renew_checkpoints(&mut BTreeMap::new());

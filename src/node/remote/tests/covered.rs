@@ -45,7 +45,8 @@ fn import(home: &Home, log: PageLog) -> Result<(), String> {
 }
 
 fn operation(page: &Governance, slot: u32, change: Change) -> Statement {
-    let (author, base) = (key(2).public().raw(), page.page().seal());
+    let author = key(2).public().raw();
+    let base = page.page().seal();
     let body = Body::Operation(Operation { author, slot, base, change });
     Statement::sign(&page.page().id(), body, &key(2)).unwrap()
 }

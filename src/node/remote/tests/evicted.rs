@@ -74,7 +74,8 @@ impl Scenario {
 
     /// The page that has to be fetched to answer this name.
     fn lacks(&self, name: &str) -> Option<Id> {
-        let (name, view) = (Name::parse(name).unwrap(), self.node().view().load_full());
+        let name = Name::parse(name).unwrap();
+        let view = self.node().view().load_full();
         let path = NamePath::read(name.wire()).unwrap();
         Answer::look_up(&view, &path, RecordType::A).lacking.map(|lacking| lacking.page)
     }
@@ -82,10 +83,12 @@ impl Scenario {
     /// Queries a name in a page, which is fetched if necessary. A second later the bounds are
     /// applied. Returns the removed pages.
     fn asks(&mut self, n: usize) -> Vec<usize> {
-        let (page, name) = (self.below[n], format!("www.c{n}.ct"));
+        let page = self.below[n];
+        let name = format!("www.c{n}.ct");
         if let Some(lacking) = self.lacks(&name) {
             assert_eq!(lacking, page);
-            let (name, beacons) = (Name::parse(&format!("c{n}.ct")).unwrap(), vec![]);
+            let name = Name::parse(&format!("c{n}.ct")).unwrap();
+            let beacons = vec![];
             self.network.input(1, Input::Want { page, name, beacons, why: Want::Resolve });
             self.network.run(60);
         }
@@ -256,7 +259,8 @@ fn a_queried_page_stays_once_it_is_imported() {
     (0..3).for_each(|n| assert_eq!(scenario.asks(n), NOTHING));
     let expect = [("nothing", 0), ("newer", 2)];
     for (n, expect) in expect.into_iter().enumerate() {
-        let (page, giver) = (scenario.below[n], &scenario.network.members[0].home);
+        let page = scenario.below[n];
+        let giver = &scenario.network.members[0].home;
         if n == 1 {
             giver.pass(&page, 9, &[1]);
         }

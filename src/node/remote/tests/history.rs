@@ -28,7 +28,8 @@ fn a_shortened_log_leads_to_the_same_page() {
     a.clock.fetch_add(61, Ordering::Relaxed);
     a.pass(&id, 51, &[1, 2, 3]);
     a.pass(&id, 52, &[1]);
-    let (expect, before) = (picture(&a, &id), a.node.store.bytes(&id).unwrap());
+    let expect = picture(&a, &id);
+    let before = a.node.store.bytes(&id).unwrap();
     a.node.shorten_log(cut).unwrap();
     assert!(a.node.store.bytes(&id).unwrap() < before * 2 / 3);
     for home in [&a, &a.again()] {

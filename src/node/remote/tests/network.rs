@@ -48,7 +48,8 @@ impl TestNetwork {
             answers: |_, _| {},
         };
         let members = homes.into_iter().enumerate().map(member).collect();
-        let (links, queue) = Default::default();
+        let links = Default::default();
+        let queue = Default::default();
         TestNetwork { members, links, queue, held: None, ticks: 0 }
     }
 
@@ -62,7 +63,8 @@ impl TestNetwork {
 
     pub fn connect(&mut self, a: usize, b: usize) {
         self.links.insert((a.min(b), a.max(b)));
-        let (key_a, key_b) = (self.key(a), self.key(b));
+        let key_a = self.key(a);
+        let key_b = self.key(b);
         let joined = Input::Joined { peer: key_b, address: address(b), outbound: true };
         self.queue.push_back((a, joined));
         self.input(b, Input::Joined { peer: key_a, address: address(a), outbound: false });
@@ -70,7 +72,8 @@ impl TestNetwork {
 
     pub fn disconnect(&mut self, a: usize, b: usize) {
         self.links.remove(&(a.min(b), a.max(b)));
-        let (key_a, key_b) = (self.key(a), self.key(b));
+        let key_a = self.key(a);
+        let key_b = self.key(b);
         self.input(a, Input::Left { peer: key_b });
         self.input(b, Input::Left { peer: key_a });
     }

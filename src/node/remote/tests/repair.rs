@@ -45,8 +45,10 @@ fn restarted_without(home: &Home, id: &Id, statement: &Id) -> Home {
 
 /// Two nodes at height 4, and the statements that seal 3 lists. The first node seals alone.
 fn pair() -> (Home, Home, Id, Vec<Statement>) {
-    let (clock, (id, raw)) = (clock(), found("club.ct"));
-    let (a, b) = (sealer(11, &clock, &raw, &id, 2), home(12, &clock));
+    let clock = clock();
+    let (id, raw) = found("club.ct");
+    let a = sealer(11, &clock, &raw, &id, 2);
+    let b = home(12, &clock);
     clock.fetch_add(61, Ordering::Relaxed);
     let listed = a.pass(&id, 3, &[1, 2, 3]);
     seal(&a, &id, 4);
@@ -98,7 +100,8 @@ fn a_missing_statement_is_fetched_from_a_peer() {
     // Only the damaged log has the last seal and this proposal.
     seal(&a, &id, 5);
     let open = a.pass(&id, 6, &[1]);
-    let (head, journal) = (a.page(&id).page().head(), a.node.store.vote(&id, &a.node.key().raw()));
+    let head = a.page(&id).page().head();
+    let journal = a.node.store.vote(&id, &a.node.key().raw());
     let a = restarted_without(&a, &id, &listed[0].id());
     for a in [&a, &a.again()] {
         let view = a.node.view().load();

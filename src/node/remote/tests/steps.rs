@@ -181,7 +181,8 @@ fn in_slot(home: &Home, id: &Id, last: u8) -> Statement {
     let rdata = vec![Rdata(Ipv4Addr::new(192, 0, 2, last).octets().into())];
     let sets = vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }];
     let change = Change::SetEntry(SetEntry { owner, parent, sets });
-    let (author, base) = (key(4).public().raw(), page.page().seal());
+    let author = key(4).public().raw();
+    let base = page.page().seal();
     let operation = Operation { author, slot: 0, base, change };
     Statement::sign(id, Body::Operation(operation), &key(4)).unwrap()
 }
@@ -295,10 +296,12 @@ fn a_restarted_node_is_fresh_once_it_meets_a_peer() {
 /// T7 refuses: the seal before that, without blaming the peer.
 #[test]
 fn a_seal_ahead_of_the_clock_is_taken_when_it_is_due() {
-    let (slow, fast) = (clock(), Arc::new(AtomicU64::new(BEGIN + 3700)));
+    let slow = clock();
+    let fast = Arc::new(AtomicU64::new(BEGIN + 3700));
     let (id, raw) = found("club.ct");
     let a = sealer(11, &fast, &raw, &id, 1);
-    let (b, new) = (home(12, &slow), home(13, &slow));
+    let b = home(12, &slow);
+    let new = home(13, &slow);
     b.hold(&raw);
     let mut network = TestNetwork::new([a, b, new]);
     network.connect(0, 1);

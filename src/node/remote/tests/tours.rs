@@ -117,7 +117,8 @@ fn a_change_is_final_after_three_tours() {
 #[test]
 fn a_new_participant_is_final_after_three_tours() {
     let mut friends = Friends::new();
-    let (id, page) = (friends.id, friends.homes[0].page(&friends.id));
+    let id = friends.id;
+    let page = friends.homes[0].page(&friends.id);
     let parent = page.page().roster_version();
     let new =
         NewParticipant { key: key(6).public().raw(), power: 1, acceptance: accept(&id, &key(6)) };
@@ -253,7 +254,8 @@ fn a_star_skips_a_proposer_within_seconds() {
 fn a_restore_during_a_tour_forks_nothing() {
     for restored_at in 1..9 {
         let mut friends = Friends::new();
-        let (first, id) = (friends.proposer(0), friends.id);
+        let first = friends.proposer(0);
+        let id = friends.id;
         let restored = (first + restored_at) % 5;
         let backup = friends.homes[restored].again();
         backup.node.store.save(crate::store::files::RECALL, &[]).unwrap();
@@ -278,7 +280,8 @@ fn a_silent_node_is_heard_of_through_a_peer() {
     friends.meet(&[1, 2]);
     let met = friends.clock.load(Ordering::Relaxed);
     friends.wait(3 * DAY);
-    let ([asking, peer], id) = ([0, 1].map(|n| friends.homes[n].again().node), friends.id);
+    let [asking, peer] = [0, 1].map(|n| friends.homes[n].again().node);
+    let id = friends.id;
     let silent = friends.homes[2].node.key();
     let heard = |node: &PublicKey| asking.last_heard(&id).unwrap().time(node).map(|at| at.0);
     assert!(heard(&silent) < Some(met - 10 * DAY));

@@ -41,7 +41,8 @@ fn only_pages_with_petitions_are_visited() {
         Addressee::with_petitions(&home.node).iter().map(Addressee::id).collect()
     };
     assert_eq!([visited(&a), visited(&b)], [[], []]);
-    let (page, now) = (a.page(&id), a.node.now());
+    let page = a.page(&id);
+    let now = a.node.now();
     let rdata = vec![Rdata(Ipv4Addr::new(192, 0, 2, 1).octets().into())];
     let asking = Asking {
         author: key(9).public().raw(),

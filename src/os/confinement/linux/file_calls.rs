@@ -64,7 +64,8 @@ impl FileCall<'_> {
     pub fn perform(&self) -> io::Result<Reply> {
         let call = self.call;
         // The path is this argument, or follows the descriptor of its folder.
-        let (plain, at) = (|index: usize| (AT_FDCWD, index), |index| (call.int(index), index + 1));
+        let plain = |index: usize| (AT_FDCWD, index);
+        let at = |index| (call.int(index), index + 1);
         let creat = libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC;
         let no_link = libc::AT_SYMLINK_NOFOLLOW;
         match call.number {
@@ -190,7 +191,8 @@ impl FileCall<'_> {
 
     fn rename(&self, from: PathArgument, to: PathArgument, flags: c_int) -> io::Result<Reply> {
         let Some((from, to)) = self.supervised_pair(from, to) else { return Ok(Reply::Continue) };
-        let (from, to) = (from.open_folder()?, to.open_folder()?);
+        let from = from.open_folder()?;
+        let to = to.open_folder()?;
         let flags = RenameFlags::from_bits_retain(flags.cast_unsigned());
         done(rustix::fs::renameat_with(from.0, from.1, to.0, to.1, flags))
     }
@@ -198,7 +200,8 @@ impl FileCall<'_> {
     fn link(&self, from: PathArgument, to: PathArgument, flags: c_int) -> io::Result<Reply> {
         let pair = self.supervised_pair(from, to).filter(|_| flags == 0);
         let Some((from, to)) = pair else { return Ok(Reply::Continue) };
-        let (from, to) = (from.open_folder()?, to.open_folder()?);
+        let from = from.open_folder()?;
+        let to = to.open_folder()?;
         done(rustix::fs::linkat(from.0, from.1, to.0, to.1, AtFlags::empty()))
     }
 
@@ -215,7 +218,8 @@ impl FileCall<'_> {
         if !self.access.may_read(&found.path) {
             return Err(Errno::ACCESS.into());
         }
-        let (events, flags) = (self.call.descriptor(0)?, flags - WatchFlags::DONT_FOLLOW);
+        let events = self.call.descriptor(0)?;
+        let flags = flags - WatchFlags::DONT_FOLLOW;
         Ok(Reply::Value(inotify::add_watch(events, path_of(&found.file), flags)?))
     }
 
@@ -272,7 +276,8 @@ impl FileCall<'_> {
 
     fn set_owner(&self, file: &OwnedFd, user: usize) -> io::Result<Reply> {
         let id = |index| Some(self.call.int(index).cast_unsigned()).filter(|id| *id != u32::MAX);
-        let (user, group) = (id(user).map(Uid::from_raw), id(user + 1).map(Gid::from_raw));
+        let group = id(user + 1).map(Gid::from_raw);
+        let user = id(user).map(Uid::from_raw);
         done(rustix::fs::chownat(file, "", user, group, AtFlags::EMPTY_PATH))
     }
 
@@ -284,7 +289,8 @@ impl FileCall<'_> {
         nanoseconds: Option<i64>,
     ) -> io::Result<Reply> {
         let now = Timespec { tv_sec: 0, tv_nsec: rustix::fs::UTIME_NOW };
-        let (mut last_access, mut last_modification) = (now, now);
+        let mut last_access = now;
+        let mut last_modification = now;
         if self.call.arguments[times] != 0 {
             let words = if nanoseconds.is_some() { 2 } else { 1 };
             let bytes = self.call.bytes(times, 2 * words * size_of::<i64>())?;

@@ -166,7 +166,8 @@ impl Filter {
 
     fn cover_sockets(&mut self, needs: &Needs) {
         const TYPE_MASK: c_int = 0xf;
-        let (refused, socket) = (Action::Fail(libc::EACCES), libc::SYS_socket);
+        let refused = Action::Fail(libc::EACCES);
+        let socket = libc::SYS_socket;
         // A Unix datagram socket can send to any address without connecting.
         for kind in [libc::SOCK_STREAM, libc::SOCK_SEQPACKET] {
             let is_local = [is(0, libc::AF_UNIX), masked(1, TYPE_MASK, kind)];

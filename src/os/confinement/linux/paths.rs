@@ -92,7 +92,8 @@ impl FileAccess {
         read.extend_from_slice(paths.read);
         let has_root = paths.read.iter().chain(paths.write).any(|path| path.parent().is_none());
         read.extend(has_root.then(|| PathBuf::from("/sys")));
-        let (read, mut write) = (granted(&read), granted(paths.write));
+        let read = granted(&read);
+        let mut write = granted(paths.write);
         // The program may lie in a hidden folder, but must not be a link to a hidden file.
         let program = Some(real(paths.program)).filter(|program| !is_below(program, &hidden));
         write.retain(|path| !path.starts_with("/proc"));
@@ -169,7 +170,8 @@ impl FileAccess {
             2 => ABI::V2,
             _ => ABI::V3,
         };
-        let (read, all) = (AccessFs::from_read(abi), AccessFs::from_all(abi));
+        let read = AccessFs::from_read(abi);
+        let all = AccessFs::from_all(abi);
         let ruleset = Ruleset::default()
             .handle_access(all)
             .and_then(|ruleset| ruleset.scope(Scope::Signal | Scope::AbstractUnixSocket))
@@ -278,7 +280,8 @@ fn real(path: &Path) -> PathBuf {
 fn links_on_way(path: &Path) -> Vec<PathBuf> {
     /// The kernel follows no more (path_resolution(7)).
     const LINKS_MAX: usize = 40;
-    let (mut links, mut paths) = (Vec::<PathBuf>::new(), vec![path.to_owned()]);
+    let mut links = Vec::<PathBuf>::new();
+    let mut paths = vec![path.to_owned()];
     while let Some(path) = paths.pop() {
         for step in path.ancestors() {
             let Some((folder, name)) = step.parent().zip(step.file_name()) else { continue };
@@ -414,7 +417,8 @@ mod tests {
 
     #[test]
     fn the_root_does_not_include_the_kernel() {
-        let (root, folder) = ([PathBuf::from("/")], Path::new("/nonexistent"));
+        let root = [PathBuf::from("/")];
+        let folder = Path::new("/nonexistent");
         let paths = Paths { folder, program: folder, read: &[], write: &root, hidden: &[] };
         let access = FileAccess::new(&paths);
         assert!(access.may_write(Path::new("/var/log/x")));

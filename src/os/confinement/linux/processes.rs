@@ -52,8 +52,10 @@ impl Processes {
 
     /// Measures memory and deleted files. Memory of at most `exact_above` bytes may be overstated, which saves much time.
     pub fn measure(&self, exact_above: u64) -> Usage {
-        let (all, mut usage) = (descendants(&mut |_| {}), Usage::default());
-        let (mut measured, mut deleted) = (Vec::new(), BTreeMap::new());
+        let all = descendants(&mut |_| {});
+        let mut usage = Usage::default();
+        let mut measured = Vec::new();
+        let mut deleted = BTreeMap::new();
         for process in &all {
             // The first thread may have ended before the other threads.
             let resident = |thread: &PathBuf| {
@@ -73,7 +75,8 @@ impl Processes {
         usage.deleted_files = total(false);
         usage.memory = measured.iter().map(|(.., bytes)| bytes).sum::<u64>() + total(true);
         if usage.memory > exact_above {
-            let (mut private, mut shared) = (0_u64, 0_u64);
+            let mut private = 0_u64;
+            let mut shared = 0_u64;
             for (_, thread, _) in measured.iter().filter(|(process, ..)| !process.borrows_memory())
             {
                 let rollup = thread.join("smaps_rollup");
@@ -161,7 +164,9 @@ fn descendants(visit: &mut dyn FnMut(Pid)) -> Vec<Process> {
     let own = std::process::id().cast_signed();
     // Some kernels are built without the lists of children.
     let scanned = (!Path::new("/proc/thread-self/children").exists()).then(all_children);
-    let (mut found, mut seen, mut next) = (Vec::new(), BTreeSet::new(), vec![(own, 0)]);
+    let mut found = Vec::new();
+    let mut seen = BTreeSet::new();
+    let mut next = vec![(own, 0)];
     while let Some((number, parent)) = next.pop() {
         let threads = fs::read_dir(format!("/proc/{number}/task")).into_iter().flatten().flatten();
         let threads: Vec<PathBuf> = threads.map(|thread| thread.path()).collect();

@@ -74,7 +74,8 @@ fn run(
     most: usize,
     draws: &mut Draws,
 ) -> Travelled {
-    let (mut asked, mut travelled) = (Vec::new(), Travelled::default());
+    let mut asked = Vec::new();
+    let mut travelled = Travelled::default();
     while !fetch.is_complete() && travelled.pieces < most {
         asked.extend(fetch.next(1 + draws.below(4)));
         let want: Want = asked.swap_remove(draws.below(asked.len()));

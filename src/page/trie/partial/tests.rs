@@ -13,7 +13,9 @@ fn trie(keys: impl Iterator<Item = Id>) -> Trie {
 
 /// Updates a bucket from `whole`. Returns the paths of each round trip, and the bytes of all responses.
 fn fetch(buckets: &mut Buckets, prefix: Prefix, whole: &Trie) -> (Vec<Vec<Path>>, usize) {
-    let (mut partial, mut rounds, mut bytes) = (PartialTrie::new(whole.root()), Vec::new(), 0);
+    let mut partial = PartialTrie::new(whole.root());
+    let mut rounds = Vec::new();
+    let mut bytes = 0;
     while let BucketUpdate::Missing(wants) = buckets.update(prefix, &mut partial, Timestamp(0)) {
         for Want { path, hash, bytes_max } in &wants {
             assert_eq!(whole.hash_at(path), Some(*hash));
@@ -51,8 +53,10 @@ fn buckets_have_about_256_names() {
 /// N12 accepts: a bucket among ten million names, after two descents.
 #[test]
 fn a_bucket_takes_three_round_trips() {
-    let (wanted, mut buckets) = (key(1), Buckets::default());
-    let (mut whole, prefix) = (like_ten_million(&wanted), Prefix::among(&wanted, 10_000_000));
+    let wanted = key(1);
+    let mut buckets = Buckets::default();
+    let mut whole = like_ten_million(&wanted);
+    let prefix = Prefix::among(&wanted, 10_000_000);
     let (rounds, bytes) = fetch(&mut buckets, prefix, &whole);
     let subtrees: Vec<Path> = prefix.subtrees().collect();
     assert_eq!(rounds, [vec![Path::ROOT], vec![Path::of(&wanted, 2)], subtrees]);
@@ -69,7 +73,8 @@ fn a_bucket_takes_three_round_trips() {
 #[test]
 fn buckets_of_all_sizes_follow_any_trie() {
     for (count, bits) in [(0, 0), (1, 0), (1, 9), (2, 5), (40, 1), (700, 2), (700, 7), (700, 20)] {
-        let (mut whole, mut buckets) = (trie((0..count).map(key)), Buckets::default());
+        let mut whole = trie((0..count).map(key));
+        let mut buckets = Buckets::default();
         let prefix = Prefix::of(&key(0), bits);
         for round in 0..4 {
             fetch(&mut buckets, prefix, &whole);
@@ -87,8 +92,10 @@ fn buckets_of_all_sizes_follow_any_trie() {
 
 #[test]
 fn a_removed_bucket_is_fetched_again() {
-    let (whole, prefix) = (trie((0..900).map(key)), Prefix::of(&key(0), 2));
-    let (mut buckets, mut partial) = (Buckets::default(), PartialTrie::new(whole.root()));
+    let whole = trie((0..900).map(key));
+    let prefix = Prefix::of(&key(0), 2);
+    let mut buckets = Buckets::default();
+    let mut partial = PartialTrie::new(whole.root());
     for _ in 0..2 {
         while let BucketUpdate::Missing(wants) = buckets.update(prefix, &mut partial, Timestamp(0))
         {

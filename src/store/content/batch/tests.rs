@@ -28,7 +28,8 @@ fn leftovers(store: &ContentStore) -> usize {
 
 /// A disk with two files that are written but not synced, and their hashes.
 fn written(disk: FakeDisk) -> (FakeDisk, Vec<Move>, Vec<Id>) {
-    let (mut moves, mut hashes) = (Vec::new(), Vec::new());
+    let mut moves = Vec::new();
+    let mut hashes = Vec::new();
     disk.create_dir(Path::new("/content")).unwrap();
     for n in 1..=2u8 {
         let mut digester = Digester::default();
@@ -47,7 +48,8 @@ fn written(disk: FakeDisk) -> (FakeDisk, Vec<Move>, Vec<Id>) {
 /// Copies a folder of the disk to a real folder, where the store can open it.
 fn copy(disk: &FakeDisk, from: &Path, to: &Path) {
     for name in disk.list(from).unwrap() {
-        let (from, to) = (from.join(&name), to.join(&name));
+        let from = from.join(&name);
+        let to = to.join(&name);
         if disk.list(&from).is_ok() {
             fs::create_dir(&to).unwrap();
             copy(disk, &from, &to);

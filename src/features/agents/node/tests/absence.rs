@@ -9,7 +9,8 @@ impl World {
     /// Renews the keys and the card of a node's agent, whose page has these hosts.
     fn renew(&mut self, n: u8, hosts: &[u8]) {
         let places: Vec<NodeContact> = [n].iter().chain(hosts).map(|n| place(*n)).collect();
-        let (seed, now) = (self.random(), self.now);
+        let seed = self.random();
+        let now = self.now;
         self.node(n).refresh(&|_| places.clone(), &mut || seed, now).unwrap();
     }
 
@@ -30,7 +31,8 @@ impl World {
 /// Ann on node 1, and Ben on node 2, whose card is at node 3.
 fn friends() -> (World, PublicKey, PublicKey) {
     let mut world = World::new([1, 2, 3, 4]);
-    let (ann, ben) = (world.agent(1, &[], None), world.agent(2, &[3], None));
+    let ann = world.agent(1, &[], None);
+    let ben = world.agent(2, &[3], None);
     world.run(2);
     (world, ann, ben)
 }
@@ -160,14 +162,17 @@ fn a_reason_that_arrives_late_is_shown() {
 fn a_long_result_stays_for_a_giver_on_this_node() {
     let mut world = World::new([1]);
     let ben = world.agent(1, &[], Some("double"));
-    let (id, now) = (world.ask(1, &ben), world.now);
+    let id = world.ask(1, &ben);
+    let now = world.now;
     world.run(1);
     let agents = world.node(1);
     let job = agents.next_job(&[], now).unwrap().id;
-    let (content, key) = (Id::hash(&[b"result"]), Rdata([0; 32].into()));
+    let content = Id::hash(&[b"result"]);
+    let key = Rdata([0; 32].into());
     let result =
         Some(Attachment::Content(SealedContent { content, size: 1 << 20, root: content, key }));
-    let (words, note) = Default::default();
+    let words = Default::default();
+    let note = Default::default();
     agents.end_job(&job, Outcome { state: TaskState::Completed, words, note, result }, now);
     agents.note_result(&id, Ok(()), now);
     assert!(!agents.take_changes().contains(&Change::Forget(content)));

@@ -80,7 +80,8 @@ impl Authority {
     pub fn create(label: &str, now: Timestamp) -> Result<(Authority, Zeroizing<String>), String> {
         check_label(label)?;
         let create = || {
-            let (root_key, key) = (KeyPair::generate()?, KeyPair::generate()?);
+            let root_key = KeyPair::generate()?;
+            let key = KeyPair::generate()?;
             let mut authority = Authority {
                 label: label.to_owned(),
                 id: HEXLOWER.encode(&Sha256::digest(root_key.public_key_raw())[..4]),

@@ -57,7 +57,8 @@ pub(super) struct Member {
 }
 
 pub(super) fn start_page(settings: &PublicSettings, overview: &Overview) -> Response<Body> {
-    let (domain, member) = (&settings.domain, overview.member.as_ref().ok());
+    let domain = &settings.domain;
+    let member = overview.member.as_ref().ok();
     let content = html! {
         h1 { (domain.to_host()) }
         @if let Some(member) = member { (greeting(member)) }
@@ -141,7 +142,8 @@ fn greeting(member: &Member) -> Markup {
 
 fn votes(member: &Member) -> Markup {
     let list = |waiting: &Waiting| {
-        let (own, mut reader) = (member.key.to_string(), waiting.people.reader());
+        let own = member.key.to_string();
+        let mut reader = waiting.people.reader();
         reader.own = Some(&own);
         html! {
             ul .card .votes {

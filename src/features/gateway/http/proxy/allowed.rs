@@ -134,7 +134,8 @@ mod tests {
     use super::*;
 
     fn initiator_of(fields: &[(&'static str, &'static str)]) -> Option<String> {
-        let (host, suffix) = ("wiki.club".to_owned(), ".localhost:1".to_owned());
+        let host = "wiki.club".to_owned();
+        let suffix = ".localhost:1".to_owned();
         let client = Ipv6Addr::UNSPECIFIED;
         let addresses =
             Addresses { scheme: "http", host, suffix, is_service: true, client, member: None };
@@ -148,8 +149,8 @@ mod tests {
     /// W5 refuses: an origin at another port or scheme, and a hidden origin whatever the referrer is.
     #[test]
     fn only_a_page_at_the_gateway_is_an_initiator() {
-        let (site, link) =
-            (("sec-fetch-site", "same-site"), ("referer", "http://id.club.localhost:1/"));
+        let site = ("sec-fetch-site", "same-site");
+        let link = ("referer", "http://id.club.localhost:1/");
         assert_eq!(initiator_of(&[site, link]).unwrap(), "id.club");
         assert_eq!(initiator_of(&[("origin", "http://id.club.localhost:1")]).unwrap(), "id.club");
         for origin in ["null", "http://id.club.localhost:11", "https://id.club.localhost:1"] {

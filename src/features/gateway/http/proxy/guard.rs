@@ -25,7 +25,8 @@ pub(super) fn detour<B>(
     name: &str,
     is_allowed: bool,
 ) -> Option<Response<Body>> {
-    let (headers, host) = (request.headers(), addresses.host.as_str());
+    let headers = request.headers();
+    let host = addresses.host.as_str();
     let path = request.uri().path_and_query().map_or("/", |path| path.as_str());
     // The owner of an alias could first serve a script under it, and then point it at the service.
     if host.strip_suffix(".djdns.alt").unwrap_or(host) != name {
@@ -54,7 +55,8 @@ fn redirect(url: &str) -> Response<Body> {
 /// The page for a link from another site, since a GET can be an action too. The front page opens without a question, by a
 /// second request: the service's own redirects then no longer count as the other site's.
 fn confirmation(host: &str, origin: &str, path: &str) -> Response<Body> {
-    let (url, title) = (format!("{origin}{path}"), format!("Open {host}?"));
+    let url = format!("{origin}{path}");
+    let title = format!("Open {host}?");
     let content = html! {
         h1 { (title) }
         p { "Another site has sent you to this address of a shared service:" }

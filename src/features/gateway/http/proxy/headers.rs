@@ -197,7 +197,8 @@ mod tests {
     use super::*;
 
     fn addresses(scheme: &'static str, suffix: &str, is_service: bool) -> Addresses {
-        let (host, client) = ("www.club".to_owned(), Ipv6Addr::UNSPECIFIED);
+        let host = "www.club".to_owned();
+        let client = Ipv6Addr::UNSPECIFIED;
         Addresses { scheme, host, suffix: suffix.to_owned(), is_service, client, member: None }
     }
 
@@ -220,7 +221,8 @@ mod tests {
         let others = ["https://www.club:8443/", "https://www.club.example/", "ftp://www.club/"];
         let relative = ["/a//www.club/", "/?to=https://www.club/", "http://127.0.0.1:9/?code=1"];
         others.iter().chain(&relative).for_each(|url| check(&local, url, None));
-        let (secure, plain) = (addresses("https", "", false), addresses("http", "", false));
+        let secure = addresses("https", "", false);
+        let plain = addresses("http", "", false);
         check(&secure, "http://www.club/a", Some("https://www.club/a"));
         check(&secure, "http://localhost/", None);
         check(&secure, "http://www.club:8096/a", None);

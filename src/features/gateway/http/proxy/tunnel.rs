@@ -39,7 +39,8 @@ async fn carry(
     visitor: impl AsyncRead + AsyncWrite,
     server: impl AsyncRead + AsyncWrite,
 ) -> io::Result<()> {
-    let ((from_visitor, to_visitor), (from_server, to_server)) = (split(visitor), split(server));
+    let (from_visitor, to_visitor) = split(visitor);
+    let (from_server, to_server) = split(server);
     let mut upload = pin!(copy(from_visitor, to_server));
     let mut download = pin!(copy(from_server, to_visitor));
     // WebSocket has no half-close, so the other direction only gets the time to say goodbye.
@@ -71,7 +72,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_silent_server_does_not_keep_a_websocket() {
-        let ((near, visitor), (far, _server)) = (duplex(16), duplex(16));
+        let (near, visitor) = duplex(16);
+        let (far, _server) = duplex(16);
         drop(visitor);
         assert!(timeout(2 * WEB_VISITOR_CHECK, carry(near, far)).await.is_ok());
     }

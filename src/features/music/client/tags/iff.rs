@@ -31,12 +31,15 @@ impl Chunks {
         start: u64,
         number: fn(&[u8], usize, usize) -> u64,
     ) -> io::Result<Chunks> {
-        let (mut chunks, mut at, mut long_length) = (Chunks::default(), start + 12, None);
+        let mut chunks = Chunks::default();
+        let mut at = start + 12;
+        let mut long_length = None;
         let has_lengths = start + 8 + number(&source.read(start, 8)?, 4, 4) == source.size;
         for _ in 0..CHUNKS_MAX {
             let bytes = source.read(at, 8 + 32)?;
             let Some((header, body)) = bytes.split_at_checked(8) else { break };
-            let (mut length, rest) = (number(header, 4, 4), source.size - at - 8);
+            let mut length = number(header, 4, 4);
+            let rest = source.size - at - 8;
             match &header[..4] {
                 b"fmt " | b"COMM" if chunks.format.is_empty() => chunks.format = body.to_vec(),
                 b"fact" => chunks.samples = number(body, 0, 4),

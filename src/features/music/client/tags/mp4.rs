@@ -92,7 +92,8 @@ pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
         }
         // Version 1 of a box has times of 64 bits.
         let behind_dates = |bytes: &[u8]| if bytes.first() == Some(&1) { 20 } else { 12 };
-        let (header, track_header) = (media.bytes(b"mdhd")?, track.bytes(b"tkhd")?);
+        let header = media.bytes(b"mdhd")?;
+        let track_header = track.bytes(b"tkhd")?;
         let at = behind_dates(&header);
         let id = big(&track_header, behind_dates(&track_header), 4);
         let table = tables.bytes(b"stts")?;
@@ -112,7 +113,9 @@ pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
 
 /// The duration of a track's samples in all fragments (section 8.8).
 fn in_fragments(file: &Boxes, movie: &Boxes, id: u64) -> io::Result<u64> {
-    let (extends, mut of_track, mut ticks) = (movie.first(b"mvex")?, 0, 0u64);
+    let extends = movie.first(b"mvex")?;
+    let mut of_track = 0;
+    let mut ticks = 0u64;
     for body in extends.bodies(b"trex") {
         let defaults = extends.read(body)?;
         if big(&defaults, 4, 4) == id {
@@ -141,7 +144,8 @@ fn in_fragments(file: &Boxes, movie: &Boxes, id: u64) -> io::Result<u64> {
 
 /// The duration of a run of samples. Each sample has its own duration, or all have the default.
 fn in_run(run: &[u8], default: u64) -> u64 {
-    let (flags, count) = (big(run, 0, 4), big(run, 4, 4));
+    let flags = big(run, 0, 4);
+    let count = big(run, 4, 4);
     if flags & 0x100 == 0 {
         return count * default;
     }

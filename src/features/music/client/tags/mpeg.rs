@@ -43,8 +43,8 @@ impl Frame {
         let &[0xff, second @ 0xe0..=0xff, third, _, ..] = bytes else { return None };
         if second & 0xf6 == 0xf0 {
             let sample_rate = *AAC_SAMPLE_RATES.get(usize::from(third >> 2 & 0xf))?;
-            let (length, samples) =
-                (big(bytes, 3, 3) >> 5 & 0x1fff, 1024 * (1 + (big(bytes, 6, 1) & 3)));
+            let length = big(bytes, 3, 3) >> 5 & 0x1fff;
+            let samples = 1024 * (1 + (big(bytes, 6, 1) & 3));
             return (length > 7).then_some(Frame { length, samples, sample_rate, bit_rate: None });
         }
         // MPEG-2 has half the sample rates of MPEG-1, and MPEG-2.5 a quarter.
@@ -150,7 +150,8 @@ fn is_constant(source: &Source, start: u64, bit_rate: u64) -> io::Result<bool> {
 
 /// Adds up the seconds of all frames.
 fn count(source: &Source, start: u64) -> io::Result<f64> {
-    let (mut next, mut sum) = (Some(start), 0.0);
+    let mut next = Some(start);
+    let mut sum = 0.0;
     while let Some(at) = next {
         let mut length = 0;
         for frame in frames(&source.read(at, WINDOW_BYTES)?) {

@@ -68,7 +68,9 @@ fn codec(packet: &[u8]) -> Option<(&'static str, FileType, u64)> {
 
 /// `start` is the offset of the first page. Other streams, such as an index or lyrics, may be mixed with the sound.
 pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
-    let (mut at, mut streams, mut sound) = (start, Vec::new(), None);
+    let mut at = start;
+    let mut streams = Vec::new();
+    let mut sound = None;
     while let Some(page) = Page::next(source, &mut at)?.filter(|page| page.is_first)
         && streams.len() < STREAMS_MAX
     {
@@ -87,7 +89,9 @@ pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
             Refusal::format("Ogg with an unknown codec")
         });
     };
-    let (mut at, mut headers, mut skipped) = (start, Vec::new(), 0);
+    let mut at = start;
+    let mut headers = Vec::new();
+    let mut skipped = 0;
     while let Some(page) = Page::next(source, &mut at)? {
         if page.stream != stream {
             continue;
@@ -122,7 +126,9 @@ fn samples(source: &Source, start: u64, stream: u64, streams: &[u64]) -> io::Res
     {
         return Ok(last.samples);
     }
-    let (mut at, mut earlier, mut current) = (start, 0u64, 0);
+    let mut at = start;
+    let mut earlier = 0u64;
+    let mut current = 0;
     while let Some(page) = Page::next(source, &mut at)? {
         if page.is_first {
             earlier = earlier.saturating_add(std::mem::take(&mut current));

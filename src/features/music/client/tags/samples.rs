@@ -70,8 +70,8 @@ pub fn fragmented_mp4(codec: &[u8; 4]) -> Vec<u8> {
         mp4_box(kind, &[&numbers.iter().flat_map(|n| n.to_be_bytes()).collect::<Vec<u8>>()])
     };
     let tables = mp4_box(b"stbl", &[&mp4_box(b"stsd", &[&[0; 8], &mp4_box(codec, &[])])]);
-    let (header, handler) =
-        (numbers(b"mdhd", &[0, 0, 0, 1000, 0]), mp4_box(b"hdlr", &[&[0; 8], b"soun"]));
+    let header = numbers(b"mdhd", &[0, 0, 0, 1000, 0]);
+    let handler = mp4_box(b"hdlr", &[&[0; 8], b"soun"]);
     let media = mp4_box(b"mdia", &[&header, &handler, &mp4_box(b"minf", &[&tables])]);
     let track = mp4_box(b"trak", &[&numbers(b"tkhd", &[0, 0, 0, 1]), &media]);
     let defaults = mp4_box(b"mvex", &[&numbers(b"trex", &[0, 1, 1, 100])]);

@@ -19,7 +19,8 @@ const SAMPLE_RATES: [u64; 15] = [
 pub fn measure(source: &Source, start: u64) -> io::Result<Audio> {
     let mut audio =
         Audio { seconds: None, ..Audio::new("audio/x-wavpack", FileType::WavPack, 0.0) };
-    let (mut at, mut header) = (start, source.read(start, 32)?);
+    let mut at = start;
+    let mut header = source.read(start, 32)?;
     // An encoder that writes to a pipe leaves 0 or the largest number.
     if ![0, u64::from(u32::MAX)].contains(&little(&header, 12, 4)) {
         return Ok(audio);

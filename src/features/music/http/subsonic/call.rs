@@ -35,7 +35,9 @@ impl<'a> Call<'a> {
         is_head: bool,
     ) -> Call<'a> {
         let now = Timestamp(state.milliseconds().unwrap_or_default() / 1000);
-        let (stars, history, resume) = Default::default();
+        let stars = Default::default();
+        let history = Default::default();
+        let resume = Default::default();
         Call { query, index, state, now, is_head, stars, history, resume }
     }
 

@@ -42,9 +42,12 @@ pub(super) fn artist(call: &Call<'_>, at: usize, out: &mut Writer) {
 }
 
 pub(super) fn album(call: &Call<'_>, at: usize, view: View, out: &mut Writer) {
-    let (index, item) = (call.index, Item::Album(at));
-    let (album, artists) = (index.release(at), &index.albums[at].artists);
-    let (title, artist) = (album_title(call, at), &index.artists[artists[0]]);
+    let index = call.index;
+    let item = Item::Album(at);
+    let album = index.release(at);
+    let artists = &index.albums[at].artists;
+    let title = album_title(call, at);
+    let artist = &index.artists[artists[0]];
     let shown_artist = if album.artist.is_empty() { &artist.name } else { &album.artist };
     out.id("id", &album.id).text("name", title);
     if view == View::Folders {
@@ -75,10 +78,14 @@ pub(super) fn album_title<'a>(call: &Call<'a>, album: usize) -> &'a str {
 }
 
 pub(super) fn song(call: &Call<'_>, at: usize, out: &mut Writer) {
-    let (index, item) = (call.index, Item::Song(at));
-    let (entry, song) = (&index.songs[at], index.song(at));
-    let (album, track) = (index.release(entry.album), &song.track);
-    let (artist, suffix) = (&index.artists[entry.artists[0]], formats::suffix(&track.media_type));
+    let index = call.index;
+    let item = Item::Song(at);
+    let entry = &index.songs[at];
+    let song = index.song(at);
+    let album = index.release(entry.album);
+    let track = &song.track;
+    let artist = &index.artists[entry.artists[0]];
+    let suffix = formats::suffix(&track.media_type);
     let shown_artist = if track.artist.is_empty() { &artist.name } else { &track.artist };
     out.id("id", &entry.id).id("parent", &album.id).flag("isDir", false);
     out.text("title", &track.title).text("album", album_title(call, entry.album));

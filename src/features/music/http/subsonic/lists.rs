@@ -23,7 +23,8 @@ pub(super) fn page(items: &[usize], offset: usize, size: usize) -> &[usize] {
 pub(super) fn albums(call: &Call<'_>, view: View, out: &mut Writer) -> Handled {
     let query = call.query;
     query.check_folder()?;
-    let (offset, size) = (query.count("offset", 0), query.count("size", 10).min(PLAYER_LIST_MAX));
+    let offset = query.count("offset", 0);
+    let size = query.count("size", 10).min(PLAYER_LIST_MAX);
     let albums = sorted_albums(call, offset, size)?;
     out.object(view.pick("albumList", "albumList2"), |out| {
         items::albums(call, "album", page(&albums, offset, size), view, out);
@@ -32,7 +33,8 @@ pub(super) fn albums(call: &Call<'_>, view: View, out: &mut Writer) -> Handled {
 }
 
 fn sorted_albums(call: &Call<'_>, offset: usize, size: usize) -> Result<Vec<usize>, Refusal> {
-    let (query, index) = (call.query, call.index);
+    let query = call.query;
+    let index = call.index;
     let all = 0..index.albums.len();
     Ok(match query.given("type").unwrap_or("alphabeticalByArtist") {
         "alphabeticalByArtist" => all.collect(),
@@ -100,7 +102,8 @@ fn draw(mut items: Vec<usize>, count: usize, seed: &Id) -> Vec<usize> {
 }
 
 pub(super) fn random_songs(call: &Call<'_>, out: &mut Writer) -> Handled {
-    let (query, index) = (call.query, call.index);
+    let query = call.query;
+    let index = call.index;
     query.check_folder()?;
     let mut songs: Vec<usize> = match query.given("genre") {
         Some(name) => index.find_genre(name).map(|genre| genre.songs.clone()).unwrap_or_default(),
@@ -130,7 +133,8 @@ pub(super) fn songs_by_genre(call: &Call<'_>, out: &mut Writer) -> Handled {
 
 /// A random mix of the songs that share an artist or a genre with an artist, an album or a song.
 pub(super) fn similar_songs(call: &Call<'_>, view: View, out: &mut Writer) -> Handled {
-    let (index, item) = (call.index, call.item()?);
+    let index = call.index;
+    let item = call.item()?;
     let (artists, own) = match item {
         Item::Artist(at) if index.artists[at].songs.is_empty() => {
             (vec![at], index.songs_of(&index.artists[at].albums))

@@ -51,7 +51,8 @@ fn write_with_songs(call: &Call<'_>, id: &Id, out: &mut Writer) -> Handled {
 
 /// With `playlistId`, this replaces the songs of that playlist.
 pub(super) fn create(call: &Call<'_>, out: &mut Writer) -> Handled {
-    let (query, songs) = (call.query, song_keys(call, "songId")?);
+    let query = call.query;
+    let songs = song_keys(call, "songId")?;
     let is_new = query.given("playlistId").is_none();
     if is_new {
         query.required("name")?;
@@ -69,7 +70,8 @@ pub(super) fn create(call: &Call<'_>, out: &mut Writer) -> Handled {
 
 pub(super) fn update(call: &Call<'_>) -> Handled {
     let query = call.query;
-    let (id, added) = (query.id("playlistId")?, song_keys(call, "songIdToAdd")?);
+    let id = query.id("playlistId")?;
+    let added = song_keys(call, "songIdToAdd")?;
     let removed: BTreeSet<u64> = query.numbers("songIndexToRemove")?.into_iter().collect_tree();
     let is_public = query.flag("public")?;
     call.update(&call.state.playlists, |lists| {
@@ -151,8 +153,8 @@ impl<'a> Shown<'a> {
 
     fn of_page(call: &Call<'_>, page: &'a PageList) -> Shown<'a> {
         let added = || page.albums.iter().map(|album| call.index.release(*album).added);
-        let (created, changed) =
-            (added().min().unwrap_or_default(), added().max().unwrap_or_default());
+        let created = added().min().unwrap_or_default();
+        let changed = added().max().unwrap_or_default();
         let songs = call.index.songs_of(&page.albums);
         Shown { id: page.id, name: &page.name, own: None, created, changed, songs }
     }

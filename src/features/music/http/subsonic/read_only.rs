@@ -92,7 +92,8 @@ impl ReadOnly {
         let server = self.0.clone();
         let job = move || {
             let PlayerRequest { head, query } = &*request;
-            let (method, is_head) = (method_at(head.uri.path()), head.method == Method::HEAD);
+            let method = method_at(head.uri.path());
+            let is_head = head.method == Method::HEAD;
             perform(method, query, &head.headers, is_head, &*server.library, &server.state)
         };
         self.0.work(job).await

@@ -14,7 +14,8 @@ pub(super) fn everything(call: &Call<'_>, view: View, out: &mut Writer) -> Handl
     let index = call.index;
     call.query.check_folder()?;
     let text = call.query.get("query").unwrap_or_default();
-    let (words, whole) = (Query::new(text), fold(text));
+    let words = Query::new(text);
+    let whole = fold(text);
     // An exact title comes first, then a title with all the words, then a match that needs the other texts.
     let rank = |texts: &[&str]| {
         let is_in_title = || words.matches_folded(&texts[..1]);
@@ -56,7 +57,8 @@ fn song_texts<'a>(call: &Call<'a>, song: usize) -> [&'a str; 4] {
 
 /// `search`, which finds songs by separate fields.
 pub(super) fn by_fields(call: &Call<'_>, out: &mut Writer) -> Handled {
-    let (query, index) = (call.query, call.index);
+    let query = call.query;
+    let index = call.index;
     let [title, artist, album, any] = ["title", "artist", "album", "any"]
         .map(|field| Query::new(query.get(field).unwrap_or_default()));
     let newer_than = query.number("newerThan")?;

@@ -112,7 +112,8 @@ pub(super) fn scrobble(call: &Call<'_>) -> Handled {
 pub(super) fn now_playing(call: &Call<'_>, out: &mut Writer) -> Handled {
     let playing = call.state.sessions().into_iter().filter_map(|(player, session)| {
         let (song, started) = session.playing?;
-        let (song, seconds) = (call.index.find_song(&song)?, call.now.since(started).as_secs());
+        let song = call.index.find_song(&song)?;
+        let seconds = call.now.since(started).as_secs();
         let lasts =
             u64::from(call.index.song(song).track.duration) + PLAYER_PLAYING_GRACE.as_secs();
         (seconds <= lasts).then_some((player, session.number, song, seconds))

@@ -400,7 +400,8 @@ fn indexes_are_sent_again_only_after_a_change() {
 #[test]
 fn plays_and_ratings_order_the_lists() {
     let player = Player::new();
-    let (one, duet) = (player.id("song", "one"), player.id("song", "duet"));
+    let one = player.id("song", "one");
+    let duet = player.id("song", "duet");
     player.ok(&format!("scrobble?id={one}&time=1000&id=gone&time=1&id={one}&time=2000"));
     player.ok(&format!("scrobble?id={duet}"));
     assert_eq!(player.ok(&format!("getSong?id={one}"))["song"]["played"], "1970-01-01T00:00:02Z");
@@ -456,7 +457,8 @@ fn an_unlisted_song_returns_to_its_playlist() {
 #[test]
 fn a_refused_change_changes_nothing() {
     let player = Player::new();
-    let (song, page) = (player.id("song", "one"), Id::hash(&[b"page", b"music.ct"]));
+    let song = player.id("song", "one");
+    let page = Id::hash(&[b"page", b"music.ct"]);
     for (request, code) in [
         (format!("star?id={song}&id={}", Id::ZERO), 70),
         (format!("createPlaylist?name=A&songId={song}&songId=zz"), 70),
@@ -470,7 +472,8 @@ fn a_refused_change_changes_nothing() {
         assert_eq!(player.code(&request), Some(code), "{request}");
     }
     let star = Query::read(format!("{SIGNED}&id={song}").as_bytes());
-    let (headers, machine) = (HeaderMap::new(), &*player.machine);
+    let headers = HeaderMap::new();
+    let machine = &*player.machine;
     assert!(
         text(respond_to("star", &star, &headers, true, machine, &player.state)).contains("HEAD")
     );

@@ -210,8 +210,8 @@ pub fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> 
     }
     let add = add_address(settings.address).map(|line| format!("ExecStartPre=+{line}\n")).concat();
     let remove = remove_address().map(|line| format!("ExecStopPost=-+{line}\n")).concat();
-    let (serve, (user, group)) =
-        (autostart::unit_command(&helper_command(program, "serve")), settings.owner);
+    let serve = autostart::unit_command(&helper_command(program, "serve"));
+    let (user, group) = settings.owner;
     let keeper = match settings.is_redirected {
         true => format!("Wants={0}\nAfter={0}\n", TABLE.unit_name()),
         false => String::new(),

@@ -182,7 +182,8 @@ fn an_edited_file_needs_force() {
 fn an_interrupted_change_is_finished_or_undone() {
     for steps in 0.. {
         let fixture = Fixture::with(&[(FIREFOX_POLICIES, ADMINISTRATORS)]);
-        let (root, before) = (fixture.options.root(), picture(fixture.dir.path()));
+        let root = fixture.options.root();
+        let before = picture(fixture.dir.path());
         let (_, on) =
             fixture.client.enabling(&root, &https_options("ourclub"), &fixture.options).unwrap();
         root.fuse.set(Some(steps));

@@ -130,7 +130,8 @@ impl Machine<'_> {
         settings: Settings,
         keys: Vec<(String, Zeroizing<String>)>,
     ) -> Result<Transition> {
-        let (root, held) = (self.root, self.held.as_ref());
+        let root = self.root;
+        let held = self.held.as_ref();
         held.map_or(Ok(()), |held| held.refuse_edits(root, self.force))?;
         let previous = |path: &str| held.and_then(|held| held.change(path));
         let firefox_base = trust::firefox_base(root, previous(FIREFOX_POLICIES))?;
@@ -222,7 +223,8 @@ impl Machine<'_> {
                 .is_some_and(|held| held.settings.endpoint() != settings.endpoint());
         // A keeper ends when its file is gone.
         let has_new_table = touched.iter().any(|path| *path == TABLE.file);
-        let (mut running, mut stop) = (self.running, Vec::new());
+        let mut running = self.running;
+        let mut stop = Vec::new();
         if kept.is_empty() || has_new_unit || has_moved || has_new_table {
             stop = ports::stop_commands(self.root, running, self.program);
             running = Running { helper: false, table: false, address: None, ..running };

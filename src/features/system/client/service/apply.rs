@@ -49,7 +49,8 @@ pub fn run(client: &Client, machine: &Machine, steps: &[Step]) -> Result<()> {
 }
 
 fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> {
-    let (root, layout) = (&machine.root, &machine.layout);
+    let root = &machine.root;
+    let layout = &machine.layout;
     let is_windows = machine.platform() == Platform::Windows;
     root.step()?;
     match step {
@@ -68,8 +69,10 @@ fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> 
             }
         }
         Step::Install { service, command, .. } if is_windows => {
-            let (name, description) = (service.name(), service.description());
-            let (is_privileged, delay) = (*service == Service::Routes, SERVICE_RESTART_DELAY);
+            let name = service.name();
+            let description = service.description();
+            let is_privileged = *service == Service::Routes;
+            let delay = SERVICE_RESTART_DELAY;
             windows_services::install(name, description, command, is_privileged, delay)?;
         }
         Step::Install { service, command, user } => {
@@ -103,7 +106,8 @@ fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> 
         Step::OpenFirewall => {
             // The firewall may be off or replaced by another product.
             if let Err(error) = open_firewall(&layout.program()) {
-                let (program, cause) = (layout.program(), error.to_string());
+                let program = layout.program();
+                let cause = error.to_string();
                 client.hint(Advice::NoFirewallRule { program, cause }.to_string());
             }
         }

@@ -42,7 +42,8 @@ pub fn after_change(machine: &Machine) -> Result<Option<Advice>> {
 
 /// Advice if the service answers a routed name, and programs do not find that name.
 pub fn once(machine: &Machine) -> Result<Option<Advice>> {
-    let (table, record) = (machine.table()?, machine.record()?.filter(|_| machine.root.is_real()));
+    let table = machine.table()?;
+    let record = machine.record()?.filter(|_| machine.root.is_real());
     let (Some(record), Some(&address)) = (record, table.servers().first()) else { return Ok(None) };
     let missed = missed_name(
         record.daemon.data_dir.as_ref(),
@@ -169,7 +170,8 @@ mod tests {
 
     #[test]
     fn without_routes_no_name_of_a_club_is_sent() {
-        let (server, asked) = ("127.0.0.1:5300".parse().unwrap(), RefCell::new(Vec::new()));
+        let server = "127.0.0.1:5300".parse().unwrap();
+        let asked = RefCell::new(Vec::new());
         let finds = |name: &str| {
             asked.borrow_mut().push(name.to_owned());
             false

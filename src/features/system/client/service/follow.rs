@@ -23,7 +23,8 @@ pub fn run(machine: &Machine) -> Result<()> {
     }
     let follow = async {
         let mut signals = Signals::listen(Hangup::listen()?)?;
-        let (mut followed, mut last_error) = (None, None);
+        let mut followed = None;
+        let mut last_error = None;
         let mut listed_users = Vec::new();
         for turn in (0..ROUTES_REPAIR_INTERVALS).cycle() {
             if machine.platform() == Platform::Windows {

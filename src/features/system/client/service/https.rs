@@ -101,12 +101,13 @@ impl RootCertificate {
 
 /// `None` if https has left nothing. With `force`, damaged settings count as empty.
 fn present(machine: &Machine, force: bool) -> Result<Option<Present>> {
-    let (dir, names) =
-        (machine.https_dir(), machine.root.names(&machine.layout.file(settings::DIR_NAME)));
+    let dir = machine.https_dir();
+    let names = machine.root.names(&machine.layout.file(settings::DIR_NAME));
     if !dir.exists() {
         return Ok(None);
     }
-    let (host, path) = (host(machine), dir.join(SETTINGS_NAME));
+    let host = host(machine);
+    let path = dir.join(SETTINGS_NAME);
     let (settings, address) = match Settings::load(&path) {
         Ok(settings) => (settings.clone(), settings.map(|settings| settings.address)),
         Err(_) if force => (None, Some(https::ports::DEFAULT_ADDRESS)),
@@ -145,7 +146,8 @@ fn enabling(
     };
     let present = present(machine, options.force)?.unwrap_or_default();
     let has_key = |name: &str| present.keys.iter().any(|key| key == name);
-    let (old, data_dir) = (present.settings.as_ref(), Path::new(&record.daemon.data_dir));
+    let old = present.settings.as_ref();
+    let data_dir = Path::new(&record.daemon.data_dir);
     let mut wanted = client.wanted_https(&machine.root, https, old, Some(data_dir), &has_key)?;
     if !setup::is_same_path(&wanted.settings.data_dir, data_dir) {
         let Daemon { data_dir, config, .. } = record.daemon;
@@ -186,7 +188,8 @@ pub fn enable(
     done.notes.extend(unrouted(machine, &settings)?.map(|advice| advice.to_string()));
     done.notes.extend(super::check::after_change(machine)?.map(|advice| advice.to_string()));
     finish(client, &done)?;
-    let (labels, address) = (settings.labels(), settings.address);
+    let labels = settings.labels();
+    let address = settings.address;
     Ok(SystemChange::HttpsEnabled { labels, address, already: done.already })
 }
 
@@ -251,7 +254,8 @@ pub fn status(machine: &Machine) -> (Option<HttpsStatus>, Vec<String>) {
         None if machine.root.is_real() => https::daemon_problems(&settings.data_dir),
         fault => Vec::from_iter(fault),
     };
-    let (labels, Settings { address, data_dir, .. }) = (settings.labels(), settings);
+    let labels = settings.labels();
+    let Settings { address, data_dir, .. } = settings;
     (Some(HttpsStatus { labels, address, data_dir, changes: Vec::new() }), advice)
 }
 
@@ -279,8 +283,8 @@ impl Run<'_> {
         let host = host(self.machine);
         steps.iter().try_for_each(|step| {
             self.one(host, step).map_err(|error| {
-                let (cause, step_text) =
-                    (format!("{error:#}"), step.describe(&self.machine.layout));
+                let cause = format!("{error:#}");
+                let step_text = step.describe(&self.machine.layout);
                 match step {
                     Step::Distrust(_) => SystemError::RootStays { step: step_text, cause }.into(),
                     _ => ClientError::refused(format!("cannot {step_text}\n{cause}")),
@@ -290,7 +294,8 @@ impl Run<'_> {
     }
 
     fn one(&self, host: &dyn Host, step: &Step) -> anyhow::Result<()> {
-        let (machine, dir) = (self.machine, self.machine.https_dir());
+        let machine = self.machine;
+        let dir = self.machine.https_dir();
         let write = |name: &str, text: &str| {
             apply::create_public_dir(&dir)?;
             apply::write_public(&dir.join(name), text)
@@ -326,7 +331,8 @@ impl Run<'_> {
                 let root = RootCertificate::read(machine, name);
                 match root.and_then(|root| host.distrust(machine, &root)) {
                     Err(error) if self.force => {
-                        let (name, cause) = (name.clone(), format!("{error:#}"));
+                        let name = name.clone();
+                        let cause = format!("{error:#}");
                         self.client.hint(Advice::RootLeft { name, cause }.to_string());
                     }
                     result => result?,

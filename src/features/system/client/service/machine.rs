@@ -116,7 +116,8 @@ impl Machine {
 
     /// The machine's rules, and the rules that it should have.
     pub fn routes(&self, now: u64) -> Result<(Table, Routes)> {
-        let (table, source) = (self.table()?, self.route_source(now)?);
+        let table = self.table()?;
+        let source = self.route_source(now)?;
         let of = |(list, allowed): (SuffixList, Vec<String>)| {
             Routes::of(self.platform(), &list, &allowed, &table)
         };

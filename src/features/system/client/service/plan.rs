@@ -136,9 +136,12 @@ pub enum Step {
 
 /// Installs or updates the services with a copy of `program`.
 pub fn install(layout: &Layout, record: &Record, program: PathBuf) -> Vec<Step> {
-    let (daemon, copy, dir) = (&record.daemon, layout.program(), layout.daemon_dir());
+    let daemon = &record.daemon;
+    let copy = layout.program();
+    let dir = layout.daemon_dir();
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-    let (data_dir, config) = (daemon.data_dir.as_str(), daemon.config.as_str());
+    let data_dir = daemon.data_dir.as_str();
+    let config = daemon.config.as_str();
     let serve = [
         copy.as_str(),
         "serve",
@@ -226,7 +229,8 @@ impl Step {
     /// The step as an imperative, for `--dry-run` and for errors.
     /// The alternate form, `{:#}`, leaves out a service's command, which is too long for the first line of an error.
     pub fn describe<'a>(&'a self, layout: &'a Layout) -> impl fmt::Display + 'a {
-        let (program, daemon) = (layout.program(), Service::Daemon.name());
+        let program = layout.program();
+        let daemon = Service::Daemon.name();
         fmt::from_fn(move |f| match self {
             Step::Save(_) => write!(f, "write {}", layout.record()),
             Step::CopyProgram(_) => write!(f, "copy this program to {program}"),

@@ -63,7 +63,8 @@ pub fn write(platform: Platform, root: &Root, table: &Table, wanted: &[Rule]) ->
     if platform == Platform::Windows {
         stale.into_iter().try_for_each(nrpt::remove).map_err(registry_error)?;
         for (Rule { name, namespaces, .. }, server) in missing {
-            let (key, namespaces) = (name.clone(), namespaces.clone());
+            let key = name.clone();
+            let namespaces = namespaces.clone();
             let rule = nrpt::Rule { key, namespaces, servers: server.ip().to_string() };
             nrpt::write(&rule).map_err(registry_error)?;
         }
@@ -88,7 +89,8 @@ fn text(server: SocketAddr) -> String {
 /// The server in a file, if the file is as [`text`] writes it. Up to version 0.8, it had no flags.
 fn server(lines: &[String]) -> Option<SocketAddr> {
     let ([_, ip, port] | [_, ip, port, _]) = lines else { return None };
-    let (ip, port) = (ip.strip_prefix("nameserver ")?, port.strip_prefix("port ")?);
+    let ip = ip.strip_prefix("nameserver ")?;
+    let port = port.strip_prefix("port ")?;
     Some(SocketAddr::new(ip.parse().ok()?, port.parse().ok()?))
 }
 

@@ -51,7 +51,8 @@ pub struct Routes {
 impl Routes {
     /// `allowed` has the domains of `djdns system enable --domain`.
     pub fn of(platform: Platform, list: &SuffixList, allowed: &[String], table: &Table) -> Routes {
-        let (mut routes, mut suffixes) = (Routes::default(), list.suffixes.clone());
+        let mut routes = Routes::default();
+        let mut suffixes = list.suffixes.clone();
         if !can_use(platform, list.address) {
             return routes;
         }
@@ -193,7 +194,8 @@ mod tests {
             let list = list("127.0.0.1:53", &names.join(" "));
             Routes::of(Platform::Windows, &list, &[], &Table::default()).rules
         };
-        let (table, fewer) = (Table { own: rules(101), foreign: Vec::new() }, rules(51));
+        let table = Table { own: rules(101), foreign: Vec::new() };
+        let fewer = rules(51);
         let sizes: Vec<usize> = table.own.iter().map(|rule| rule.namespaces.len()).collect();
         assert_eq!(sizes, [50, 50, 1]);
         assert!(table.matches(&rules(101)));

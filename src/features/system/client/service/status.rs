@@ -17,7 +17,8 @@ use crate::{
 };
 
 pub fn status(machine: &Machine, now: u64) -> Result<SystemStatus> {
-    let (record, (table, routes)) = (machine.record()?, machine.routes(now)?);
+    let record = machine.record()?;
+    let (table, routes) = machine.routes(now)?;
     let paused_until = record.as_ref().and_then(|record| record.paused_until);
     let paused_until = paused_until.filter(|until| *until > now);
     let state = match &record {

@@ -36,7 +36,8 @@ impl Mac {
     /// The steps of a first `enable`, whose user would come from the environment.
     fn first_steps(&self) -> Vec<Step> {
         let user = Some(plan::User { name: "ann".to_owned(), id: 501, group: 20 });
-        let (data_dir, config) = ("/Users/ann/data".to_owned(), "/Users/ann/djdns.toml".to_owned());
+        let data_dir = "/Users/ann/data".to_owned();
+        let config = "/Users/ann/djdns.toml".to_owned();
         let record = Record {
             version: 1,
             is_complete: true,
@@ -79,7 +80,8 @@ impl Mac {
 
     /// Every path below the root, with the contents of the files.
     fn tree(&self) -> BTreeMap<PathBuf, Option<String>> {
-        let (mut tree, mut open) = (BTreeMap::new(), vec![self.machine.root.at("/")]);
+        let mut tree = BTreeMap::new();
+        let mut open = vec![self.machine.root.at("/")];
         while let Some(path) = open.pop() {
             open.extend(path.read_dir().into_iter().flatten().map(|entry| entry.unwrap().path()));
             tree.insert(path.clone(), fs::read_to_string(path).ok());
@@ -106,7 +108,8 @@ fn routes_follow_and_foreign_files_stay() {
 
 #[test]
 fn a_route_of_0_8_is_recognised_and_updated() {
-    let (mac, list) = (Mac::installed(), "127.0.0.1:5300\nct\n");
+    let mac = Mac::installed();
+    let list = "127.0.0.1:5300\nct\n";
     mac.publish(list, 0);
     let current = mac.text("/etc/resolver/ct");
     let old = current.strip_suffix("flags a aaaa\n").unwrap();
@@ -129,7 +132,8 @@ fn a_foreign_file_can_name_another_domain() {
 
 #[test]
 fn a_pause_ends_by_itself() {
-    let (mac, list) = (Mac::installed(), "127.0.0.1:5300\nct\n");
+    let mac = Mac::installed();
+    let list = "127.0.0.1:5300\nct\n";
     mac.client.system_pause(u64::MAX, &mac.options).unwrap();
     assert_eq!(mac.state(), SystemState::Paused);
     assert!(mac.publish(list, u64::MAX - 1).is_empty());
@@ -140,7 +144,8 @@ fn a_pause_ends_by_itself() {
 fn an_interrupted_enable_is_finished_or_undone() {
     for steps in 0.. {
         let mac = Mac::new();
-        let (before, first) = (mac.tree(), mac.first_steps());
+        let before = mac.tree();
+        let first = mac.first_steps();
         mac.machine.root.fuse.set(Some(steps));
         if apply::run(&mac.client, &mac.machine, &first).is_ok() {
             assert!(steps >= first.len());
@@ -160,7 +165,8 @@ fn an_interrupted_enable_is_finished_or_undone() {
 
 #[test]
 fn an_update_replaces_the_copy_or_rolls_back() {
-    let (mac, copy) = (Mac::installed(), "/Library/djdns-service/djdns");
+    let mac = Mac::installed();
+    let copy = "/Library/djdns-service/djdns";
     assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: true, .. })));
     fs::write(mac.dir.path().join("djdns"), "version 2").unwrap();
     let before = mac.tree();

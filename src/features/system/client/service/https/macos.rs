@@ -65,7 +65,8 @@ impl Host for MacOs {
 
     fn open_ports(&self, machine: &Machine, address: Ipv4Addr) -> anyhow::Result<()> {
         self.close_ports(machine, address)?;
-        let (program, file) = (machine.layout.program(), launchd::daemon_file(JOB));
+        let program = machine.layout.program();
+        let file = launchd::daemon_file(JOB);
         let command = [&program, "system", "https", "--ports", "serve"].map(str::to_owned);
         machine.root.put(&file, &Thing::text(launchd::daemon_plist(JOB, &command, None)))?;
         // A job stays disabled even after its file is removed.

@@ -174,7 +174,8 @@ mod tests {
     fn settings(names: &[&str]) -> Settings {
         let authority = |name: &&str| {
             let (label, id) = name.rsplit_once('-').unwrap();
-            let (root, intermediate) = (String::new(), String::new());
+            let root = String::new();
+            let intermediate = String::new();
             Authority {
                 label: label.into(),
                 id: id.into(),
@@ -208,9 +209,11 @@ mod tests {
 
     #[test]
     fn a_root_is_renewed_before_the_old_root_goes() {
-        let (present, new) = (whole(&["our-club-1"]), settings(&["our-club-2"]));
+        let present = whole(&["our-club-1"]);
+        let new = settings(&["our-club-2"]);
         assert_eq!(steps(&present, present.settings.as_ref()), []);
-        let (old, name) = ("our-club-1".to_owned(), "our-club-2".to_owned());
+        let old = "our-club-1".to_owned();
+        let name = "our-club-2".to_owned();
         let trust = Trust(new.authorities[0].clone());
         assert_eq!(
             steps(&present, Some(&new)),
@@ -237,7 +240,8 @@ mod tests {
     fn turning_a_label_off_installs_no_root() {
         let mut present = whole(&["ct-1", "our-club-2"]);
         present.trusted.clear();
-        let (kept, name) = (settings(&["our-club-2"]), || "ct-1".to_owned());
+        let kept = settings(&["our-club-2"]);
+        let name = || "ct-1".to_owned();
         let steps = removal(&present, Some(&kept));
         assert_eq!(steps, [Save(kept), RemoveKey(name()), Distrust(name())]);
     }

@@ -13,8 +13,8 @@ impl Mac {
             fs::create_dir_all(link.parent().unwrap()).unwrap();
             file_system::create_link(&mock, &link).unwrap();
         }
-        let (data_dir, mut record) =
-            (mac.dir.path().join("data"), mac.machine.record().unwrap().unwrap());
+        let data_dir = mac.dir.path().join("data");
+        let mut record = mac.machine.record().unwrap().unwrap();
         fs::create_dir_all(data_dir.join("pages/x")).unwrap();
         record.daemon.data_dir = data_dir.display().to_string();
         apply::run(&mac.client, &mac.machine, &[Step::Save(record)]).unwrap();
@@ -36,7 +36,8 @@ impl Mac {
 #[test]
 fn an_interrupted_change_is_finished_or_undone() {
     let mac = Mac::with_programs();
-    let (before, fuse) = (mac.tree(), &mac.machine.root.fuse);
+    let before = mac.tree();
+    let fuse = &mac.machine.root.fuse;
     let off = || https::disable(&mac.client, &mac.machine, &[], false);
     for steps in 0.. {
         fuse.set(Some(steps));
