@@ -1,16 +1,16 @@
 //! The released paths, and the released reports of strings, which are made from the data of [`crate::api`].
 
-pub mod answers;
+pub(crate) mod answers;
 mod history;
-pub mod lookup;
+pub(crate) mod lookup;
 mod node;
 pub(crate) mod paths;
-pub mod peers;
+pub(crate) mod peers;
 mod petitions;
-pub mod proposals;
-pub mod review;
+pub(crate) mod proposals;
+pub(crate) mod review;
 mod secondaries;
 pub(crate) mod serve;
 pub(crate) mod session;
-pub mod status;
+pub(crate) mod status;
 mod versions;

@@ -51,13 +51,13 @@ pub(crate) mod uninstall;
 mod welcome;
 mod why;
 
-pub use autostart::NoticeState;
-pub use form::RefusedForm;
-pub use joining::PendingJoin;
+pub(crate) use autostart::NoticeState;
+pub(crate) use form::RefusedForm;
+pub(crate) use joining::PendingJoin;
 pub(crate) use markup::{bare, link, short, typed_line};
-pub use this_machine::Machine;
+pub(crate) use this_machine::Machine;
 
-pub use crate::text::people::People;
+pub(crate) use crate::text::people::People;
 
 use std::sync::Arc;
 
@@ -77,7 +77,7 @@ use crate::{
 
 /// A key with which the user of the console signs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnKey {
+pub(crate) struct OwnKey {
     pub name: String,
     pub public: PublicKey,
     /// The same as text, for forms and reports.
@@ -87,13 +87,13 @@ pub struct OwnKey {
 }
 
 impl OwnKey {
-    pub fn new(name: String, public: PublicKey, locked: bool) -> OwnKey {
+    pub(crate) fn new(name: String, public: PublicKey, locked: bool) -> OwnKey {
         OwnKey { name, public, key: public.to_string(), locked }
     }
 }
 
 /// A visit to the console.
-pub struct Console<'s> {
+pub(crate) struct Console<'s> {
     /// At the daemon's own address, the client has no keys.
     pub client: &'s mut Client,
     pub people: &'s People,
@@ -124,7 +124,7 @@ pub struct Console<'s> {
 
 /// The outcome of an action.
 #[derive(Clone, Debug, Default)]
-pub struct ActionReport {
+pub(crate) struct ActionReport {
     /// The equivalent command, as it is typed in a shell. Empty if the form was invalid.
     pub command: String,
     pub succeeded: bool,
@@ -141,7 +141,7 @@ pub struct ActionReport {
 
 /// The notes of an action.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Notes {
+pub(crate) struct Notes {
     /// Shown with the result. A remark may have several lines.
     pub remarks: Vec<String>,
     pub warnings: Vec<String>,
@@ -151,7 +151,7 @@ pub struct Notes {
 
 /// A page of the console.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Page {
+pub(crate) struct Page {
     /// The HTTP status code.
     pub status: u16,
     pub html: String,
@@ -161,7 +161,7 @@ pub struct Page {
 
 /// The fields of a form or of the query of an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Fields(Vec<(String, String)>);
+pub(crate) struct Fields(Vec<(String, String)>);
 
 /// A form may contain a passphrase.
 impl Drop for Fields {
@@ -174,22 +174,22 @@ impl Drop for Fields {
 
 impl Fields {
     /// Reads `application/x-www-form-urlencoded`.
-    pub fn read(text: &[u8]) -> Fields {
+    pub(crate) fn read(text: &[u8]) -> Fields {
         Fields(form_urlencoded::parse(text).into_owned().collect())
     }
 
     /// The first field of this name without blanks around it, or an empty text.
-    pub fn get(&self, name: &str) -> &str {
+    pub(crate) fn get(&self, name: &str) -> &str {
         self.0.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value.trim())
     }
 
     /// Every field of this name.
-    pub fn all<'f>(&'f self, name: &'f str) -> impl Iterator<Item = &'f str> {
+    pub(crate) fn all<'f>(&'f self, name: &'f str) -> impl Iterator<Item = &'f str> {
         self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
     /// The first field of this name as it was typed.
-    pub fn exact(&self, name: &str) -> &str {
+    pub(crate) fn exact(&self, name: &str) -> &str {
         self.0.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value)
     }
 }
@@ -285,7 +285,7 @@ impl View {
 
 impl<'s> Console<'s> {
     /// A visit that only shows.
-    pub fn read_only(
+    pub(crate) fn read_only(
         client: &'s mut Client,
         people: &'s People,
         host: &'s str,
@@ -318,7 +318,7 @@ impl<'s> Console<'s> {
     }
 
     /// The page at a path without its folder. `None` if there is none.
-    pub fn show(&mut self, path: &str, query: &Fields) -> Option<Page> {
+    pub(crate) fn show(&mut self, path: &str, query: &Fields) -> Option<Page> {
         let route = Route::of(path)?;
         let view = match route {
             Route::Home => home::view(self),
@@ -372,7 +372,7 @@ impl<'s> Console<'s> {
     }
 
     /// The page after an action that failed. The browser still has the form on the page before.
-    pub fn refused(report: &ActionReport) -> Page {
+    pub(crate) fn refused(report: &ActionReport) -> Page {
         let main = html! {
             h1 { "That did not work" }
             p { "Go " strong { "back" } " in your browser to correct it." }

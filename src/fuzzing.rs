@@ -46,7 +46,7 @@ mod tests {
     use super::targets;
 
     /// A name, a body and seeds.
-    pub type Target = (&'static str, fn(&[u8]), Vec<Vec<u8>>);
+    pub(crate) type Target = (&'static str, fn(&[u8]), Vec<Vec<u8>>);
 
     /// `DJDNS_FUZZ_SEEDS=DIR` also writes the seeds as a libFuzzer corpus.
     #[test]

@@ -45,9 +45,9 @@ mod calling;
 mod calls;
 mod connections;
 mod contacts;
-pub mod content;
+pub(crate) mod content;
 mod cut_off;
-pub mod dht;
+pub(crate) mod dht;
 mod doorbell;
 mod driver;
 mod duplicate_key;
@@ -85,14 +85,14 @@ mod report;
 mod retention;
 mod routes;
 mod search_log;
-pub mod sightings;
-pub mod sockets;
+pub(crate) mod sightings;
+pub(crate) mod sockets;
 mod symmetric_router;
 mod wanted;
 mod web;
 
 use duplicate_key::DuplicateKeys;
-pub use known_peers::remembered;
+pub(crate) use known_peers::remembered;
 use log_limiter::LogLimiter;
 use partings::Partings;
 use queue::Queue;
@@ -100,7 +100,7 @@ use sightings::Sightings;
 use wanted::{Reason, WantedPages};
 
 /// Settings for peers.
-pub struct Options {
+pub(crate) struct Options {
     pub contacts: Vec<Contact>,
     /// Discovery on the local network.
     pub lan: Lan,

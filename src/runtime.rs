@@ -27,7 +27,7 @@ impl SharedRuntime {
     ///
     /// # Errors
     /// If the system cannot open a file.
-    pub fn start() -> io::Result<SharedRuntime> {
+    pub(crate) fn start() -> io::Result<SharedRuntime> {
         let processors = thread::available_parallelism().map_or(1, usize::from);
         let runtime = Builder::new_multi_thread()
             .worker_threads(processors.min(SHARED_WORKERS_MAX))
@@ -38,7 +38,7 @@ impl SharedRuntime {
         Ok(SharedRuntime { spawner: Spawner(runtime.handle().clone()), runtime: Some(runtime) })
     }
 
-    pub fn spawner(&self) -> &Spawner {
+    pub(crate) fn spawner(&self) -> &Spawner {
         &self.spawner
     }
 }
@@ -57,11 +57,11 @@ pub(crate) struct Spawner(Handle);
 
 impl Spawner {
     /// The spawner of the current runtime. Panics outside of a runtime.
-    pub fn current() -> Spawner {
+    pub(crate) fn current() -> Spawner {
         Spawner(Handle::current())
     }
 
-    pub fn spawn<T: Send + 'static>(
+    pub(crate) fn spawn<T: Send + 'static>(
         &self,
         future: impl Future<Output = T> + Send + 'static,
     ) -> JoinHandle<T> {
@@ -72,7 +72,7 @@ impl Spawner {
     ///
     /// A new thread of the pool inherits the priority and the processor of the caller. So DNS workers and threads of low
     /// priority notify a task instead of calling this.
-    pub fn spawn_blocking<T: Send + 'static>(
+    pub(crate) fn spawn_blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> JoinHandle<T> {

@@ -1,59 +1,59 @@
 //! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
 
 pub(crate) mod absence;
-pub mod advice;
+pub(crate) mod advice;
 pub(crate) mod answer_source;
 pub(crate) mod carry_over;
-pub mod change;
+pub(crate) mod change;
 mod confinement;
 pub(crate) mod contested_key;
 pub(crate) mod copied_home;
 mod dnssec;
-pub mod error;
-pub mod founding;
+pub(crate) mod error;
+pub(crate) mod founding;
 pub(crate) mod grants;
 mod history;
 pub(crate) mod hooks;
 pub(crate) mod increment;
-pub mod links;
-pub mod lookup;
-pub mod machines;
+pub(crate) mod links;
+pub(crate) mod lookup;
+pub(crate) mod machines;
 pub(crate) mod member_batch;
 pub(crate) mod missing_key;
 pub(crate) mod name_lists;
 pub(crate) mod newcomers;
-pub mod news;
+pub(crate) mod news;
 pub(crate) mod old_key;
-pub mod pages;
-pub mod peers;
-pub mod people;
+pub(crate) mod pages;
+pub(crate) mod peers;
+pub(crate) mod people;
 pub(crate) mod plain_text;
-pub mod problem;
-pub mod proposal;
+pub(crate) mod problem;
+pub(crate) mod proposal;
 pub(crate) mod public_names;
-pub mod quorum;
+pub(crate) mod quorum;
 pub(crate) mod reader_news;
 pub(crate) mod record_kinds;
-pub mod recovery;
-pub mod report;
-pub mod request;
-pub mod review;
+pub(crate) mod recovery;
+pub(crate) mod report;
+pub(crate) mod request;
+pub(crate) mod review;
 pub(crate) mod root_names;
 pub(crate) mod seats;
-pub mod secondaries;
-pub mod sentence;
+pub(crate) mod secondaries;
+pub(crate) mod sentence;
 pub(crate) mod settings_file;
 pub(crate) mod shell_word;
-pub mod simulation;
+pub(crate) mod simulation;
 mod space;
 pub(crate) mod spelling;
 pub(crate) mod successors;
-pub mod trace;
-pub mod tree;
+pub(crate) mod trace;
+pub(crate) mod tree;
 pub(crate) mod trust;
-pub mod undo;
-pub mod uninstall;
-pub mod user_files;
+pub(crate) mod undo;
+pub(crate) mod uninstall;
+pub(crate) mod user_files;
 pub(crate) mod vote_flow;
 
 /// A text with its first letter in upper case.
@@ -80,7 +80,7 @@ pub(crate) fn page_title(name: impl ToString) -> String {
 }
 
 /// Cuts a long text, and adds its length.
-pub fn shortened(text: String, chars: usize) -> String {
+pub(crate) fn shortened(text: String, chars: usize) -> String {
     match text.char_indices().nth(chars) {
         Some((at, _)) => format!("{}… ({} bytes)", &text[..at], text.len()),
         None => text,

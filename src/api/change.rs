@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub use super::subject::Subject;
+pub(crate) use super::subject::Subject;
 use super::{links::CheckedLink, review::Votes, totals::Totals};
 use crate::{
     features::{
@@ -373,7 +373,7 @@ pub(crate) struct NotVanished {
 }
 
 /// The threshold of each track before and after a change. `None` if it cannot be reached, or does not matter yet.
-pub type Thresholds = [Option<(Threshold, Threshold)>; 2];
+pub(crate) type Thresholds = [Option<(Threshold, Threshold)>; 2];
 
 /// The votes that a new proposal needs if the strongest participants vote, and if the weakest vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,7 +16,7 @@ use crate::{
 };
 
 #[derive(Clone, Copy)]
-pub enum Item<'r> {
+pub(crate) enum Item<'r> {
     Batch(&'r Batch),
     Operation(&'r Proposal),
     Petition(&'r Petition),
@@ -24,7 +24,7 @@ pub enum Item<'r> {
 
 impl<'r> Item<'r> {
     /// The rows of a list, in the order in which people read them.
-    pub fn all(
+    pub(crate) fn all(
         batches: &'r [Batch],
         operations: &'r [Proposal],
         petitions: &'r [Petition],
@@ -64,7 +64,7 @@ impl<'r> Item<'r> {
         }
     }
 
-    pub fn id(self) -> Id {
+    pub(crate) fn id(self) -> Id {
         match self {
             Item::Batch(batch) => batch.id,
             Item::Operation(operation) => operation.id,
@@ -73,7 +73,7 @@ impl<'r> Item<'r> {
     }
 
     /// The id that people vote with. For one change of a batch, it is the id of the batch.
-    pub fn voted_id(self) -> Id {
+    pub(crate) fn voted_id(self) -> Id {
         match self {
             Item::Operation(operation) => operation.deciding_batch().unwrap_or(operation.id),
             Item::Batch(_) | Item::Petition(_) => self.id(),
@@ -81,7 +81,7 @@ impl<'r> Item<'r> {
     }
 
     /// `None` once it has ended.
-    pub fn expires_in(self) -> Option<Duration> {
+    pub(crate) fn expires_in(self) -> Option<Duration> {
         match self {
             Item::Batch(batch) => batch.expires_in,
             Item::Operation(operation) => operation.expires_in,
@@ -90,7 +90,7 @@ impl<'r> Item<'r> {
     }
 
     /// Some of the proposals that cannot become final together with it.
-    pub fn rivals(self) -> &'r [Rival] {
+    pub(crate) fn rivals(self) -> &'r [Rival] {
         match self {
             Item::Batch(batch) => &batch.rivals,
             Item::Operation(operation) => &operation.rivals,
@@ -99,7 +99,7 @@ impl<'r> Item<'r> {
     }
 
     /// Whether it is no longer offered, because an approval would apply only a part of a batch.
-    pub fn is_stranded(self) -> bool {
+    pub(crate) fn is_stranded(self) -> bool {
         match self {
             Item::Batch(batch) => batch.is_stranded,
             Item::Operation(operation) => operation.is_stranded,
@@ -107,7 +107,7 @@ impl<'r> Item<'r> {
         }
     }
 
-    pub fn awaits_votes(self) -> bool {
+    pub(crate) fn awaits_votes(self) -> bool {
         let is_open = match self {
             Item::Batch(batch) => batch.states.iter().any(|(state, _)| *state == ProposalState::Open),
             Item::Operation(operation) => operation.state == ProposalState::Open,
@@ -117,7 +117,7 @@ impl<'r> Item<'r> {
     }
 
     /// The names whose records it changes if it gets its votes.
-    pub fn awaited_names(self) -> Vec<&'r Owner> {
+    pub(crate) fn awaited_names(self) -> Vec<&'r Owner> {
         match self {
             _ if !self.awaits_votes() => Vec::new(),
             Item::Batch(batch) => batch.names.iter().collect(),

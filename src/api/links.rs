@@ -1,6 +1,6 @@
 //! Links between pages, and the results of their checks.
 
-pub mod request;
+pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use super::freshness::{Freshness, FreshnessReason};
+pub(crate) use super::freshness::{Freshness, FreshnessReason};
 use super::{
     excerpt::Excerpt,
     light::LightReport,

@@ -95,7 +95,7 @@ pub struct Petition {
 
 /// One petition of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RequestPart {
+pub(crate) struct RequestPart {
     pub id: Id,
     pub owner: Owner,
     /// The state of the proposal that has taken up this petition, if this node knows it.
@@ -162,7 +162,7 @@ pub enum PetitionState {
 
 /// The purpose of a petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Purpose {
+pub(crate) enum Purpose {
     Records(Subject),
     /// To become a participant under this name.
     Join(String),
@@ -172,7 +172,7 @@ pub enum Purpose {
 
 /// How a petition came to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Origin {
+pub(crate) enum Origin {
     /// It was made here, and waits here.
     Local,
     /// It was made here, and only other nodes host its page.
@@ -182,7 +182,7 @@ pub enum Origin {
 
 /// The response of a page's host to a petition.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct HostResponse {
+pub(crate) struct HostResponse {
     pub host: PublicKey,
     /// `Unknown` if the host does not know the petition.
     pub state: PetitionState,

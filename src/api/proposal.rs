@@ -231,7 +231,7 @@ pub enum VotesNeeded {
 
 /// Why an accepted proposal is not final yet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Delay {
+pub(crate) enum Delay {
     /// Too few newcomers have named a node for a handover (G14), or for another addition (G4).
     Unhosted,
     Obstacle(Box<Obstacle>),
@@ -246,7 +246,7 @@ pub enum Delay {
 
 /// A proposal that cannot become final together with another proposal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Rival {
+pub(crate) struct Rival {
     pub id: Id,
     pub author: PublicKey,
     pub subject: Subject,
@@ -257,7 +257,7 @@ pub struct Rival {
 
 impl Rival {
     /// The id under which lists show it.
-    pub fn listed_id(&self) -> Id {
+    pub(crate) fn listed_id(&self) -> Id {
         self.batch.unwrap_or(self.id)
     }
 }
@@ -346,7 +346,7 @@ impl Batch {
 }
 
 /// The proposals of a list, and the first proposals of its batches.
-pub fn all_mut<'a>(
+pub(crate) fn all_mut<'a>(
     batches: &'a mut [Batch],
     proposals: &'a mut [Proposal],
 ) -> impl Iterator<Item = &'a mut Proposal> {
@@ -354,13 +354,13 @@ pub fn all_mut<'a>(
 }
 
 /// Whether one of these changes has enough votes, and waits for a seal.
-pub fn any_awaits_seal(batches: &[Batch], proposals: &[Proposal]) -> bool {
+pub(crate) fn any_awaits_seal(batches: &[Batch], proposals: &[Proposal]) -> bool {
     let mut states = batches.iter().flat_map(|batch| &batch.states);
     states.any(|(state, _)| state.awaits_seal())
         || proposals.iter().any(|proposal| proposal.state.awaits_seal())
 }
 
 /// The ids to vote on: first of the batches, and then of the proposals.
-pub fn ids<'a>(batches: &'a [Batch], proposals: &'a [Proposal]) -> impl Iterator<Item = Id> + 'a {
+pub(crate) fn ids<'a>(batches: &'a [Batch], proposals: &'a [Proposal]) -> impl Iterator<Item = Id> + 'a {
     batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id))
 }

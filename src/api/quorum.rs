@@ -59,7 +59,7 @@ impl Participants {
 
 /// How a change of participants or rules would make seals harder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum QuorumWarning {
+pub(crate) enum QuorumWarning {
     /// Too few nodes could sign.
     Obstacle(Box<Obstacle>),
     /// The node of every participant would have to sign.

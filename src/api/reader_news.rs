@@ -51,7 +51,7 @@ pub struct ReplacedPage {
 
 /// The user has switched to a successor, and its parent still links the old page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OutdatedLink {
+pub(crate) struct OutdatedLink {
     pub name: Name,
     /// Whether a proposal or a request of this machine for the new link is open.
     pub is_asked: bool,

@@ -1,6 +1,6 @@
 //! Requests and responses about proposals for voters: the changes, and the votes as people.
 
-pub mod released;
+pub(crate) mod released;
 
 use std::time::Duration;
 

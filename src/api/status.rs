@@ -18,7 +18,7 @@ use super::{
 use crate::{dns::transfer::secondary::SecondaryState, id::Id, key::PublicKey, page::name::Name};
 
 /// Proposals of a page that are listed as waiting (choice: a few lines, so that one page does not hide other pages).
-pub const WAITING_MAX: usize = 5;
+pub(crate) const WAITING_MAX: usize = 5;
 
 /// The state of a node, and its problems. All is well if there are none.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -109,11 +109,11 @@ pub(super) mod addresses {
 
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
-    pub fn serialize<S: Serializer>(all: &[SocketAddr], serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(all: &[SocketAddr], serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(all.iter().map(ToString::to_string))
     }
 
-    pub fn deserialize<'de, D: Deserializer<'de>>(
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Vec<SocketAddr>, D::Error> {
         let texts = Vec::<String>::deserialize(deserializer)?;

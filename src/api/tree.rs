@@ -62,7 +62,7 @@ pub(crate) enum Storage {
 
 /// A followed tree.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TreeSummary {
+pub(crate) struct TreeSummary {
     pub(crate) name: Name,
     pub(crate) bytes_max: u64,
     pub(crate) bytes: u64,

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 /// The data that the user has asked to delete, besides the program and its set-up.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Deleting {
+pub(crate) struct Deleting {
     /// The data directory and the settings.
     pub data: bool,
     pub keys: bool,
@@ -14,7 +14,7 @@ pub struct Deleting {
 
 /// Everything of djdns on this machine, in the order of its removal.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Installation {
+pub(crate) struct Installation {
     pub items: Vec<Item>,
     /// The clubs in which the user is a member, with their ids.
     pub clubs: Vec<(String, String)>,
@@ -24,7 +24,7 @@ pub struct Installation {
 
 /// A part of an [`Installation`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Item {
+pub(crate) struct Item {
     pub kind: ItemKind,
     pub path: Option<PathBuf>,
     /// Why djdns cannot remove it.
@@ -33,7 +33,7 @@ pub struct Item {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum ItemKind {
+pub(crate) enum ItemKind {
     /// The changes of `system enable`.
     Nameserver,
     HttpsRoot,
@@ -52,7 +52,7 @@ pub enum ItemKind {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum ItemObstacle {
+pub(crate) enum ItemObstacle {
     NeedsRoot,
     /// The Debian package has installed the program.
     Packaged,
@@ -64,7 +64,7 @@ pub enum ItemObstacle {
 
 /// The result of removing an [`Installation`].
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Uninstalled {
+pub(crate) struct Uninstalled {
     pub removed: Vec<Item>,
     /// The items that the user keeps, or has to remove.
     pub kept: Vec<Item>,
@@ -74,7 +74,7 @@ pub struct Uninstalled {
 
 impl Item {
     /// Whether an uninstall removes it.
-    pub fn is_removed(&self, deleting: Deleting) -> bool {
+    pub(crate) fn is_removed(&self, deleting: Deleting) -> bool {
         let is_wanted = match self.kind {
             ItemKind::Data | ItemKind::Settings => deleting.data,
             ItemKind::Keys => deleting.keys,
@@ -86,7 +86,7 @@ impl Item {
 
 impl Installation {
     /// Whether root has to undo the set-up of the system first. Without its daemon, the machine would resolve no names.
-    pub fn needs_root_first(&self) -> bool {
+    pub(crate) fn needs_root_first(&self) -> bool {
         let is_set_up =
             |item: &&Item| matches!(item.kind, ItemKind::Nameserver | ItemKind::HttpsRoot);
         self.items.iter().filter(is_set_up).any(|item| item.obstacle.is_some())

@@ -47,7 +47,7 @@ pub(crate) enum UserFile {
 
 impl UserFile {
     /// All files with a fixed name.
-    pub const FIXED: [UserFile; 13] = [
+    pub(crate) const FIXED: [UserFile; 13] = [
         UserFile::People,
         UserFile::KnownKeys,
         UserFile::Joining,
@@ -64,13 +64,13 @@ impl UserFile {
     ];
 
     /// Its row in the store's table.
-    pub fn declared(self) -> &'static Declared {
+    pub(crate) fn declared(self) -> &'static Declared {
         let row = UserFile::FIXED.iter().position(|file| *file == self);
         &beside_keys::FILES[row.unwrap_or(UserFile::FIXED.len())]
     }
 
     /// Its path in the key directory, and in a backup.
-    pub fn name(self) -> String {
+    pub(crate) fn name(self) -> String {
         let name = self.declared().name;
         match self {
             UserFile::SentNotices(hash) => {
@@ -81,14 +81,14 @@ impl UserFile {
     }
 
     /// The file with exactly this [`UserFile::name`].
-    pub fn named(name: &str) -> Option<UserFile> {
+    pub(crate) fn named(name: &str) -> Option<UserFile> {
         let hash = name.rsplit_once('-').and_then(|(_, hash)| u32::from_str_radix(hash, 16).ok());
         let sent = hash.map(|hash| UserFile::SentNotices(hash.to_be_bytes()));
         UserFile::FIXED.into_iter().chain(sent).find(|file| file.name() == name)
     }
 
     /// A longer file is damaged (choice: more than the most rows of the file, or than a command line).
-    pub fn bytes_max(self) -> u64 {
+    pub(crate) fn bytes_max(self) -> u64 {
         match self {
             UserFile::People | UserFile::Recovery | UserFile::Retired => TEXT_FILE_BYTES_MAX,
             UserFile::SentNotices(_) => 8 << 20,
@@ -97,22 +97,22 @@ impl UserFile {
     }
 
     /// Whether a loss only repeats notices or a merge. A damaged cache is overwritten, and other damaged files are kept.
-    pub fn is_cache(self) -> bool {
+    pub(crate) fn is_cache(self) -> bool {
         self.declared().class == Class::Cache
     }
 
     /// Whether backups have the file. Another machine has not lost the keys of this machine.
-    pub fn is_saved(self) -> bool {
+    pub(crate) fn is_saved(self) -> bool {
         self.declared().saved != Saved::Never
     }
 
     /// Whether its loss is listed by a repair, which can take it from a backup.
-    pub fn is_repairable(self) -> bool {
+    pub(crate) fn is_repairable(self) -> bool {
         self.is_saved() && !self.is_cache()
     }
 
     /// Whether only a backup with keys has the file. Anyone who knows the address of an ntfy topic can read its notices.
-    pub fn is_secret(self) -> bool {
+    pub(crate) fn is_secret(self) -> bool {
         self.declared().saved == Saved::WithKeys
     }
 }

@@ -38,11 +38,11 @@ pub(crate) struct Hints {
 }
 
 impl Hints {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.introducers.is_empty() && self.dht_nodes.is_empty() && self.ticket.is_none()
     }
 
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let kind =
             |address: &SocketAddr| if address.is_ipv4() { INTRODUCER_V4 } else { INTRODUCER_V6 };
         let introducers = self.introducers.iter().map(|address| (kind(address), *address));
@@ -54,7 +54,7 @@ impl Hints {
     }
 
     /// Parses rows up to the first unknown kind, and keeps as many as a node writes.
-    pub fn decode(mut bytes: &[u8]) -> Hints {
+    pub(crate) fn decode(mut bytes: &[u8]) -> Hints {
         let mut hints = Hints::default();
         while let Some((kind @ DHT_NODE..=INTRODUCER_V6, rest)) = bytes.split_first() {
             let length = if *kind == INTRODUCER_V6 { 18 } else { 6 };
@@ -75,7 +75,7 @@ impl Hints {
     }
 
     /// Finds the hints in a text with an invitation. They are empty if the word is missing or damaged.
-    pub fn find(text: &str) -> Hints {
+    pub(crate) fn find(text: &str) -> Hints {
         // The checksum tells where the word ends.
         for mut code in pasted::candidates(text, HEAD, INVITATION_BYTES_MAX) {
             code.retain(|letter| letter.is_ascii_alphanumeric());

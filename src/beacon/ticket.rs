@@ -26,7 +26,7 @@ pub(crate) struct Proof(pub Octets);
 
 impl Ticket {
     /// A ticket to a page, which lasts as long as a beacon.
-    pub fn issue(inviter: &SecretKey, page: &Id, now: Timestamp) -> Ticket {
+    pub(crate) fn issue(inviter: &SecretKey, page: &Id, now: Timestamp) -> Ticket {
         let day = u16::try_from((now + BEACON_LIFE).0 / DAY_SECONDS).unwrap_or(u16::MAX);
         Ticket::until(day.to_be_bytes(), inviter, page)
     }
@@ -37,19 +37,19 @@ impl Ticket {
     }
 
     /// Only the inviter can verify the last day. So a ticket that outlasts a new ticket by more than a day is not valid either.
-    pub fn is_valid(&self, now: Timestamp) -> bool {
+    pub(crate) fn is_valid(&self, now: Timestamp) -> bool {
         let days = now.0 / DAY_SECONDS..=(now + BEACON_LIFE).0 / DAY_SECONDS + 1;
         days.contains(&u64::from(u16::from_be_bytes(day(&self.0))))
     }
 
-    pub fn proof_for(&self, holder: &PublicKey) -> Proof {
+    pub(crate) fn proof_for(&self, holder: &PublicKey) -> Proof {
         Proof(join(day(&self.0), Id::hash(&[b"djdns/1/ticket/proof/", &self.0, holder.as_bytes()])))
     }
 }
 
 impl Proof {
     /// Whether `holder` has a valid ticket of `inviter` to this page.
-    pub fn holds(
+    pub(crate) fn holds(
         &self,
         holder: &PublicKey,
         inviter: &SecretKey,

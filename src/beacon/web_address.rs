@@ -19,37 +19,37 @@ pub(crate) struct WebAddress(Uri);
 
 impl WebAddress {
     /// Whether a text is meant as a URL, valid or not.
-    pub fn is_meant(text: &str) -> bool {
+    pub(crate) fn is_meant(text: &str) -> bool {
         text.split_once("://")
             .is_some_and(|(scheme, _)| scheme.trim().bytes().all(|c| c.is_ascii_alphabetic()))
     }
 
     /// With the port and the path.
-    pub fn uri(&self) -> &Uri {
+    pub(crate) fn uri(&self) -> &Uri {
         &self.0
     }
 
-    pub fn host(&self) -> &str {
+    pub(crate) fn host(&self) -> &str {
         self.0.host().unwrap_or_default().trim_matches(['[', ']'])
     }
 
-    pub fn port(&self) -> u16 {
+    pub(crate) fn port(&self) -> u16 {
         self.0.port_u16().unwrap_or(443)
     }
 
     /// The host, and the port unless it is the default.
-    pub fn authority(&self) -> String {
+    pub(crate) fn authority(&self) -> String {
         let host = self.0.host().unwrap_or_default();
         if self.port() == 443 { host.to_owned() } else { format!("{host}:{}", self.port()) }
     }
 
     /// Its word in an invitation.
-    pub fn word(&self) -> String {
+    pub(crate) fn word(&self) -> String {
         self.to_string().replacen("https://", HEAD, 1)
     }
 
     /// Finds the address in a text with an invitation.
-    pub fn find(text: &str) -> Option<WebAddress> {
+    pub(crate) fn find(text: &str) -> Option<WebAddress> {
         let is_word = |word: &&str| {
             word.get(..HEAD.len()).is_some_and(|head| head.eq_ignore_ascii_case(HEAD))
         };

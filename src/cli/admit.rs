@@ -33,7 +33,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns admit ourclub\n  djdns admit ourclub ben cleo\n  djdns admit ourclub --done"
 )]
-pub struct Admit {
+pub(crate) struct Admit {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -88,7 +88,7 @@ impl Admit {
         }
     }
 
-    pub fn run(mut self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
         self.default_to_club(context);
         let names = members::with_file(self.names, self.file.as_deref())?;
         let options = AdmitOptions { key: self.author.key, done: self.done };
@@ -189,7 +189,7 @@ impl Admit {
 ///
 /// # Errors
 /// If the reply cannot be read.
-pub fn confirm(context: &mut Context, applicant: &Applicant) -> Result<bool> {
+pub(crate) fn confirm(context: &mut Context, applicant: &Applicant) -> Result<bool> {
     let warning =
         warning(applicant).map(|warning| format!("warning: {warning}\n")).unwrap_or_default();
     let question = match applicant.lost_key() {
@@ -221,7 +221,7 @@ fn warning(applicant: &Applicant) -> Option<String> {
 ///
 /// # Errors
 /// As `Client::admit`.
-pub fn admit(
+pub(crate) fn admit(
     context: &mut Context,
     page: &str,
     chosen: &[Applicant],

@@ -11,7 +11,7 @@ use crate::{
 ///
 /// # Errors
 /// When standard output cannot be written.
-pub fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
+pub(crate) fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
     let name = &trusted.name;
     let page = trusted.page;
     output::print(&match trusted.is_here() {

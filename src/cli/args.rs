@@ -13,7 +13,7 @@ use clap::{
     builder::{PathBufValueParser, TypedValueParser},
 };
 
-pub use crate::{
+pub(crate) use crate::{
     client::parse::{key_and_power, name, page, prefix, span, span_words},
     config::size::{size, size_words},
 };
@@ -27,14 +27,14 @@ const GLOBAL_SHORT_OPTIONS: &[u8] = b"hqv";
 
 /// The identity that signs.
 #[derive(Args, Clone, Default)]
-pub struct Author {
+pub(crate) struct Author {
     /// The key that signs: its name, its did:key, or demo:alice [default: your only key that is a participant]
     #[arg(id = "signing-key", long = "as", value_name = "KEY", global = true)]
     pub key: Option<String>,
 }
 
 /// Makes every path argument of a command and its subcommands expand `~` and variables.
-pub fn expand_paths(command: Command) -> Command {
+pub(crate) fn expand_paths(command: Command) -> Command {
     let expand = |path: PathBuf| paths::resolve(Path::new(""), &path, &|name| env::var_os(name));
     let expanding = |arg: Arg| match arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
         true => arg.value_parser(PathBufValueParser::new().map(expand)),
@@ -47,7 +47,7 @@ pub fn expand_paths(command: Command) -> Command {
 ///
 /// # Errors
 /// A sentence.
-pub fn assignment(text: &str) -> Result<(String, String), String> {
+pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
     let (name, value) =
         text.split_once('=').ok_or_else(|| format!("`{text}` has no value: write NAME=VALUE"))?;
     Ok((name.to_owned(), value.to_owned()))
@@ -57,13 +57,13 @@ pub fn assignment(text: &str) -> Result<(String, String), String> {
 ///
 /// # Errors
 /// A sentence.
-pub fn key_with_power(text: &str) -> Result<(String, u32), String> {
+pub(crate) fn key_with_power(text: &str) -> Result<(String, u32), String> {
     if text.contains('=') { key_and_power(text) } else { Err(format!("`{text}` has no `=POWER`")) }
 }
 
 /// Marks data of records that begins with a minus sign, as in `set @ TXT v=spf1 mx -all`, so that it is not read as
 /// an option. The mark is an octet that no argument can have; [`data_word`] removes it.
-pub fn mark_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
+pub(crate) fn mark_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = arguments.collect();
     let is = |words: &[&str], argument: &OsString| words.iter().any(|word| argument == word);
     let is_everyday = arguments.get(1).is_some_and(|word| is(&["set", "add", "delete"], word));
@@ -146,12 +146,12 @@ fn awaits_value(argument: &[u8]) -> bool {
 }
 
 /// A word of a record's data.
-pub fn data_word(text: &str) -> Result<String, Infallible> {
+pub(crate) fn data_word(text: &str) -> Result<String, Infallible> {
     Ok(text.strip_prefix('\0').unwrap_or(text).to_owned())
 }
 
 /// Reads `HEIGHT:SEAL`, or the word of an invitation.
-pub fn known_seal(text: &str) -> Result<KnownSeal, ParseKnownSealError> {
+pub(crate) fn known_seal(text: &str) -> Result<KnownSeal, ParseKnownSealError> {
     KnownSeal::find(text)?.map_or_else(|| crate::util::pasted::code(text).parse(), Ok)
 }
 

@@ -29,14 +29,14 @@ use crate::{
 /// The names of a stale page still resolve, but are cached only briefly and with a warning for the client (EDE 3).
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns attestations ff.ct")]
-pub struct Attestations {
+pub(crate) struct Attestations {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
 }
 
 impl Attestations {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let report = context.attestations_report(&self.page)?;
         if context.json {
             return output::print_json(&report);

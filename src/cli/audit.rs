@@ -39,7 +39,7 @@ use crate::{
     after_help = "EXAMPLE\n  djdns audit ff.ct --format csv --from 2026-11-01 > november.csv\n  \
                   djdns audit ff.ct --check november.csv"
 )]
-pub struct Audit {
+pub(crate) struct Audit {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -66,7 +66,7 @@ enum Format {
 }
 
 impl Audit {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(file) = &self.check {
             let log = context.audit_log(&self.page)?;
             let checked = log.check(file, &input::read(file, limit(&log.rows))?)?;

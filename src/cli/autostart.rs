@@ -19,7 +19,7 @@ use crate::client::{Result, notices::settings::NoticeSettings};
 #[command(
     after_help = "EXAMPLE\n  djdns autostart\n  djdns autostart --url https://ntfy.sh/ann-k3v9q2x7m4\n  djdns autostart --url off"
 )]
-pub struct Autostart {
+pub(crate) struct Autostart {
     #[command(flatten)]
     targets: Targets,
     /// No longer start djdns and its notices at login
@@ -37,7 +37,7 @@ struct Report {
 }
 
 impl Autostart {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let before = context.notice_settings();
         let settings = self.targets.applied_to(before.clone())?;
         let shown = settings.without_secrets();

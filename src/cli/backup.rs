@@ -37,7 +37,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns backup ~/djdns.backup\n  djdns backup --keys - | gpg -c > djdns.backup.gpg"
 )]
-pub struct Backup {
+pub(crate) struct Backup {
     /// The new file, which only you can read; `-` is standard output
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -54,7 +54,7 @@ pub struct Backup {
 
 /// The contents of a backup, as both commands show them.
 #[derive(Serialize)]
-pub struct Contents {
+pub(crate) struct Contents {
     pub file: String,
     pub pages: usize,
     pub music: usize,
@@ -69,7 +69,7 @@ pub struct Contents {
 }
 
 impl Contents {
-    pub fn of(file: &Path, contents: BackupContents) -> Contents {
+    pub(crate) fn of(file: &Path, contents: BackupContents) -> Contents {
         let BackupContents { pages, music, music_bytes, settings, people, keys, node_key } =
             contents;
         let settings = settings.map(|path| path.display().to_string());
@@ -86,7 +86,7 @@ impl Contents {
     }
 
     /// A table of a few lines.
-    pub fn table(&self) -> Table {
+    pub(crate) fn table(&self) -> Table {
         let music = match self.music {
             0 => "none".to_owned(),
             count => format!("{count}, {}", stats::size(self.music_bytes)),
@@ -114,7 +114,7 @@ impl Contents {
 }
 
 impl Backup {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let is_piped = means_stdout(&self.file);
         if is_piped && context.json {
             return Err(ClientError::invalid(

@@ -30,7 +30,7 @@ use crate::{
     args_conflicts_with_subcommands = true,
     after_help = "EXAMPLE\n  djdns beacon\n  djdns beacon --qr"
 )]
-pub struct Beacon {
+pub(crate) struct Beacon {
     /// Show the long form, with signed addresses
     #[arg(long)]
     long: bool,
@@ -86,7 +86,7 @@ struct Decoded {
 }
 
 impl Beacon {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
             Some(Action::Decode { code }) => decode(context, &code),
             Some(Action::Publish { page, owner, casting }) => {

@@ -11,7 +11,7 @@ use crate::client::{
 
 /// The options that `found` and `join` share.
 #[derive(Args)]
-pub struct Beginning {
+pub(crate) struct Beginning {
     /// If no daemon runs, start it and its notices now and at each login, without asking
     #[arg(long)]
     start_daemon: bool,
@@ -25,7 +25,7 @@ pub struct Beginning {
 
 impl Beginning {
     /// Whether the command waits because a user is at the terminal.
-    pub fn waits_for_user(&self, context: &Context) -> bool {
+    pub(crate) fn waits_for_user(&self, context: &Context) -> bool {
         !self.no_wait && context.may_ask(Question::Dialogue)
     }
 
@@ -33,7 +33,7 @@ impl Beginning {
     ///
     /// # Errors
     /// If the daemon does not start.
-    pub fn offer_daemon(&self, context: &mut Context) -> Result<bool> {
+    pub(crate) fn offer_daemon(&self, context: &mut Context) -> Result<bool> {
         let has_daemon = context.daemon_runs()?;
         let location = context.location()?;
         if !has_daemon && location.source == Source::Service {
@@ -77,7 +77,7 @@ impl Beginning {
 ///
 /// # Errors
 /// If one of them cannot be set up.
-pub fn start_at_login(context: &mut Context) -> Result<()> {
+pub(crate) fn start_at_login(context: &mut Context) -> Result<()> {
     context.start_at_login(&program()?)?;
     context.note(
         "djdns runs, starts at each login, and shows a notice when something waits for you\n\
@@ -90,13 +90,13 @@ pub fn start_at_login(context: &mut Context) -> Result<()> {
 ///
 /// # Errors
 /// If the system does not report it.
-pub fn program() -> Result<PathBuf> {
+pub(crate) fn program() -> Result<PathBuf> {
     env::current_exe()
         .map_err(|error| ClientError::refused(format!("cannot find the djdns program: {error}")))
 }
 
 /// An empty reply means yes. The end of the input does not.
-pub fn is_yes(reply: Option<String>) -> bool {
+pub(crate) fn is_yes(reply: Option<String>) -> bool {
     reply.is_some_and(|reply| matches!(reply.to_lowercase().as_str(), "" | "y" | "yes"))
 }
 
@@ -104,7 +104,7 @@ pub fn is_yes(reply: Option<String>) -> bool {
 ///
 /// # Errors
 /// If the reply cannot be read.
-pub fn own_name(context: &Context, given: Option<String>) -> Result<Option<String>> {
+pub(crate) fn own_name(context: &Context, given: Option<String>) -> Result<Option<String>> {
     if given.is_some()
         || !context.may_ask(Question::Dialogue)
         || !Keyring::open(context)?.names()?.is_empty()

@@ -9,7 +9,7 @@ use crate::{client::Result, util::plural::counted};
 /// Empty the cache of names outside the pages.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns cache flush")]
-pub struct Cache {
+pub(crate) struct Cache {
     #[command(subcommand)]
     action: Action,
 }
@@ -33,7 +33,7 @@ struct Flushed {
 }
 
 impl Cache {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Action::Flush = self.action;
         let removed = context.flush_cache()?;
         if context.json {

@@ -9,7 +9,7 @@ use crate::{client::Result, time::date};
 /// Confirm this machine's clock after a gap of more than a day.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns clock confirm")]
-pub struct Clock {
+pub(crate) struct Clock {
     #[command(subcommand)]
     action: Action,
 }
@@ -34,7 +34,7 @@ struct Confirmed {
 }
 
 impl Clock {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Action::Confirm = self.action;
         let time = context.confirm_clock()?;
         if context.json {

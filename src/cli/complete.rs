@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The environment variable by which the script requests completions. Its value is the name of the shell.
-pub const VARIABLE: &str = "DJDNS_COMPLETE";
+pub(crate) const VARIABLE: &str = "DJDNS_COMPLETE";
 
 /// The commands whose argument is a name that does not exist yet.
 const NAMING_COMMANDS: [&str; 3] = ["found", "create", "claim"];
@@ -29,7 +29,7 @@ const MEMBER_ARGUMENTS: [(&str, &str); 4] =
 const NAMES_OFFERED_MAX: usize = 200;
 
 /// Adds candidates to each argument that takes a page, a proposal, a name or a member, in a command and its subcommands.
-pub fn with_candidates(command: Command) -> Command {
+pub(crate) fn with_candidates(command: Command) -> Command {
     add_candidates(command, "")
 }
 

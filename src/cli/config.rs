@@ -24,7 +24,7 @@ use crate::{
 /// `-`. Text needs no quotes, and a list no brackets, as in DJDNS_PEERS_CONTACT=192.0.2.7,node.example. Options override both.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns config check\n  djdns config show")]
-pub struct Config {
+pub(crate) struct Config {
     #[command(subcommand)]
     what: Action,
 }
@@ -92,7 +92,7 @@ enum Action {
 }
 
 impl Config {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
             Action::Check { file } => check(context, file.as_deref()),
             Action::Get { setting } => edit::get(context, &setting),

@@ -17,14 +17,14 @@ use crate::client::Result;
 #[command(
     after_help = "EXAMPLE\n  djdns connect 192.0.2.7:31415\n  djdns connect DMCT:0.5428:31415:a3f2c8b9"
 )]
-pub struct Connect {
+pub(crate) struct Connect {
     /// The node: its beacon, address, name, key or web address
     #[arg(value_name = "CODE|ADDR|NAME")]
     to: String,
 }
 
 impl Connect {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let met = context.connect_report(&self.to)?;
         if context.json {
             return output::print_json(&met);

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// A [`Client`] that talks to the terminal.
-pub struct Context {
+pub(crate) struct Context {
     pub json: bool,
     /// Whether to show keys, ids, records and vote power too.
     pub details: bool,
@@ -59,12 +59,12 @@ impl Context {
     }
 
     /// The names of people. With `--details`, a name that a person has chosen comes with the key.
-    pub fn people(&mut self) -> Acquaintances {
+    pub(crate) fn people(&mut self) -> Acquaintances {
         if self.details { Acquaintances::with_keys(self) } else { Acquaintances::of(self) }
     }
 
     /// [`Context::people`] for these operations of a page, at a cost that other pages do not raise.
-    pub fn people_of(&mut self, page: &str, operations: &[Proposal]) -> Acquaintances {
+    pub(crate) fn people_of(&mut self, page: &str, operations: &[Proposal]) -> Acquaintances {
         if self.details {
             self.people()
         } else {
@@ -73,13 +73,13 @@ impl Context {
     }
 
     /// Long lists are cut on a terminal. A script gets them whole, and so does `--details`.
-    pub fn listing(&self) -> Listing {
+    pub(crate) fn listing(&self) -> Listing {
         let is_whole = self.json || self.details || !io::stdout().is_terminal();
         if is_whole { Listing::All } else { Listing::Short }
     }
 
     /// Shows text, through a pager if it is long. Other commands can use the data directory while the user reads.
-    pub fn print_paged(&mut self, text: &str) -> Result<()> {
+    pub(crate) fn print_paged(&mut self, text: &str) -> Result<()> {
         self.release_data_dir();
         output::print_paged(text)
     }

@@ -39,14 +39,14 @@ use crate::{
 /// makes its IPv6 addresses.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
-pub struct Explain {
+pub(crate) struct Explain {
     /// The domain name, a URL, or an IP address
     #[arg(value_parser = crate::client::parse::name_or_url)]
     name: Name,
 }
 
 impl Explain {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let (name, rtype) = &resolve::question(context, self.name, RecordType::A);
         let (lookup, mut explained) = context.answer_with_reasons(name, *rtype, false)?;
         // Only a query shows which upstream resolver answers.

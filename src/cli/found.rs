@@ -53,7 +53,7 @@ use crate::{
     group(ArgGroup::new("founders").required(true).args(["friends", "alone"])),
     after_help = "EXAMPLE\n  djdns found ourclub --friends 4 --name ann\n  djdns found mylab --alone --zone mylab.zone\n  djdns found ff.ct --friends 2 --request-link"
 )]
-pub struct FoundCommand {
+pub(crate) struct FoundCommand {
     /// The page's name, which ends all of your group's names
     #[arg(value_name = "NAME", value_parser = page_name)]
     page: Name,
@@ -107,7 +107,7 @@ struct Founded {
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl FoundCommand {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if self.beginning.wait && !terminal::is_interactive() {
             return Err(ClientError::invalid(
                 "--wait needs a terminal here, to confirm each friend\nUse `djdns admit` after the friends have joined",

@@ -89,18 +89,18 @@ const FIRST_SCREEN: [&str; 19] = [
 /// List all commands, the global options and the exit codes.
 #[derive(clap::Args)]
 #[command(after_help = "EXAMPLE\n  djdns commands")]
-pub struct Commands {}
+pub(crate) struct Commands {}
 
 impl Commands {
     #[expect(clippy::unused_self, reason = "all commands run in the same way")]
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let command = <super::Cli as clap::CommandFactory>::command();
         context.print_paged(&grouped(command).render_help().to_string())
     }
 }
 
 /// Reduces the top-level help to [`FIRST_SCREEN`].
-pub fn first_screen(command: Command) -> Command {
+pub(crate) fn first_screen(command: Command) -> Command {
     let literal = command.get_styles().get_literal();
     let mut template = StyledStr::from("{about}\n{usage-heading} {usage}\n\n");
     for found in FIRST_SCREEN.iter().filter_map(|name| command.find_subcommand(name)) {

@@ -75,7 +75,7 @@ mod unseen;
 /// with the other participants: anyone can found a page with any name and any keys.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns inbox --as alice\n  djdns inbox 1f2e3d4c")]
-pub struct Inbox {
+pub(crate) struct Inbox {
     /// Show only this proposal: its id, or its first six or more digits
     #[arg(value_name = "ID", value_parser = proposal_id)]
     id: Option<String>,
@@ -102,7 +102,7 @@ struct WithNotices {
 }
 
 impl Inbox {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(id) = &self.id {
             let place = context.locate_proposal(None, id)?;
             return single::show(context, &place);
@@ -233,7 +233,7 @@ fn shorten(page: &mut PageInbox) {
 }
 
 /// Notices as items of a list.
-pub fn notice_list(context: &Context, notices: &[Notice]) -> String {
+pub(crate) fn notice_list(context: &Context, notices: &[Notice]) -> String {
     notices
         .iter()
         .map(|notice| context.style.paint(Paint::Notice, &list_item(&notice.text)))
@@ -387,7 +387,7 @@ fn bulk_steps(page: &PageInbox) -> Vec<String> {
 }
 
 /// A sentence about a page that a key was removed from. `has_left`: that key proposed its own removal.
-pub fn removed(one: &Removed, has_left: bool, known: &Acquaintances) -> String {
+pub(crate) fn removed(one: &Removed, has_left: bool, known: &Acquaintances) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
     let page = bare(&one.page);
     let time = date(one.time);

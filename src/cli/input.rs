@@ -15,7 +15,7 @@ impl Input {
     ///
     /// # Errors
     /// If the input cannot be opened.
-    pub fn open(path: &Path) -> Result<Input> {
+    pub(crate) fn open(path: &Path) -> Result<Input> {
         if path.as_os_str() != "-" {
             return Input::file(path);
         }
@@ -28,7 +28,7 @@ impl Input {
 ///
 /// # Errors
 /// When it cannot be read, exceeds the limit, or does not fit in memory.
-pub fn read(path: &Path, limit: Limit<'_>) -> Result<Vec<u8>> {
+pub(crate) fn read(path: &Path, limit: Limit<'_>) -> Result<Vec<u8>> {
     Input::open(path)?.finish(Vec::new(), limit)
 }
 
@@ -36,7 +36,7 @@ pub fn read(path: &Path, limit: Limit<'_>) -> Result<Vec<u8>> {
 ///
 /// # Errors
 /// As [`read`]; or when it is not valid UTF-8.
-pub fn stdin_text(limit: Limit<'_>) -> Result<String> {
+pub(crate) fn stdin_text(limit: Limit<'_>) -> Result<String> {
     String::from_utf8(read(Path::new("-"), limit)?)
         .map(|text| text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
         .map_err(|_| ClientError::refused("standard input cannot be read: it is not valid UTF-8"))

@@ -46,7 +46,7 @@ mod returning;
 #[command(
     after_help = "EXAMPLE\n  djdns join DJDNS:OURCLUB/AAAA… --name ben\n  djdns join DJDNS:OURCLUB/AAAA… --recover\n  djdns join DJDNS:OURCLUB/AAAA… --only-follow"
 )]
-pub struct Join {
+pub(crate) struct Join {
     /// The invitation. Without it, the command asks for it, and takes a line that a mail program has wrapped
     #[arg(value_name = "LINE")]
     line: Vec<String>,
@@ -88,7 +88,7 @@ struct Joined {
 }
 
 impl Join {
-    pub fn run(mut self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
         returning::refuse_code_in(&self.line)?;
         complete_invitation(context, &mut self.line, self.returning.recover)?;
         join::parse(&self.line)?;

@@ -19,8 +19,8 @@ use crate::client::{
     keys::{retired::review::TheftAnswers, ring::Keyring},
 };
 
-pub mod passphrase;
-pub mod recovery;
+pub(crate) mod passphrase;
+pub(crate) mod recovery;
 
 /// Create, show, import and export identity keys.
 #[derive(Args)]
@@ -32,7 +32,7 @@ pub mod recovery;
     crate::config::directories::DEFAULTS.keys
 ))]
 #[command(after_help = "EXAMPLE\n  djdns key new alice --passphrase\n  djdns key list")]
-pub struct Key {
+pub(crate) struct Key {
     #[command(subcommand)]
     what: Action,
 }
@@ -150,7 +150,7 @@ struct KeyJson {
 }
 
 impl Key {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
             Action::New { name, passphrase } => {
                 let key = context.new_key_with(&name, &mut || chosen(&name, passphrase))?;

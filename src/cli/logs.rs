@@ -21,7 +21,7 @@ use crate::{
 /// the configuration has `query-log = true`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns logs --lines 20\n  djdns logs --follow")]
-pub struct Logs {
+pub(crate) struct Logs {
     /// Wait for new lines and print them, until Ctrl-C
     #[arg(short, long)]
     follow: bool,
@@ -31,7 +31,7 @@ pub struct Logs {
 }
 
 impl Logs {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Err(error) = context.data_dir()
             && let Some(client) = client_despite_config_error(context)
         {

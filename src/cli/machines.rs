@@ -35,7 +35,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns machines\n  djdns machines add --name kitchen\n  djdns machines remove mac --lost"
 )]
-pub struct Machines {
+pub(crate) struct Machines {
     #[command(subcommand)]
     action: Option<Action>,
     /// Only this club: its name, or the first digits of its id [default: all your clubs]
@@ -127,7 +127,7 @@ impl OldMachine {
 }
 
 impl Machines {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(answer) = self.old_machine {
             answer.give(context)?;
             if !context.json {

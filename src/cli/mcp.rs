@@ -18,7 +18,7 @@ use crate::{
 /// It signs nothing with your keys unless you give --propose-as, and it never votes.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns mcp")]
-pub struct Mcp {
+pub(crate) struct Mcp {
     /// Let the assistant propose changes of names with this key, without a vote
     #[arg(long, value_name = "KEY")]
     propose_as: Option<String>,
@@ -28,7 +28,7 @@ pub struct Mcp {
 }
 
 impl Mcp {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let proposer =
             self.propose_as.map(|key| signing::signer(context, Some(&key))).transpose()?;
         if io::stdin().is_terminal() {

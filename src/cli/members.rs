@@ -43,7 +43,7 @@ struct Report {
 }
 
 /// The names of the command line, followed by the lines of a file.
-pub fn with_file(mut names: Vec<String>, file: Option<&Path>) -> Result<Vec<String>> {
+pub(crate) fn with_file(mut names: Vec<String>, file: Option<&Path>) -> Result<Vec<String>> {
     if let Some(file) = file {
         let lines = read_lines(file)?;
         let is_header = |text: &str| {
@@ -83,7 +83,7 @@ fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
 }
 
 /// The people of a file that has `KEY[=POWER] CODE` on each line.
-pub fn read_newcomers(context: &mut Context, file: &Path) -> Result<Vec<NewParticipant>> {
+pub(crate) fn read_newcomers(context: &mut Context, file: &Path) -> Result<Vec<NewParticipant>> {
     let mut people = Vec::new();
 
     for (number, line) in read_lines(file)? {
@@ -110,7 +110,7 @@ fn parse_newcomer(line: &str) -> Result<(String, u32, Signature), String> {
 }
 
 /// The line below a list of members that is cut. Empty for a whole list.
-pub fn unlisted(listed: usize, members: usize) -> String {
+pub(crate) fn unlisted(listed: usize, members: usize) -> String {
     if listed >= members {
         return String::new();
     }
@@ -120,7 +120,7 @@ pub fn unlisted(listed: usize, members: usize) -> String {
 }
 
 /// Prints the ids to vote on to standard output, and the proposal to standard error.
-pub fn show(context: &mut Context, page: &str, proposed: &ProposedMembers) -> Result<()> {
+pub(crate) fn show(context: &mut Context, page: &str, proposed: &ProposedMembers) -> Result<()> {
     if context.json {
         return output::print_json(&Report {
             page: proposed.page.to_string(),
@@ -134,7 +134,7 @@ pub fn show(context: &mut Context, page: &str, proposed: &ProposedMembers) -> Re
 }
 
 /// Says what these proposals and batches do, and how the other members vote on them.
-pub fn describe(context: &mut Context, page: &str, ids: &[Id]) -> Result<()> {
+pub(crate) fn describe(context: &mut Context, page: &str, ids: &[Id]) -> Result<()> {
     if context.quiet {
         return Ok(());
     }
@@ -162,7 +162,7 @@ pub fn describe(context: &mut Context, page: &str, ids: &[Id]) -> Result<()> {
 }
 
 /// Finishes the user's admissions. With `reminds`, also names the admissions that need her.
-pub fn finish_admissions(context: &mut Context, reminds: bool) {
+pub(crate) fn finish_admissions(context: &mut Context, reminds: bool) {
     // A script may want to choose another node, so it has to ask for this step.
     let left = if context.json || context.quiet {
         context.pages_to_host().unwrap_or_default()

@@ -17,7 +17,7 @@ use crate::{
 /// The entry opens the console. The install scripts add it, and `djdns uninstall` removes it. Only on Linux and Windows.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns menu\n  djdns menu --off")]
-pub struct Menu {
+pub(crate) struct Menu {
     /// Remove the entry
     #[arg(long)]
     off: bool,
@@ -27,7 +27,7 @@ pub struct Menu {
 }
 
 impl Menu {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if self.open {
             return Open::from_menu().run(context).inspect_err(show_on_desktop);
         }

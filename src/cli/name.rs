@@ -15,7 +15,7 @@ mod claims;
 #[command(
     after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name follow home.ff.ct\n  djdns name list"
 )]
-pub struct NameCommand {
+pub(crate) struct NameCommand {
     #[command(subcommand)]
     action: Action,
 }
@@ -32,7 +32,7 @@ commands! {
 }
 
 impl NameCommand {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         self.action.run(context)
     }
 }

@@ -31,7 +31,7 @@ const NAMES_SHOWN: usize = 2000;
 /// The list also shows what waits for votes, and which names lead nowhere. `djdns page export` prints a zone file.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns names ff.ct --find brick")]
-pub struct Names {
+pub(crate) struct Names {
     /// Only this page: its name, or the first digits of its id [default: all your pages]
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: Option<String>,
@@ -91,7 +91,7 @@ enum Action {
 }
 
 impl Names {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let list_changes = !context.json;
         match self.action {
             None | Some(Action::List) => list(context, self.page, &self.find.unwrap_or_default()),

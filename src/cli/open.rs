@@ -31,7 +31,7 @@ use crate::{
 /// command ends with Ctrl-C, or half an hour after the browser's last request.
 #[derive(Args, Default)]
 #[command(after_help = "EXAMPLE\n  djdns open --print")]
-pub struct Open {
+pub(crate) struct Open {
     /// The name of a site or a service, such as www.ourclub
     #[arg(value_parser = parse::name_or_url)]
     name: Option<Name>,
@@ -52,7 +52,7 @@ impl Open {
         Open { needs_browser: true, ..Open::default() }
     }
 
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(name) = &self.name {
             let url = Features::web_url(context, name)?;
             if let Some(web) = context.web_of(name)?.filter(|web| web.trouble().is_some()) {

@@ -39,7 +39,7 @@ impl Out {
     ///
     /// # Errors
     /// When it cannot be written.
-    pub fn open(path: Option<&Path>) -> Result<Out> {
+    pub(crate) fn open(path: Option<&Path>) -> Result<Out> {
         let Some(path) = path.filter(|path| !means_stdout(path)) else {
             return Ok(Out::Stdout);
         };
@@ -61,14 +61,14 @@ impl Out {
     ///
     /// # Errors
     /// When it cannot be written.
-    pub fn create_new(path: &Path) -> Result<Out> {
+    pub(crate) fn create_new(path: &Path) -> Result<Out> {
         let file = PendingFile::begin(path, create_ordinary)
             .map_err(|error| ClientError::file("written", path, &error))?;
         Ok(Out::File { path: path.to_owned(), file: BufWriter::new(file), replaces: false })
     }
 
     /// Whether it is a terminal.
-    pub fn is_terminal(&self) -> bool {
+    pub(crate) fn is_terminal(&self) -> bool {
         matches!(self, Out::Stdout) && io::stdout().is_terminal()
     }
 
@@ -76,7 +76,7 @@ impl Out {
     ///
     /// # Errors
     /// The system's.
-    pub fn write(&mut self, bytes: &[u8]) -> Result<()> {
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
         match self {
             Out::Stdout => output::print_bytes(bytes),
             Out::Through { path, file } => {
@@ -92,7 +92,7 @@ impl Out {
     ///
     /// # Errors
     /// The system's.
-    pub fn finish(self) -> Result<()> {
+    pub(crate) fn finish(self) -> Result<()> {
         let Out::File { path, mut file, replaces } = self else { return Ok(()) };
         let moved = file.flush().and_then(|()| match replaces {
             true => file.get_ref().finish_replacing(),

@@ -15,7 +15,7 @@ use serde::Serialize;
 use tracing_subscriber::{filter::Targets, prelude::*};
 
 use super::wrap::wrap;
-pub use crate::text::plain_text::clean;
+pub(crate) use crate::text::plain_text::clean;
 use crate::{
     client::{self, ClientError, Result, json},
     daemon::{log_buffer::LogBuffer, log_output::LogOutput},
@@ -26,7 +26,7 @@ use crate::{
 
 /// Colour and line width of an output stream.
 #[derive(Clone, Copy)]
-pub struct Style {
+pub(crate) struct Style {
     colour: bool,
     /// Columns of the terminal; `None` for a pipe or file.
     pub width: Option<usize>,
@@ -34,7 +34,7 @@ pub struct Style {
 
 /// The meaning of a colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Paint {
+pub(crate) enum Paint {
     Plain,
     Bold,
     Dim,
@@ -45,7 +45,7 @@ pub enum Paint {
 
 impl Style {
     /// The style of standard output: coloured on a terminal, unless `NO_COLOR` is set or it is dumb.
-    pub fn of_stdout() -> Style {
+    pub(crate) fn of_stdout() -> Style {
         Style::of(&io::stdout())
     }
 
@@ -71,18 +71,18 @@ impl Style {
     }
 
     /// No colour at all.
-    pub fn plain() -> Style {
+    pub(crate) fn plain() -> Style {
         Style { colour: false, width: None }
     }
 
     /// No colour, on a terminal of this width.
     #[cfg(test)]
-    pub fn narrow(width: usize) -> Style {
+    pub(crate) fn narrow(width: usize) -> Style {
         Style { colour: false, width: Some(width) }
     }
 
     /// The text in its colour.
-    pub fn paint(self, paint: Paint, text: &str) -> String {
+    pub(crate) fn paint(self, paint: Paint, text: &str) -> String {
         let code = match paint {
             Paint::Plain => return text.to_owned(),
             Paint::Bold => "1",
@@ -128,7 +128,7 @@ fn with_program(text: &str, program: &str) -> String {
 ///
 /// # Errors
 /// [`ClientError::Cancelled`] when the reader closed the output; a refusal when it cannot be written.
-pub fn print(text: &str) -> Result<()> {
+pub(crate) fn print(text: &str) -> Result<()> {
     print_bytes(text.as_bytes())
 }
 
@@ -138,7 +138,7 @@ pub(super) fn print_wrapped(text: &str) -> Result<()> {
 }
 
 /// Prints bytes as they are; as [`print`].
-pub fn print_bytes(bytes: &[u8]) -> Result<()> {
+pub(crate) fn print_bytes(bytes: &[u8]) -> Result<()> {
     let mut out = io::stdout().lock();
     out.write_all(bytes).and_then(|()| out.flush()).map_err(|error| {
         match stdio::is_reader_gone(&error) {
@@ -149,7 +149,7 @@ pub fn print_bytes(bytes: &[u8]) -> Result<()> {
 }
 
 /// Prints one JSON value on a line.
-pub fn print_json<T: Serialize>(value: &T) -> Result<()> {
+pub(crate) fn print_json<T: Serialize>(value: &T) -> Result<()> {
     let text = json::to_string(value).map_err(|error| {
         ClientError::refused(format!("cannot write the answer as JSON: {error}"))
     })?;
@@ -157,12 +157,12 @@ pub fn print_json<T: Serialize>(value: &T) -> Result<()> {
 }
 
 /// The released reports of these values, for JSON.
-pub fn reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
+pub(crate) fn reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
     values.iter().map(R::from).collect()
 }
 
 /// Prints text, through `$PAGER` when it is longer than the terminal is high.
-pub fn print_paged(text: &str) -> Result<()> {
+pub(crate) fn print_paged(text: &str) -> Result<()> {
     let stdout = io::stdout();
     let wrapped = &fitted(text, &stdout);
     let fits = stdout.size().is_some_and(|size| wrapped.lines().count() < size.rows);
@@ -176,7 +176,7 @@ pub fn print_paged(text: &str) -> Result<()> {
 ///
 /// # Errors
 /// The first failure among the parts, or as [`print`].
-pub fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> Result<()> {
+pub(crate) fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> Result<()> {
     let stdout = io::stdout();
     let mut parts = parts.map(|part| part.map(|text| fitted(&text, &stdout)));
     if stdout.is_terminal() {
@@ -227,7 +227,7 @@ fn page_through(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::
 }
 
 /// Writes a command's error to standard error, and returns the exit code.
-pub fn report(error: &ClientError) -> ExitCode {
+pub(crate) fn report(error: &ClientError) -> ExitCode {
     if error.kind() != client::ErrorKind::Cancelled {
         complain(&error.to_string());
     }
@@ -235,7 +235,7 @@ pub fn report(error: &ClientError) -> ExitCode {
 }
 
 /// The exit code that scripts can rely on. A reader that closes the output, as `head` does, causes no failure.
-pub fn exit_code(error: &ClientError) -> u8 {
+pub(crate) fn exit_code(error: &ClientError) -> u8 {
     match error.kind() {
         client::ErrorKind::Cancelled => 0,
         client::ErrorKind::Refused => 1,
@@ -261,12 +261,12 @@ fn complain(message: &str) {
 const WORD_BYTES_MAX: usize = 4096;
 
 /// Writes a remark to standard error.
-pub fn note(message: &str) {
+pub(crate) fn note(message: &str) {
     let _ = writeln!(io::stderr(), "{}", said(message));
 }
 
 /// Writes a command to standard error in one line, however narrow the terminal is.
-pub fn command(line: &str) {
+pub(crate) fn command(line: &str) {
     let line = match (line.strip_prefix("djdns "), &*PROGRAM_OUTSIDE_PATH) {
         (Some(rest), Some(program)) if io::stderr().is_terminal() => &format!("{program} {rest}"),
         _ => line,
@@ -285,7 +285,7 @@ const STANDARD_FILTER: &str =
     "djdns=info,warn,h2=error,hickory_proto=error,hickory_net=error,mainline=off";
 
 /// Sends the log to standard error, and lines of [`STANDARD_FILTER`] to `kept`, whatever the verbosity.
-pub fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
+pub(crate) fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
     let level = match (quiet, verbose) {
         (true, _) => "error,mainline=off",
         // The query log is off unless the configuration turns it on: then it is shown.
@@ -315,19 +315,19 @@ fn targets(filter: &str) -> Targets {
 }
 
 /// A progress bar on standard error, removed when dropped.
-pub struct Progress {
+pub(crate) struct Progress {
     wanted: bool,
     bar: Option<(String, ProgressBar)>,
 }
 
 impl Progress {
     /// A bar that is shown only if `wanted` and on a terminal.
-    pub fn new(wanted: bool) -> Progress {
+    pub(crate) fn new(wanted: bool) -> Progress {
         Progress { wanted: wanted && io::stderr().is_terminal(), bar: None }
     }
 
     /// Updates the bar of this task: `done` of `total` steps, which is 0 if unknown.
-    pub fn update(&mut self, label: &str, done: u64, total: u64) {
+    pub(crate) fn update(&mut self, label: &str, done: u64, total: u64) {
         if !self.wanted {
             return;
         }
@@ -340,7 +340,7 @@ impl Progress {
         }
     }
 
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         if let Some((_, bar)) = self.bar.take() {
             bar.finish_and_clear();
         }

@@ -5,22 +5,22 @@ use clap::{Args, Subcommand};
 use super::context::Context;
 use crate::client::Result;
 
-pub mod accept;
+pub(crate) mod accept;
 mod ask_parent;
 mod carry;
 mod carry_over;
 mod choose;
 mod confirm;
-pub mod create;
-pub mod export;
+pub(crate) mod create;
+pub(crate) mod export;
 mod follow;
 mod forget;
 mod history;
 mod import;
 mod inspect;
-pub mod invite;
-pub mod leave;
-pub mod light;
+pub(crate) mod invite;
+pub(crate) mod leave;
+pub(crate) mod light;
 mod renew;
 pub(super) mod successors;
 mod tree;
@@ -33,7 +33,7 @@ mod visit;
 /// its id.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page list\n  djdns page show ff.ct")]
-pub struct Page {
+pub(crate) struct Page {
     #[command(subcommand)]
     command: PageCommand,
 }
@@ -69,7 +69,7 @@ enum PageCommand {
 }
 
 impl Page {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.command {
             PageCommand::Create(command) => command.run(context),
             PageCommand::List(command) => command.run(context),

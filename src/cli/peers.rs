@@ -41,10 +41,10 @@ use crate::{
 /// Peers that sent provably false data are listed last. This node does not connect to them again.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns peers --json")]
-pub struct Peers {}
+pub(crate) struct Peers {}
 
 impl Peers {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let peers = context.peer_list()?;
         let known = Acquaintances::with_keys(context);
         let connections = context.connections(known.people())?;

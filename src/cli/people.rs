@@ -36,7 +36,7 @@ use crate::{
 /// decide on each request to join.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns invite\n  djdns invite ourclub")]
-pub struct Invite {
+pub(crate) struct Invite {
     /// The club [default: your only club]
     #[arg(value_name = "CLUB", value_parser = args::page)]
     club: Option<PageSelector>,
@@ -46,7 +46,7 @@ pub struct Invite {
 }
 
 impl Invite {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         invite::Invite { page: context.club(self.club)?, qr: self.qr }.run(context)
     }
 }
@@ -58,7 +58,7 @@ impl Invite {
 #[command(
     after_help = "EXAMPLE\n  djdns people\n  djdns people remove dan\n  djdns people ourclub leave"
 )]
-pub struct People {
+pub(crate) struct People {
     /// The club [default: your only club]
     #[arg(value_name = "CLUB", value_parser = args::page)]
     club: Option<PageSelector>,
@@ -160,7 +160,7 @@ impl Signing {
 }
 
 impl People {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let club = context.club(self.club)?;
         match self.action.unwrap_or(Action::List) {
             Action::List => list(context, &club),

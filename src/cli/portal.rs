@@ -25,7 +25,7 @@ use crate::{
 /// restarts. Its answers have no AD flag and are not cached. `djdns status` shows whether it is on.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns portal\n  djdns portal 15m\n  djdns portal --off")]
-pub struct Portal {
+pub(crate) struct Portal {
     /// How long portal mode lasts, such as 90s or 10m. At most 30m [default: 5m]
     #[arg(value_name = "DURATION", value_parser = parse_duration)]
     duration: Option<Duration>,
@@ -43,7 +43,7 @@ struct Report {
 }
 
 impl Portal {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let request = if self.off {
             PortalRequest::End
         } else {

@@ -37,7 +37,7 @@ use crate::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns host ff.ct --as alice\n  \
                         djdns host ff.ct --node did:key:z6Mk… --as alice")]
-pub struct Host {
+pub(crate) struct Host {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -61,7 +61,7 @@ pub struct Host {
 /// nodes of enough other participants sign.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns unhost ff.ct --as alice")]
-pub struct Unhost {
+pub(crate) struct Unhost {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -92,7 +92,7 @@ pub struct Unhost {
     after_help = "EXAMPLE\n  djdns delegate ff.ct --to bob=60 --to carol=40 --until 2027-01-15 --as \
                   alice\n  djdns delegate ourclub --to bob --seat\n  djdns delegate ff.ct --back --as alice"
 )]
-pub struct Delegate {
+pub(crate) struct Delegate {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -137,7 +137,7 @@ struct Present {
 }
 
 impl Host {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let options = HostOptions {
             key: self.author.key,
             node: self.node.map(KeyRef::from),
@@ -163,7 +163,7 @@ impl Host {
 }
 
 impl Unhost {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let said = Present::of(&context.unhost(&self.page, self.author.key.as_deref())?);
         said.print(context, |said| {
             format!("you withdrew your choice of a machine for {}", bare(&said.page))
@@ -172,7 +172,7 @@ impl Unhost {
 }
 
 impl Delegate {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if self.yes {
             context.stop_asking();
         }

@@ -40,8 +40,8 @@ use crate::{
     util::plural::{counted, percent},
 };
 
-pub mod cards;
-pub mod single;
+pub(crate) mod cards;
+pub(crate) mod single;
 
 use cards::Cards;
 
@@ -58,7 +58,7 @@ use cards::Cards;
 /// power, the weight of each participant's vote.
 #[derive(Args)]
 #[command(after_help = STATES)]
-pub struct Proposals {
+pub(crate) struct Proposals {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -111,11 +111,11 @@ struct Listing {
 
 impl Proposals {
     /// The open proposals of a page.
-    pub fn open(page: PageSelector) -> Proposals {
+    pub(crate) fn open(page: PageSelector) -> Proposals {
         Proposals { page, id: None, all: false, batch: None }
     }
 
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if self.batch.is_none()
             && let Some(place) = context.named_proposal(&self.page, self.id.as_deref())?
         {
@@ -153,7 +153,7 @@ impl Proposals {
 }
 
 /// The data that describes some proposals and batches to a person.
-pub struct Descriptions {
+pub(crate) struct Descriptions {
     pub known: Acquaintances,
     pub reviews: Reviews,
     /// The progress of the next seal, if an accepted change waits for it.
@@ -161,7 +161,7 @@ pub struct Descriptions {
 }
 
 /// Cards, and what keeps the accepted changes from becoming final. With `--details`, tables.
-pub fn list(
+pub(crate) fn list(
     context: &Context,
     page: &str,
     batches: &[Batch],
@@ -181,7 +181,7 @@ pub fn list(
 }
 
 /// A table of batches, each with its first changes and the command to vote on it.
-pub fn render_batches(
+pub(crate) fn render_batches(
     page: &str,
     batches: &[Batch],
     known: &Acquaintances,
@@ -247,7 +247,7 @@ fn between([least, most]: [Power; 2]) -> String {
 }
 
 /// A table of operations. Each has its sentence, its changed records and its votes below.
-pub fn render(
+pub(crate) fn render(
     operations: &[Proposal],
     known: &Acquaintances,
     style: Style,
@@ -346,7 +346,7 @@ fn conflicts(rivals: &[Rival], known: &Acquaintances, style: Style) -> String {
 }
 
 /// The reason for an operation's state, and when it can become final.
-pub fn standing(operation: &Proposal, people: &People) -> String {
+pub(crate) fn standing(operation: &Proposal, people: &People) -> String {
     let Proposal { cause, delay, seal_due, .. } = operation;
     let cause = cause.named(people);
     match (*seal_due, delay) {
@@ -368,7 +368,7 @@ fn rivalling(rival: &Rival, known: &Acquaintances) -> String {
 }
 
 /// Warns that a new operation competes with open ones, and says how to have both changes.
-pub fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal, known: &Acquaintances) {
+pub(crate) fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal, known: &Acquaintances) {
     // An equal operation on track 2 has a warning of its own.
     let others = operation
         .rivals
@@ -403,7 +403,7 @@ fn has(owner: Option<&Owner>, page: &str) -> String {
 }
 
 /// Prints the node's warning about what a change would cause.
-pub fn warn(context: &Context, operation: &Proposal, known: &Acquaintances) {
+pub(crate) fn warn(context: &Context, operation: &Proposal, known: &Acquaintances) {
     if let Some(warning) = operation.warning_text(known.people()) {
         context.note(format!("warning: {}", clean(&warning)));
     }
@@ -420,7 +420,7 @@ fn awaited(operation: &Proposal, known: &Acquaintances) -> String {
 }
 
 /// Names of participants who have not voted; with each who is away, the delegates.
-pub fn silent<K: ToString>(
+pub(crate) fn silent<K: ToString>(
     awaited: &[K],
     more: usize,
     away: &[Away],
@@ -454,7 +454,7 @@ fn time_left(expires_in: Option<Duration>) -> String {
 }
 
 /// A line of a diff, in its colour.
-pub fn diff_line(line: &Line, style: Style) -> String {
+pub(crate) fn diff_line(line: &Line, style: Style) -> String {
     style.paint(diff_paint(line), &clean(&line.to_string()))
 }
 
@@ -478,7 +478,7 @@ fn state_paint(state: ProposalState) -> Paint {
 }
 
 #[cfg(test)]
-pub mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::{
         api::proposal::{Cause, Delay, Vote, VotesNeeded},
@@ -499,7 +499,7 @@ pub mod tests {
     }
 
     /// An operation of alice's that another participant has yet to vote on.
-    pub fn operation() -> Proposal {
+    pub(crate) fn operation() -> Proposal {
         let alice = crate::demo::key("alice").unwrap().public();
         let away = SecretKey::from_seed(&[9; 32]).public();
         let power = |n: u128| Power(n * POWER_UNITS);

@@ -43,7 +43,7 @@ use crate::{
     },
 };
 
-pub mod batch;
+pub(crate) mod batch;
 pub(super) mod removal;
 
 /// Propose a link, a revert, or a change of participants or parameters.
@@ -62,7 +62,7 @@ pub(super) mod removal;
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice\n  \
                   djdns propose ff.ct --from-request 4c5d6e --as alice")]
-pub struct Propose {
+pub(crate) struct Propose {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -77,7 +77,7 @@ pub struct Propose {
 
 /// The proposer's key, vote and reason.
 #[derive(Args, Clone, Default)]
-pub struct Casting {
+pub(crate) struct Casting {
     #[command(flatten)]
     pub author: Author,
     /// Do not vote for the change yourself
@@ -90,12 +90,12 @@ pub struct Casting {
 
 impl Casting {
     /// Whether any of these options is on the command line.
-    pub fn is_given(&self) -> bool {
+    pub(crate) fn is_given(&self) -> bool {
         self.author.key.is_some() || self.no_vote || self.reason.is_some()
     }
 
     /// The options for the client.
-    pub fn options(&self) -> ProposeOptions {
+    pub(crate) fn options(&self) -> ProposeOptions {
         let key = self.author.key.clone();
         let reason = self.reason.clone();
         ProposeOptions { key, reason, no_vote: self.no_vote, list_changes: false }
@@ -228,7 +228,7 @@ enum One {
 }
 
 #[derive(Args)]
-pub struct RecordArgs {
+pub(crate) struct RecordArgs {
     /// The name, such as www or www.ff.ct; `@` is the page itself
     pub owner: String,
     /// The record type, such as A, MX or TYPE65280
@@ -301,7 +301,7 @@ enum Participant {
 }
 
 impl Propose {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Propose { page, what, from_request, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
         match (what, from_request) {
@@ -432,7 +432,7 @@ impl Participant {
 
 impl RecordArgs {
     /// The record. On a command line, data that looks like an option is probably a misplaced option, and is refused.
-    pub fn record(self) -> Result<NewRecord> {
+    pub(crate) fn record(self) -> Result<NewRecord> {
         if let Some(option) = self.rdata.iter().find(|word| is_option(word)) {
             return Err(ClientError::invalid(format!(
                 "`{option}` looks like an option, but here it would be record data\n\
@@ -459,7 +459,7 @@ pub(super) fn ttl(text: &str) -> Result<u32, String> {
 }
 
 /// Proposes the differences to a zone file, or prints them in a dry run.
-pub fn apply(
+pub(crate) fn apply(
     context: &mut Context,
     page: &str,
     import: &Import<'_>,
@@ -473,7 +473,7 @@ pub fn apply(
 }
 
 /// Prints only the id to standard output, for scripts, and the proposal to standard error.
-pub fn show(context: &mut Context, page: &str, operation: &Proposal) -> Result<()> {
+pub(crate) fn show(context: &mut Context, page: &str, operation: &Proposal) -> Result<()> {
     if context.json {
         return output::print_json(&OperationReport::from(operation));
     }
@@ -530,7 +530,7 @@ fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Result
 }
 
 /// The change, its state and what is missing, in a sentence.
-pub fn tally(operation: &Proposal, people: &People) -> String {
+pub(crate) fn tally(operation: &Proposal, people: &People) -> String {
     let change = operation.subject.named(people);
     let state = text::proposal::state(operation.state);
     format!("{change} ({state}): {}", proposals::standing(operation, people))

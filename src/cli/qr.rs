@@ -21,7 +21,7 @@ const QUIET: usize = 4;
 ///
 /// # Errors
 /// When the terminal is too narrow, or the text too long.
-pub fn draw(text: &str, style: Style) -> Result<String> {
+pub(crate) fn draw(text: &str, style: Style) -> Result<String> {
     let text = text.to_ascii_uppercase();
     let mut columns = 0;
     for level in [EcLevel::M, EcLevel::L] {

@@ -22,7 +22,7 @@ use crate::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns repair\n  djdns repair --from ~/djdns.backup")]
 #[group(multiple = false)]
-pub struct Repair {
+pub(crate) struct Repair {
     /// Take the lost files from this backup; `-` is standard input. Secrets and shares that you have removed since the
     /// backup work again
     #[arg(long, value_name = "BACKUP")]
@@ -46,7 +46,7 @@ struct Report {
 }
 
 impl Repair {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let taken = self.from.map(|backup| take_from(context, &backup)).transpose()?;
         let Repaired { files: staged, keys } = taken.unwrap_or_default();
         let reset = self.reset.as_ref().map(|name| format!("`{name}` was reset\n"));

@@ -60,7 +60,7 @@ pub(super) mod tips;
                   --as zoe\n  \
                   djdns request status 4c5d6e"
 )]
-pub struct Request {
+pub(crate) struct Request {
     /// The page: its name, or the first digits of its id. If the name is also a subcommand, add a dot
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: Option<PageSelector>,
@@ -284,7 +284,7 @@ fn further_change(text: &str) -> Result<Requested, String> {
 }
 
 impl Request {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Request { page, what, author } = self;
         match (page, what) {
             (None, Action::Status { id: None }) => own(context),

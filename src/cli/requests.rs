@@ -52,7 +52,7 @@ mod decide;
     group = ArgGroup::new("decision").conflicts_with_all(["all", "follow"]),
     after_help = "EXAMPLE\n  djdns requests ff.ct --follow\n  djdns requests ff.ct --only new --approve --yes --as alice"
 )]
-pub struct Requests {
+pub(crate) struct Requests {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -129,7 +129,7 @@ const FOLLOW_PAUSE: Duration = Duration::from_secs(2);
 const COUNTED_FROM: usize = 5;
 
 impl Requests {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let filter = self.filter(context)?;
         if self.follow {
             return self.follow(context, &filter);
@@ -207,12 +207,12 @@ fn news(seen: &mut BTreeMap<Id, PetitionState>, petitions: Vec<Petition>) -> Vec
 }
 
 /// A table of petitions, each with its records, message and responses below.
-pub fn render(petitions: &[Petition], known: &Acquaintances, style: Style, heads: bool) -> String {
+pub(crate) fn render(petitions: &[Petition], known: &Acquaintances, style: Style, heads: bool) -> String {
     render_reviewed(petitions, known, style, heads, &Reviews::default())
 }
 
 /// [`render`] with the sentence of each petition.
-pub fn render_reviewed(
+pub(crate) fn render_reviewed(
     petitions: &[Petition],
     known: &Acquaintances,
     style: Style,

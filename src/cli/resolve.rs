@@ -32,7 +32,7 @@ use crate::{
 /// record that makes changes final, with its number (height), and what proves the page.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns resolve brickwindows.ff.ct AAAA --trace")]
-pub struct Resolve {
+pub(crate) struct Resolve {
     /// The domain name, or an IP address for its reverse name
     #[arg(value_parser = args::name)]
     name: Name,
@@ -48,7 +48,7 @@ pub struct Resolve {
 }
 
 impl Resolve {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Resolve { name, rtype, trace, offline } = self;
         let (name, rtype) = question(context, name, rtype);
         let resolution = context.look_up(&name, rtype, offline)?;
@@ -151,7 +151,7 @@ fn notes(lookup: &Lookup) -> String {
 }
 
 /// A page on the way to a name.
-pub fn page_text(step: &Step, style: Style, with_seal: bool) -> String {
+pub(crate) fn page_text(step: &Step, style: Style, with_seal: bool) -> String {
     let mut out = style.paint(Paint::Bold, &clean(&step.name.to_string())) + "\n";
     let mut table = Table::new(["", "", ""]);
     let mut row = |what: &str, value: String| table.row([text(""), label(what), text(value)]);

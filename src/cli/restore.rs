@@ -28,7 +28,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns restore ~/djdns.backup\n  gpg -d djdns.backup.gpg | djdns restore -"
 )]
-pub struct Restore {
+pub(crate) struct Restore {
     /// The file that `djdns backup` wrote; `-` is standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -65,7 +65,7 @@ struct Hosting {
 }
 
 impl Restore {
-    pub fn run(mut self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
         if !self.file.exists() && code::read(&self.file.to_string_lossy()).is_ok() {
             return Err(ClientError::refused(
                 "this is a recovery code, but `djdns restore` needs a backup file\n\

@@ -24,7 +24,7 @@ use crate::{
 /// other members vote again. A batch is proposed again as a whole, without the changes that are in effect.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
-pub struct Retry {
+pub(crate) struct Retry {
     /// The proposal: the first six or more digits of its id [default: your only failed proposal]
     #[arg(value_name = "ID", value_parser = args::prefix)]
     id: Option<String>,
@@ -34,7 +34,7 @@ pub struct Retry {
 }
 
 impl Retry {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let mut failed = context.setbacks(self.author.as_deref())?;
         failed
             .retain(|own| own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_prefix(id)));
@@ -68,7 +68,7 @@ impl Retry {
 
 /// A report in JSON, with the user's setbacks as a further field.
 #[derive(Serialize)]
-pub struct WithSetbacks<T> {
+pub(crate) struct WithSetbacks<T> {
     #[serde(flatten)]
     report: T,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -76,7 +76,7 @@ pub struct WithSetbacks<T> {
 }
 
 impl<T> WithSetbacks<T> {
-    pub fn new(report: T, setbacks: &[OwnProposal]) -> WithSetbacks<T> {
+    pub(crate) fn new(report: T, setbacks: &[OwnProposal]) -> WithSetbacks<T> {
         WithSetbacks { report, setbacks: setbacks.iter().map(SetbackJson::of).collect() }
     }
 }

@@ -13,31 +13,31 @@ use crate::{
 };
 
 /// A text with the names that the user knows.
-pub fn line(text: &Text, known: &Acquaintances) -> String {
+pub(crate) fn line(text: &Text, known: &Acquaintances) -> String {
     text.line(known.reader())
 }
 
 /// The sentence in a tense, and a line for each of its parts and notes.
-pub fn lines(review: &Review, tense: Tense, known: &Acquaintances) -> Vec<String> {
+pub(crate) fn lines(review: &Review, tense: Tense, known: &Acquaintances) -> Vec<String> {
     let review = Review { tense, ..review.clone() };
     review.lines(known.reader())
 }
 
 /// [`paragraph`], indented below a row of a table. Empty without a review.
-pub fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> String {
+pub(crate) fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> String {
     let paragraph = review.map(|review| paragraph(review, known, style)).unwrap_or_default();
     paragraph.lines().map(|line| format!("    {line}\n")).collect()
 }
 
 /// The sentence, and below it its parts, notes and songs.
-pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String {
+pub(crate) fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String {
     let reader = known.reader();
     let sentence = style.paint(Paint::Bold, &review.sentence(reader).line(reader));
     format!("{sentence}\n{}", contents(review, known, style))
 }
 
 /// The parts, notes and songs of a review.
-pub fn contents(review: &Review, known: &Acquaintances, style: Style) -> String {
+pub(crate) fn contents(review: &Review, known: &Acquaintances, style: Style) -> String {
     let reader = known.reader();
     let mut out = String::new();
     for part in review.description.parts(review.tense) {
@@ -51,7 +51,7 @@ pub fn contents(review: &Review, known: &Acquaintances, style: Style) -> String 
 }
 
 /// An indented line for each note.
-pub fn notes(notes: &[Note], indent: &str, known: &Acquaintances, style: Style) -> String {
+pub(crate) fn notes(notes: &[Note], indent: &str, known: &Acquaintances, style: Style) -> String {
     let line = |note: &Note| {
         let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
         format!("{indent}{}\n", style.paint(paint, &note.line(known.reader())))
@@ -60,6 +60,6 @@ pub fn notes(notes: &[Note], indent: &str, known: &Acquaintances, style: Style) 
 }
 
 /// The lines of a diff that add something to its review. Without the diff as data, all lines.
-pub fn records(id: Id, all: &[Line], review: Option<&Review>) -> Vec<Line> {
+pub(crate) fn records(id: Id, all: &[Line], review: Option<&Review>) -> Vec<Line> {
     review.and_then(|review| review.diff(id)).map_or_else(|| all.to_vec(), diff::below_sentence)
 }

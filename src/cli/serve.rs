@@ -58,7 +58,7 @@ use crate::{
 /// lists the ports.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns serve --dns 127.0.0.1:5300 --peer 192.0.2.7:31415")]
-pub struct Serve {
+pub(crate) struct Serve {
     /// Address for DNS; may be repeated [default: the configuration, or else port 53 of localhost]
     #[arg(long, value_name = "ADDR", value_parser = errors::address)]
     dns: Vec<SocketAddr>,
@@ -217,7 +217,7 @@ fn beside_service(context: &Context) -> Result<Context> {
 }
 
 impl Serve {
-    pub fn run(mut self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
         if self.stop {
             context.stop_daemon()?;
             context.note("the daemon has stopped");

@@ -27,7 +27,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns set nas.ff.ct 192.168.1.20 --as alice\n  djdns set photos.ff.ct nas.ff.ct --as alice\n  djdns set ff.ct MX 10 mail.example.org --as alice"
 )]
-pub struct Set {
+pub(crate) struct Set {
     #[command(flatten)]
     change: NewValue,
 }
@@ -37,7 +37,7 @@ pub struct Set {
 #[command(
     after_help = "EXAMPLE\n  djdns add nas.ff.ct 2001:db8::20 --as alice\n\nTo add a person, see `djdns invite`. To add a site, see `djdns site publish`."
 )]
-pub struct Add {
+pub(crate) struct Add {
     #[command(flatten)]
     change: NewValue,
 }
@@ -62,7 +62,7 @@ struct NewValue {
 #[command(
     after_help = "EXAMPLE\n  djdns delete shop.brickwindows.ff.ct --as alice\n  djdns delete brickwindows.ff.ct 192.0.2.42 --as alice"
 )]
-pub struct Delete {
+pub(crate) struct Delete {
     /// The whole name, such as nas.ourclub
     #[arg(value_parser = args::name)]
     name: Name,
@@ -77,19 +77,19 @@ pub struct Delete {
 }
 
 impl Set {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         self.change.submit(context, Client::set)
     }
 }
 
 impl Add {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         self.change.submit(context, Client::add)
     }
 }
 
 impl Delete {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Delete { name, value, below, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
         let (page, owner) = context.place_of(&name, &options)?;

@@ -21,7 +21,7 @@ use crate::{
 /// their names and members, and the ids of open proposals.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns completions bash > djdns.bash && . ./djdns.bash")]
-pub struct Completions {
+pub(crate) struct Completions {
     /// The shell
     shell: Shell,
 }
@@ -33,14 +33,14 @@ pub struct Completions {
 #[command(
     after_help = "EXAMPLE\n  djdns man | man -l -\n  djdns man --dir ~/.local/share/man/man1"
 )]
-pub struct Man {
+pub(crate) struct Man {
     /// Write djdns.1, djdns-page.1 and so on into this directory. This replaces only manual pages of djdns
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
 impl Completions {
-    pub fn run(self, _: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, _: &mut Context) -> Result<()> {
         let mut text = Vec::new();
         let shells = Shells::builtins();
         let name = self.shell.to_string();
@@ -57,7 +57,7 @@ impl Completions {
 }
 
 impl Man {
-    pub fn run(self, _: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, _: &mut Context) -> Result<()> {
         if let Some(dir) = self.dir {
             let written = std::fs::create_dir_all(&dir);
             let mut command = Cli::command().disable_help_subcommand(true);

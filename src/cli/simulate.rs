@@ -47,7 +47,7 @@ mod measure;
 #[command(
     after_help = "EXAMPLE\n  djdns simulate in-step --seed 7\n  djdns simulate --list\n  djdns simulate --nodes 100\n  djdns simulate --laptops 5 --seeds 100"
 )]
-pub struct Simulate {
+pub(crate) struct Simulate {
     /// Name of a scenario, or a TOML file [default: list the scenarios]
     #[arg(value_name = "SCENARIO")]
     scenario: Option<String>,
@@ -88,7 +88,7 @@ struct Listed {
 }
 
 impl Simulate {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if !self.nodes.is_empty() {
             return measure::run(&self.nodes, self.seed, context);
         }

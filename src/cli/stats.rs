@@ -26,10 +26,10 @@ use crate::{
 /// numbers at /metrics on the HTTP port.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns stats --json")]
-pub struct Stats {}
+pub(crate) struct Stats {}
 
 impl Stats {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let stats = context.stats_report()?;
         if context.json {
             return output::print_json(&stats);

@@ -59,14 +59,14 @@ use crate::{
 /// is no data directory. With --check it is 0 only if the daemon answers DNS.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns status --details\n  djdns status --json")]
-pub struct Status {
+pub(crate) struct Status {
     /// Only send a DNS query to each of the daemon's addresses, and fail unless all answer. For health checks
     #[arg(long)]
     check: bool,
 }
 
 impl Status {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         context.offer_restart(None);
         if let Some(client) = client_of_last_good_settings(context) {
             **context = client.with_ui(Terminal::new(context.quiet));

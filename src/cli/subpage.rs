@@ -5,7 +5,7 @@ use clap::Args;
 use crate::client::{Change, Name, links::is_invitation, parse};
 
 #[derive(Args)]
-pub struct SubpageArgs {
+pub(crate) struct SubpageArgs {
     /// One label, directly below the page
     label: String,
     /// The subpage's id, or an invitation to it. If the page is on this machine, its name or six digits are enough
@@ -24,11 +24,11 @@ fn subpage(text: &str) -> Result<String, String> {
 }
 
 impl SubpageArgs {
-    pub fn link(self) -> Change {
+    pub(crate) fn link(self) -> Change {
         Change::Link { subpage: self.text(), label: self.label }
     }
 
-    pub fn relink(self) -> Change {
+    pub(crate) fn relink(self) -> Change {
         Change::Relink { subpage: self.text(), label: self.label }
     }
 

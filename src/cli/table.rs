@@ -9,13 +9,13 @@ use super::{
 };
 
 /// A table under construction.
-pub struct Table {
+pub(crate) struct Table {
     heads: Vec<&'static str>,
     rows: Vec<Vec<Cell>>,
 }
 
 /// A cell: text, colour and alignment.
-pub struct Cell {
+pub(crate) struct Cell {
     text: String,
     /// A shorter text for narrow terminals.
     short: Option<String>,
@@ -35,17 +35,17 @@ const GAP: &str = "  ";
 
 impl Table {
     /// A table with these column heads. If all are empty, no heads are shown.
-    pub fn new<const N: usize>(heads: [&'static str; N]) -> Table {
+    pub(crate) fn new<const N: usize>(heads: [&'static str; N]) -> Table {
         Table { heads: heads.to_vec(), rows: Vec::new() }
     }
 
     /// Adds a row.
-    pub fn row<const N: usize>(&mut self, cells: [Cell; N]) {
+    pub(crate) fn row<const N: usize>(&mut self, cells: [Cell; N]) {
         self.rows.push(cells.into());
     }
 
     /// Removes the column with this head.
-    pub fn remove(&mut self, head: &str) {
+    pub(crate) fn remove(&mut self, head: &str) {
         let Some(at) = self.heads.iter().position(|other| *other == head) else { return };
         self.heads.remove(at);
         for row in &mut self.rows {
@@ -54,7 +54,7 @@ impl Table {
     }
 
     /// The line of heads, if there is one, and the rows. A row has several lines on a narrow terminal.
-    pub fn lines(&self, style: Style) -> (Option<String>, Vec<String>) {
+    pub(crate) fn lines(&self, style: Style) -> (Option<String>, Vec<String>) {
         let columns = self.columns(style.width);
         let shown = self.heads.iter().any(|head| !head.is_empty());
         if let Some(width) = style.width.filter(|width| shown && total(&columns) > *width) {
@@ -74,7 +74,7 @@ impl Table {
     }
 
     /// The whole table as text; empty when there are no rows.
-    pub fn render(&self, style: Style) -> String {
+    pub(crate) fn render(&self, style: Style) -> String {
         if self.rows.is_empty() {
             return String::new();
         }
@@ -83,7 +83,7 @@ impl Table {
     }
 
     /// The table with a text below each row; empty when there are no rows.
-    pub fn render_above(&self, texts: impl Iterator<Item = String>, style: Style) -> String {
+    pub(crate) fn render_above(&self, texts: impl Iterator<Item = String>, style: Style) -> String {
         let (head, rows) = self.lines(style);
         let head = head.filter(|_| !rows.is_empty()).map(|head| head + "\n");
         head.into_iter()
@@ -180,23 +180,23 @@ fn line(cells: &[Cell], columns: &[Column], style: Style) -> String {
 }
 
 /// A cell of text.
-pub fn text(text: impl ToString) -> Cell {
+pub(crate) fn text(text: impl ToString) -> Cell {
     let text = crate::text::plain_text::one_line(&clean(&text.to_string()));
     Cell { text, short: None, paint: Paint::Plain, right: false }
 }
 
 /// A cell that says what the value beside it is.
-pub fn label(what: &str) -> Cell {
+pub(crate) fn label(what: &str) -> Cell {
     text(what).painted(Paint::Dim)
 }
 
 /// A cell with a key, which a narrow terminal shows in its short form.
-pub fn key(key: &str, short: &str) -> Cell {
+pub(crate) fn key(key: &str, short: &str) -> Cell {
     Cell { short: Some(clean(short)), ..text(key) }
 }
 
 /// A cell with a number, aligned to the right.
-pub fn number(number: impl ToString) -> Cell {
+pub(crate) fn number(number: impl ToString) -> Cell {
     Cell { right: true, ..text(number) }
 }
 
@@ -211,7 +211,7 @@ impl Cell {
     }
 
     /// The same cell in a colour.
-    pub fn painted(self, paint: Paint) -> Cell {
+    pub(crate) fn painted(self, paint: Paint) -> Cell {
         Cell { paint, ..self }
     }
 }

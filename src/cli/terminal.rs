@@ -19,14 +19,14 @@ use crate::{
 const PROMPT_LINES_MAX: usize = 100;
 
 /// The user at the terminal. With `quiet`, only prompts are shown.
-pub struct Terminal {
+pub(crate) struct Terminal {
     quiet: bool,
     asks: bool,
     progress: Mutex<Progress>,
 }
 
 impl Terminal {
-    pub fn new(quiet: bool) -> Terminal {
+    pub(crate) fn new(quiet: bool) -> Terminal {
         Terminal { quiet, asks: true, progress: Mutex::new(Progress::new(!quiet)) }
     }
 
@@ -73,7 +73,7 @@ impl Ui for Terminal {
 }
 
 /// Whether a user at a terminal can read a question and reply.
-pub fn is_interactive() -> bool {
+pub(crate) fn is_interactive() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
@@ -81,7 +81,7 @@ pub fn is_interactive() -> bool {
 ///
 /// # Errors
 /// If the reply cannot be read.
-pub fn prompt(question: &str) -> Result<Option<String>> {
+pub(crate) fn prompt(question: &str) -> Result<Option<String>> {
     output::note(question);
     read_line()
 }

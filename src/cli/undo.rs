@@ -34,7 +34,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns undo --dry-run\n  djdns undo 1f2e3d4c --reason 'that address is not theirs'"
 )]
-pub struct Undo {
+pub(crate) struct Undo {
     /// The club, or the id of a proposal [default: the club of your latest proposal]
     #[arg(value_name = "CLUB", value_parser = args::page)]
     page: Option<PageSelector>,
@@ -55,7 +55,7 @@ pub struct Undo {
 }
 
 impl Undo {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let place = match &self.page {
             Some(page) => context.named_proposal(page, self.id.as_deref())?,
             None => None,

@@ -22,7 +22,7 @@ use crate::{
 /// Leave each club first, with `djdns people leave`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns uninstall --dry-run")]
-pub struct Uninstall {
+pub(crate) struct Uninstall {
     /// Also delete the settings and the data: this machine's copies of clubs, sites and music
     #[arg(long)]
     delete_data: bool,
@@ -41,7 +41,7 @@ pub struct Uninstall {
 }
 
 impl Uninstall {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let deleting = Deleting { data: self.delete_data, keys: self.delete_keys };
         let system = SystemOptions { root: self.root, ..SystemOptions::default() };
         let installation = context.installation(&system)?;

@@ -53,7 +53,7 @@ use crate::{
     after_help = "EXAMPLE\n  djdns vote ff.ct 1f2e3d4c 5b6a7988 --as bob\n  \
                   djdns vote 1f2e3d4c --reject --reason 'that address is not theirs'"
 )]
-pub struct Vote {
+pub(crate) struct Vote {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -81,7 +81,7 @@ pub struct Vote {
 }
 
 impl Vote {
-    pub fn run(mut self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
         // A whole id before further ids is nearly always a page, so a script does not pay for the search.
         let is_searched = self.page.len() < 64 || self.operations.is_empty();
         if is_searched && let Some(page) = page_of_proposal(context, &self.page)? {

@@ -38,7 +38,7 @@ use crate::{
     after_help = "EXAMPLE\n  djdns watch\n  djdns watch --url https://ntfy.sh/ourclub-k3v9q2x7m4\n  \
                   djdns watch --approve-owners ff.ct --as alice"
 )]
-pub struct Watch {
+pub(crate) struct Watch {
     #[command(flatten)]
     targets: Targets,
     /// Show no notices on the desktop
@@ -63,7 +63,7 @@ pub struct Watch {
 
 /// The options that `watch` and `autostart` share.
 #[derive(Args)]
-pub struct Targets {
+pub(crate) struct Targets {
     /// Also post each notice to this ntfy topic, for the ntfy app on a phone. Anyone who knows the address can read it
     #[arg(long, value_name = "URL")]
     url: Option<String>,
@@ -80,7 +80,7 @@ pub struct Targets {
 
 impl Targets {
     /// The settings with these options applied. The value `off` removes a setting.
-    pub fn applied_to(self, mut settings: NoticeSettings) -> Result<NoticeSettings> {
+    pub(crate) fn applied_to(self, mut settings: NoticeSettings) -> Result<NoticeSettings> {
         let apply = |new: Option<String>, old| new.or(old).filter(|value| value != "off");
         let token = match self.token.as_deref() {
             Some("-") => Some(read_token()?),
@@ -110,7 +110,7 @@ fn read_token() -> Result<String> {
 }
 
 impl Watch {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if self.background {
             let mut command = vec![super::beginning::program()?.to_string_lossy().into_owned()];
             command.extend(env::args().skip(1).filter(|word| word != "--background"));

@@ -21,7 +21,7 @@ type Step = (String, String);
 const WAITING_MAX: usize = 5;
 
 /// Prints the next steps to standard error.
-pub fn print(context: &mut Context) {
+pub(crate) fn print(context: &mut Context) {
     let (state, steps) = match of_member(context) {
         Ok(Some(of_member)) => of_member,
         Err(ClientError::OlderDaemon) => {

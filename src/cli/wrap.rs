@@ -6,7 +6,7 @@
 use unicode_width::UnicodeWidthStr as _;
 
 /// The number of columns that a text takes. Colour codes and combining accents take none, and a wide character takes two.
-pub fn seen(text: &str) -> usize {
+pub(crate) fn seen(text: &str) -> usize {
     let mut parts = text.split('\x1b');
     let mut width = parts.next().unwrap_or_default().width();
     for part in parts {
@@ -17,7 +17,7 @@ pub fn seen(text: &str) -> usize {
 }
 
 /// Splits text into lines of at most `width` columns; longer words stay whole.
-pub fn words(text: &str, width: usize) -> Vec<String> {
+pub(crate) fn words(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
         let last = lines.len() - 1;
@@ -32,7 +32,7 @@ pub fn words(text: &str, width: usize) -> Vec<String> {
 }
 
 /// Wraps every line that is longer than `width`; continued lines are indented by two more blanks.
-pub fn wrap(text: &str, width: usize) -> String {
+pub(crate) fn wrap(text: &str, width: usize) -> String {
     text.split_inclusive('\n').map(|line| wrap_line(line, width)).collect()
 }
 

@@ -9,7 +9,7 @@ use crate::client::{Result, input::Input, pages::zone::LIMIT};
 ///
 /// # Errors
 /// When it cannot be read, or is too large.
-pub fn read(file: &Path) -> Result<Vec<u8>> {
+pub(crate) fn read(file: &Path) -> Result<Vec<u8>> {
     input::read(file, LIMIT)
 }
 
@@ -17,7 +17,7 @@ pub fn read(file: &Path) -> Result<Vec<u8>> {
 ///
 /// # Errors
 /// When it cannot be read, or is too large.
-pub fn read_if(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>> {
+pub(crate) fn read_if(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>> {
     let mut input = Input::open(file)?;
     let mut head = Vec::new();
     input.append(&mut head, HEAD_BYTES)?;

@@ -2,7 +2,7 @@
 //!
 //! Reads the files of the data directory, with or without a running daemon.
 
-pub mod archive;
+pub(crate) mod archive;
 pub(super) mod earlier;
 mod pages;
 mod target;

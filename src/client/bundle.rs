@@ -99,7 +99,7 @@ impl Client {
 ///
 /// # Errors
 /// The first error of the bundle.
-pub fn carry(
+pub(crate) fn carry(
     client: &mut Client,
     bytes: &[u8],
     check: impl FnOnce(&[u8]) -> Result<()>,

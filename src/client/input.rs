@@ -17,7 +17,7 @@ use crate::{
 
 /// The size limit for one kind of input.
 #[derive(Clone, Copy)]
-pub struct Limit<'a> {
+pub(crate) struct Limit<'a> {
     pub bytes: u64,
     /// The kind of input, as in "the limit for a message".
     pub of: &'a str,
@@ -26,7 +26,7 @@ pub struct Limit<'a> {
 }
 
 /// An open file or pipe.
-pub struct Input {
+pub(crate) struct Input {
     file: File,
     /// Its name in messages.
     name: String,
@@ -39,7 +39,7 @@ impl Input {
     ///
     /// # Errors
     /// If the file cannot be opened.
-    pub fn file(path: &Path) -> Result<Input> {
+    pub(crate) fn file(path: &Path) -> Result<Input> {
         let file = File::open(path).map_err(|error| path_error::explained(path, error));
         Input::opened(file, path.display().to_string())
     }
@@ -48,7 +48,7 @@ impl Input {
     ///
     /// # Errors
     /// The error in `file`, with that name.
-    pub fn opened(file: io::Result<File>, name: String) -> Result<Input> {
+    pub(crate) fn opened(file: io::Result<File>, name: String) -> Result<Input> {
         let mut file = file.map_err(|error| unreadable(&name, &error))?;
         let regular = file.metadata().ok().filter(std::fs::Metadata::is_file);
         // Windows describes a pipe as a file whose length is the bytes that wait in it. `finish` reads on after any length.
@@ -61,7 +61,7 @@ impl Input {
     ///
     /// # Errors
     /// The limit and its remedy.
-    pub fn check(&self, bytes_read: u64, limit: Limit<'_>) -> Result<()> {
+    pub(crate) fn check(&self, bytes_read: u64, limit: Limit<'_>) -> Result<()> {
         if self.length.unwrap_or(0).max(bytes_read) <= limit.bytes {
             return Ok(());
         }
@@ -77,7 +77,7 @@ impl Input {
     ///
     /// # Errors
     /// When they cannot be read, or do not fit in memory.
-    pub fn append(&mut self, bytes: &mut Vec<u8>, count: u64) -> Result<u64> {
+    pub(crate) fn append(&mut self, bytes: &mut Vec<u8>, count: u64) -> Result<u64> {
         if !reserve(bytes, count) {
             return Err(out_of_memory(&self.name));
         }
@@ -89,7 +89,7 @@ impl Input {
     ///
     /// # Errors
     /// As [`Input::check`] and [`Input::append`].
-    pub fn finish(mut self, mut bytes: Vec<u8>, limit: Limit<'_>) -> Result<Vec<u8>> {
+    pub(crate) fn finish(mut self, mut bytes: Vec<u8>, limit: Limit<'_>) -> Result<Vec<u8>> {
         loop {
             let read = bytes.len() as u64;
             self.check(read, limit)?;
@@ -129,12 +129,12 @@ const FIRST_BYTES: u64 = 128 * 1024;
 ///
 /// # Errors
 /// If the file cannot be read, exceeds the limit, or does not fit in memory.
-pub fn read_file(path: &Path, limit: Limit<'_>) -> Result<Vec<u8>> {
+pub(crate) fn read_file(path: &Path, limit: Limit<'_>) -> Result<Vec<u8>> {
     Input::file(path)?.finish(Vec::new(), limit)
 }
 
 /// The refusal of an input for which this process cannot reserve memory.
-pub fn out_of_memory(name: &str) -> ClientError {
+pub(crate) fn out_of_memory(name: &str) -> ClientError {
     let raise = match Platform::CURRENT {
         Platform::Linux => " or raise the limit (`ulimit -v`)",
         Platform::MacOs | Platform::Windows => "",

@@ -9,7 +9,7 @@ use crate::text::plain_text::is_bidi_control;
 ///
 /// # Errors
 /// When the value cannot be written as JSON.
-pub fn to_string(value: &impl Serialize) -> serde_json::Result<String> {
+pub(crate) fn to_string(value: &impl Serialize) -> serde_json::Result<String> {
     let text = serde_json::to_string(value)?;
     if !text.contains(needs_escape) {
         return Ok(text);

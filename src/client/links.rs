@@ -35,7 +35,7 @@ pub(crate) enum LinkRequest {
 }
 
 impl LinkRequest {
-    pub fn id(&self) -> Id {
+    pub(crate) fn id(&self) -> Id {
         match self {
             LinkRequest::Proposed(proposal) => proposal.id,
             LinkRequest::Requested(petition) => petition.id,

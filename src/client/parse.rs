@@ -11,13 +11,13 @@ use crate::{
 };
 
 /// The fewest digits that may stand for a whole id.
-pub const PREFIX_DIGITS_MIN: usize = 6;
+pub(crate) const PREFIX_DIGITS_MIN: usize = 6;
 
 /// Reads an absolute domain name, in any script.
 ///
 /// # Errors
 /// Any [`NameRefusal`].
-pub fn name(text: &str) -> Result<Name, NameRefusal> {
+pub(crate) fn name(text: &str) -> Result<Name, NameRefusal> {
     Name::parse(&to_ascii(text)?)
 }
 
@@ -39,7 +39,7 @@ pub(crate) fn as_typed(text: &str) -> String {
 ///
 /// # Errors
 /// Any [`NameRefusal`].
-pub fn page(text: &str) -> Result<PageSelector, NameRefusal> {
+pub(crate) fn page(text: &str) -> Result<PageSelector, NameRefusal> {
     // Short ids look like names, in which a final dot and `_` count.
     let is_name = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     if let Some(id) = prefix(text).ok().filter(|id| !is_name || id.len() == 64) {
@@ -54,7 +54,7 @@ pub fn page(text: &str) -> Result<PageSelector, NameRefusal> {
 ///
 /// # Errors
 /// A message for the user.
-pub fn prefix(text: &str) -> Result<String, String> {
+pub(crate) fn prefix(text: &str) -> Result<String, String> {
     let code = pasted::code(text);
     // Only a whole id is wrapped. Otherwise these may be two ids.
     let is_one = code.len() == 64 || text.contains(&code) || text.split_whitespace().count() == 1;
@@ -77,7 +77,7 @@ fn not_an_id(text: &str) -> String {
 ///
 /// # Errors
 /// A message for the user.
-pub fn key_and_power(text: &str) -> Result<(String, u32), String> {
+pub(crate) fn key_and_power(text: &str) -> Result<(String, u32), String> {
     let Some((key, power)) = text.rsplit_once('=') else { return Ok((text.to_owned(), 1)) };
     Ok((key.to_owned(), self::power(power)?))
 }
@@ -97,7 +97,7 @@ pub(crate) fn power(power: &str) -> Result<u32, String> {
 ///
 /// # Errors
 /// A message for the user.
-pub fn share(text: &str) -> Result<u16, String> {
+pub(crate) fn share(text: &str) -> Result<u16, String> {
     let digits = text.strip_suffix('%').map_or(text, str::trim_end);
     let (whole, decimals) = digits.split_once('.').unwrap_or((digits, ""));
     let points = format!("{whole}{decimals:0<2}");
@@ -119,7 +119,7 @@ pub fn share(text: &str) -> Result<u16, String> {
 ///
 /// # Errors
 /// A message for the user.
-pub fn span(text: &str) -> Result<Duration, String> {
+pub(crate) fn span(text: &str) -> Result<Duration, String> {
     time::span(text).filter(|seconds| *seconds > 0).map(Duration::from_secs).ok_or_else(|| {
         format!(
             "`{text}` is not a duration: expected a number with its unit, such as 90s, 30m, 6h or 1d"
@@ -128,7 +128,7 @@ pub fn span(text: &str) -> Result<Duration, String> {
 }
 
 /// Writes a duration in the largest unit that needs no fraction.
-pub fn span_words(seconds: u64) -> String {
+pub(crate) fn span_words(seconds: u64) -> String {
     crate::util::plural::in_whole_unit(seconds, &[("d", 86_400), ("h", 3600), ("m", 60)], "s")
 }
 

@@ -643,7 +643,7 @@ fn sign(
 ///
 /// # Errors
 /// A sentence that says which names are allowed.
-pub fn person_name(text: &str) -> Result<String, String> {
+pub(crate) fn person_name(text: &str) -> Result<String, String> {
     // Copied text often has spaces around it.
     let text = text.trim();
     if is_name(text) {

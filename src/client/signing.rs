@@ -203,23 +203,23 @@ impl Acquaintances {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not
     /// named have the name that they give themselves, with their key if that name could be mistaken for another name.
     /// Unreadable files are skipped.
-    pub fn of(client: &mut Client) -> Acquaintances {
+    pub(crate) fn of(client: &mut Client) -> Acquaintances {
         Acquaintances::with_keys(client).shortened()
     }
 
     /// As [`Acquaintances::of`], but every name that a participant has chosen comes with the key.
-    pub fn with_keys(client: &mut Client) -> Acquaintances {
+    pub(crate) fn with_keys(client: &mut Client) -> Acquaintances {
         let names = names(client);
         client.follow_replaced_keys(&names);
         Acquaintances::with(client, names)
     }
 
-    pub fn shortened(self) -> Acquaintances {
+    pub(crate) fn shortened(self) -> Acquaintances {
         Acquaintances(self.0.shortened())
     }
 
     /// [`Acquaintances::of`] for reports about these operations of a page, at a cost that other pages do not raise.
-    pub fn for_operations(
+    pub(crate) fn for_operations(
         client: &mut Client,
         page: &str,
         operations: &[Proposal],
@@ -231,7 +231,7 @@ impl Acquaintances {
     }
 
     /// [`Acquaintances::of`] for these keys. Other pages are searched only if a key has no name on this page.
-    pub fn for_keys(client: &mut Client, page: &str, keys: &BTreeSet<String>) -> Acquaintances {
+    pub(crate) fn for_keys(client: &mut Client, page: &str, keys: &BTreeSet<String>) -> Acquaintances {
         let suffices = |known: &Acquaintances| keys.iter().all(|key| known.0.known(key).is_some());
         let known = Acquaintances::on_page(client, page).filter(suffices);
         known.unwrap_or_else(|| Acquaintances::of(client))
@@ -244,7 +244,7 @@ impl Acquaintances {
     }
 
     /// The names that this user knows, and then the names that people give themselves.
-    pub fn with(client: &Client, names: Vec<(String, String)>) -> Acquaintances {
+    pub(crate) fn with(client: &Client, names: Vec<(String, String)>) -> Acquaintances {
         let demo = demo::people().map(|(name, key)| (key, format!("{DEMO}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
         let own = spelling::own_names(&own.0, &names).into_iter();
@@ -262,43 +262,43 @@ impl Acquaintances {
     }
 
     /// See [`text::people::People::with_replaced`].
-    pub fn with_replaced(&self, replaced: &[ReplacedKey]) -> Acquaintances {
+    pub(crate) fn with_replaced(&self, replaced: &[ReplacedKey]) -> Acquaintances {
         Acquaintances(self.0.with_replaced(replaced).into_owned())
     }
 
     /// The names, for sentences.
-    pub fn people(&self) -> &text::people::People {
+    pub(crate) fn people(&self) -> &text::people::People {
         &self.0
     }
 
     /// See [`text::people::People::reader`].
-    pub fn reader(&self) -> Reader<'_> {
+    pub(crate) fn reader(&self) -> Reader<'_> {
         self.0.reader()
     }
 
     /// A single name.
     #[cfg(test)]
-    pub fn just(key: PublicKey, name: &str) -> Acquaintances {
+    pub(crate) fn just(key: PublicKey, name: &str) -> Acquaintances {
         Acquaintances(text::people::People::new([(key.to_string(), name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.
-    pub fn short(&self, key: &str) -> String {
+    pub(crate) fn short(&self, key: &str) -> String {
         self.name(key).map_or_else(|| Acquaintances::stub(key), str::to_owned)
     }
 
     /// [`Acquaintances::short`] of a checked key.
-    pub fn person(&self, key: &PublicKey) -> String {
+    pub(crate) fn person(&self, key: &PublicKey) -> String {
         self.0.person(key)
     }
 
     /// The first letters of a key.
-    pub fn stub(key: &str) -> String {
+    pub(crate) fn stub(key: &str) -> String {
         crate::api::report::connections::stub(key)
     }
 
     /// The name of a key, if it has one.
-    pub fn name(&self, key: &str) -> Option<&str> {
+    pub(crate) fn name(&self, key: &str) -> Option<&str> {
         self.0.known(&PublicKey::parse(key).ok()?.to_string())
     }
 }
@@ -606,10 +606,10 @@ pub(super) fn retry_overtaken<T>(mut attempt: impl FnMut() -> Result<T>) -> Resu
 }
 
 #[cfg(test)]
-pub mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    pub fn draft(sequence: u64) -> Draft {
+    pub(crate) fn draft(sequence: u64) -> Draft {
         Draft {
             page: Id::hash(&[b"page"]),
             name: crate::page::name::Name::root(),
@@ -653,7 +653,7 @@ pub mod tests {
     }
 
     /// A page with five participants, for which no node was named.
-    pub fn report(own_seats: u64) -> PageReport {
+    pub(crate) fn report(own_seats: u64) -> PageReport {
         let participant = crate::api::report::Participant {
             name: None,
             key: String::new(),

@@ -105,7 +105,7 @@ pub(crate) struct OlderCopy<'a> {
 
 impl OlderCopy<'_> {
     /// Warns of the work of other people that these entries would undo.
-    pub fn warn(self, client: &mut Client, entries: impl IntoIterator<Item = ProposedEntry>) {
+    pub(crate) fn warn(self, client: &mut Client, entries: impl IntoIterator<Item = ProposedEntry>) {
         let mut entries = entries.into_iter().peekable();
         let mut undone = Vec::new();
         while entries.peek().is_some() {

@@ -133,7 +133,7 @@ impl Progress {
     }
 
     /// See [`Ui::progress`].
-    pub fn update(&mut self, task: &str, done: u64, total: u64) {
+    pub(crate) fn update(&mut self, task: &str, done: u64, total: u64) {
         self.has_reported = true;
         self.ui.progress(task, done, total);
     }

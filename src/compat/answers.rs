@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The answer of version 0.3 in place of an answer with data.
-pub fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
+pub(crate) fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
     Ok(match answer {
         Answer::PageRows(rows) => {
             Answer::Pages(rows.into_iter().map(PageRow::into_summary).collect())

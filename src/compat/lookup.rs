@@ -9,7 +9,7 @@ use crate::{
     text::people::People,
 };
 
-pub fn resolution(lookup: Lookup) -> Resolution {
+pub(crate) fn resolution(lookup: Lookup) -> Resolution {
     Resolution {
         name: lookup.name.to_string(),
         rtype: lookup.rtype.to_string(),
@@ -24,7 +24,7 @@ pub fn resolution(lookup: Lookup) -> Resolution {
     }
 }
 
-pub fn explanation(explained: Explained) -> Explanation {
+pub(crate) fn explanation(explained: Explained) -> Explanation {
     Explanation {
         name: explained.name.to_string(),
         why: explained.sentences(&People::unnamed()),

@@ -2,7 +2,7 @@
 //!
 //! Each module here has the name of the module that re-exports all of it.
 
-pub mod root {
+pub(crate) mod root {
     pub use self::system as ambient;
     pub use crate::simulation as world;
 
@@ -37,12 +37,12 @@ pub mod root {
     }
 }
 
-pub mod beacon {
+pub(crate) mod beacon {
     pub use crate::compat::status::reminders;
 }
 
 /// The types that features add to [`crate::client`].
-pub mod client {
+pub(crate) mod client {
     pub use crate::features::{
         agents::client::{
             Agent, AgentOffer, AgentOptions, AgentProgram,
@@ -75,11 +75,11 @@ pub mod client {
     };
 }
 
-pub mod content {
+pub(crate) mod content {
     pub use crate::features::music::library as shelf;
 }
 
-pub mod control {
+pub(crate) mod control {
     pub use self::sync_status as remarks;
     pub use crate::features::{agents::api as agents, music::api as content};
 
@@ -124,7 +124,7 @@ pub mod control {
     }
 }
 
-pub mod daemon {
+pub(crate) mod daemon {
     pub use crate::{
         compat::{serve::serve, session::session},
         daemon::{handle as running, handlers::beacon, log_buffer as recent, sockets as doors},
@@ -175,31 +175,31 @@ pub mod daemon {
     pub type Ground = crate::daemon::Startup;
 }
 
-pub mod http {
+pub(crate) mod http {
     pub use crate::{
         features::music::http::{gateway, subsonic},
         http::StatusProvider as Shown,
     };
 }
 
-pub mod limits {
+pub(crate) mod limits {
     pub use crate::features::agents::limits::*;
 }
 
-pub mod node {
+pub(crate) mod node {
     pub use crate::features::{agents::node as agents, music::node as content};
 }
 
-pub mod petitions {
+pub(crate) mod petitions {
     pub use crate::compat::petitions::*;
 }
 
-pub mod status {
+pub(crate) mod status {
     #[expect(deprecated, reason = "released paths")]
     pub use crate::compat::status::{in_words, page, page_with, pages, status, summary};
 }
 
-pub mod store {
+pub(crate) mod store {
     pub use crate::features::agents::store as mail;
 
     #[deprecated(note = "renamed to `PetitionBox`")]

@@ -8,7 +8,7 @@ use crate::{
     util::plural::texts,
 };
 
-pub fn list(PeerList { node, beacon, network, peers, known, liars, problems }: PeerList) -> Peers {
+pub(crate) fn list(PeerList { node, beacon, network, peers, known, liars, problems }: PeerList) -> Peers {
     Peers {
         node: node.to_string(),
         beacon,

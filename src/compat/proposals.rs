@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The response to a released request.
-pub fn answer(answer: ProposalAnswer) -> Answer {
+pub(crate) fn answer(answer: ProposalAnswer) -> Answer {
     let proposals = |list: ProposalList, batches, batch| {
         let ProposalList { page, proposals, more, .. } = list;
         Answer::Proposals { page, batches, operations: reports(&proposals), more, batch }

@@ -6,7 +6,7 @@ use crate::api::{
     sentence::Review,
 };
 
-pub fn request(released: ReleasedReviewRequest) -> ReviewRequest {
+pub(crate) fn request(released: ReleasedReviewRequest) -> ReviewRequest {
     use ReleasedReviewRequest::*;
     match released {
         Describe { page, ids, viewers, .. } => ReviewRequest::Describe { page, ids, viewers },
@@ -23,7 +23,7 @@ pub fn request(released: ReleasedReviewRequest) -> ReviewRequest {
 }
 
 /// Whether the response may have each change as data, in place of its sentences.
-pub fn accepts_data(released: &ReleasedReviewRequest) -> bool {
+pub(crate) fn accepts_data(released: &ReleasedReviewRequest) -> bool {
     use ReleasedReviewRequest::*;
     match released {
         Describe { accepts_data, .. }
@@ -35,7 +35,7 @@ pub fn accepts_data(released: &ReleasedReviewRequest) -> bool {
 }
 
 /// The response of version 0.3.
-pub fn with_sentences(answer: Answer) -> Answer {
+pub(crate) fn with_sentences(answer: Answer) -> Answer {
     let Answer::Changes(changes) = answer else { return answer };
 
     Answer::Review(match changes {

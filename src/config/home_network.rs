@@ -40,7 +40,7 @@ pub(super) fn parse(text: &str) -> Result<Option<bool>, toml::de::Error> {
 pub(crate) struct Subnets(BTreeSet<u128>);
 
 impl Subnets {
-    pub fn of_this_machine() -> Subnets {
+    pub(crate) fn of_this_machine() -> Subnets {
         let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
         let subnets = interfaces.iter().filter_map(|interface| match interface.ip() {
             IpAddr::V6(address) if !address.is_loopback() => Some(subnet(address)),

@@ -56,7 +56,7 @@ impl Sections {
     ///
     /// # Errors
     /// A key that is invalid, or a plain name that is listed twice.
-    pub fn resolve(&self) -> Result<Resolved, Finding> {
+    pub(crate) fn resolve(&self) -> Result<Resolved, Finding> {
         let mut unused = Vec::new();
         let rules = by_name(Section::Rules, &self.rules, &mut unused)?;
         let overrides = by_name(Section::Overrides, &self.overrides, &mut unused)?;

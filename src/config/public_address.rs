@@ -39,7 +39,7 @@ pub(crate) struct PublicAddressSetting {
 
 impl PublicAddressSetting {
     /// The value in force.
-    pub fn get(&self) -> Option<PublicAddress> {
+    pub(crate) fn get(&self) -> Option<PublicAddress> {
         self.argument.clone().or_else(|| self.configured.clone())
     }
 }
@@ -49,7 +49,7 @@ impl PublicAddress {
     ///
     /// # Errors
     /// A [`ConfigError`], if the file has changed since the configuration was read.
-    pub fn load(config: &Config) -> Result<Option<PublicAddress>, ConfigError> {
+    pub(crate) fn load(config: &Config) -> Result<Option<PublicAddress>, ConfigError> {
         config.load_settings(PublicAddress::in_text)
     }
 

@@ -49,7 +49,7 @@ pub(super) struct Source {
 
 impl Source {
     /// Reads the file, if there is one, and the variables.
-    pub fn read(file: Option<&Path>, env: Environment<'_>) -> Result<Source, ConfigError> {
+    pub(crate) fn read(file: Option<&Path>, env: Environment<'_>) -> Result<Source, ConfigError> {
         let read = |path: &Path| {
             file::read_text(path).map_err(|error| ConfigError::Unreadable(path.to_owned(), error))
         };
@@ -73,13 +73,13 @@ impl Source {
     }
 
     /// A file with this text, without variables.
-    pub fn with_text(file: Option<&Path>, file_text: String) -> Source {
+    pub(crate) fn with_text(file: Option<&Path>, file_text: String) -> Source {
         let text = file_text.clone();
         Source { file: file.map(Path::to_owned), file_text, text, places: Vec::new() }
     }
 
     /// The source of a configuration of this process. The released [`Config`] has no field for its variables.
-    pub fn of(config: &Config) -> Result<Source, ConfigError> {
+    pub(crate) fn of(config: &Config) -> Result<Source, ConfigError> {
         Source::read(config.file.as_deref(), &|name| std::env::var_os(name))
     }
 
@@ -101,7 +101,7 @@ impl Source {
     }
 
     /// Parses and checks all settings.
-    pub fn config(&self, env: Environment<'_>) -> Result<Config, ConfigError> {
+    pub(crate) fn config(&self, env: Environment<'_>) -> Result<Config, ConfigError> {
         let mut config = Config::parse(&self.text).map_err(|(line, message)| {
             // The file's own layout gives the better message, as for a name with dots that lacks quotes.
             match (self.place(line), Config::parse(&self.file_text)) {
@@ -126,7 +126,7 @@ impl Source {
     }
 
     /// Parses some of the settings.
-    pub fn parse<T>(
+    pub(crate) fn parse<T>(
         &self,
         parse: fn(&str) -> Result<T, toml::de::Error>,
     ) -> Result<T, ConfigError> {
@@ -136,7 +136,7 @@ impl Source {
     }
 
     /// The path that a setting means. In a variable it is relative to the working directory, as in an option.
-    pub fn resolve(&self, setting: &str, path: &Path, env: Environment<'_>) -> PathBuf {
+    pub(crate) fn resolve(&self, setting: &str, path: &Path, env: Environment<'_>) -> PathBuf {
         match self.place_of(setting) {
             Place::Line(_) => paths::resolve(&self.directory(), path, env),
             Place::Variable(_) => paths::resolve(Path::new(""), path, env),
@@ -144,19 +144,19 @@ impl Source {
     }
 
     /// The directory of the file's relative paths.
-    pub fn directory(&self) -> PathBuf {
+    pub(crate) fn directory(&self) -> PathBuf {
         let file = self.file.as_deref().map(fallback::original).unwrap_or_default();
 
         file.parent().map(Path::to_owned).unwrap_or_default()
     }
 
     /// An error at a byte of the text.
-    pub fn error_at(&self, at: usize, message: String) -> ConfigError {
+    pub(crate) fn error_at(&self, at: usize, message: String) -> ConfigError {
         self.error_in(self.place(line(&self.text, at)), message)
     }
 
     /// An error about a setting, such as `content.listen`.
-    pub fn error_about(&self, setting: &str, message: String) -> ConfigError {
+    pub(crate) fn error_about(&self, setting: &str, message: String) -> ConfigError {
         self.error_in(self.place_of(setting), message)
     }
 

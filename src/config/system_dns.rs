@@ -374,7 +374,7 @@ pub(super) mod tests {
     use super::*;
 
     /// A machine's files, made of pairs of path and text.
-    pub fn machine(files: &[(&str, &str)]) -> tempfile::TempDir {
+    pub(crate) fn machine(files: &[(&str, &str)]) -> tempfile::TempDir {
         let root = tempfile::tempdir().unwrap();
         for (path, text) in files {
             let at = root.path().join(path.trim_start_matches('/'));

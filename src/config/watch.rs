@@ -157,14 +157,14 @@ impl Watcher {
     }
 
     /// Uses the system's notices if it has any. Must be called within a runtime.
-    pub fn with_notices(watch: Watch) -> Watcher {
+    pub(crate) fn with_notices(watch: Watch) -> Watcher {
         let notices = ChangeNotices::subscribe()
             .inspect_err(|error| tracing::debug!("the system's files are polled: {error}"));
         Watcher::new(watch, notices.ok())
     }
 
     /// Returns the change since the last check. It waits for the disk.
-    pub fn check(&mut self) -> Option<Change> {
+    pub(crate) fn check(&mut self) -> Option<Change> {
         let Watcher { watch, ticks, notices, .. } = self;
         notices.iter().for_each(ChangeNotices::clear);
         let monotonic = self.begin.elapsed();
@@ -184,7 +184,7 @@ impl Watcher {
     }
 
     /// Waits until a file or the clock may have changed since the last check.
-    pub async fn wait(&self) {
+    pub(crate) async fn wait(&self) {
         if let Some(pause) = self.pause {
             sleep(pause).await;
         } else if let Some(notices) = &self.notices

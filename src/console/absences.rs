@@ -22,7 +22,7 @@ use crate::{
     },
 };
 
-pub fn notice(
+pub(crate) fn notice(
     console: &Console<'_>,
     standing: &Standing,
     warning: &LockWarning,
@@ -53,7 +53,7 @@ pub fn notice(
 }
 
 /// Has no button that removes them, because the view of the people first shows what would remain.
-pub fn silence_notice(console: &Console<'_>, standing: &Standing, voters: &SilentVoters) -> Markup {
+pub(crate) fn silence_notice(console: &Console<'_>, standing: &Standing, voters: &SilentVoters) -> Markup {
     let page_id = standing.page_id.to_string();
     let view = |name: &str| link("page", &[("id", &page_id), ("show", name)]);
     let whole = voters.advice(&standing.page, console.people);

@@ -34,7 +34,7 @@ pub(super) fn key_word(key: &PublicKey) -> String {
 }
 
 /// The card next to the invitation.
-pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
+pub(crate) fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let id = &page.page_id;
     let mut asking = console.client.petitions(id, false)?.petitions;
     let open = console.client.admissions(id)?;

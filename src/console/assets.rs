@@ -6,7 +6,7 @@ use super::hooks::ViewHooks;
 use crate::hooks::Features;
 
 /// A file: its media type and its content.
-pub type Asset = (&'static str, &'static str);
+pub(crate) type Asset = (&'static str, &'static str);
 
 /// The icon, in SVG.
 pub(crate) const ICON: &str = include_str!("assets/icon.svg");
@@ -30,7 +30,7 @@ static SCRIPTS: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// The file with this name.
-pub fn asset(name: &str) -> Option<Asset> {
+pub(crate) fn asset(name: &str) -> Option<Asset> {
     Some(match name {
         "console.css" => ("text/css; charset=utf-8", STYLES.as_str()),
         "console.js" => ("text/javascript; charset=utf-8", SCRIPTS.as_str()),

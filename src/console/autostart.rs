@@ -13,7 +13,7 @@ use crate::api::problem::Problem;
 
 /// The user's settings for notices.
 #[derive(Clone, Debug)]
-pub struct NoticeState {
+pub(crate) struct NoticeState {
     /// Whether notices start at login.
     pub is_on: bool,
     /// The address of an ntfy topic, or empty.
@@ -23,7 +23,7 @@ pub struct NoticeState {
 }
 
 /// The fold in the card of this machine.
-pub fn fold(console: &Console<'_>) -> Markup {
+pub(crate) fn fold(console: &Console<'_>) -> Markup {
     let Some(state) = &console.autostart else { return html! {} };
     let form = console.form("notices");
     let url = Input::new("url", "Address for your phone (optional)").value(&state.url).hint(

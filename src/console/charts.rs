@@ -137,7 +137,7 @@ fn hit_rate(hits: u64, misses: u64) -> Option<f64> {
 }
 
 /// The tabs of the views about the network.
-pub fn tabs(is_charts: bool) -> Markup {
+pub(crate) fn tabs(is_charts: bool) -> Markup {
     ui::tabs(
         "Network",
         &[("peers".to_owned(), "Machines", !is_charts), ("charts".to_owned(), "Charts", is_charts)],
@@ -145,7 +145,7 @@ pub fn tabs(is_charts: bool) -> Markup {
 }
 
 /// A card with the queries of the last day. Empty without a daemon.
-pub fn summary(console: &mut Console<'_>) -> Markup {
+pub(crate) fn summary(console: &mut Console<'_>) -> Markup {
     let now = console.now;
     let day = console.load(|client| match client.daemon_runs()? {
         true => Day::load(client, now).map(Some),
@@ -161,7 +161,7 @@ pub fn summary(console: &mut Console<'_>) -> Markup {
     ui::card("Queries", html! { a href="charts" { "All charts" } }, body)
 }
 
-pub fn view(console: &mut Console<'_>) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>) -> Result<View> {
     let content = if console.client.daemon_runs()? {
         let stats = console.client.stats_report()?;
         charts(&Day::load(console.client, console.now)?, &stats, console.now)

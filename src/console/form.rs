@@ -15,7 +15,7 @@ use crate::text::capitalized;
 
 /// A form that was submitted and refused.
 #[derive(Debug)]
-pub struct RefusedForm {
+pub(crate) struct RefusedForm {
     input: Fields,
     field: Option<&'static str>,
     message: String,
@@ -24,7 +24,7 @@ pub struct RefusedForm {
 
 impl RefusedForm {
     /// Keeps the input, except secrets. `field` is the field that the error is about.
-    pub fn new(input: &Fields, field: Option<&'static str>, message: &str) -> RefusedForm {
+    pub(crate) fn new(input: &Fields, field: Option<&'static str>, message: &str) -> RefusedForm {
         let input = Fields(
             input
                 .0
@@ -46,7 +46,7 @@ impl RefusedForm {
 
 /// The state of one form of a view.
 #[derive(Clone, Debug, Default)]
-pub struct Form {
+pub(crate) struct Form {
     name: String,
     refused: Option<Arc<RefusedForm>>,
 }
@@ -69,39 +69,39 @@ impl Console<'_> {
 
 impl Form {
     /// The hidden field that tells the forms of a view apart.
-    pub fn marker(&self) -> Markup {
+    pub(crate) fn marker(&self) -> Markup {
         html! { input type="hidden" name="form" value=(self.name); }
     }
 
     /// Whether this form was refused. A fold around it must then be open.
-    pub fn is_refused(&self) -> bool {
+    pub(crate) fn is_refused(&self) -> bool {
         self.refused.is_some()
     }
 
     /// The user's input in a field of the refused form, or else `default`.
-    pub fn value<'a>(&'a self, field: &str, default: &'a str) -> &'a str {
+    pub(crate) fn value<'a>(&'a self, field: &str, default: &'a str) -> &'a str {
         self.refused.as_ref().map_or(default, |form| form.input.exact(field))
     }
 
     /// Whether the refused form had this value in one of the fields of this name.
-    pub fn has(&self, field: &str, value: &str) -> bool {
+    pub(crate) fn has(&self, field: &str, value: &str) -> bool {
         self.refused.as_ref().is_some_and(|form| form.input.all(field).any(|sent| sent == value))
     }
 
     /// Whether the error is about this field. Unlike [`Form::error`], this leaves the error to the frame.
-    pub fn is_about(&self, field: &str) -> bool {
+    pub(crate) fn is_about(&self, field: &str) -> bool {
         self.refused.as_ref().is_some_and(|form| form.field == Some(field))
     }
 
     /// The error of a field. The caller must show it, because the frame then does not.
-    pub fn error(&self, field: &str) -> Option<&str> {
+    pub(crate) fn error(&self, field: &str) -> Option<&str> {
         let form = self.refused.as_ref().filter(|form| form.field == Some(field))?;
         form.is_shown.store(true, Ordering::Relaxed);
         Some(&form.message)
     }
 
     /// A text field with its label, its value and its error.
-    pub fn input(&self, input: Input<'_>) -> Markup {
+    pub(crate) fn input(&self, input: Input<'_>) -> Markup {
         let error = self.error(input.name);
         let control = html! {
             input name=(input.name) value=(self.value(input.name, input.value)) autocomplete="off"
@@ -116,7 +116,7 @@ impl Form {
     }
 
     /// The fields that choose the signing key, and that take its passphrase.
-    pub fn signature(&self, keys: &[OwnKey]) -> Markup {
+    pub(crate) fn signature(&self, keys: &[OwnKey]) -> Markup {
         let locked: Vec<&str> =
             keys.iter().filter(|key| key.locked).map(|key| &*key.name).collect();
         html! {
@@ -142,7 +142,7 @@ impl Form {
 
 /// A text field, for [`Form::input`].
 #[derive(Clone, Copy, Debug)]
-pub struct Input<'a> {
+pub(crate) struct Input<'a> {
     name: &'a str,
     label: &'a str,
     value: &'a str,
@@ -150,16 +150,16 @@ pub struct Input<'a> {
 }
 
 impl<'a> Input<'a> {
-    pub fn new(name: &'a str, label: &'a str) -> Input<'a> {
+    pub(crate) fn new(name: &'a str, label: &'a str) -> Input<'a> {
         Input { name, label, value: "", hint: "" }
     }
 
     /// Sets the value that the field has at first.
-    pub fn value(self, value: &'a str) -> Input<'a> {
+    pub(crate) fn value(self, value: &'a str) -> Input<'a> {
         Input { value, ..self }
     }
 
-    pub fn hint(self, hint: &'a str) -> Input<'a> {
+    pub(crate) fn hint(self, hint: &'a str) -> Input<'a> {
         Input { hint, ..self }
     }
 }

@@ -21,10 +21,10 @@ use crate::{
 };
 
 /// The most participants that a page has while it is being founded.
-pub const PARTICIPANTS_MAX: usize = FRIENDS_MAX as usize + 1;
+pub(crate) const PARTICIPANTS_MAX: usize = FRIENDS_MAX as usize + 1;
 
 /// The form that founds a page for a number of friends. A user without a key gets a new key.
-pub fn view(console: &mut Console<'_>) -> View {
+pub(crate) fn view(console: &mut Console<'_>) -> View {
     let lead = html! { "You get an invitation for your friends. You decide alone until they have joined, and then everyone has one vote." };
     let main = html! {
         (ui::back_link("./", "Home"))
@@ -101,7 +101,7 @@ fn more_options(form: &Form) -> Markup {
 }
 
 /// The field for the user's own name. A user without a key needs a name, because the new key is named after it.
-pub fn own_name_field(form: &Form, field: &str, keys: &[OwnKey]) -> Markup {
+pub(crate) fn own_name_field(form: &Form, field: &str, keys: &[OwnKey]) -> Markup {
     let known = if let [key] = keys { key.name.as_str() } else { "" };
     let error = form.error(field);
     let control = html! {
@@ -136,12 +136,12 @@ fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
 }
 
 /// The first letters of a key, which the founder and a friend can compare.
-pub fn code(key: &impl ToString) -> Markup {
+pub(crate) fn code(key: &impl ToString) -> Markup {
     html! { code { (stub(&key.to_string()).trim_end_matches('…')) } }
 }
 
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
-pub fn state(page: &PageReport, people: &People) -> Option<String> {
+pub(crate) fn state(page: &PageReport, people: &People) -> Option<String> {
     let (founder, friends) = admissions::founder(page)?;
     let founder = people.name(founder);
     let admitted = page.summary.participants - 1;
@@ -168,7 +168,7 @@ pub fn state(page: &PageReport, people: &People) -> Option<String> {
 }
 
 /// The [`state`] in a box. Empty if the page is not being founded.
-pub fn notice(page: &PageReport, people: &People) -> Markup {
+pub(crate) fn notice(page: &PageReport, people: &People) -> Markup {
     html! {
         @if let Some(state) = state(page, people) {
             (ui::notice(Tone::Dim, &format!("{} is being founded", crate::text::bare(&page.summary.name)), html! { p { (plain(&state)) } }))
@@ -177,7 +177,7 @@ pub fn notice(page: &PageReport, people: &People) -> Markup {
 }
 
 /// The [`notice`], which the user can dismiss until the founding takes its next step.
-pub fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Markup {
+pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Markup {
     let state = state(page, console.people).unwrap_or_default();
     console.dismissible(
         &format!("founding {} {state}", page.summary.page_id),
@@ -186,7 +186,7 @@ pub fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Markup {
 }
 
 /// A page with all its participants, if they are few enough for a founding.
-pub fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Option<PageReport> {
+pub(crate) fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Option<PageReport> {
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
         return None;
     }
@@ -194,13 +194,13 @@ pub fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Option<PageR
 }
 
 /// The user's key that founded the page. Empty if there is none, or the founding has ended.
-pub fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
+pub(crate) fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
     let founder = admissions::founder(page).map(|(key, _)| key);
     seats.iter().filter(|own| founder == Some(own.key.as_str())).cloned().collect()
 }
 
 /// The form with which the founder stops waiting for more friends. Empty for other users, and until a friend is admitted.
-pub fn end_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn end_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
     let page = &report.summary;
     let founder = &founder_keys(report, seats);
     if founder.is_empty() || page.participants < 2 {

@@ -48,7 +48,7 @@ fn section(route: Route) -> Route {
 
 /// The frame around a view.
 #[derive(Default)]
-pub struct Frame<'a> {
+pub(crate) struct Frame<'a> {
     pub route: Option<Route>,
     /// The outcome of the last action, unless the view shows it.
     pub report: Option<&'a ActionReport>,
@@ -63,7 +63,7 @@ pub struct Frame<'a> {
 
 impl Frame<'_> {
     /// A whole HTML document.
-    pub fn around(&self, view: &View) -> Markup {
+    pub(crate) fn around(&self, view: &View) -> Markup {
         html! {
             (DOCTYPE)
             html lang="en" {

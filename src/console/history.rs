@@ -37,7 +37,7 @@ const APPLIED_SHOWN: usize = 10;
 const LARGE_PAGE: usize = 10_000;
 
 /// A list of the newest final changes of a page. Empty if there are none.
-pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
+pub(crate) fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
     let changes = console
         .client
         .timeline(&page.page_id, None, most, true)
@@ -52,7 +52,7 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
 }
 
 /// The rows that have set or removed a name, as items of a `ul.rows`.
-pub fn of_name(console: &mut Console<'_>, explained: &Explained, seats: &[OwnKey]) -> Markup {
+pub(crate) fn of_name(console: &mut Console<'_>, explained: &Explained, seats: &[OwnKey]) -> Markup {
     let Some(step) = &explained.page else { return html! {} };
     let id = step.page.to_string();
     let name = step.name.to_string();
@@ -70,7 +70,7 @@ pub fn of_name(console: &mut Console<'_>, explained: &Explained, seats: &[OwnKey
 }
 
 /// A card for each club with the changes that the user has not marked as seen.
-pub fn unseen(console: &mut Console<'_>) -> Markup {
+pub(crate) fn unseen(console: &mut Console<'_>) -> Markup {
     let pages = console.load(|client| timeline::unseen(client, None, SHOWN));
     html! { @for page in &pages { (unseen_card(console, page)) } }
 }
@@ -98,7 +98,7 @@ fn address(page: &PageSummary, query: &[(&str, &str)]) -> String {
     link("page", &[&[("id", &*page.page_id), ("show", "history")], query].concat())
 }
 
-pub fn section(
+pub(crate) fn section(
     console: &mut Console<'_>,
     page: &PageSummary,
     seats: &[OwnKey],

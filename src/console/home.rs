@@ -26,7 +26,7 @@ const VOTES_SHOWN: usize = 5;
 const PEOPLE_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
 
-pub fn view(console: &mut Console<'_>) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>) -> Result<View> {
     let mut report = console.client.node_status()?;
     report.problems.extend(Features::content_problems(console.client));
     let reader_news = super::reader_news::take_from(console, &mut report.problems);

@@ -34,7 +34,7 @@ fn all(console: &mut Console<'_>) -> Result<Vec<Inbox>> {
 }
 
 /// The number of proposals, batches and requests that wait for the user's keys.
-pub fn waiting(console: &mut Console<'_>) -> usize {
+pub(crate) fn waiting(console: &mut Console<'_>) -> usize {
     let keys = viewers(own_keys(console));
     console.load(|client| client.count_waiting(keys))
 }
@@ -67,7 +67,7 @@ fn by_page(inboxes: &[Inbox]) -> Vec<Waiting<'_>> {
 }
 
 /// A list of the first things that wait. Each leads to its card. Empty if nothing waits.
-pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
+pub(crate) fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     let inboxes = all(console).unwrap_or_default();
     let keys = viewers(own_keys(console));
     let mut rows = Vec::new();
@@ -89,7 +89,7 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     html! { @if !rows.is_empty() { ul .rows .waiting { @for row in rows { (row) } } } }
 }
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     if !query.get("batch").is_empty() {
         return proposals::batch_view(console, query);
     }

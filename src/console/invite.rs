@@ -30,7 +30,7 @@ const DHT_RENEWED: Duration = Duration::from_secs(DOORBELL_EAGER_TIME.as_secs() 
 ///
 /// # Errors
 /// When the page is too damaged to have a name.
-pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
+pub(crate) fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
     let invitation = Invitation {
         name: Name::parse(&page.name).map_err(ClientError::refused)?,
         page: Id::from_hex(&page.page_id).ok_or(ClientError::UnexpectedResponse)?,
@@ -40,7 +40,7 @@ pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
 }
 
 /// The invitation, to be copied or scanned, and the people who have answered it.
-pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
+pub(crate) fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let notice = enter_dht(console, page)?;
     let (line, has_address) = console.client.invitation_line(&page.page_id)?;
     let daemon_runs = welcome::daemon_runs(console);

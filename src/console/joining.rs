@@ -22,7 +22,7 @@ use crate::{
 
 /// A request to join a page that this machine does not host yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PendingJoin {
+pub(crate) struct PendingJoin {
     /// The page's id and name.
     pub page: String,
     pub name: String,
@@ -37,7 +37,7 @@ pub struct PendingJoin {
 }
 
 /// The form that accepts an invitation.
-pub fn form_view(console: &mut Console<'_>, query: &Fields) -> View {
+pub(crate) fn form_view(console: &mut Console<'_>, query: &Fields) -> View {
     let form = console.form("join");
     let keys = console.keys.unwrap_or_default();
     let line = html! {
@@ -220,7 +220,7 @@ fn request_for(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
 }
 
 /// The steps of one request.
-pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let Some(join) = request_for(console, query.get("id")) else {
         return Ok(form_view(console, query));
     };
@@ -320,7 +320,7 @@ fn next(
 }
 
 /// The pending requests, for the home view.
-pub fn card(console: &mut Console<'_>) -> Result<Markup> {
+pub(crate) fn card(console: &mut Console<'_>) -> Result<Markup> {
     let mut rows = Vec::new();
     for join in console.joins {
         let Progress { words, has_failed, .. } = Joining::of(console, join)?.progress;

@@ -48,7 +48,7 @@ pub(crate) const ROWS: [(&str, &str); LENDING_ROWS_MAX] = [
 /// The rows that one fold of the form adds (choice: a vote is rarely split further).
 const ROWS_FOLDED: usize = 3;
 /// The most members from whom a list chooses (choice: a screen). On a larger page the name is typed.
-pub const LISTED_MAX: usize = 30;
+pub(crate) const LISTED_MAX: usize = 30;
 
 /// The pages on which the user lends or carries votes, or which absences endanger.
 fn standings(console: &mut Console<'_>) -> Vec<Standing> {
@@ -58,7 +58,7 @@ fn standings(console: &mut Console<'_>) -> Vec<Standing> {
 }
 
 /// The user's notices about loans and absences, for all pages.
-pub fn notices(console: &mut Console<'_>) -> Markup {
+pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
     let mut notices = Vec::new();
 
     for standing in standings(console) {
@@ -96,7 +96,7 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
 }
 
 /// The parts of a page's view of its people.
-pub struct Parts {
+pub(crate) struct Parts {
     pub absences: Markup,
     /// The user's loans, with the buttons that end them.
     pub own_vote: Markup,
@@ -105,7 +105,7 @@ pub struct Parts {
     pub chart: Markup,
 }
 
-pub fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Parts {
+pub(crate) fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Parts {
     let page_id = &page.summary.page_id;
     let standing = standings(console).into_iter().find(|standing| standing.page_id.to_string() == *page_id);
     let carriers = console.load(|client| client.carriers(page_id));
@@ -140,7 +140,7 @@ fn faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
 }
 
 /// To whom a participant lends: "60 % of the vote to ben and 40 % of the vote to cleo".
-pub fn loans(console: &Console<'_>, one: &Participant) -> Markup {
+pub(crate) fn loans(console: &Console<'_>, one: &Participant) -> Markup {
     html! {
         @for (n, (to, share)) in one.away.iter().enumerate() {
             @if n > 0 { " and " }

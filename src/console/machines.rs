@@ -30,7 +30,7 @@ use crate::{
 const JUST_LEFT: Duration = Duration::from_secs(60);
 
 /// This machine's view of the machines of pages.
-pub struct Network {
+pub(crate) struct Network {
     pub machines: Machines,
     /// `None` without peers.
     pub connections: Option<Connections>,
@@ -39,7 +39,7 @@ pub struct Network {
 }
 
 impl Network {
-    pub fn ask(console: &mut Console<'_>, of: MachinesOf) -> Network {
+    pub(crate) fn ask(console: &mut Console<'_>, of: MachinesOf) -> Network {
         let people = console.people;
         let connections = console.load(|client| client.connections(people));
         let machines = console.load(|client| client.page_machines(of));
@@ -50,13 +50,13 @@ impl Network {
     }
 
     /// Also tells the lenders of this page.
-    pub fn with_seats(mut self, console: &mut Console<'_>, page: &str) -> Network {
+    pub(crate) fn with_seats(mut self, console: &mut Console<'_>, page: &str) -> Network {
         self.seats.extend(console.client.seat_overview(page).ok());
         self
     }
 
     /// "Direct connection", or "Relayed by ben".
-    pub fn way(&self, route: &Route) -> Markup {
+    pub(crate) fn way(&self, route: &Route) -> Markup {
         html! {
             @match (&route.relay, &self.connections) {
                 (Some(relay), Some(all)) => { "Relayed by " (plain(&all.name(relay))) }
@@ -67,18 +67,18 @@ impl Network {
     }
 
     /// A list of participants.
-    pub fn people(&self, console: &Console<'_>, roster: &[Participant]) -> Markup {
+    pub(crate) fn people(&self, console: &Console<'_>, roster: &[Participant]) -> Markup {
         html! { ul .rows .people { @for member in in_order(console, roster) { (self.person(console, member)) } } }
     }
 
     /// A participant as an item of a `ul.rows`.
-    pub fn person(&self, console: &Console<'_>, member: &Participant) -> Markup {
+    pub(crate) fn person(&self, console: &Console<'_>, member: &Participant) -> Markup {
         let (state, about) = self.machine(member, console.now);
         row(avatar(&console.people.name(&member.key)), title(console, member), about, state)
     }
 
     /// Whether a participant's machine is on, and how it is connected or when it was last seen.
-    pub fn machine(&self, one: &Participant, now: Timestamp) -> (Markup, Markup) {
+    pub(crate) fn machine(&self, one: &Participant, now: Timestamp) -> (Markup, Markup) {
         let Some(node) = one.node.as_ref().or(one.voting_node.as_ref()) else {
             return (
                 status(Tone::Dim, "No machine"),
@@ -120,7 +120,7 @@ fn is_user(console: &Console<'_>, member: &Participant) -> bool {
 }
 
 /// The user, and then the other participants by power and name.
-pub fn in_order<'r>(console: &Console<'_>, roster: &'r [Participant]) -> Vec<&'r Participant> {
+pub(crate) fn in_order<'r>(console: &Console<'_>, roster: &'r [Participant]) -> Vec<&'r Participant> {
     let mut roster: Vec<&Participant> = roster.iter().collect();
     roster.order_by_key(|member| {
         (
@@ -132,7 +132,7 @@ pub fn in_order<'r>(console: &Console<'_>, roster: &'r [Participant]) -> Vec<&'r
     roster
 }
 
-pub fn title(console: &Console<'_>, member: &Participant) -> Markup {
+pub(crate) fn title(console: &Console<'_>, member: &Participant) -> Markup {
     html! {
         (plain(&console.people.name(&member.key)))
         @if is_user(console, member) { " " (badge(Tone::Dim, "you")) }
@@ -141,7 +141,7 @@ pub fn title(console: &Console<'_>, member: &Participant) -> Markup {
 }
 
 /// How far the changes of a page are from being final.
-pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
+pub(crate) fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
     let now = console.now;
     let people = console.people;
     let delay = seal.held_back(people);

@@ -10,17 +10,17 @@ use crate::{
 };
 
 /// Text of other people: in its own direction, without characters that steer others.
-pub fn plain(text: &str) -> Markup {
+pub(crate) fn plain(text: &str) -> Markup {
     html! { bdi { (clean(text)) } }
 }
 
 /// A domain name as it is spelt.
-pub fn domain(name: impl ToString) -> Markup {
+pub(crate) fn domain(name: impl ToString) -> Markup {
     plain(&crate::text::bare(name))
 }
 
 /// A sentence, with its parts in backquotes as code.
-pub fn sentence(text: &str) -> Markup {
+pub(crate) fn sentence(text: &str) -> Markup {
     let text = clean(text);
     let parts: Vec<&str> = text.split('`').collect();
     let last = parts.len() - 1;
@@ -32,7 +32,7 @@ pub fn sentence(text: &str) -> Markup {
 }
 
 /// Errors and warnings are written to follow "error: ". A line that begins with a domain name keeps its case.
-pub fn sentence_case(line: &str) -> String {
+pub(crate) fn sentence_case(line: &str) -> String {
     let first = line.split(' ').next().unwrap_or_default();
     let mut line = line.to_owned();
     if !first.is_empty() && first != "djdns" && first.bytes().all(|byte| byte.is_ascii_lowercase())
@@ -43,19 +43,19 @@ pub fn sentence_case(line: &str) -> String {
 }
 
 /// Words as they are typed in a shell.
-pub fn typed_line<S: AsRef<str>>(words: &[S]) -> String {
+pub(crate) fn typed_line<S: AsRef<str>>(words: &[S]) -> String {
     words.iter().map(|word| typed(clean(word.as_ref()))).collect::<Vec<_>>().join(" ")
 }
 
 /// A point in time, with the time since then or until then.
-pub fn time(at: Timestamp, now: Timestamp) -> Markup {
+pub(crate) fn time(at: Timestamp, now: Timestamp) -> Markup {
     let words =
         if at <= now { at.ago(now) } else { format!("in {}", lasted(at.since(now).as_secs())) };
     html! { time datetime=(at) title=(at) { (words) } }
 }
 
 /// Formats a number with thousands separators.
-pub fn number(number: impl TryInto<u64>) -> String {
+pub(crate) fn number(number: impl TryInto<u64>) -> String {
     let digits = number.try_into().unwrap_or_default().to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
     for (at, digit) in digits.chars().enumerate() {
@@ -68,18 +68,18 @@ pub fn number(number: impl TryInto<u64>) -> String {
 }
 
 /// A number with a noun that has a regular plural.
-pub fn counted(count: usize, noun: &str) -> String {
+pub(crate) fn counted(count: usize, noun: &str) -> String {
     format!("{} {noun}{}", number(count), agree(count, "", "s"))
 }
 
 /// A short word about a state, in its colour.
-pub fn badge(tone: Tone, words: &str) -> Markup {
+pub(crate) fn badge(tone: Tone, words: &str) -> Markup {
     html! { span class={ "badge " (tone) } { (clean(words)) } }
 }
 
 /// How well something is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tone {
+pub(crate) enum Tone {
     Good,
     Notice,
     Bad,
@@ -101,7 +101,7 @@ impl Render for Tone {
 }
 
 /// An address of the console with a query, such as `page?id=3b1a7e`.
-pub fn link(place: &str, query: &[(&str, &str)]) -> String {
+pub(crate) fn link(place: &str, query: &[(&str, &str)]) -> String {
     let mut fields = form_urlencoded::Serializer::new(String::new());
     query.iter().filter(|(_, value)| !value.is_empty()).for_each(|(name, value)| {
         fields.append_pair(name, value);
@@ -113,7 +113,7 @@ pub fn link(place: &str, query: &[(&str, &str)]) -> String {
 }
 
 /// A domain name without the dot of the root, for a command.
-pub fn bare(name: &str) -> &str {
+pub(crate) fn bare(name: &str) -> &str {
     match name.strip_suffix('.') {
         Some(bare) if !bare.is_empty() => bare,
         _ => name,

@@ -13,7 +13,7 @@ use crate::api::report::{PageReport, Participant};
 
 const REASON_HINT: &str = "Optional. The members can read it.";
 
-pub fn remove(
+pub(crate) fn remove(
     console: &Console<'_>,
     page: &PageReport,
     member: &Participant,
@@ -43,7 +43,7 @@ pub fn remove(
 }
 
 /// Empty unless the user is one of several members.
-pub fn leave(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn leave(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     if seats.is_empty() || page.summary.participants < 2 {
         return html! {};
     }
@@ -69,7 +69,7 @@ pub fn leave(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mark
 }
 
 /// The form that removes many members with one vote.
-pub fn remove_several(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn remove_several(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     if seats.is_empty() || page.summary.participants <= 3 {
         return html! {};
     }

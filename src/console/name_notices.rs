@@ -9,7 +9,7 @@ use super::{
 };
 
 /// A box for each decision. Empty if there is none.
-pub fn list(console: &mut Console<'_>) -> Markup {
+pub(crate) fn list(console: &mut Console<'_>) -> Markup {
     if console.keys.unwrap_or_default().is_empty() {
         return html! {};
     }

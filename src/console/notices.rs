@@ -49,12 +49,12 @@ impl Console<'_> {
 }
 
 /// Whether the user has dismissed the notice about a problem.
-pub fn is_dismissed(console: &Console<'_>, problem: &Problem) -> bool {
+pub(crate) fn is_dismissed(console: &Console<'_>, problem: &Problem) -> bool {
     console.dismissed.contains(&id_of(&subject(&problem.kind)))
 }
 
 /// The notice about a problem. An error cannot be dismissed.
-pub fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
+pub(crate) fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
     let notice = advice(tone(problem), &problem.advice(console.people));
     if let Some(Remedy::Other(OtherRemedy(InternalRemedy::CarryOver { old, new }))) =
         &problem.remedy
@@ -76,7 +76,7 @@ pub fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
 }
 
 /// A problem is a warning only if it asks the user to do something.
-pub fn tone(problem: &Problem) -> Tone {
+pub(crate) fn tone(problem: &Problem) -> Tone {
     use ProblemKind::*;
     let asks = match &problem.remedy {
         _ if matches!(problem.internal(), Some(InternalProblem::Stop(_))) => true,

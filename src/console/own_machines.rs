@@ -20,7 +20,7 @@ use crate::{
 
 /// The parts of a page's view of its people.
 #[derive(Default)]
-pub struct Parts {
+pub(crate) struct Parts {
     /// A fold for each of the user's keys that is a member.
     pub folds: Vec<Markup>,
     /// Whether a fold is open because the user has to do something there.
@@ -29,7 +29,7 @@ pub struct Parts {
     pub naming: Markup,
 }
 
-pub fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Parts {
+pub(crate) fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Parts {
     let mut parts = Parts::default();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let member = own.public;
@@ -58,7 +58,7 @@ pub fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) ->
 }
 
 /// Whether the form with this name is in the fold of the user's machines.
-pub fn is_form_of_fold(name: &str) -> bool {
+pub(crate) fn is_form_of_fold(name: &str) -> bool {
     ["add-machine-", "remove-machine-", "merge-machines-", "host-on-"]
         .iter()
         .any(|start| name.starts_with(start))

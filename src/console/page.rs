@@ -95,7 +95,7 @@ impl OpenPage {
     }
 }
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let show = query.get("show");
     let after = Owner::parse(query.get("after"), &Name::root()).ok();
     let of = ExcerptOf {

@@ -119,7 +119,7 @@ pub(super) fn title(page: &PageSummary) -> String {
     if page.name == "." { "The root page".to_owned() } else { crate::text::bare(&page.name) }
 }
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let pages = lookup::current(console.client)?;
     let find = query.get("find").to_lowercase();
     let is_meant = |page: &&PageSummary| {

@@ -22,7 +22,7 @@ use crate::{
     util::{plural::percent, sort::Order as _},
 };
 
-pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
     let network = Network::ask(console, MachinesOf::Page(summary.page_id.clone()));
     let mut members = machines::in_order(console, roster);

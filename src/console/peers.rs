@@ -30,7 +30,7 @@ use crate::{
 /// Connections that are listed (choice: a readable number).
 const ROWS_SHOWN: usize = 100;
 
-pub fn view(console: &mut Console<'_>) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>) -> Result<View> {
     let header =
         html! { (page_header("Network", html! {}, html! {})) (super::charts::tabs(false)) };
     let peers = match console.client.peer_list() {

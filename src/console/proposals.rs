@@ -6,13 +6,13 @@ mod forms;
 mod tally;
 mod words;
 
-pub use card::state_badge;
-pub use contents::{body, details};
-pub use forms::{Place, hidden, signature};
+pub(crate) use card::state_badge;
+pub(crate) use contents::{body, details};
+pub(crate) use forms::{Place, hidden, signature};
 use maud::{Markup, html};
-pub use words::{Voice, advice};
+pub(crate) use words::{Voice, advice};
 
-pub use crate::api::item::Item;
+pub(crate) use crate::api::item::Item;
 pub(super) use crate::client::review::Reviews;
 
 use super::{
@@ -30,13 +30,13 @@ use crate::{
 };
 
 /// The most proposals, and the most requests, that are shown for one page (choice: each fills half a screen).
-pub const SHOWN: usize = crate::limits::SHORT_LIST_ROWS;
+pub(crate) const SHOWN: usize = crate::limits::SHORT_LIST_ROWS;
 /// The changes of a batch in one view (choice: some screens).
 const MEMBERS_SHOWN: usize = 100;
 
 impl<'r> Item<'r> {
     /// A short list of the proposals and batches, and the first [`SHOWN`] requests.
-    pub fn first(
+    pub(crate) fn first(
         batches: &'r [Batch],
         operations: &'r [Proposal],
         petitions: &'r [Petition],
@@ -48,12 +48,12 @@ impl<'r> Item<'r> {
 }
 
 /// Keys as requests have them.
-pub fn viewers(keys: &[OwnKey]) -> Vec<RawKey> {
+pub(crate) fn viewers(keys: &[OwnKey]) -> Vec<RawKey> {
     keys.iter().map(|own| own.public.raw()).collect()
 }
 
 /// A card for each item.
-pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) -> Markup {
+pub(crate) fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) -> Markup {
     let rivals = items.iter().flat_map(|item| item.rivals());
     let ids: Vec<Id> =
         items.iter().map(|item| item.voted_id()).chain(rivals.map(Rival::listed_id)).collect();
@@ -62,7 +62,7 @@ pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) ->
 }
 
 /// [`cards`] with reviews that the caller has.
-pub fn reviewed_cards(
+pub(crate) fn reviewed_cards(
     console: &mut Console<'_>,
     place: Place<'_>,
     items: &[Item<'_>],
@@ -74,7 +74,7 @@ pub fn reviewed_cards(
 }
 
 /// The open proposals and requests of a page. Empty if there are none.
-pub fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Result<Markup> {
+pub(crate) fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Result<Markup> {
     let ProposalList { batches, proposals: operations, more, .. } =
         console.client.proposals_after(&page.page_id, false, 0)?;
     let petitions = console.client.petitions(&page.page_id, false)?.petitions;
@@ -97,7 +97,7 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) 
 }
 
 /// Every change of a batch as a sentence.
-pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let page = query.get("page");
     let id = query.get("batch");
     let batch = Id::from_hex(id).ok_or_else(|| ClientError::not_found("there is no such batch"))?;
@@ -130,7 +130,7 @@ pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
 }
 
 /// The link to the list of requests, if several for records wait.
-pub fn requests_link(page: &str, requests: &[Petition]) -> Markup {
+pub(crate) fn requests_link(page: &str, requests: &[Petition]) -> Markup {
     let count = requests.iter().filter(|request| request.standing.is_some()).count();
     html! {
         @if count > 1 {

@@ -20,10 +20,10 @@ use crate::{
 };
 
 /// The address to which the form that saves a recovery code is sent, and the name of the file.
-pub const CODE_FILE: &str = "djdns-recovery-code.txt";
+pub(crate) const CODE_FILE: &str = "djdns-recovery-code.txt";
 
 /// The reminder on the home view, for a member whose key has no copy.
-pub fn reminder(console: &Console<'_>) -> Markup {
+pub(crate) fn reminder(console: &Console<'_>) -> Markup {
     html! {
         @if let Some(key) = &console.key_without_copy {
             (ui::notice(Tone::Notice, "Save your recovery code", html! {
@@ -39,7 +39,7 @@ pub fn reminder(console: &Console<'_>) -> Markup {
 }
 
 /// The card on the home view that leads to [`key_view`].
-pub fn card(console: &Console<'_>) -> Markup {
+pub(crate) fn card(console: &Console<'_>) -> Markup {
     let body = html! {
         p .dim { "Your key signs your votes. Keep its recovery code on paper, and replace the key if it was stolen." }
         div .buttons { a .button .secondary .small href="key" { "Recovery code" } }
@@ -48,7 +48,7 @@ pub fn card(console: &Console<'_>) -> Markup {
 }
 
 /// Shows the recovery code on request, and offers to replace the key.
-pub fn key_view(console: &mut Console<'_>) -> View {
+pub(crate) fn key_view(console: &mut Console<'_>) -> View {
     let left = console.client.old_key_problems();
     let machines = console.client.machines(None, None).unwrap_or_default();
     let console = &*console;
@@ -158,7 +158,7 @@ fn replace_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]
 }
 
 /// The form for a member who has a recovery code.
-pub fn code_view(console: &mut Console<'_>, query: &Fields) -> View {
+pub(crate) fn code_view(console: &mut Console<'_>, query: &Fields) -> View {
     let form = console.form("recover");
     let area = |name: &str, default: &str, rows: u8| {
         html! {
@@ -187,7 +187,7 @@ pub fn code_view(console: &mut Console<'_>, query: &Fields) -> View {
 }
 
 /// Waits for the club of a member who has entered a recovery code, and asks which machines are gone.
-pub fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let id = query.get("id");
     let body = if console.client.page_report(id).is_err() {
         html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
@@ -229,7 +229,7 @@ fn machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> M
 }
 
 /// Asks a person who joins under the name of a member whether that member is the person.
-pub fn namesake_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<View> {
+pub(crate) fn namesake_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<View> {
     let page = console.client.page_report(page)?;
     let line = invite::to(&page.summary, None).unwrap_or_default();
     let members = page

@@ -19,7 +19,7 @@ use crate::{
 const SHOWN: usize = 100;
 
 /// The mark of a request as a badge.
-pub fn mark_badge(request: &Petition) -> Markup {
+pub(crate) fn mark_badge(request: &Petition) -> Markup {
     let tone = |mark: Mark| match mark {
         Mark::FromOwner | Mark::ProvedSeal => Tone::Good,
         Mark::NotFromOwner | Mark::UnprovedSeal => Tone::Bad,
@@ -30,7 +30,7 @@ pub fn mark_badge(request: &Petition) -> Markup {
     html! { @if let Some(mark) = mark { (badge(tone(mark), mark.label())) } }
 }
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let id = query.get("requests");
     let text = query.get("find").to_owned();
     let PetitionList { page, mut petitions } = console.client.petitions(id, false)?;

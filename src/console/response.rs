@@ -12,7 +12,7 @@ use super::{Page, assets};
 /// The response with a page.
 ///
 /// Scripts and styles come from the console alone, forms go there, and no other page may show it in a frame.
-pub fn of_page(page: Page) -> Response<Full<Bytes>> {
+pub(crate) fn of_page(page: Page) -> Response<Full<Bytes>> {
     let media = page.media.unwrap_or_default();
     let policy = format!(
         "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self' {media}; \
@@ -24,7 +24,7 @@ pub fn of_page(page: Page) -> Response<Full<Bytes>> {
 }
 
 /// The file with this name, if the console has it.
-pub fn of_asset(name: &str) -> Option<Response<Full<Bytes>>> {
+pub(crate) fn of_asset(name: &str) -> Option<Response<Full<Bytes>>> {
     let (media_type, text) = assets::asset(name)?;
     let body = Bytes::from_static(text.as_bytes());
     Some(response(StatusCode::OK, media_type, "default-src 'none'", body))

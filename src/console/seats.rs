@@ -20,7 +20,7 @@ pub(super) const VANISHED: &str = "vanished";
 
 /// The parts of a page's view of its people.
 #[derive(Default)]
-pub struct Parts {
+pub(crate) struct Parts {
     /// The warnings about powerful nodes.
     pub warnings: Markup,
     /// The user's lent and borrowed seats, with the buttons that take a seat back.
@@ -29,7 +29,7 @@ pub struct Parts {
     pub before_leaving: Markup,
 }
 
-pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> Parts {
+pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> Parts {
     let Some(overview) = console.load(|client| client.seat_overview(page).map(Some)) else {
         return Parts::default();
     };
@@ -99,7 +99,7 @@ fn vanished_button() -> Markup {
 }
 
 /// In a form that was refused before a delegate's departure: what would remain, and the user's options.
-pub fn departure_step(form: &Form) -> Markup {
+pub(crate) fn departure_step(form: &Form) -> Markup {
     let Some(remaining) = form.error(DEPARTURE).or_else(|| form.error(VANISHED)) else {
         return html! { @if form.value(DEPARTURE, "") == "on" { (hidden(DEPARTURE, "on")) } };
     };
@@ -112,7 +112,7 @@ pub fn departure_step(form: &Form) -> Markup {
 }
 
 /// The fields with which a newcomer chooses to lend.
-pub fn newcomer_fields(form: &Form) -> Markup {
+pub(crate) fn newcomer_fields(form: &Form) -> Markup {
     let delegate = Input::new("lend-to", "Lend to")
         .hint("The name of a member, who then votes and signs for you. You can take both back.");
 

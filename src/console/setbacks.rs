@@ -11,7 +11,7 @@ use super::{
 use crate::{client::notices::Objected, text::change::own_proposal};
 
 /// A notice for each setback, and for each proposal with an objection. Empty if there is none.
-pub fn notices(console: &mut Console<'_>) -> Markup {
+pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
     let keys = console.keys.unwrap_or_default();
     if keys.is_empty() {
         return html! {};

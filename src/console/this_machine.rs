@@ -26,7 +26,7 @@ const WARNINGS_SHOWN: usize = 3;
 
 /// How this machine's programs reach djdns.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Machine {
+pub(crate) struct Machine {
     /// Whether they send their DNS queries to djdns.
     pub asks_djdns: bool,
     /// The top-level labels whose sites and services they open by https.
@@ -36,7 +36,7 @@ pub struct Machine {
 }
 
 /// The warning for the top of the home view, if names do not resolve or changes are refused.
-pub fn trouble(console: &Console<'_>, report: &NodeStatus) -> Markup {
+pub(crate) fn trouble(console: &Console<'_>, report: &NodeStatus) -> Markup {
     // The page of a request to join is missing until it arrives, and the request shows that.
     let is_awaited = |problem: &Problem| {
         !console.joins.is_empty()
@@ -74,12 +74,12 @@ fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem>
 }
 
 /// The warnings for the upper part of the home view.
-pub fn warnings(console: &Console<'_>, report: &NodeStatus) -> Markup {
+pub(crate) fn warnings(console: &Console<'_>, report: &NodeStatus) -> Markup {
     html! { @for problem in urgent(console, report) { (notices::of_problem(console, problem)) } }
 }
 
 /// The card at the end of the home view. `example` is a name of the user's page.
-pub fn card(console: &Console<'_>, report: &NodeStatus, example: Option<&str>) -> Markup {
+pub(crate) fn card(console: &Console<'_>, report: &NodeStatus, example: Option<&str>) -> Markup {
     let urgent = urgent(console, report);
     let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = details(&report.problems)
         .filter(|problem| !urgent.contains(problem))

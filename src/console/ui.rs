@@ -20,11 +20,11 @@
 
 use maud::{Markup, html};
 
-pub use super::icon::{Icon, icon};
+pub(crate) use super::icon::{Icon, icon};
 use super::markup::{Tone, clean, plain, typed_line};
 
 /// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
-pub fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
+pub(crate) fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
     html! {
         header .page-header {
             div {
@@ -37,12 +37,12 @@ pub fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
 }
 
 /// A link to the view above this view. It comes before the [`page_header`].
-pub fn back_link(href: &str, text: &str) -> Markup {
+pub(crate) fn back_link(href: &str, text: &str) -> Markup {
     html! { a .back href=(href) { (icon(Icon::Back)) (plain(text)) } }
 }
 
 /// Links to the parts of a view: address, text, and whether the part is shown.
-pub fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
+pub(crate) fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
     html! {
         nav .tabs aria-label=(clean(label)) {
             @for (href, text, is_current) in tabs {
@@ -53,7 +53,7 @@ pub fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
 }
 
 /// A card with an `h2`. `aside`, such as a link or a badge, is at the end of the title's line and may be empty.
-pub fn card(title: &str, aside: Markup, body: Markup) -> Markup {
+pub(crate) fn card(title: &str, aside: Markup, body: Markup) -> Markup {
     html! {
         section .card {
             header { h2 { (plain(title)) } (aside) }
@@ -65,7 +65,7 @@ pub fn card(title: &str, aside: Markup, body: Markup) -> Markup {
 /// An item of `ul.rows`: a [`tile`] or [`avatar`], a title, details below it, and buttons or a badge at the end.
 ///
 /// All but the title may be empty.
-pub fn row(picture: Markup, title: Markup, details: Markup, end: Markup) -> Markup {
+pub(crate) fn row(picture: Markup, title: Markup, details: Markup, end: Markup) -> Markup {
     html! {
         li .row {
             (picture)
@@ -79,7 +79,7 @@ pub fn row(picture: Markup, title: Markup, details: Markup, end: Markup) -> Mark
 }
 
 /// An icon on a tinted square. [`Tone::Good`] is the accent colour.
-pub fn tile(symbol: Icon, tone: Tone) -> Markup {
+pub(crate) fn tile(symbol: Icon, tone: Tone) -> Markup {
     html! { span class={ "tile " (tone) } { (icon(symbol)) } }
 }
 
@@ -87,27 +87,27 @@ pub fn tile(symbol: Icon, tone: Tone) -> Markup {
 const HUES: usize = 8;
 
 /// The class that tints an element. The same name always has the same colour.
-pub fn hue(name: &str) -> String {
+pub(crate) fn hue(name: &str) -> String {
     let first = usize::from(name.bytes().next().unwrap_or_default());
     format!("hue-{}", (first + 3 * name.len()) % HUES)
 }
 
 /// A circle with the first letter of a name. Screen readers skip it.
-pub fn avatar(name: &str) -> Markup {
+pub(crate) fn avatar(name: &str) -> Markup {
     let own = name.strip_prefix("demo:").unwrap_or(name);
     let letter = own.chars().find(|letter| letter.is_alphanumeric()).unwrap_or('?');
     html! { span class={ "avatar " (hue(own)) } aria-hidden="true" data-letter=(letter) {} }
 }
 
 /// A coloured dot with words, such as "On".
-pub fn status(tone: Tone, words: &str) -> Markup {
+pub(crate) fn status(tone: Tone, words: &str) -> Markup {
     html! { span class={ "status " (tone) } { (clean(words)) } }
 }
 
 /// A message in a box: a success, a warning ([`Tone::Notice`]), an error, or information ([`Tone::Dim`]).
 ///
 /// The title or the body may be empty.
-pub fn notice(tone: Tone, title: &str, body: Markup) -> Markup {
+pub(crate) fn notice(tone: Tone, title: &str, body: Markup) -> Markup {
     let symbol = match tone {
         Tone::Good => Icon::Success,
         Tone::Notice => Icon::Warning,
@@ -126,7 +126,7 @@ pub fn notice(tone: Tone, title: &str, body: Markup) -> Markup {
 }
 
 /// The placeholder of an empty list, with the buttons for the next step.
-pub fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
+pub(crate) fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
     html! {
         div .empty {
             (tile(symbol, Tone::Dim))
@@ -140,7 +140,7 @@ pub fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
 /// A control (`input`, `select` or `textarea`) with its label. The hint and the error may be empty.
 ///
 /// Both are inside the label, so screen readers read them with the control and no ids are needed.
-pub fn field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
+pub(crate) fn field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
     html! {
         label .field .invalid[!error.is_empty()] {
             span .label { (clean(label)) }
@@ -152,12 +152,12 @@ pub fn field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
 }
 
 /// Content that is hidden until its summary is clicked. Live updates keep it open.
-pub fn fold(summary: &str, body: Markup) -> Markup {
+pub(crate) fn fold(summary: &str, body: Markup) -> Markup {
     html! { details .fold { summary { (clean(summary)) } div { (body) } } }
 }
 
 /// Text with a Copy button. `what` names it for screen readers, such as "the invitation".
-pub fn copy_box(what: &str, text: &str) -> Markup {
+pub(crate) fn copy_box(what: &str, text: &str) -> Markup {
     html! {
         div .copy-box {
             code { (clean(text)) }
@@ -169,7 +169,7 @@ pub fn copy_box(what: &str, text: &str) -> Markup {
 }
 
 /// A command line behind a small toggle. [`command`] builds the line from words.
-pub fn command_toggle(line: &str) -> Markup {
+pub(crate) fn command_toggle(line: &str) -> Markup {
     html! {
         details .cli {
             summary { (icon(Icon::Terminal)) "Command" }
@@ -179,21 +179,21 @@ pub fn command_toggle(line: &str) -> Markup {
 }
 
 /// A bar that shows how much is done.
-pub fn progress(label: &str, done: u64, total: u64) -> Markup {
+pub(crate) fn progress(label: &str, done: u64, total: u64) -> Markup {
     html! { progress aria-label=(clean(label)) value=(done.min(total)) max=(total.max(1)) {} }
 }
 
 /// A turning ring, for something that is in progress. The text next to it must say what.
-pub fn spinner() -> Markup {
+pub(crate) fn spinner() -> Markup {
     html! { span .spinner aria-hidden="true" {} }
 }
 
 /// A large number with its label, for a `.stats` row.
-pub fn stat(label: &str, value: &str) -> Markup {
+pub(crate) fn stat(label: &str, value: &str) -> Markup {
     html! { div .stat { span .figure { (clean(value)) } span .dim { (clean(label)) } } }
 }
 
 /// The command that does the same as the adjacent part of the page, behind a toggle.
-pub fn command(words: &[&str]) -> Markup {
+pub(crate) fn command(words: &[&str]) -> Markup {
     command_toggle(&format!("djdns {}", typed_line(words)))
 }

@@ -12,7 +12,7 @@ use crate::{api::sentence::Review, client::Result, text::undo::NO_PROPOSAL};
 
 const TITLE: &str = "Undo your latest proposal";
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let keys = console.keys.unwrap_or_default();
     let page = Some(query.get("page")).filter(|page| !page.is_empty());
     let header =

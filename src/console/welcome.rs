@@ -15,7 +15,7 @@ const DEMONSTRATION_PAGE: &str = "ff.ct.";
 const DEMONSTRATION_NAME: &str = "brickwindows.ff.ct";
 
 /// The top of the home view for a user without a page.
-pub fn choices(has_demonstration: bool) -> Markup {
+pub(crate) fn choices(has_demonstration: bool) -> Markup {
     let lead = html! {
         "Give your group its own names, such as www.ourclub, for its sites, services and music. "
         "You decide on them together, and they live on your own machines."
@@ -42,7 +42,7 @@ pub fn choices(has_demonstration: bool) -> Markup {
 }
 
 /// The card that leads to the demonstration, at the end of the home view.
-pub fn demonstration_card() -> Markup {
+pub(crate) fn demonstration_card() -> Markup {
     let body = html! {
         p .dim { "A made-up club in which you can try names and votes. It never leaves this machine." }
         div .buttons { a .button .secondary .small href="demonstration" { "Look at the demonstration" } }
@@ -51,7 +51,7 @@ pub fn demonstration_card() -> Markup {
 }
 
 /// Suggestions to try in the demonstration.
-pub fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
+pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
     let pages = lookup::all(console.client)?;
     let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);
     let lead = html! {
@@ -91,12 +91,12 @@ pub fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
 }
 
 /// Whether a daemon runs and can be reached.
-pub fn daemon_runs(console: &mut Console<'_>) -> bool {
+pub(crate) fn daemon_runs(console: &mut Console<'_>) -> bool {
     console.client.daemon_runs().unwrap_or(false)
 }
 
 /// For a form that needs the daemon: says that the form starts it, if none runs.
-pub fn daemon_consent(console: &mut Console<'_>) -> Markup {
+pub(crate) fn daemon_consent(console: &mut Console<'_>) -> Markup {
     html! {
         @if !daemon_runs(console) {
             (hidden("start", "on"))
@@ -108,7 +108,7 @@ pub fn daemon_consent(console: &mut Console<'_>) -> Markup {
 }
 
 /// The warning that no daemon runs, with the button that starts it.
-pub fn stopped(console: &Console<'_>) -> Markup {
+pub(crate) fn stopped(console: &Console<'_>) -> Markup {
     let body = html! {
         p { "Names do not resolve, and your friends cannot reach this machine." }
         @if console.keys.is_some() {
@@ -121,7 +121,7 @@ pub fn stopped(console: &Console<'_>) -> Markup {
 }
 
 /// Stands in place of a form on the daemon's own address.
-pub fn read_only() -> Markup {
+pub(crate) fn read_only() -> Markup {
     let body = html! {
         p { "To act with your own key, open the console with this command on this machine:" }
         (ui::copy_box("the command", "djdns open"))
@@ -130,7 +130,7 @@ pub fn read_only() -> Markup {
 }
 
 /// The form that makes a key. `back` is the view that shows it.
-pub fn new_key(back: &str) -> Markup {
+pub(crate) fn new_key(back: &str) -> Markup {
     let name = html! { input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+"; };
     let passphrase = html! { input type="password" name="passphrase" autocomplete="new-password"; };
     html! {

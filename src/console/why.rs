@@ -22,7 +22,7 @@ use crate::{
 const TYPES: [&str; 12] =
     ["A", "AAAA", "CNAME", "MX", "TXT", "SRV", "HTTPS", "CAA", "NS", "PTR", "SOA", "ANY"];
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let typed = query.get("name");
     let chosen = query.get("type").to_uppercase();
     let chosen = if chosen.is_empty() { "A" } else { &chosen };

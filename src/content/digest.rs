@@ -4,11 +4,11 @@ use crate::id::{Id, sha256::Hasher};
 
 /// The hash of a content that is read in order.
 #[derive(Clone, Debug, Default)]
-pub struct Running(Hasher);
+pub(crate) struct Running(Hasher);
 
 impl Running {
     /// Takes the next part of the content, and returns the hash of that part alone. Both read it while it is in the cache.
-    pub fn part(&mut self, part: &[u8]) -> Id {
+    pub(crate) fn part(&mut self, part: &[u8]) -> Id {
         self.update(part);
         Id::hash(&[part])
     }
@@ -19,7 +19,7 @@ impl Running {
     }
 
     /// The hash of all parts.
-    pub fn finish(&self) -> Id {
+    pub(crate) fn finish(&self) -> Id {
         self.0.clone().finish()
     }
 }

@@ -69,19 +69,19 @@ use crate::{
 
 /// A request whose reply has the type `T`.
 #[must_use = "a call does nothing until it is sent"]
-pub struct Call<T> {
+pub(crate) struct Call<T> {
     request: Request,
     reply: fn(Answer) -> Option<T>,
 }
 
 impl<T> Call<T> {
     /// Pairs a request with the function that takes the reply out of its answer. Only [`declare_calls`] uses this.
-    pub fn new(request: Request, reply: fn(Answer) -> Option<T>) -> Call<T> {
+    pub(crate) fn new(request: Request, reply: fn(Answer) -> Option<T>) -> Call<T> {
         Call { request, reply }
     }
 
     /// Sends the request with `send`, and returns the reply.
-    pub fn send<E: From<UnexpectedAnswer>>(
+    pub(crate) fn send<E: From<UnexpectedAnswer>>(
         self,
         send: impl FnOnce(Request) -> Result<Answer, E>,
     ) -> Result<T, E> {
@@ -110,7 +110,7 @@ macro_rules! declare_calls {
         $(#[$doc:meta])* $name:ident $arguments:tt -> $type:ty = $request:expr, $($answer:pat => $reply:expr),+;
     )*) => {$(
         $(#[$doc])*
-        pub fn $name $arguments -> $crate::control::calls::Call<$type> {
+        pub(crate) fn $name $arguments -> $crate::control::calls::Call<$type> {
             $crate::control::calls::Call::new($request, |answer| match answer {
                 $($answer => Some($reply),)+
                 _ => None,
@@ -126,7 +126,7 @@ fn review(request: ReviewRequest) -> Request {
 }
 
 /// Some of a page's entries, in canonical order.
-pub struct ContentsPart {
+pub(crate) struct ContentsPart {
     pub name: Name,
     pub serial: u64,
     pub entries: Vec<(Owner, Vec<RecordSet>)>,

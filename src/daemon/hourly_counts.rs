@@ -12,7 +12,7 @@ const KEPT: u64 = 24;
 
 /// The totals as they were at the start of each hour.
 #[derive(Debug, Default)]
-pub struct Hours(Mutex<VecDeque<HourReport>>);
+pub(crate) struct Hours(Mutex<VecDeque<HourReport>>);
 
 impl Hours {
     /// Notes the totals, unless this hour has begun already. Returns the counts of each hour, oldest first.

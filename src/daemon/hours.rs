@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The counts of each hour of the last day, oldest first. The newest hour has not ended.
-pub fn day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
+pub(crate) fn day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
     let counted = daemon.witness.counted();
     let latencies = [&counted.here, &counted.cache, &counted.upstream].map(|times| Latency {
         count: times.buckets.iter().sum(),
@@ -24,7 +24,7 @@ pub fn day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
 }
 
 /// Notes the counters at the start of each hour, as long as the daemon runs.
-pub fn watch(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
+pub(crate) fn watch(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
     let watched = Arc::downgrade(node);
     let counted = daemon.clone();
     daemon.runtime().spawn(async move {

@@ -52,7 +52,7 @@ struct StatusSource {
 ///
 /// # Errors
 /// The address is reachable from other machines and no access list covers it.
-pub fn bind(
+pub(crate) fn bind(
     listen: HttpListen,
     access: &Access,
     problems: &mut Vec<Problem>,
@@ -73,7 +73,7 @@ pub fn bind(
 ///
 /// # Errors
 /// If the socket cannot be registered with the runtime.
-pub fn serve(
+pub(crate) fn serve(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     http: Http,
@@ -130,7 +130,7 @@ impl StatusProvider for StatusSource {
 }
 
 /// All metrics, named by the rules of Prometheus: seconds, bytes, and `_total` for counters.
-pub fn families(stats: &Stats) -> Vec<Family> {
+pub(crate) fn families(stats: &Stats) -> Vec<Family> {
     let version = vec![("version", stats.version.clone())];
     let process = [
         Family::gauge("djdns_build_info", "The running version.").with(version, 1.0),

@@ -61,7 +61,7 @@ use crate::{
 };
 
 /// The configuration in force.
-pub struct LiveConfig {
+pub(crate) struct LiveConfig {
     pub(super) node: Arc<Node>,
     /// Set once the daemon answers DNS.
     daemon: OnceLock<Arc<DaemonHandle>>,
@@ -108,7 +108,7 @@ impl State {
 
 /// Why a configuration was rejected.
 #[derive(Debug, thiserror::Error)]
-pub enum Refusal {
+pub(crate) enum Refusal {
     #[error(transparent)]
     Config(#[from] ConfigError),
     #[error(transparent)]
@@ -130,7 +130,7 @@ impl Refusal {
 
 /// The result of a reload.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Reloaded {
+pub(crate) struct Reloaded {
     /// Settings that have changed.
     pub changed: Vec<&'static str>,
     /// Settings that differ in the file and need a restart.
@@ -155,7 +155,7 @@ impl LiveConfig {
     ///
     /// # Errors
     /// A [`Refusal`].
-    pub fn begin(
+    pub(crate) fn begin(
         node: &Arc<Node>,
         options: &ServeOptions,
         dns_addresses: &[SocketAddr],
@@ -235,7 +235,7 @@ impl LiveConfig {
     ///
     /// # Errors
     /// A [`Refusal`]. The previous configuration stays in force.
-    pub fn reload(&self) -> Result<Reloaded, Refusal> {
+    pub(crate) fn reload(&self) -> Result<Reloaded, Refusal> {
         let file = fallback::file_to_reload(&self.state().config);
         // The file may be slow, so it is read before the lock is taken.
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
@@ -323,7 +323,7 @@ impl LiveConfig {
     }
 
     /// Records why the reload failed, for `djdns status`, or `None` after a successful one.
-    pub fn record_refusal(&self, problem: Option<Problem>) {
+    pub(crate) fn record_refusal(&self, problem: Option<Problem>) {
         self.daemon.get().inspect(|running| running.set_reload_problem(problem));
     }
 
@@ -347,7 +347,7 @@ impl LiveConfig {
 
     /// Renews the self-signed certificate if it is due, or loads the operator's files, which may
     /// have changed.
-    pub fn renew_certificate(&self) {
+    pub(crate) fn renew_certificate(&self) {
         let config = self.state().config.clone();
         match self.refresh_certificate(&config) {
             Ok(true) => tracing::info!("DoT, DoH and DoQ use a new certificate"),
@@ -369,7 +369,7 @@ impl LiveConfig {
     }
 
     /// Watches the system's own files and the clock. It first reads a large hosts file.
-    pub fn follow_machine(self: Arc<Self>, runtime: &Spawner) {
+    pub(crate) fn follow_machine(self: Arc<Self>, runtime: &Spawner) {
         let watch = Watch::of_system(Path::new("/"));
         let config = self.clone();
         let start = move || {
@@ -520,7 +520,7 @@ impl LiveConfig {
     }
 
     /// Passes the settings in force, and all later changes, to the daemon.
-    pub fn set_daemon(&self, daemon: Arc<DaemonHandle>) {
+    pub(crate) fn set_daemon(&self, daemon: Arc<DaemonHandle>) {
         let state = self.state();
         let daemon = self.daemon.get_or_init(|| daemon);
         daemon.asks_by(&state.settings);
@@ -572,7 +572,7 @@ impl LiveConfig {
 }
 
 /// The configured peers, of the arguments and of the configuration.
-pub fn contacts(arguments: &[Contact], config: &Config) -> Vec<Contact> {
+pub(crate) fn contacts(arguments: &[Contact], config: &Config) -> Vec<Contact> {
     arguments.iter().chain(&config.peers.contact).cloned().collect()
 }
 

@@ -41,7 +41,7 @@ impl OutputQueue {
     ///
     /// # Errors
     /// When no thread can be started.
-    pub fn start(
+    pub(crate) fn start(
         name: &str,
         bytes_max: usize,
         mut write: impl FnMut(&[Vec<u8>], u64) + Send + 'static,
@@ -61,7 +61,7 @@ impl OutputQueue {
     }
 
     /// Adds a message, or counts it as dropped if the queue is full.
-    pub fn push(&self, message: &[u8]) {
+    pub(crate) fn push(&self, message: &[u8]) {
         let mut state = lock(&self.0.state);
         if state.bytes >= self.0.bytes_max {
             state.dropped.total += 1;
@@ -78,13 +78,13 @@ impl OutputQueue {
     }
 
     /// Waits until all messages are written, at most for `patience`.
-    pub fn flush(&self, patience: Duration) {
+    pub(crate) fn flush(&self, patience: Duration) {
         let is_busy = |state: &mut State| state.is_writing || !state.messages.is_empty();
         drop(self.0.drained.wait_timeout_while(lock(&self.0.state), patience, is_busy));
     }
 
     /// The numbers of dropped messages.
-    pub fn dropped(&self) -> Dropped {
+    pub(crate) fn dropped(&self) -> Dropped {
         lock(&self.0.state).dropped
     }
 }

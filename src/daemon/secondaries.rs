@@ -30,10 +30,10 @@ mod domains;
 mod notifier;
 
 use domains::Domains;
-pub use notifier::Notifier;
+pub(crate) use notifier::Notifier;
 
 /// Zone transfers and NOTIFY for this node's pages.
-pub struct TransferService {
+pub(crate) struct TransferService {
     node: Arc<Node>,
     pub notifier: Arc<Notifier>,
     pending: Arc<Pending>,
@@ -74,20 +74,20 @@ impl Pending {
 
 impl TransferService {
     /// Starts without rules: no secondary may transfer anything.
-    pub fn new(node: &Arc<Node>) -> Arc<TransferService> {
+    pub(crate) fn new(node: &Arc<Node>) -> Arc<TransferService> {
         let pending = Arc::<Pending>::default();
         let notifier = Notifier::new(pending.clone());
         Arc::new(TransferService { node: node.clone(), notifier, pending })
     }
 
     /// Sets the rules of transfers, and the addresses that get NOTIFY.
-    pub fn apply(&self, rules: Option<Rules>, secondaries: Vec<SocketAddr>) {
+    pub(crate) fn apply(&self, rules: Option<Rules>, secondaries: Vec<SocketAddr>) {
         self.notifier.apply(rules, secondaries);
         self.pending.add(|changed| changed.all = true);
     }
 
     /// Follows the pages on `runtime`, and runs the notifier on the current runtime. `fetch` gets missing subpages.
-    pub fn follow(self: Arc<Self>, runtime: &Spawner, fetch: Arc<dyn Fetch>) {
+    pub(crate) fn follow(self: Arc<Self>, runtime: &Spawner, fetch: Arc<dyn Fetch>) {
         let pending = self.pending.clone();
         let listener = move |page: &Id| pending.add(|changed| changed.pages.extend([*page]));
         self.node.on_change_for_secondaries(Box::new(listener));

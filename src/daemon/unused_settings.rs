@@ -42,7 +42,7 @@ pub(crate) struct UnusedSettings {
 
 impl Start {
     /// `plain` are the addresses for plain DNS, including sockets from systemd, and `web` those for sites.
-    pub fn new(options: &ServeOptions, plain: &[SocketAddr], web: &[SocketAddr]) -> Start {
+    pub(crate) fn new(options: &ServeOptions, plain: &[SocketAddr], web: &[SocketAddr]) -> Start {
         let dns: Vec<SocketAddr> = plain.iter().copied().chain(options.encrypted.all()).collect();
         let http = [Some(options.http), options.config.content.door()];
         let http = http.into_iter().flatten().filter_map(HttpListen::address);
@@ -61,7 +61,7 @@ impl Start {
     }
 
     /// The settings outside [`Config`] that have changed since the start, and need a restart.
-    pub fn pending(&self, config: &Config) -> Vec<&'static str> {
+    pub(crate) fn pending(&self, config: &Config) -> Vec<&'static str> {
         let mut pending = hooks::Settings::load(config)
             .map(|now| now.pending(&self.features))
             .unwrap_or_default();
@@ -72,7 +72,7 @@ impl Start {
     }
 
     /// Checks a configuration that was just read. `pending` are its changed settings that need a restart.
-    pub fn check(&self, config: &Config, pending: &[&str]) -> UnusedSettings {
+    pub(crate) fn check(&self, config: &Config, pending: &[&str]) -> UnusedSettings {
         let env = |name: &str| env::var_os(name);
         let mut problems = [self.problems.clone(), config.problems(&env)].concat();
         let mut settings: Vec<String> = pending.iter().map(ToString::to_string).collect();
@@ -102,7 +102,7 @@ impl Start {
 
 impl UnusedSettings {
     /// All problems, for the pages that the node has now.
-    pub fn problems(&self, node: &Node) -> Vec<SettingProblem> {
+    pub(crate) fn problems(&self, node: &Node) -> Vec<SettingProblem> {
         let mut problems = self.problems.clone();
         // The root page has only some top-level domains.
         let rules = self

@@ -3,7 +3,7 @@
 //! [`talk`] decides when to send; this file owns the sockets. IPv6 has no broadcast, so a link-local multicast group is
 //! used there. The interfaces are listed again when the system reports a change, and at long intervals.
 
-pub mod packet;
+pub(crate) mod packet;
 mod talk;
 
 use std::{
@@ -30,7 +30,7 @@ use crate::{
 const GROUP: Ipv6Addr = Ipv6Addr::new(0xff12, 0, 0, 0, 0, 0x64, 0x6a64, 0x6e73);
 
 /// The running task, stopped when dropped.
-pub struct Broadcast {
+pub(crate) struct Broadcast {
     beacon: watch::Sender<Beacon>,
     refusal: watch::Receiver<Option<Refusal>>,
     task: AbortHandle,
@@ -56,7 +56,7 @@ impl Broadcast {
     ///
     /// # Errors
     /// If the port cannot be bound in IPv4.
-    pub fn start(
+    pub(crate) fn start(
         options: &Options,
         found: SightingCallback,
         network: NetworkChanges,
@@ -89,12 +89,12 @@ impl Broadcast {
     }
 
     /// Why the last broadcast has reached no network, if the system refused it.
-    pub fn refusal(&self) -> Option<Refusal> {
+    pub(crate) fn refusal(&self) -> Option<Refusal> {
         self.refusal.borrow().clone()
     }
 
     /// Replaces the beacon of this node.
-    pub fn set_beacon(&self, beacon: Beacon) {
+    pub(crate) fn set_beacon(&self, beacon: Beacon) {
         self.beacon.send_replace(beacon);
     }
 }

@@ -19,7 +19,7 @@ const CHECKS_PER_SOURCE: Rate =
     Rate::per_second(LAN_CHECKED_PER_SOURCE_MAX, LAN_CHECKED_PER_SOURCE_MAX);
 
 /// The recently received beacons, and the rate limits of signature checks.
-pub struct Intake {
+pub(crate) struct Intake {
     me: PublicKey,
     /// By the hash of the beacon, so that the signature of a known beacon is not checked again.
     heard: BTreeMap<Id, KnownBeacon>,
@@ -36,7 +36,7 @@ struct KnownBeacon {
 
 /// The result of [`Intake::take`].
 #[derive(Debug, PartialEq)]
-pub enum Taken {
+pub(crate) enum Taken {
     /// Not a beacon, or one that is expired, outdated, or above the rate limit.
     Refused,
     /// A beacon with this node's own key: its own one, or that of a copy of the node.
@@ -48,19 +48,19 @@ pub enum Taken {
 }
 
 impl Intake {
-    pub fn new(me: PublicKey) -> Intake {
+    pub(crate) fn new(me: PublicKey) -> Intake {
         let all_sources = RateLimiter::new(CHECKS, Tick::START);
         Intake { me, heard: BTreeMap::new(), sources: BTreeMap::new(), all_sources }
     }
 
     /// The number of remembered nodes.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.heard.len()
     }
 
     /// Takes the bytes of a beacon. `source` is the sender, if known. `now` is in seconds since 1970, `ticks` in
     /// milliseconds.
-    pub fn take(
+    pub(crate) fn take(
         &mut self,
         bytes: &[u8],
         source: Option<IpAddr>,

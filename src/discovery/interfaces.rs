@@ -254,7 +254,7 @@ pub(super) fn lan_port(beacon: &Beacon) -> u16 {
 
 /// The IPv4 broadcast addresses of the active interfaces. They are computed, because not every interface has one
 /// configured.
-pub fn broadcasts() -> Vec<Ipv4Addr> {
+pub(crate) fn broadcasts() -> Vec<Ipv4Addr> {
     let broadcast = |interface: &Interface| match &interface.addr {
         IfAddr::V4(v4) if !v4.is_loopback() && v4.prefixlen <= 30 => Some(v4.ip | !v4.netmask),
         _ => None,
@@ -266,7 +266,7 @@ pub fn broadcasts() -> Vec<Ipv4Addr> {
 }
 
 /// The indices of active interfaces for IPv6 multicast.
-pub fn multicast_indices() -> Vec<u32> {
+pub(crate) fn multicast_indices() -> Vec<u32> {
     let index = |interface: &Interface| match &interface.addr {
         IfAddr::V6(v6) if !v6.is_loopback() => interface.index,
         _ => None,

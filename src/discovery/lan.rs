@@ -36,7 +36,7 @@ use crate::{
 const SERVICE: &str = "_djdns._udp.local.";
 
 /// The running announcement and browser, stopped when dropped.
-pub struct Lan {
+pub(crate) struct Lan {
     state: Arc<Mutex<State>>,
     /// The browser, and the task that reports changes of the network.
     tasks: [AbortHandle; 2],
@@ -97,7 +97,7 @@ impl Lan {
     ///
     /// # Errors
     /// If multicast DNS cannot be started.
-    pub fn start(
+    pub(crate) fn start(
         options: &Options,
         found: SightingCallback,
         network: NetworkChanges,
@@ -115,7 +115,7 @@ impl Lan {
     }
 
     /// Announces a new beacon.
-    pub fn set_beacon(&self, beacon: Beacon) {
+    pub(crate) fn set_beacon(&self, beacon: Beacon) {
         let mut state = lock(&self.state);
         let before = std::mem::replace(&mut state.beacon, beacon);
         let Some(daemon) = &state.daemon else { return };

@@ -129,7 +129,7 @@ impl Ties {
 
 impl Searches {
     /// Offers a search to a node that does not respond. True: a search has begun, and [`Searches::step`] has to drive it.
-    pub fn offer(&mut self, to: PublicKey, ties: &Ties, own: Own<'_>) -> bool {
+    pub(crate) fn offer(&mut self, to: PublicKey, ties: &Ties, own: Own<'_>) -> bool {
         let is_new = ties.is_chosen(own.date)
             && !self.running.contains_key(&to)
             && self.running.len() < MEETINGS_MAX
@@ -141,7 +141,7 @@ impl Searches {
     }
 
     /// Takes in a note. True: a search has begun, and [`Searches::step`] has to drive it.
-    pub fn hear(&mut self, Signed { sender, note }: Signed, ties: &Ties, own: Own<'_>) -> bool {
+    pub(crate) fn hear(&mut self, Signed { sender, note }: Signed, ties: &Ties, own: Own<'_>) -> bool {
         let is_guest = !ties.is_chosen(own.date);
         let is_invited = |proof: Proof| {
             ties.pages.iter().any(|page| proof.holds(&sender, own.key, page, own.date))
@@ -177,7 +177,7 @@ impl Searches {
     }
 
     /// The next step of the search with a node. After [`Step::End`] the caller calls [`Searches::end`].
-    pub fn step(&mut self, with: &PublicKey, date: Timestamp, now: Tick) -> Step {
+    pub(crate) fn step(&mut self, with: &PublicKey, date: Timestamp, now: Tick) -> Step {
         let Some(search) = self.running.get_mut(with).filter(|search| now < search.ends_at) else {
             return Step::End;
         };
@@ -218,7 +218,7 @@ impl Searches {
     }
 
     /// Forgets a search that is over, or whose node is connected. Returns the node's address, if it has sent a note.
-    pub fn end(&mut self, with: &PublicKey) -> Option<SocketAddrV4> {
+    pub(crate) fn end(&mut self, with: &PublicKey) -> Option<SocketAddrV4> {
         self.turn.take_if(|turn| turn == with);
         Some(self.running.remove(with)?.other?.place.address)
     }

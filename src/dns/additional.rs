@@ -14,7 +14,7 @@ use crate::{limits::ADDITIONAL_SETS_MAX, page::record::RecordType};
 const ADDRESSES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
 
 /// An address record set that goes with a referral (glue).
-pub struct Glue<'v> {
+pub(crate) struct Glue<'v> {
     /// The name server.
     pub name: QueryName,
     pub set: Prebuilt<'v>,
@@ -24,7 +24,7 @@ pub struct Glue<'v> {
 
 /// The addresses of a delegation's name servers that are in the delegating page, needed glue first. A server
 /// that is listed twice yields its addresses twice.
-pub fn glue<'v>(
+pub(crate) fn glue<'v>(
     page: &'v PageView,
     servers: Prebuilt<'v>,
     cut: &[u8],
@@ -45,7 +45,7 @@ pub fn glue<'v>(
 }
 
 /// Adds the records that [`glue`] finds.
-pub fn for_servers<'v>(
+pub(crate) fn for_servers<'v>(
     answer: &mut Answer<'v>,
     page: &'v PageView,
     ttl_max: u32,
@@ -62,7 +62,7 @@ pub fn for_servers<'v>(
 
 /// Adds the addresses of the targets of NS, MX, SRV, SVCB or HTTPS records (RFC 1035 section 3.3.9, RFC 2782,
 /// RFC 9460 section 4.1).
-pub fn for_targets<'v>(
+pub(crate) fn for_targets<'v>(
     view: &'v View,
     answer: &mut Answer<'v>,
     set: Prebuilt<'v>,

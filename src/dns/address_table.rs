@@ -37,7 +37,7 @@ struct Slot {
 
 impl AddressTable {
     /// The addresses of a name.
-    pub fn get(&self, name: &[u8]) -> Option<&[IpAddr]> {
+    pub(crate) fn get(&self, name: &[u8]) -> Option<&[IpAddr]> {
         if self.len == 0 {
             return None;
         }
@@ -46,7 +46,7 @@ impl AddressTable {
     }
 
     /// Adds a name, and these addresses to the ones it has, up to [`OWN_ADDRESSES_MAX`].
-    pub fn add(&mut self, name: &[u8], addresses: &[IpAddr]) {
+    pub(crate) fn add(&mut self, name: &[u8], addresses: &[IpAddr]) {
         let Some(at) = self.entry(name) else { return };
         for address in addresses {
             let index = self.list_at(at);
@@ -66,14 +66,14 @@ impl AddressTable {
     }
 
     /// Adds a name, or replaces its addresses.
-    pub fn set(&mut self, name: &[u8], addresses: &[IpAddr]) {
+    pub(crate) fn set(&mut self, name: &[u8], addresses: &[IpAddr]) {
         if let Some(at) = self.entry(name) {
             self.assign(at, addresses);
         }
     }
 
     /// All names with their addresses, in the order in which they were added.
-    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[IpAddr])> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&[u8], &[IpAddr])> {
         let mut at = HEAD;
         (0..self.len).map(move |_| {
             let name = self.name_at(at);
@@ -84,7 +84,7 @@ impl AddressTable {
     }
 
     /// The number of names.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 

@@ -107,7 +107,7 @@ pub(crate) struct ValidationFaults {
 
 impl ValidationFaults {
     /// Whether the answers of an upstream fail validation, whatever their domain.
-    pub fn blames(&self, upstream: &Upstream) -> bool {
+    pub(crate) fn blames(&self, upstream: &Upstream) -> bool {
         [&self.stripping, &self.forging, &self.keyless].iter().any(|list| list.contains(upstream))
     }
 }

@@ -46,7 +46,7 @@ pub(super) struct Target {
 
 impl Referral {
     /// Whether an answer ends with a referral. Names below [`suffix::SUFFIX`] are unknown to other servers.
-    pub fn is_in(answer: &Answer<'_>, asked: &QueryName) -> bool {
+    pub(crate) fn is_in(answer: &Answer<'_>, asked: &QueryName) -> bool {
         let has = |rtype| answer.authority.iter().any(|part| part.rtype == rtype);
         answer.rcode == Rcode::NOERROR
             && has(RecordType::NS)
@@ -55,7 +55,7 @@ impl Referral {
     }
 
     /// Takes a page's referral out of the answer to a query for `asked`.
-    pub fn take(view: &View, answer: &mut Answer<'_>, asked: &QueryName) -> Option<Referral> {
+    pub(crate) fn take(view: &View, answer: &mut Answer<'_>, asked: &QueryName) -> Option<Referral> {
         let referral = Referral::read(view, answer, asked, None)?;
 
         answer.authority.clear();
@@ -65,7 +65,7 @@ impl Referral {
     }
 
     /// The referral in a response of this zone's servers.
-    pub fn next(&self, view: &View, response: &Answer<'_>) -> Option<Referral> {
+    pub(crate) fn next(&self, view: &View, response: &Answer<'_>) -> Option<Referral> {
         if !response.answer.is_empty() {
             return None;
         }
@@ -131,20 +131,20 @@ impl Referral {
     }
 
     /// The final response of this zone's servers, with AD only if the page vouches for their keys.
-    pub fn finish(&self, response: Answer<'static>) -> Answer<'static> {
+    pub(crate) fn finish(&self, response: Answer<'static>) -> Answer<'static> {
         // The signatures of a stale answer may have expired.
         let is_fresh = response.source != Source::Stale;
         Answer { authentic: response.authentic && self.is_authentic && is_fresh, ..response }
     }
 
     /// Whether a name is in this zone, and not in a page that is trusted for a part of it.
-    pub fn is_responsible_for(&self, view: &View, name: &QueryName) -> bool {
+    pub(crate) fn is_responsible_for(&self, view: &View, name: &QueryName) -> bool {
         name.cut_at(self.zone.name.wire()).is_some()
             && matches!(view.place(name, RecordType::A), Authority::Page(at) if name.labels() - at.cut < self.page_cut)
     }
 
     /// Whether queries may go to an address. Only a page may lead to this machine or its link.
-    pub fn allows(&self, address: IpAddr) -> bool {
+    pub(crate) fn allows(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
         let is_unicast =
             !address.is_multicast() && !address.is_unspecified() && address != Ipv4Addr::BROADCAST;
@@ -162,7 +162,7 @@ pub(super) fn is_local(address: IpAddr) -> bool {
 
 impl Target {
     /// What the pages have about a name server: its addresses, or glue below a delegation.
-    pub fn from_pages(view: &View, name: &QueryName, rtype: RecordType) -> Target {
+    pub(crate) fn from_pages(view: &View, name: &QueryName, rtype: RecordType) -> Target {
         let answer = Answer::look_up(view, name, rtype);
         let is_delegated = Referral::is_in(&answer, name);
         let is_final = !is_delegated && answer.outside.is_none() && answer.rcode != Rcode::SERVFAIL;
@@ -176,7 +176,7 @@ impl Target {
     }
 
     /// The page, or the bucket of a light copy (N12), that is missing for [`Target::from_pages`].
-    pub fn lacking(&self, view: &View) -> Option<Lacking> {
+    pub(crate) fn lacking(&self, view: &View) -> Option<Lacking> {
         let answer = Answer::look_up(view, &self.name, self.rtype);
         if Referral::is_in(&answer, &self.name)
             && let Authority::Page(AuthoritativePage { page, cut, .. }) =

@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// Responses of the last seconds.
-pub struct ResponseCache {
+pub(crate) struct ResponseCache {
     /// A table with linear probing. Its length is a power of two, and at least half of the slots are empty.
     slots: Vec<Option<CachedResponse>>,
     /// The number of responses.
@@ -65,14 +65,14 @@ struct Key<'q> {
 
 impl ResponseCache {
     /// An empty cache.
-    pub fn new() -> ResponseCache {
+    pub(crate) fn new() -> ResponseCache {
         let slots = empty_slots(SLOTS_MIN);
         let hasher = RandomState::default();
         ResponseCache { slots, len: 0, hasher, next_sweep: 0, epoch: 0 }
     }
 
     /// Drops all responses if the epoch has changed.
-    pub fn set_epoch(&mut self, epoch: u64) {
+    pub(crate) fn set_epoch(&mut self, epoch: u64) {
         if self.epoch != epoch {
             *self = ResponseCache { epoch, ..ResponseCache::new() };
         }

@@ -23,12 +23,12 @@ use crate::util::octets;
 mod builder;
 mod radix_vec;
 
-pub use builder::Builder;
+pub(crate) use builder::Builder;
 use radix_vec::RadixVec;
 
 /// A map from owner names to packed names.
 #[derive(Clone)]
-pub struct Table {
+pub(crate) struct Table {
     /// Never empty.
     buckets: RadixVec<Bucket>,
     len: usize,
@@ -43,7 +43,7 @@ struct Hashing {
 }
 
 /// The seeds of a table's hasher.
-pub type Seeds = [u64; 2];
+pub(crate) type Seeds = [u64; 2];
 
 /// Packed names in one piece. Numbers are little-endian:
 ///
@@ -75,13 +75,13 @@ const END: usize = 4;
 
 impl Table {
     /// An empty table.
-    pub fn new() -> Table {
+    pub(crate) fn new() -> Table {
         let empty = Bucket::of(&[]);
         Table { buckets: RadixVec::from_iter([empty]), len: 0, hashing: Hashing::new() }
     }
 
     /// Builds a table from packed names. A later one replaces an earlier one with the same owner.
-    pub fn gather(nodes: impl Iterator<Item = Vec<u8>>) -> Table {
+    pub(crate) fn gather(nodes: impl Iterator<Item = Vec<u8>>) -> Table {
         let nodes: Vec<Vec<u8>> = nodes.collect();
         let mut builder = Builder::new(nodes.len());
         for node in &nodes {
@@ -92,7 +92,7 @@ impl Table {
 
     /// Rebuilds a table from the buckets of [`Table::buckets`]. `None` when they are invalid: each name must
     /// be in its bucket, and only once.
-    pub fn restore(seeds: Seeds, buckets: impl Iterator<Item = Bytes>) -> Option<Table> {
+    pub(crate) fn restore(seeds: Seeds, buckets: impl Iterator<Item = Bytes>) -> Option<Table> {
         let hashing = Hashing::of(seeds);
         let buckets: RadixVec<Bucket> = buckets.map(Bucket).collect();
         let mut len = 0;
@@ -108,23 +108,23 @@ impl Table {
     }
 
     /// Number of names.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
     /// The seeds, for [`Table::restore`].
-    pub fn seeds(&self) -> Seeds {
+    pub(crate) fn seeds(&self) -> Seeds {
         self.hashing.seeds
     }
 
     /// The octets of each bucket, for [`Table::restore`].
-    pub fn buckets(&self) -> impl ExactSizeIterator<Item = &[u8]> {
+    pub(crate) fn buckets(&self) -> impl ExactSizeIterator<Item = &[u8]> {
         self.buckets.iter().map(|bucket| &bucket.0[..])
     }
 
     /// Finds the name with this owner (lower-case wire form).
     #[inline]
-    pub fn get(&self, owner: &[u8]) -> Option<PackedName<'_>> {
+    pub(crate) fn get(&self, owner: &[u8]) -> Option<PackedName<'_>> {
         let mut probe = self.probe(owner);
         probe.choose();
         probe.get(owner)
@@ -139,12 +139,12 @@ impl Table {
     }
 
     /// All names, unordered.
-    pub fn iter(&self) -> impl Iterator<Item = PackedName<'_>> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = PackedName<'_>> {
         self.buckets.iter().flat_map(|bucket| bucket.nodes().map(|(_, node)| PackedName(node)))
     }
 
     /// Inserts a name, or replaces the one with the same owner.
-    pub fn put(&mut self, node: &[u8]) {
+    pub(crate) fn put(&mut self, node: &[u8]) {
         let owner = PackedName(node).owner();
         let hash = self.hashing.hash(owner);
         let place = index(hash, self.buckets.len());
@@ -166,7 +166,7 @@ impl Table {
     }
 
     /// Removes the name with this owner, if there is one.
-    pub fn remove(&mut self, owner: &[u8]) {
+    pub(crate) fn remove(&mut self, owner: &[u8]) {
         let hash = self.hashing.hash(owner);
         let place = index(hash, self.buckets.len());
         let bucket = &self.buckets[place];
@@ -182,7 +182,7 @@ impl Table {
     }
 
     /// Sets the number of children of a name. False when the name does not exist.
-    pub fn set_children(&mut self, owner: &[u8], children: u32) -> bool {
+    pub(crate) fn set_children(&mut self, owner: &[u8], children: u32) -> bool {
         let hash = self.hashing.hash(owner);
         let place = index(hash, self.buckets.len());
         let bucket = &mut self.buckets[place];

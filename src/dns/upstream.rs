@@ -285,7 +285,7 @@ pub(crate) enum UpstreamOrder {
 
 impl UpstreamOrder {
     /// The value in the configuration.
-    pub fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             UpstreamOrder::Fastest => "fastest",
             UpstreamOrder::Listed => "listed",

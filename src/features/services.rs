@@ -75,22 +75,22 @@ const GATEWAY: u8 = 4;
 
 impl StreamRequest {
     /// Bytes before the name. The last of them is the name's length.
-    pub const HEAD_BYTES: usize = 34;
+    pub(crate) const HEAD_BYTES: usize = 34;
 
-    pub fn new(target: &Target, caller: Caller) -> StreamRequest {
+    pub(crate) fn new(target: &Target, caller: Caller) -> StreamRequest {
         let is_guest = !matches!(caller, Caller::Participant | Caller::Gateway { has_pass: true });
         let is_gateway = matches!(caller, Caller::Gateway { .. });
         StreamRequest { page: target.page, name: target.name.clone(), is_guest, is_gateway }
     }
 
-    pub fn write(&self) -> Vec<u8> {
+    pub(crate) fn write(&self) -> Vec<u8> {
         let flags = u8::from(self.is_guest) * GUEST + u8::from(self.is_gateway) * GATEWAY;
         let name = self.name.wire();
         [&[flags][..], self.page.as_bytes(), &[name.len() as u8], name].concat()
     }
 
     /// `None` for a malformed name, and for unknown flags, which may restrict the stream.
-    pub fn read(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
+    pub(crate) fn read(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
         let [flags, page @ .., _] = *head;
         let name = Name::from_wire(name).ok().filter(|_| flags & !(GUEST | GATEWAY) == 0)?;
         let is_guest = flags & GUEST != 0;
@@ -113,7 +113,7 @@ pub(crate) enum Refusal {
 
 impl Refusal {
     /// The refusal with this status. An unknown status counts as [`Refusal::NotShared`].
-    pub fn read(status: u8) -> Option<Refusal> {
+    pub(crate) fn read(status: u8) -> Option<Refusal> {
         match status {
             OPEN => None,
             2 => Some(Refusal::NotAdmitted),
@@ -124,7 +124,7 @@ impl Refusal {
     }
 
     /// The refusal as an error for this caller.
-    pub fn error(self, caller: Caller) -> ServiceError {
+    pub(crate) fn error(self, caller: Caller) -> ServiceError {
         match (self, caller) {
             (Refusal::NotShared, Caller::Gateway { .. }) => ServiceError::NoGateway,
             (Refusal::NotAdmitted, Caller::Gateway { .. }) => ServiceError::NoPass,
@@ -169,7 +169,7 @@ pub(crate) enum ServiceError {
 
 impl ServiceError {
     /// The status of the gateway's error page (RFC 9110 section 15).
-    pub fn http_status(self) -> u16 {
+    pub(crate) fn http_status(self) -> u16 {
         match self {
             ServiceError::NotAdmitted | ServiceError::OtherUser | ServiceError::Proxied => 403,
             ServiceError::NoGateway | ServiceError::NoPass => 403,

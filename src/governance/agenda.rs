@@ -73,7 +73,7 @@ pub(crate) fn batch_of<'p>(page: &'p Governance, operation: &Proposal) -> Option
 
 impl<'p> AgendaItem<'p> {
     /// The item of an open batch or operation, also if it is abandoned or a part of a batch.
-    pub fn find(page: &'p Governance, id: &Id) -> Option<AgendaItem<'p>> {
+    pub(crate) fn find(page: &'p Governance, id: &Id) -> Option<AgendaItem<'p>> {
         match page.batch(id) {
             Some(batch) => Some(AgendaItem::of_batch(page, batch)),
             None => Some(AgendaItem::of_operation(page, page.proposal(id)?)),
@@ -120,26 +120,26 @@ impl<'p> AgendaItem<'p> {
         item
     }
 
-    pub fn id(&self) -> Id {
+    pub(crate) fn id(&self) -> Id {
         self.statement.id()
     }
 
-    pub fn is_batch(&self) -> bool {
+    pub(crate) fn is_batch(&self) -> bool {
         self.statement.as_batch().is_some()
     }
 
     /// Whether an approval of this operation would apply only a part of a batch.
-    pub fn strands(&self, operation: &Proposal) -> bool {
+    pub(crate) fn strands(&self, operation: &Proposal) -> bool {
         self.stranded.contains(&operation.statement.id())
     }
 
     /// Whether no operation is left that should get an approval.
-    pub fn is_stranded(&self) -> bool {
+    pub(crate) fn is_stranded(&self) -> bool {
         !self.stranded.is_empty() && self.remainder().is_some_and(|rest| rest.is_empty())
     }
 
     /// Its operations that are offered to voters.
-    pub fn offered(&self) -> impl Iterator<Item = &'p Proposal> {
+    pub(crate) fn offered(&self) -> impl Iterator<Item = &'p Proposal> {
         self.operations.iter().copied().filter(|operation| {
             self.page.state(operation) == State::Open
                 && !self.strands(operation)
@@ -148,14 +148,14 @@ impl<'p> AgendaItem<'p> {
     }
 
     /// Its operations that more approvals could put into effect, also if they are stranded.
-    pub fn viable(&self) -> impl Iterator<Item = &'p Proposal> {
+    pub(crate) fn viable(&self) -> impl Iterator<Item = &'p Proposal> {
         self.operations.iter().copied().filter(|operation| {
             self.page.state(operation) == State::Open && !has_lost(self.page, operation)
         })
     }
 
     /// The later batch that has replaced this batch, and has all of its operations that are still wanted.
-    pub fn correction(&self) -> Option<&'p Statement> {
+    pub(crate) fn correction(&self) -> Option<&'p Statement> {
         if !self.is_batch() || !self.page.is_batch_replaced(self.statement) {
             return None;
         }
@@ -172,14 +172,14 @@ impl<'p> AgendaItem<'p> {
     }
 
     /// Whether its author has withdrawn or rejected all of it.
-    pub fn is_disowned(&self) -> bool {
+    pub(crate) fn is_disowned(&self) -> bool {
         let operations = self.page.operations_behind(&self.id());
         let mut open = operations.iter().filter_map(|id| self.page.proposal(id)).peekable();
         open.peek().is_some() && open.all(|operation| self.page.is_disowned(operation))
     }
 
     /// The operations that an approval should cover, if some are abandoned or stranded. `None` means the whole item.
-    pub fn remainder(&self) -> Option<Vec<Id>> {
+    pub(crate) fn remainder(&self) -> Option<Vec<Id>> {
         let mut remainder = Vec::new();
         let mut has_abandoned = false;
 
@@ -198,7 +198,7 @@ impl<'p> AgendaItem<'p> {
     }
 
     /// Whether some names of a batch are changed already, although the batch asks for one decision.
-    pub fn is_partly_in_effect(&self) -> bool {
+    pub(crate) fn is_partly_in_effect(&self) -> bool {
         self.offered().any(|proposal| proposal.sets().is_some() && granting_ballot(proposal).is_none())
             && parts(self.statement).iter().any(|id| is_in_effect(self.page, id))
     }

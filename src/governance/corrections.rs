@@ -66,7 +66,7 @@ pub(crate) struct LastVote {
 }
 
 impl LastVote {
-    pub fn new(ballot: &Ballot, choice: Choice) -> LastVote {
+    pub(crate) fn new(ballot: &Ballot, choice: Choice) -> LastVote {
         let is_coauthor = choice == Choice::Approve && ballot.reason.ends_with(COAUTHORED);
         let cites_request = Citation::read(&ballot.reason).is_some();
         LastVote { sequence: ballot.sequence, choice, is_coauthor, cites_request }

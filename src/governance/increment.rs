@@ -78,12 +78,12 @@ pub(crate) enum IncrementRefusal {
 
 impl Increment {
     /// Whether a file claims to be an incremental bundle.
-    pub fn is_in(file: &[u8]) -> bool {
+    pub(crate) fn is_in(file: &[u8]) -> bool {
         bundle::first_kind(file) == Some(KIND)
     }
 
     /// Reads a file.
-    pub fn read(file: &[u8]) -> Result<Increment, IncrementRefusal> {
+    pub(crate) fn read(file: &[u8]) -> Result<Increment, IncrementRefusal> {
         let mut records = bundle::records(file)?;
         match (records.next(), records.next()) {
             (Some((KIND, record)), None) => Ok(codec::decode(record, INCREMENT_BYTES_MAX)?),
@@ -92,7 +92,7 @@ impl Increment {
     }
 
     /// The file. `None` if it would be too large.
-    pub fn write(&self) -> Option<Vec<u8>> {
+    pub(crate) fn write(&self) -> Option<Vec<u8>> {
         let record = codec::encode(self);
         if record.len() > INCREMENT_BYTES_MAX {
             return None;
@@ -100,17 +100,17 @@ impl Increment {
         bundle::write([(KIND, &record[..])]).ok()
     }
 
-    pub fn page(&self) -> Id {
+    pub(crate) fn page(&self) -> Id {
         self.messages.place.page
     }
 
     /// The height of the writer's newest seal.
-    pub fn height(&self) -> u64 {
+    pub(crate) fn height(&self) -> u64 {
         self.messages.place.height.saturating_sub(1)
     }
 
     /// Checks everything that needs no page.
-    pub fn verify(&self, known: &KnownKeys) -> Result<Verified, IncrementRefusal> {
+    pub(crate) fn verify(&self, known: &KnownKeys) -> Result<Verified, IncrementRefusal> {
         let RoundMessages { place, votes, proposals, objections, .. } = &self.messages;
 
         let mut seals: Vec<(SealRecord, Vec<Statement>)> = Vec::new();

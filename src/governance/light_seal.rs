@@ -125,7 +125,7 @@ impl Checkpoint {
 }
 
 /// The excerpt that shows the signers of a proof's seal, under the seal right below it.
-pub fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
+pub(crate) fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
     proof.below.first().map_or(&proof.known, |(_, excerpt)| excerpt)
 }
 

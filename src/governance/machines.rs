@@ -29,24 +29,24 @@ pub(crate) struct Lane(u16);
 
 impl Lane {
     /// The lane of a machine that is not listed. Of 256 slots, it starts at the same slot as version 0.3.
-    pub fn derived(page: &Id, participant: &RawKey, node: &RawKey) -> Lane {
+    pub(crate) fn derived(page: &Id, participant: &RawKey, node: &RawKey) -> Lane {
         let hash = Id::hash(&[&node.0, &participant.0, page.as_bytes()]);
         Lane(u16::from_le_bytes([hash.as_bytes()[2], hash.as_bytes()[3]]))
     }
 
     /// The lane of a machine that signs on top of this presence.
-    pub fn of(page: &Id, presence: &Presence, node: &RawKey) -> Lane {
+    pub(crate) fn of(page: &Id, presence: &Presence, node: &RawKey) -> Lane {
         let listed = MachineList::of(presence).get(node).map(|machine| machine.lane);
         listed.unwrap_or_else(|| Lane::derived(page, &presence.participant, node))
     }
 
     /// The first of `count` slots that the machine tries.
-    pub fn first_slot(self, count: u32) -> u32 {
+    pub(crate) fn first_slot(self, count: u32) -> u32 {
         ((u64::from(self.0) * u64::from(count)) >> u16::BITS) as u32
     }
 
     /// The machine's smallest sequence that is at least `least`.
-    pub fn sequence(self, least: u64) -> u64 {
+    pub(crate) fn sequence(self, least: u64) -> u64 {
         let ahead = (self.residue() + SEQUENCE_STEP - least % SEQUENCE_STEP) % SEQUENCE_STEP;
         least.saturating_add(ahead)
     }
@@ -57,7 +57,7 @@ impl Lane {
 
     /// A lane in the middle quarter of the widest gap between the taken lanes. This lane selects the point there, so that
     /// machines which are added without knowing each other get different lanes.
-    pub fn between(self, taken: &[Lane]) -> Lane {
+    pub(crate) fn between(self, taken: &[Lane]) -> Lane {
         let gap_after = |lane: &Lane| {
             let distances = taken.iter().map(|next| next.0.wrapping_sub(lane.0));
             (distances.filter(|distance| *distance > 0).min().unwrap_or(u16::MAX), lane.0)
@@ -160,7 +160,7 @@ pub(crate) struct MachineList {
 
 impl MachineList {
     /// Reads the entries of a presence. Without stamps, the presence itself has changed every part.
-    pub fn of(presence: &Presence) -> MachineList {
+    pub(crate) fn of(presence: &Presence) -> MachineList {
         let entries = || presence.beacons.iter().map(String::as_str);
         let all = presence.sequence;
         let unstamped = Stamps { sealing: all, name: all, lending: all, ..Stamps::default() };
@@ -171,7 +171,7 @@ impl MachineList {
     }
 
     /// Replaces the entries of a presence with this list.
-    pub fn write(mut self, presence: &mut Presence) {
+    pub(crate) fn write(mut self, presence: &mut Presence) {
         let Stamps { removals, forgotten, .. } = &mut self.stamps;
         while removals.len() > REMOVALS_MAX
             && let Some((stamp, prefix)) = removals.iter().map(|(node, at)| (*at, *node)).min()
@@ -190,17 +190,17 @@ impl MachineList {
         presence.beacons.truncate(PRESENCE_BEACONS_MAX);
     }
 
-    pub fn get(&self, node: &RawKey) -> Option<&Machine> {
+    pub(crate) fn get(&self, node: &RawKey) -> Option<&Machine> {
         self.machines.iter().find(|machine| machine.node == *node)
     }
 
     /// Whether a node was removed, and not added again.
-    pub fn is_removed(&self, node: &RawKey) -> bool {
+    pub(crate) fn is_removed(&self, node: &RawKey) -> bool {
         self.stamps.removal(node).is_some() && self.get(node).is_none()
     }
 
     /// Adds a machine, with another lane or a numbered name if a listed machine has the same. Returns `false` if the list is full.
-    pub fn insert(&mut self, mut machine: Machine) -> bool {
+    pub(crate) fn insert(&mut self, mut machine: Machine) -> bool {
         if self.machines.len() >= MACHINES_MAX {
             return false;
         }
@@ -221,7 +221,7 @@ impl MachineList {
     }
 
     /// Removes a node, which need not be listed. No merge brings it back, unless it is added after `stamp`.
-    pub fn remove(&mut self, node: &RawKey, stamp: u64) {
+    pub(crate) fn remove(&mut self, node: &RawKey, stamp: u64) {
         self.machines.retain(|machine| machine.node != *node);
         self.stamps.add_removal(key_prefix(node), stamp);
     }

@@ -34,7 +34,7 @@ enum Visit {
 }
 
 impl OperationTree {
-    pub fn new(page: &Governance, register: &Register) -> OperationTree {
+    pub(crate) fn new(page: &Governance, register: &Register) -> OperationTree {
         let sealed = page.sealed_version(register);
         let mut children: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
         let mut visits = Vec::new();
@@ -77,22 +77,22 @@ impl OperationTree {
     }
 
     /// All operations. Each comes after the operation that it builds on.
-    pub fn parents_first(&self) -> &[Id] {
+    pub(crate) fn parents_first(&self) -> &[Id] {
         &self.preorder
     }
 
     /// The operations that replace a version.
-    pub fn children(&self, version: &Id) -> &[Id] {
+    pub(crate) fn children(&self, version: &Id) -> &[Id] {
         self.children.get(version).map_or(&[], Vec::as_slice)
     }
 
     /// Whether a chain of operations that hold their slots leads from the sealed version to this operation.
-    pub fn is_rooted(&self, id: &Id) -> bool {
+    pub(crate) fn is_rooted(&self, id: &Id) -> bool {
         self.places.get(id).is_some_and(|place| place.is_rooted)
     }
 
     /// The operations that neither build on this operation, nor lead to it.
-    pub fn other_branches(&self, id: &Id) -> impl Iterator<Item = &Id> + use<'_> {
+    pub(crate) fn other_branches(&self, id: &Id) -> impl Iterator<Item = &Id> + use<'_> {
         self.places.get(id).into_iter().flat_map(move |place| {
             let earlier = &self.postorder[..place.earlier_branches];
             earlier.iter().chain(&self.preorder[place.later_branches..])

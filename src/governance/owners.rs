@@ -33,7 +33,7 @@ const STATE: &str = "state=";
 
 /// How the author of a request stands to the requested name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Standing {
+pub(crate) enum Standing {
     // In ascending need of attention. A request for several names has the greatest standing of its parts.
     FromOwner,
     /// From the owner, who gives the name to this key.
@@ -80,12 +80,12 @@ impl Standing {
 
 impl OwnerRecord {
     /// A record with nothing but the key.
-    pub fn bare(key: PublicKey) -> OwnerRecord {
+    pub(crate) fn bare(key: PublicKey) -> OwnerRecord {
         OwnerRecord { key, date: Timestamp(0), state: None }
     }
 
     /// Reads an entry with exactly one TXT record, whose first string is a key. Unknown strings are skipped.
-    pub fn read(sets: &[RecordSet]) -> Option<OwnerRecord> {
+    pub(crate) fn read(sets: &[RecordSet]) -> Option<OwnerRecord> {
         let set = sets.iter().find(|set| set.rtype == RecordType::TXT)?;
         let [Rdata(data)] = &set.rdata[..] else { return None };
         let mut rest: &[u8] = data;
@@ -107,7 +107,7 @@ impl OwnerRecord {
     }
 
     /// The entry that holds this record.
-    pub fn sets(&self) -> Vec<RecordSet> {
+    pub(crate) fn sets(&self) -> Vec<RecordSet> {
         let date = (self.date.0 > 0).then(|| format!("{DATE}{}", self.date.0));
         let state = self.state.map(|state| format!("{STATE}{state:032x}"));
         let mut data = Vec::new();

@@ -28,7 +28,7 @@ impl From<KeyRefusal> for RosterChangeRefusal {
 ///
 /// # Errors
 /// Any [`RosterChangeRefusal`].
-pub fn apply(
+pub(crate) fn apply(
     roster: &Roster,
     parameters: &Parameters,
     change: &RosterChange,

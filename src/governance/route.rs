@@ -81,20 +81,20 @@ impl Route {
 
 impl Visits {
     /// Reads the stored form. A damaged form counts as empty.
-    pub fn decode(stored: &[u8]) -> Visits {
+    pub(crate) fn decode(stored: &[u8]) -> Visits {
         codec::decode(stored, stored.len()).unwrap_or_default()
     }
 
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    pub fn rows(&self) -> &[Visit] {
+    pub(crate) fn rows(&self) -> &[Visit] {
         &self.rows
     }
 
     /// Adds the visits that a file lists, and then the present visit of this node.
-    pub fn add(&mut self, listed: &[Visit], page: &Governance, me: &PublicKey, now: Timestamp) {
+    pub(crate) fn add(&mut self, listed: &[Visit], page: &Governance, me: &PublicKey, now: Timestamp) {
         let height = page.page().height();
         let is_members = |node: PublicKey| {
             page.is_named(&node) || page.seating().listing(&node).next().is_some()
@@ -121,12 +121,12 @@ impl Visits {
     }
 
     /// Notes that this node has read a file with another node's view of the open height.
-    pub fn note_read(&mut self, page: &Governance, now: Timestamp) {
+    pub(crate) fn note_read(&mut self, page: &Governance, now: Timestamp) {
         self.read = vec![(page.page().height(), now)];
     }
 
     /// Whether the visit of that file still lasts. A member votes between reading a file and writing the next file.
-    pub fn is_lasting(&self, page: &Governance, now: Timestamp) -> bool {
+    pub(crate) fn is_lasting(&self, page: &Governance, now: Timestamp) -> bool {
         self.read.first().is_some_and(|(height, time)| {
             *height == page.page().height() && now.distance(*time) < FILE_VISIT_TIME
         })
@@ -134,7 +134,7 @@ impl Visits {
 
     /// Plans the next visit. Every machine is taken to have the height `since`. `seal` is what the next seal waits for, if there is
     /// anything to seal.
-    pub fn route(
+    pub(crate) fn route(
         &self,
         page: &Governance,
         me: &PublicKey,

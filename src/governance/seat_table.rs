@@ -184,11 +184,11 @@ impl SeatTable {
     }
 
     /// In the order of the roster.
-    pub fn rows(&self) -> &[SeatRow] {
+    pub(crate) fn rows(&self) -> &[SeatRow] {
         &self.rows
     }
 
-    pub fn row(&self, member: &PublicKey) -> Option<&SeatRow> {
+    pub(crate) fn row(&self, member: &PublicKey) -> Option<&SeatRow> {
         let position = self.rows.binary_search_by(|row| row.member.cmp(member)).ok()?;
         Some(&self.rows[position])
     }

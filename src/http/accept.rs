@@ -49,7 +49,7 @@ impl Server {
     ///
     /// # Errors
     /// If the socket cannot be registered with the runtime.
-    pub fn start(self, runtime: &Spawner, listener: std::net::TcpListener) -> io::Result<Serving> {
+    pub(crate) fn start(self, runtime: &Spawner, listener: std::net::TcpListener) -> io::Result<Serving> {
         let address = listener.local_addr()?;
         let _within = runtime.enter();
         let accepting = runtime.spawn(self.accept(TcpListener::from_std(listener)?));
@@ -87,13 +87,13 @@ pub(crate) struct Connections {
 }
 
 impl Connections {
-    pub fn new(max: usize) -> Arc<Connections> {
+    pub(crate) fn new(max: usize) -> Arc<Connections> {
         let permits = Arc::new(Semaphore::new(max));
         Arc::new(Connections { permits, clock: AtomicU64::new(0), open: Mutex::default() })
     }
 
     /// Waits until there is capacity for another connection.
-    pub async fn admit(self: &Arc<Self>) -> Slot {
+    pub(crate) async fn admit(self: &Arc<Self>) -> Slot {
         let permit = loop {
             if self.permits.available_permits() == 0 {
                 self.evict_one();
@@ -129,7 +129,7 @@ pub(crate) struct Slot {
 
 impl Slot {
     /// Makes this connection the last to be closed at the limit.
-    pub fn mark_used(&self) {
+    pub(crate) fn mark_used(&self) {
         self.activity.last_used.store(self.all.clock.fetch_add(1, Relaxed), Relaxed);
     }
 }
@@ -157,26 +157,26 @@ pub(crate) struct Activity {
 
 impl Activity {
     /// Protects the connection from being closed at the limit.
-    pub fn begin_request(&self) {
+    pub(crate) fn begin_request(&self) {
         self.state.store(BUSY, Relaxed);
     }
 
     /// Notes that the whole response is in the write buffer.
-    pub fn end_response(&self) {
+    pub(crate) fn end_response(&self) {
         self.state.store(FLUSHING, Relaxed);
     }
 
     /// Notes that the write buffer is empty. After the end of a response the connection is then idle.
-    pub fn flushed(&self) {
+    pub(crate) fn flushed(&self) {
         let _ = self.state.compare_exchange(FLUSHING, IDLE, Relaxed, Relaxed);
     }
 
-    pub fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.state.load(Relaxed) == IDLE
     }
 
     /// Runs the connection until it ends, or has to make way for a new client.
-    pub async fn until_evicted(self: Arc<Self>, mut conversation: BoxFuture<'static, ()>) {
+    pub(crate) async fn until_evicted(self: Arc<Self>, mut conversation: BoxFuture<'static, ()>) {
         loop {
             tokio::select! {
                 biased;

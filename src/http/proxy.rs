@@ -18,7 +18,7 @@ pub(crate) struct Proxied {
 
 impl ProxyNames {
     /// Replaces the names. Returns whether they changed.
-    pub fn set(&self, names: Vec<String>) -> bool {
+    pub(crate) fn set(&self, names: Vec<String>) -> bool {
         let names = Arc::new(names);
         self.0.swap(names.clone()) != names
     }

@@ -10,7 +10,7 @@ use crate::id::Id;
 
 /// The response that the conditions and the range of a request select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Selection {
+pub(crate) enum Selection {
     /// 200.
     Whole,
     /// 206, from the first byte to before the second.
@@ -25,7 +25,7 @@ pub enum Selection {
 
 impl Selection {
     /// The `Content-Range` header of the response, if it has one.
-    pub fn content_range(self, size: u64) -> Option<(HeaderName, HeaderValue)> {
+    pub(crate) fn content_range(self, size: u64) -> Option<(HeaderName, HeaderValue)> {
         let text = match self {
             Selection::Part(from, end) => format!("bytes {from}-{}/{size}", end - 1),
             Selection::Outside => format!("bytes */{size}"),
@@ -36,17 +36,17 @@ impl Selection {
 }
 
 /// The strong entity tag of the bytes with a hash: the hash in quotes.
-pub struct EntityTag([u8; 66]);
+pub(crate) struct EntityTag([u8; 66]);
 
 impl EntityTag {
-    pub fn of(hash: &Id) -> EntityTag {
+    pub(crate) fn of(hash: &Id) -> EntityTag {
         let mut tag = [b'"'; 66];
         HEXLOWER.encode_mut(hash.as_bytes(), &mut tag[1..65]);
         EntityTag(tag)
     }
 
     /// The `ETag` header.
-    pub fn header(&self) -> Option<(HeaderName, HeaderValue)> {
+    pub(crate) fn header(&self) -> Option<(HeaderName, HeaderValue)> {
         Some((header::ETAG, HeaderValue::from_bytes(&self.0).ok()?))
     }
 
@@ -64,7 +64,7 @@ impl EntityTag {
 }
 
 /// Evaluates a GET or HEAD request in the order of section 13.2.2. Files have no dates, so conditions on dates are ignored.
-pub fn select(headers: &HeaderMap, is_head: bool, tag: &EntityTag, size: u64) -> Selection {
+pub(crate) fn select(headers: &HeaderMap, is_head: bool, tag: &EntityTag, size: u64) -> Selection {
     if tag.is_in(headers, header::IF_MATCH, false) == Some(false) {
         return Selection::Changed;
     }

@@ -45,7 +45,7 @@ pub(crate) struct Upstream {
 }
 
 impl Upstream {
-    pub async fn new(
+    pub(crate) async fn new(
         stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     ) -> hyper::Result<Upstream> {
         let expects_head = Arc::new(AtomicBool::new(true));
@@ -68,7 +68,7 @@ impl Upstream {
     }
 
     /// Sends a request, and waits for the head of its response.
-    pub async fn send(&mut self, request: Request<Body>) -> hyper::Result<Response<Incoming>> {
+    pub(crate) async fn send(&mut self, request: Request<Body>) -> hyper::Result<Response<Incoming>> {
         self.sender.ready().await?;
         self.expects_head.store(true, Relaxed);
         self.sender.send_request(request).await

@@ -63,13 +63,13 @@ impl Id {
 impl Engine {
     /// The fastest engine for this processor.
     #[inline(always)]
-    pub fn fastest() -> Engine {
+    pub(crate) fn fastest() -> Engine {
         *FASTEST
     }
 
     /// Every engine that this processor can run.
     #[cfg(test)]
-    pub fn all() -> Vec<Engine> {
+    pub(crate) fn all() -> Vec<Engine> {
         let vectors = Vectors::detect().map(Some).chain([None]);
         vectors
             .flat_map(|vectors| [false, true].map(|uses_ring| Engine { uses_ring, vectors }))
@@ -77,13 +77,13 @@ impl Engine {
     }
 
     /// Whether a [`Batch`] is faster than hashing its messages one by one.
-    pub fn has_lanes(self) -> bool {
+    pub(crate) fn has_lanes(self) -> bool {
         self.vectors.is_some()
     }
 
     /// The hash of the concatenation of `parts`.
     #[inline(always)]
-    pub fn hash(self, parts: &[&[u8]]) -> Id {
+    pub(crate) fn hash(self, parts: &[&[u8]]) -> Id {
         if !self.uses_ring {
             match parts.iter().map(|part| part.len()).sum::<usize>() {
                 0..=119 => return Midstate::INITIAL.finish(pad(&mut [[0; 64]; 2], parts)),
@@ -106,7 +106,7 @@ impl Engine {
 
     /// The hash of a [padded](pad) message of `len` octets. `known` is the state after its first `skipped` blocks.
     #[inline(always)]
-    pub fn hash_padded(self, blocks: &[Block], len: usize, known: Midstate, skipped: usize) -> Id {
+    pub(crate) fn hash_padded(self, blocks: &[Block], len: usize, known: Midstate, skipped: usize) -> Id {
         if self.uses_ring {
             // ring cannot continue from a state, and is faster nevertheless.
             return self.hash_streaming(&[&blocks.as_flattened()[..len]]);
@@ -115,7 +115,7 @@ impl Engine {
     }
 
     /// The hash of each `size` octets, and of the rest. `size` is a multiple of 64.
-    pub fn hash_chunks(self, bytes: &[u8], size: usize) -> Vec<Id> {
+    pub(crate) fn hash_chunks(self, bytes: &[u8], size: usize) -> Vec<Id> {
         assert!(size.is_multiple_of(64), "a chunk consists of whole blocks");
         let mut hashes = Vec::with_capacity(bytes.len().div_ceil(size));
         let mut padding = [[0; 64]];
@@ -147,7 +147,7 @@ impl Engine {
     }
 
     /// An empty batch.
-    pub fn batch(self) -> Batch {
+    pub(crate) fn batch(self) -> Batch {
         Batch { engine: self, hashes: Vec::new(), groups: Default::default() }
     }
 }
@@ -185,14 +185,14 @@ impl fmt::Debug for Hasher {
 }
 
 impl Hasher {
-    pub fn update(&mut self, part: &[u8]) {
+    pub(crate) fn update(&mut self, part: &[u8]) {
         match &mut self.0 {
             Stream::Sha2(hasher) => hasher.update(part),
             Stream::Ring(context) => context.update(part),
         }
     }
 
-    pub fn finish(self) -> Id {
+    pub(crate) fn finish(self) -> Id {
         match self.0 {
             Stream::Sha2(hasher) => Id(hasher.finalize().into()),
             Stream::Ring(context) => {
@@ -231,7 +231,7 @@ impl Default for Batch {
 impl Batch {
     /// Adds the concatenation of `parts` as one message.
     #[inline(always)]
-    pub fn push(&mut self, parts: &[&[u8]]) {
+    pub(crate) fn push(&mut self, parts: &[&[u8]]) {
         let Some(vectors) = self.engine.vectors else {
             return self.hashes.push(self.engine.hash(parts));
         };
@@ -254,7 +254,7 @@ impl Batch {
     }
 
     /// Replaces `hashes` with the hashes of all messages, in order. The batch is empty afterwards.
-    pub fn finish_into(&mut self, hashes: &mut Vec<Id>) {
+    pub(crate) fn finish_into(&mut self, hashes: &mut Vec<Id>) {
         if let Some(vectors) = self.engine.vectors {
             for group in self.groups.iter_mut().filter(|group| !group.messages.is_empty()) {
                 group.hash(self.engine, vectors, &mut self.hashes);

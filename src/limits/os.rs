@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 /// Size of a service's log file. One older file is kept (choice: about ten thousand lines each).
-pub const SERVICE_LOG_BYTES_MAX: u64 = 1 << 20;
+pub(crate) const SERVICE_LOG_BYTES_MAX: u64 = 1 << 20;
 /// Time for a service to start or stop (choice: the start reads all pages, perhaps while a virus scanner does too).
-pub const SERVICE_CHANGE_TIMEOUT: Duration = Duration::from_secs(120);
+pub(crate) const SERVICE_CHANGE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Timeout of a request to the port helper (choice: it only binds two sockets).
-pub const HTTPS_HELPER_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const HTTPS_HELPER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The tools, and what the user allows them.
-pub struct Toolbox {
+pub(crate) struct Toolbox {
     pub options: Options,
     /// The key that signs proposals. Without it, no tool signs anything.
     pub proposer: Option<SecretKey>,

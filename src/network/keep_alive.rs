@@ -34,7 +34,7 @@ impl Silence {
     ///
     /// A machine that moves does so once. A router that forgets its mapping gives each keep-alive a new port, and the
     /// validation of that path costs as much as a hundred keep-alives.
-    pub fn on_migration(&mut self) {
+    pub(crate) fn on_migration(&mut self) {
         let previous = self.since_migration.replace(Duration::ZERO);
         if previous.is_some_and(|ago| NETWORK_REBINDING_GAP.contains(&ago)) {
             self.shortened = NETWORK_RELAXED_EXTRA.min(self.shortened + NETWORK_RELAXED_STEP);
@@ -42,7 +42,7 @@ impl Silence {
     }
 
     /// To be called every [`NETWORK_HEARD_EVERY`].
-    pub fn check(&mut self, has_heard: bool, is_relaxed: bool, timeout: Duration) -> Liveness {
+    pub(crate) fn check(&mut self, has_heard: bool, is_relaxed: bool, timeout: Duration) -> Liveness {
         if let Some(ago) = &mut self.since_migration {
             *ago += NETWORK_HEARD_EVERY;
         }

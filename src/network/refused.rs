@@ -32,11 +32,11 @@ pub(super) struct Suspect {
 }
 
 impl Suspects {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.refused.is_empty()
     }
 
-    pub fn refused(&mut self, to: SocketAddr, now: Tick) {
+    pub(crate) fn refused(&mut self, to: SocketAddr, now: Tick) {
         self.forget(to, now);
         if self.refused.len() == REFUSED_ADDRESSES_MAX {
             self.refused.remove(0);
@@ -44,7 +44,7 @@ impl Suspects {
         self.refused.push((to, now));
     }
 
-    pub fn sent(&mut self, to: SocketAddr, now: Tick) {
+    pub(crate) fn sent(&mut self, to: SocketAddr, now: Tick) {
         self.forget(to, now);
         if is_global(to.ip()) {
             self.sent_to_internet = Some(now);
@@ -52,12 +52,12 @@ impl Suspects {
     }
 
     /// Forgets an address, and all old refusals.
-    pub fn forget(&mut self, to: SocketAddr, now: Tick) {
+    pub(crate) fn forget(&mut self, to: SocketAddr, now: Tick) {
         self.refused.retain(|(address, at)| *address != to && now.since(*at) < REFUSED_REMEMBERED);
     }
 
     /// The suspects, newest first.
-    pub fn list(&self, now: Tick) -> Vec<Suspect> {
+    pub(crate) fn list(&self, now: Tick) -> Vec<Suspect> {
         let recent =
             self.refused.iter().rev().filter(|(_, at)| now.since(*at) < REFUSED_REMEMBERED);
         let is_open =

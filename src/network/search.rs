@@ -49,15 +49,15 @@ impl Drop for Responder {
 }
 
 impl FoundSockets {
-    pub fn endpoint_for(&self, address: &SocketAddr) -> Option<Endpoint> {
+    pub(crate) fn endpoint_for(&self, address: &SocketAddr) -> Option<Endpoint> {
         lock(&self.0).open.get(address).map(|socket| socket.endpoint.clone())
     }
 
-    pub fn endpoints(&self) -> Vec<Endpoint> {
+    pub(crate) fn endpoints(&self) -> Vec<Endpoint> {
         lock(&self.0).open.values().map(|socket| socket.endpoint.clone()).collect()
     }
 
-    pub fn traffic(&self) -> (u64, u64) {
+    pub(crate) fn traffic(&self) -> (u64, u64) {
         let found = lock(&self.0);
         let each = found.open.values().map(|socket| socket.shared.traffic());
         each.fold(found.closed_traffic, |sum, traffic| (sum.0 + traffic.0, sum.1 + traffic.1))

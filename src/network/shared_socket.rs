@@ -61,7 +61,7 @@ pub(super) struct SharedSocket {
 }
 
 impl SharedSocket {
-    pub fn new(socket: UdpSocket, clock: Clock) -> io::Result<SharedSocket> {
+    pub(crate) fn new(socket: UdpSocket, clock: Clock) -> io::Result<SharedSocket> {
         Ok(SharedSocket {
             quic: quic_socket::wrap(socket)?,
             awaited: Mutex::default(),
@@ -76,12 +76,12 @@ impl SharedSocket {
     }
 
     /// The bytes that quinn has received and sent.
-    pub fn traffic(&self) -> (u64, u64) {
+    pub(crate) fn traffic(&self) -> (u64, u64) {
         (self.received.load(Ordering::Relaxed), self.sent.load(Ordering::Relaxed))
     }
 
     /// Sends a KRPC query, and returns the next bencoded datagram from that address.
-    pub async fn query(
+    pub(crate) async fn query(
         &self,
         to: SocketAddrV4,
         query: &[u8],
@@ -97,11 +97,11 @@ impl SharedSocket {
         timeout(patience, response).await.ok()?.ok()
     }
 
-    pub fn expect_prober(&self, ip: Ipv4Addr) {
+    pub(crate) fn expect_prober(&self, ip: Ipv4Addr) {
         lock(&self.probers).push(ip);
     }
 
-    pub fn forget_prober(&self, ip: Ipv4Addr) {
+    pub(crate) fn forget_prober(&self, ip: Ipv4Addr) {
         let mut probers = lock(&self.probers);
         if let Some(at) = probers.iter().position(|known| *known == ip) {
             probers.swap_remove(at);
@@ -109,12 +109,12 @@ impl SharedSocket {
     }
 
     /// Sends one octet that passes at most `ttl - 1` routers.
-    pub fn send_with_ttl(&self, to: SocketAddrV4, ttl: u8) -> io::Result<()> {
+    pub(crate) fn send_with_ttl(&self, to: SocketAddrV4, ttl: u8) -> io::Result<()> {
         self.note(to.into(), udp::send_with_ttl(&self.quic.raw(), to, ttl))
     }
 
     /// Notes the result of a send, and returns it.
-    pub fn note(&self, to: SocketAddr, result: io::Result<()>) -> io::Result<()> {
+    pub(crate) fn note(&self, to: SocketAddr, result: io::Result<()>) -> io::Result<()> {
         let is_refused = result.as_ref().is_err_and(may_be_refusal);
         if is_refused || self.has_suspects.load(Ordering::Relaxed) {
             let to = canonical(to);
@@ -135,12 +135,12 @@ impl SharedSocket {
     }
 
     /// The addresses to which the last send was refused, newest first.
-    pub fn suspects(&self) -> Vec<Suspect> {
+    pub(crate) fn suspects(&self) -> Vec<Suspect> {
         lock(&self.suspects).list(self.clock.now())
     }
 
     /// Sends one octet, to see whether the system still refuses. In IPv4 it passes no router, so it spoils no hole punching.
-    pub fn confirm_refusal(&self, to: SocketAddr) -> Option<Refusal> {
+    pub(crate) fn confirm_refusal(&self, to: SocketAddr) -> Option<Refusal> {
         let result = match to {
             SocketAddr::V4(to) => udp::send_with_ttl(&self.quic.raw(), to, 1),
             SocketAddr::V6(_) => self.quic.raw().send_to(&[0], &to.into()).map(drop),
@@ -154,7 +154,7 @@ impl SharedSocket {
     }
 
     /// Waits until the system refuses to send to an address.
-    pub async fn refusal_of(&self, to: SocketAddr) -> Refusal {
+    pub(crate) async fn refusal_of(&self, to: SocketAddr) -> Refusal {
         let to = canonical(to);
         loop {
             let refused = self.refused.notified();

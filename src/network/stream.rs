@@ -61,7 +61,7 @@ pub(super) struct Streams {
 }
 
 impl Streams {
-    pub fn new(key: &SecretKey, bounds: &Bounds) -> Result<Streams, NetworkError> {
+    pub(crate) fn new(key: &SecretKey, bounds: &Bounds) -> Result<Streams, NetworkError> {
         let mut congestion = CubicConfig::default();
         congestion.initial_window(INITIAL_WINDOW_BYTES);
         let mut transport = transport(bounds);

@@ -24,7 +24,7 @@ pub(crate) struct Alarm {
 }
 
 impl Alarm {
-    pub fn raise(&self) {
+    pub(crate) fn raise(&self) {
         if !self.is_raised.swap(true, SeqCst) {
             self.raised.notify_one();
         }
@@ -39,7 +39,7 @@ impl Alarm {
     }
 
     /// Waits until the alarm is raised.
-    pub async fn wait(&self) {
+    pub(crate) async fn wait(&self) {
         while !self.is_raised() {
             self.raised.notified().await;
         }

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use crate::{id::Id, page::name::Name};
 
 /// The trusted page of each name.
-pub type Anchors = BTreeMap<Name, Id>;
+pub(crate) type Anchors = BTreeMap<Name, Id>;
 
 /// Writes the anchors.
-pub fn write(anchors: &Anchors) -> Vec<u8> {
+pub(crate) fn write(anchors: &Anchors) -> Vec<u8> {
     let lines = anchors.iter().map(|(name, page)| format!("{name} {page}\n"));
     lines.collect::<String>().into_bytes()
 }
@@ -17,7 +17,7 @@ pub fn write(anchors: &Anchors) -> Vec<u8> {
 ///
 /// # Errors
 /// The number of the first invalid line.
-pub fn read(bytes: &[u8]) -> Result<Anchors, usize> {
+pub(crate) fn read(bytes: &[u8]) -> Result<Anchors, usize> {
     let text = str::from_utf8(bytes).map_err(|_| 1usize)?;
     let anchor = |line: &str| {
         let (name, page) = line.split_once(' ')?;

@@ -16,7 +16,7 @@ use crate::{
 
 /// The user's setting for announcing each page; `None` before the file is read.
 #[derive(Default)]
-pub struct Announced(Mutex<Option<BTreeMap<Id, bool>>>);
+pub(crate) struct Announced(Mutex<Option<BTreeMap<Id, bool>>>);
 
 impl Node {
     /// Whether a page is announced.

@@ -37,7 +37,7 @@ struct Listed {
 
 impl Directory {
     /// Notes a new or changed page.
-    pub fn put(&mut self, id: Id, name: &Name, now: Tick) {
+    pub(crate) fn put(&mut self, id: Id, name: &Name, now: Tick) {
         self.changed.insert(id);
         self.expire(now);
         if let Entry::Vacant(entry) = self.pages.entry(id) {
@@ -49,7 +49,7 @@ impl Directory {
     }
 
     /// Removes a page from all indexes.
-    pub fn remove(&mut self, id: &Id) {
+    pub(crate) fn remove(&mut self, id: &Id) {
         self.set_people(id, Vec::new());
         let Some(listed) = self.pages.remove(id) else { return };
         self.by_name.remove(&(listed.name, *id));
@@ -60,7 +60,7 @@ impl Directory {
     }
 
     /// The pages with this name, in the order of their ids.
-    pub fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Id> {
+    pub(crate) fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Id> {
         let rest = self.by_name.range((name.clone(), Id::ZERO)..);
         rest.take_while(move |(other, _)| other == name).map(|(_, id)| id)
     }

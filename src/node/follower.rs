@@ -45,7 +45,7 @@ pub(crate) struct Follower {
 
 impl Follower {
     /// Whether another pass would do nothing unless an address has changed.
-    pub fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.is_idle.load(Ordering::Relaxed)
     }
 }

@@ -29,7 +29,7 @@ const FILE_BYTES_MAX: usize = 1024;
 ///
 /// # Errors
 /// When the key cannot be read or written, is damaged, or is readable by other users.
-pub fn load_or_create(env: &Environment, data_dir: &Path) -> anyhow::Result<SecretKey> {
+pub(crate) fn load_or_create(env: &Environment, data_dir: &Path) -> anyhow::Result<SecretKey> {
     let disk = &*env.disk;
     let path = data_dir.join(FILE);
     match read_text(disk, &path) {
@@ -40,7 +40,7 @@ pub fn load_or_create(env: &Environment, data_dir: &Path) -> anyhow::Result<Secr
 }
 
 /// The public half of an existing key. `None` if there is none, or it cannot be used.
-pub fn existing(data_dir: &Path) -> Option<PublicKey> {
+pub(crate) fn existing(data_dir: &Path) -> Option<PublicKey> {
     let path = data_dir.join(FILE);
     let text = read_text(&RealDisk, &path).ok()?;
     Some(read(Some(path.clone()), &path, &text).ok()?.public())

@@ -31,17 +31,17 @@ pub(crate) struct Liveness {
 
 impl Liveness {
     /// When a node last signed an attestation or a seal.
-    pub fn last_signed(&self, node: &PublicKey) -> Option<Timestamp> {
+    pub(crate) fn last_signed(&self, node: &PublicKey) -> Option<Timestamp> {
         self.attestations.last_signed(node, self.now.0).map(|(time, _)| Timestamp(time))
     }
 
     /// Whether a seal has been due for a minute.
-    pub fn is_overdue(&self) -> bool {
+    pub(crate) fn is_overdue(&self) -> bool {
         self.voters.is_some()
     }
 
     /// Whether a node has signed everything that a running node would have signed.
-    pub fn keeps_up(&self, node: &PublicKey) -> bool {
+    pub(crate) fn keeps_up(&self, node: &PublicKey) -> bool {
         if let Some(voters) = &self.voters {
             return voters.contains(&node.raw());
         }

@@ -28,19 +28,19 @@ use crate::{
 
 /// Pages whose logs are not read yet. Callers can wait for them.
 #[derive(Default)]
-pub struct Loading {
+pub(crate) struct Loading {
     unread: Mutex<BTreeSet<Id>>,
     read: Condvar,
 }
 
 impl Loading {
     /// Starts with the pages whose logs are to be read.
-    pub fn of(pages: impl Iterator<Item = Id>) -> Loading {
+    pub(crate) fn of(pages: impl Iterator<Item = Id>) -> Loading {
         Loading { unread: Mutex::new(pages.collect_tree()), read: Condvar::new() }
     }
 
     /// Whether the log of this page is not read yet.
-    pub fn has(&self, page: &Id) -> bool {
+    pub(crate) fn has(&self, page: &Id) -> bool {
         self.unread().contains(page)
     }
 
@@ -62,7 +62,7 @@ impl Loading {
 }
 
 /// Takes the image of a page, if it is valid.
-pub fn take(images: &mut BTreeMap<Id, PageView>, page: &Id, octets: &Bytes) -> bool {
+pub(crate) fn take(images: &mut BTreeMap<Id, PageView>, page: &Id, octets: &Bytes) -> bool {
     match PageView::of_image(octets) {
         Ok(image) if image.meta().id == *page => {
             images.insert(*page, image);

@@ -30,7 +30,7 @@ use crate::{
 
 pub(crate) mod choice;
 pub(crate) mod last_queried;
-pub mod policy;
+pub(crate) mod policy;
 pub(super) mod subpages;
 pub(crate) mod trees;
 
@@ -39,7 +39,7 @@ use last_queried::LastQueried;
 use policy::{Bounds, Row};
 
 /// How many pages and bytes may be kept only for queries.
-pub const DEFAULT_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
+pub(crate) const DEFAULT_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
 
 /// The pages that are removed last only because their seats name this node (choice: the pages of many friends, and most of
 /// the space stays free for queries).

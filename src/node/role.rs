@@ -15,16 +15,16 @@ pub(crate) enum Role {
 }
 
 impl Role {
-    pub fn is_current(self) -> bool {
+    pub(crate) fn is_current(self) -> bool {
         self == Role::Current
     }
 
     /// Whether the user is asked to vote there, and hears of decisions.
-    pub fn has_votes(self) -> bool {
+    pub(crate) fn has_votes(self) -> bool {
         matches!(self, Role::Current | Role::Leaving(_))
     }
 
-    pub fn successor(self) -> Option<Id> {
+    pub(crate) fn successor(self) -> Option<Id> {
         match self {
             Role::Leaving(page) | Role::Replaced(page) => Some(page),
             Role::Current | Role::Candidate => None,

@@ -54,7 +54,7 @@ struct Stored {
 
 impl SealClock {
     /// A clock without a past. Both times are in seconds.
-    pub fn new(wall: u64, ticks: u64) -> SealClock {
+    pub(crate) fn new(wall: u64, ticks: u64) -> SealClock {
         SealClock { wall, ticks, ..SealClock::default() }
     }
 
@@ -62,7 +62,7 @@ impl SealClock {
     ///
     /// # Errors
     /// `stored` is damaged.
-    pub fn restore(stored: &[u8], wall: u64, ticks: u64) -> Result<SealClock, CodecRefusal> {
+    pub(crate) fn restore(stored: &[u8], wall: u64, ticks: u64) -> Result<SealClock, CodecRefusal> {
         if stored.is_empty() {
             return Ok(SealClock::new(wall, ticks));
         }
@@ -81,7 +81,7 @@ impl SealClock {
     }
 
     /// Takes a reading of both clocks, in seconds.
-    pub fn advance(&mut self, wall: u64, ticks: u64) {
+    pub(crate) fn advance(&mut self, wall: u64, ticks: u64) {
         let jump = difference(wall, self.wall.saturating_add(ticks.saturating_sub(self.ticks)));
         (self.wall, self.ticks) = (wall, ticks);
         if (-STEP..=GAP_MAX).contains(&jump) {
@@ -95,13 +95,13 @@ impl SealClock {
     }
 
     /// The last reading of the machine's clock.
-    pub fn wall(&self) -> u64 {
+    pub(crate) fn wall(&self) -> u64 {
         self.wall
     }
 
     /// The seconds by which seal time is behind the machine's clock, for a page with this time of its newest seal and this
     /// seal interval.
-    pub fn lag_of(&mut self, page: &Id, sealed: u64, interval: u32) -> u64 {
+    pub(crate) fn lag_of(&mut self, page: &Id, sealed: u64, interval: u32) -> u64 {
         let since_seal = difference(self.wall, sealed);
         // The clock or the date of the seal is wrong, so nothing is learned from them.
         if since_seal < -GAP_MAX {
@@ -123,13 +123,13 @@ impl SealClock {
     }
 
     /// Believes the machine's clock.
-    pub fn confirm(&mut self) {
+    pub(crate) fn confirm(&mut self) {
         self.set_lag(0);
         self.page_lags.clear();
     }
 
     /// Takes the time of the peers. Both clocks agree that it is at least as late as the earlier of them says.
-    pub fn note_peer_time(&mut self, time: u64) {
+    pub(crate) fn note_peer_time(&mut self, time: u64) {
         match beyond_gap(difference(self.wall, time)) {
             0 => self.confirm(),
             lag if lag > 0 && self.lag.is_none_or(|before| lag < before.saturating_sub(STEP)) => {
@@ -147,17 +147,17 @@ impl SealClock {
     }
 
     /// The present time, counted from the last confirmation. None before the first confirmation.
-    pub fn confirmed_time(&self) -> Option<u64> {
+    pub(crate) fn confirmed_time(&self) -> Option<u64> {
         self.lag.map(|lag| self.time(lag.max(0)))
     }
 
     /// Whether the machine's clock was set back, has leapt or was confirmed since the last call.
-    pub fn take_moved(&mut self) -> bool {
+    pub(crate) fn take_moved(&mut self) -> bool {
         std::mem::take(&mut self.has_moved)
     }
 
     /// Whether [`SealClock::take_moved`] or [`SealClock::take_unsaved`] would report a change.
-    pub fn has_news(&self) -> bool {
+    pub(crate) fn has_news(&self) -> bool {
         self.has_moved || self.is_changed && !self.is_empty()
     }
 
@@ -166,7 +166,7 @@ impl SealClock {
     }
 
     /// The bytes to store, if that is due. Pages that are not held are forgotten.
-    pub fn take_unsaved(&mut self, is_held: impl Fn(&Id) -> bool) -> Option<Vec<u8>> {
+    pub(crate) fn take_unsaved(&mut self, is_held: impl Fn(&Id) -> bool) -> Option<Vec<u8>> {
         let is_old = self.wall.abs_diff(self.saved) >= SEAL_CLOCK_SAVED_EVERY.as_secs();
         if self.is_empty() || !self.is_changed && !is_old {
             return None;
@@ -178,7 +178,7 @@ impl SealClock {
     }
 
     /// The bytes to store.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&Stored {
             wall: self.wall,
             confirmed: self.lag.iter().map(|lag| self.time(*lag)).collect(),

@@ -106,95 +106,95 @@ pub(crate) struct PageState {
 
 impl State {
     /// A page that is held and sound.
-    pub fn page(&self, id: &Id) -> Option<&Governance> {
+    pub(crate) fn page(&self, id: &Id) -> Option<&Governance> {
         self.pages.get(id)?.governance.as_ref()
     }
 
     /// The damage, repair and forks of a page.
-    pub fn recovery(&self, id: &Id) -> Option<&Recovery> {
+    pub(crate) fn recovery(&self, id: &Id) -> Option<&Recovery> {
         self.pages.get(id).map(|page| &page.recovery)
     }
 
     /// This node's part in the next seal of a page.
-    pub fn sealing(&self, id: &Id) -> Option<&Sealing> {
+    pub(crate) fn sealing(&self, id: &Id) -> Option<&Sealing> {
         self.pages.get(id).map(|page| &page.sealing)
     }
 
     /// See [`Sealing::open_height`].
-    pub fn open_height(&self, id: &Id) -> Option<&OpenHeight> {
+    pub(crate) fn open_height(&self, id: &Id) -> Option<&OpenHeight> {
         self.sealing(id)?.open_height()
     }
 
     /// Whether a page is trusted for any name.
-    pub fn is_trusted(&self, page: &Page) -> bool {
+    pub(crate) fn is_trusted(&self, page: &Page) -> bool {
         // An anchor usually has the name of its page, which saves the search.
         self.anchors.get(page.name()) == Some(&page.id())
             || self.anchors.values().any(|anchor| *anchor == page.id())
     }
 
     /// The name of a page that is held and sound, or of a light copy.
-    pub fn name_of(&self, id: &Id) -> Option<&Name> {
+    pub(crate) fn name_of(&self, id: &Id) -> Option<&Name> {
         let light = || self.light.copies.get(id).map(|copy| &copy.name);
         self.page(id).map(|page| page.page().name()).or_else(light)
     }
 
     /// All pages that are held and sound, in the order of their ids.
-    pub fn held(&self) -> impl Iterator<Item = (&Id, &Governance)> {
+    pub(crate) fn held(&self) -> impl Iterator<Item = (&Id, &Governance)> {
         self.pages.iter().filter_map(|(id, page)| Some((id, page.governance.as_ref()?)))
     }
 
     /// The held pages with this name, in the order of their ids.
-    pub fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Governance> {
+    pub(crate) fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Governance> {
         self.directory.named(name).filter_map(|id| self.page(id))
     }
 
     /// Removes a page from memory, and returns its state.
-    pub fn remove(&mut self, id: &Id) -> Option<PageState> {
+    pub(crate) fn remove(&mut self, id: &Id) -> Option<PageState> {
         self.directory.remove(id);
         self.known_seals.compared.remove(id);
         self.pages.remove(id)
     }
 
     /// State of a page, which begins here if there is none.
-    pub fn of(&mut self, id: &Id) -> &mut PageState {
+    pub(crate) fn of(&mut self, id: &Id) -> &mut PageState {
         self.pages.entry(*id).or_default()
     }
 
     /// Changes the state of a page, if there is any.
-    pub fn update(&mut self, id: &Id, change: impl FnOnce(&mut PageState)) {
+    pub(crate) fn update(&mut self, id: &Id, change: impl FnOnce(&mut PageState)) {
         if let Some(page) = self.pages.get_mut(id) {
             change(page);
         }
     }
 
     /// Keeps a statement that does not count, if the next seal may apply it all the same (S4). Returns whether it is kept.
-    pub fn keep_if_listed(&mut self, id: &Id, statement: &Statement) -> bool {
+    pub(crate) fn keep_if_listed(&mut self, id: &Id, statement: &Statement) -> bool {
         let Some(page) = self.pages.get_mut(id) else { return false };
         page.sealing.keep_if_listed(statement)
     }
 
     /// Forgets what is computed from the open statements of a page.
-    pub fn open_set_changed(&mut self, id: &Id) {
+    pub(crate) fn open_set_changed(&mut self, id: &Id) {
         self.update(id, |page| page.open_set = None);
     }
 
     /// Certificates that lead to the newest seal of a page that is held (T1).
-    pub fn certificates(&self, page: &Governance) -> CertificateChain {
+    pub(crate) fn certificates(&self, page: &Governance) -> CertificateChain {
         let held = self.pages.get(&page.page().id()).and_then(|held| held.certificates.clone());
         held.unwrap_or_else(|| CertificateChain::new(page.page()))
     }
 
     /// The nodes' attestations of a page (T6).
-    pub fn attestations(&self, id: &Id) -> Attestations {
+    pub(crate) fn attestations(&self, id: &Id) -> Attestations {
         self.pages.get(id).map(|page| page.attestations.clone()).unwrap_or_default()
     }
 
-    pub fn download(&self, id: &Id) -> Option<&PartialState> {
+    pub(crate) fn download(&self, id: &Id) -> Option<&PartialState> {
         self.pages.get(id)?.download.as_ref()
     }
 
     /// Drops what was fetched of a page, and its state if nothing else is in it.
-    pub fn drop_download(&mut self, id: &Id) -> Option<PartialState> {
+    pub(crate) fn drop_download(&mut self, id: &Id) -> Option<PartialState> {
         let page = self.pages.get_mut(id)?;
         let download = page.download.take();
         if page.governance.is_none()

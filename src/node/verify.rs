@@ -34,7 +34,7 @@ fn unsound(page: &Governance, error: &Reopening) -> Failure {
 ///
 /// # Errors
 /// [`Failure`], naming the first fault.
-pub fn verify(
+pub(crate) fn verify(
     node: &Node,
     page: &Governance,
     full: bool,

@@ -15,7 +15,7 @@ use crate::{
 pub(super) struct Watchlist(Mutex<Option<BTreeSet<Id>>>);
 
 impl Watchlist {
-    pub fn add(&self, page: Id) {
+    pub(crate) fn add(&self, page: Id) {
         if let Some(pages) = &mut *lock(&self.0) {
             pages.insert(page);
         }
@@ -23,7 +23,7 @@ impl Watchlist {
 
     /// Begins a pass. The first has all pages, and later passes have the pages that were added since, which may be gone.
     /// The task adds each page again that it has to see even without a change.
-    pub fn take(&self, state: &State) -> BTreeSet<Id> {
+    pub(crate) fn take(&self, state: &State) -> BTreeSet<Id> {
         let added = lock(&self.0).replace(BTreeSet::new());
         added.unwrap_or_else(|| state.held().map(|(id, _)| *id).collect_tree())
     }
@@ -41,7 +41,7 @@ pub(super) struct Watchlists {
 
 impl Watchlists {
     /// Notes that a page was added, changed or removed, or that the user's choice of it has changed.
-    pub fn add(&self, page: Id) {
+    pub(crate) fn add(&self, page: Id) {
         let Watchlists { own_nodes, petitions, proofs, subpages, successors } = self;
         [own_nodes, petitions, proofs, subpages, successors].iter().for_each(|list| list.add(page));
     }

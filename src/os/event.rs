@@ -16,14 +16,14 @@ pub(super) struct Event {
 
 impl Event {
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
-    pub fn new() -> io::Result<Event> {
+    pub(crate) fn new() -> io::Result<Event> {
         use rustix::event::{EventfdFlags, eventfd};
         let reader = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         Ok(Event { reader, writer: None })
     }
 
     #[cfg(any(not(target_os = "linux"), feature = "portable"))]
-    pub fn new() -> io::Result<Event> {
+    pub(crate) fn new() -> io::Result<Event> {
         let (reader, writer) = std::os::unix::net::UnixStream::pair()?;
         reader.set_nonblocking(true)?;
         writer.set_nonblocking(true)?;
@@ -31,13 +31,13 @@ impl Event {
     }
 
     /// Makes the descriptor readable. This is one system call, so a signal handler may use it.
-    pub fn set(&self) {
+    pub(crate) fn set(&self) {
         // If the buffer is full, the descriptor is readable anyway.
         let _ = write(self.writer.as_ref().unwrap_or(&self.reader), &1_u64.to_ne_bytes());
     }
 
     /// Undoes earlier calls of [`Event::set`].
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         let _ = read(&self.reader, &mut [0_u8; 2048]);
     }
 }

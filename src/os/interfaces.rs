@@ -35,7 +35,7 @@ pub(crate) struct NetworkChanges(watch::Receiver<()>);
 
 impl NetworkChanges {
     /// Subscribes, until the last clone is dropped.
-    pub fn subscribe(runtime: &Handle) -> NetworkChanges {
+    pub(crate) fn subscribe(runtime: &Handle) -> NetworkChanges {
         let _inside = runtime.enter();
         let source = system::ChangeSource::subscribe();
         let (sender, receiver) = watch::channel(());
@@ -51,7 +51,7 @@ impl NetworkChanges {
     }
 
     /// Waits until something may have changed. No notification is lost if this is cancelled.
-    pub async fn next(&mut self) {
+    pub(crate) async fn next(&mut self) {
         // The sender only ends with its runtime.
         if self.0.changed().await.is_err() {
             std::future::pending::<()>().await;

@@ -48,12 +48,12 @@ pub(crate) struct QuicSocket {
 
 impl QuicSocket {
     /// The socket, for datagrams that are not QUIC.
-    pub fn raw(&self) -> SockRef<'_> {
+    pub(crate) fn raw(&self) -> SockRef<'_> {
         SockRef::from(&self.socket)
     }
 
     /// Sends a datagram. Unlike `try_send`, this returns every error of the system.
-    pub fn send(&self, transmit: &Transmit) -> io::Result<()> {
+    pub(crate) fn send(&self, transmit: &Transmit) -> io::Result<()> {
         let Some(options) = &self.options else {
             return self.socket.try_send_to(transmit.contents, transmit.destination).map(drop);
         };

@@ -21,7 +21,7 @@ pub(crate) struct Refusal {
 
 impl Refusal {
     /// The refusal that the error of a send shows, if any.
-    pub fn of(error: &io::Error, to: IpAddr) -> Option<Refusal> {
+    pub(crate) fn of(error: &io::Error, to: IpAddr) -> Option<Refusal> {
         let is_on_link = may_be_refusal(error).then(|| is_on_link(to))?;
         let refusal = || Refusal { to, is_on_link, cause: error.to_string() };
         is_refusal(Platform::CURRENT, error.kind(), is_on_link).then(refusal)

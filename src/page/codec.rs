@@ -90,7 +90,7 @@ impl io::Write for Expected<'_> {
 macro_rules! tagged {
     ($(#[$meta:meta])* pub enum $name:ident { $($(#[$doc:meta])* $tag:literal => $variant:ident($body:ty),)+ }) => {
         $(#[$meta])*
-        pub enum $name { $($(#[$doc])* $variant($body),)+ }
+        pub(crate) enum $name { $($(#[$doc])* $variant($body),)+ }
 
         impl serde::Serialize for $name {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

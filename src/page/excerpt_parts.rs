@@ -280,12 +280,12 @@ impl Reader<'_> {
 pub(crate) struct ExcerptFetch(Slot);
 
 impl ExcerptFetch {
-    pub fn new(digest: Id, sources: &[Excerpt]) -> ExcerptFetch {
+    pub(crate) fn new(digest: Id, sources: &[Excerpt]) -> ExcerptFetch {
         ExcerptFetch(Slot::find(&Path::ROOT, digest, sources))
     }
 
     /// The first missing subtrees. A subtree is wanted as an outline if one of `similar` has a branch there.
-    pub fn wanted(&self, most: usize, similar: &[Excerpt]) -> Vec<WantedPart> {
+    pub(crate) fn wanted(&self, most: usize, similar: &[Excerpt]) -> Vec<WantedPart> {
         let mut missing = Vec::new();
         self.0.add_missing(&Path::ROOT, most, &mut missing);
 
@@ -298,7 +298,7 @@ impl ExcerptFetch {
     }
 
     /// Verifies a part and adds it. Returns the memory of its new nodes.
-    pub fn take(
+    pub(crate) fn take(
         &mut self,
         wanted: &WantedPart,
         bytes: &[u8],
@@ -321,12 +321,12 @@ impl ExcerptFetch {
         Ok(reader.memory)
     }
 
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         matches!(self.0, Slot::Complete(_))
     }
 
     /// The excerpt. Until it is complete it proves nothing, and is only a source for another fetch.
-    pub fn to_excerpt(&self) -> Excerpt {
+    pub(crate) fn to_excerpt(&self) -> Excerpt {
         Excerpt::with_root(self.0.to_node())
     }
 }

@@ -27,7 +27,7 @@ impl Network {
         Network { is_ipv6: false, bits: (u16::from_be_bytes(first) as u128) << 112, length }
     }
 
-    pub fn new(address: IpAddr, length: u8) -> Network {
+    pub(crate) fn new(address: IpAddr, length: u8) -> Network {
         let bits = match address {
             IpAddr::V4(address) => u128::from(address.to_bits()) << 96,
             IpAddr::V6(address) => address.to_bits(),
@@ -36,7 +36,7 @@ impl Network {
     }
 
     /// The network of a name in wire form. It ends before a label that is no part of an address, such as `0/25` (RFC 2317).
-    pub fn of_name(wire: &[u8]) -> Option<Network> {
+    pub(crate) fn of_name(wire: &[u8]) -> Option<Network> {
         let mut rest = wire.strip_suffix(b"\x04arpa\0")?;
         let mut labels = Vec::new();
         while let Some((length, tail)) = rest.split_first() {
@@ -62,7 +62,7 @@ impl Network {
         Some(network)
     }
 
-    pub fn is_within(self, networks: &[Network]) -> bool {
+    pub(crate) fn is_within(self, networks: &[Network]) -> bool {
         networks.iter().any(|outer| {
             let shared = (outer.bits ^ self.bits).leading_zeros().min(self.length);
             outer.is_ipv6 == self.is_ipv6 && shared >= outer.length

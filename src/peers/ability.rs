@@ -17,7 +17,7 @@ use crate::{
 
 /// Requests that the same releases understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Family {
+pub(crate) enum Family {
     /// Requests for content (C3).
     Content,
     /// Requests for the files that a node has promised to keep (C2).
@@ -55,7 +55,7 @@ type Ability = Arc<tokio::sync::Mutex<Option<bool>>>;
 
 /// The known abilities of the connected peers.
 #[derive(Default)]
-pub struct Abilities(Mutex<HashMap<(PublicKey, Family), Ability>>);
+pub(crate) struct Abilities(Mutex<HashMap<(PublicKey, Family), Ability>>);
 
 impl Abilities {
     fn of(&self, peer: &PublicKey, family: Family) -> Ability {
@@ -97,7 +97,7 @@ impl Abilities {
     }
 
     /// Forgets a peer whose connection has ended.
-    pub fn forget(&self, peer: &PublicKey) {
+    pub(crate) fn forget(&self, peer: &PublicKey) {
         lock(&self.0).retain(|(known, _), _| known != peer);
     }
 }

@@ -25,7 +25,7 @@ struct Calls {
 
 impl CallPauses {
     /// Counts a call, unless the address has a pause.
-    pub fn take(&mut self, address: SocketAddr, is_likely: bool, now: Tick) -> bool {
+    pub(crate) fn take(&mut self, address: SocketAddr, is_likely: bool, now: Tick) -> bool {
         let calls = self.calls(address);
         if now < calls.next {
             return false;
@@ -37,12 +37,12 @@ impl CallPauses {
         true
     }
 
-    pub fn on_connected(&mut self, address: SocketAddr) {
+    pub(crate) fn on_connected(&mut self, address: SocketAddr) {
         *self.calls(address) = Calls { has_worked: true, ..Calls::default() };
     }
 
     /// Ends the pauses of addresses for which a person waits.
-    pub fn hurry(&mut self, addresses: &[SocketAddr]) {
+    pub(crate) fn hurry(&mut self, addresses: &[SocketAddr]) {
         for address in addresses {
             self.calls(*address).next = Tick::START;
         }

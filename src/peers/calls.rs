@@ -32,11 +32,11 @@ pub(super) struct Observer {
 
 impl Observer {
     /// Notes that a peer has joined, or that the user may have trusted a page.
-    pub fn hurry(&mut self) {
+    pub(crate) fn hurry(&mut self) {
         self.due_at = self.due_at.min(self.observed_at + OBSERVED_AFTER);
     }
 
-    pub fn observe(&mut self, shared: &Shared, engine: &mut SyncEngine, now: Tick) {
+    pub(crate) fn observe(&mut self, shared: &Shared, engine: &mut SyncEngine, now: Tick) {
         let Some(network) = shared.network() else { return };
         let peers = network.peers();
         self.observed_at = now;

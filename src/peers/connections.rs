@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// Handles the connections of the network.
-pub struct PeerConnections(pub(crate) Arc<Shared>);
+pub(crate) struct PeerConnections(pub(crate) Arc<Shared>);
 
 impl ConnectionHandler for PeerConnections {
     /// Refuses peers that lied. The sync engine closes other unwanted connections.

@@ -53,7 +53,7 @@ mod tests;
 pub(crate) use entry::Upstreams;
 
 /// The settings of the DHT.
-pub struct DhtSettings {
+pub(crate) struct DhtSettings {
     pub address: SocketAddrV4,
     /// Whether a person chose the address. Else another port is used if this one is taken.
     pub is_chosen: bool,
@@ -62,7 +62,7 @@ pub struct DhtSettings {
 
 impl DhtSettings {
     /// The settings of the section `[peers]`. `None` if the DHT is off.
-    pub fn of(peers: &config::peers::Peers) -> Option<DhtSettings> {
+    pub(crate) fn of(peers: &config::peers::Peers) -> Option<DhtSettings> {
         let (address, is_chosen) = match peers.dht_door() {
             Some(DhtListen::Off) => return None,
             Some(DhtListen::At(address)) => (address, true),
@@ -80,7 +80,7 @@ impl DhtSettings {
 }
 
 /// The running DHT, and what it knows.
-pub struct DhtService {
+pub(crate) struct DhtService {
     /// `None` if the DHT is off.
     settings: Option<DhtSettings>,
     upstreams: watch::Sender<Option<Upstreams>>,
@@ -149,12 +149,12 @@ impl DhtService {
     }
 
     /// Looks again at what there is to do.
-    pub fn wake(&self) {
+    pub(crate) fn wake(&self) {
         self.wake.notify_one();
     }
 
     /// Looks for a page immediately.
-    pub fn hurry(&self, page: Id) {
+    pub(crate) fn hurry(&self, page: Id) {
         lock(&self.hurried).insert(page);
         self.wake();
     }
@@ -200,7 +200,7 @@ impl DhtService {
     }
 
     /// Whether it is in use.
-    pub fn is_joined(&self) -> bool {
+    pub(crate) fn is_joined(&self) -> bool {
         lock(&self.state).dht.is_some()
     }
 
@@ -255,7 +255,7 @@ impl DhtService {
     }
 
     /// The state of the DHT. `None` if it is off.
-    pub fn report(&self) -> Option<peers::Dht> {
+    pub(crate) fn report(&self) -> Option<peers::Dht> {
         self.settings.as_ref()?;
         let State { dht, nodes, serves_at, entering_since, trouble, announced, sought, .. } =
             self.state();

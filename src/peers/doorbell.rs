@@ -71,27 +71,27 @@ struct Meeting {
 }
 
 impl Callee {
-    pub fn of(beacon: &Beacon) -> Callee {
+    pub(crate) fn of(beacon: &Beacon) -> Callee {
         Callee { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) }
     }
 
-    pub fn at(address: SocketAddr) -> Callee {
+    pub(crate) fn at(address: SocketAddr) -> Callee {
         Callee { addresses: vec![address], key: None }
     }
 
     /// The address whose doorbell is rung.
-    pub fn public_address(&self) -> Option<SocketAddrV4> {
+    pub(crate) fn public_address(&self) -> Option<SocketAddrV4> {
         self.addresses.iter().copied().find_map(public_v4)
     }
 
-    pub fn is(&self, peer: &PeerLook) -> bool {
+    pub(crate) fn is(&self, peer: &PeerLook) -> bool {
         self.key.map_or_else(|| self.addresses.contains(&peer.address), |key| key == peer.key)
     }
 }
 
 impl Doorbell {
     /// Polls more often for a while.
-    pub fn expect_callers(&self) {
+    pub(crate) fn expect_callers(&self) {
         *lock(&self.eager_until) = clock::tick() + DOORBELL_EAGER_TIME;
         self.wake.notify_one();
     }
@@ -138,7 +138,7 @@ impl Doorbell {
         })
     }
 
-    pub fn forget_failures(&self) {
+    pub(crate) fn forget_failures(&self) {
         lock(&self.served).clear();
         lock(&self.meetings).retain(|_, meeting| meeting.is_running);
     }
@@ -148,7 +148,7 @@ impl Doorbell {
     }
 
     /// Whether an address has failed for longer than the announcements of a stopped node last, and was tried in this slot.
-    pub fn rests(&self, address: SocketAddrV4, now: Tick) -> bool {
+    pub(crate) fn rests(&self, address: SocketAddrV4, now: Tick) -> bool {
         lock(&self.meetings).get(&address).is_some_and(|meeting| {
             meeting.last_at >= meeting.first_at + MEETING_BACKOFF_AFTER
                 && now < meeting.last_at + DHT_SLOT
@@ -185,7 +185,7 @@ impl Doorbell {
     }
 
     /// Forgets the calls back to a caller that is connected now.
-    pub fn note_answer(&self, caller: SocketAddrV4) {
+    pub(crate) fn note_answer(&self, caller: SocketAddrV4) {
         lock(&self.unanswered).retain(|(to, _)| *to != caller);
     }
 

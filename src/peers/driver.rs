@@ -36,7 +36,7 @@ use crate::{
 };
 
 /// Starts the thread. The receiver disconnects when the thread has ended.
-pub fn start(
+pub(crate) fn start(
     shared: &Arc<Shared>,
     known: Book,
 ) -> io::Result<(JoinHandle<()>, mpsc::Receiver<()>)> {

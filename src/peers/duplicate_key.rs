@@ -23,7 +23,7 @@ use crate::{
 
 /// Evidence of duplicate keys.
 #[derive(Debug, Default)]
-pub struct DuplicateKeys {
+pub(crate) struct DuplicateKeys {
     /// The latest expiry of this node's beacons since its start, in seconds since 1970. Then the
     /// addresses in them.
     latest: u64,
@@ -56,7 +56,7 @@ struct Origins {
 
 impl DuplicateKeys {
     /// Records a beacon that this node signed.
-    pub fn signed(&mut self, beacon: &Beacon) {
+    pub(crate) fn signed(&mut self, beacon: &Beacon) {
         self.latest = self.latest.max(beacon.expires());
         if self.addresses.len() + beacon.addresses().len() > DOUBLE_ADDRESSES_MAX {
             self.addresses.clear();
@@ -66,7 +66,7 @@ impl DuplicateKeys {
 
     /// Checks a received beacon with this node's key. Returns a warning at the first sign of a
     /// duplicate. `now` is in seconds since 1970.
-    pub fn received(
+    pub(crate) fn received(
         &mut self,
         beacon: &Beacon,
         now: Timestamp,
@@ -85,7 +85,7 @@ impl DuplicateKeys {
 
     /// Records that a peer replaced this node's connection by another with the same key. Returns a
     /// warning at the first sign of a duplicate.
-    pub fn replaced(&mut self, ticks: Tick) -> Option<PeerProblem> {
+    pub(crate) fn replaced(&mut self, ticks: Tick) -> Option<PeerProblem> {
         let is_known = self.own_duplicate(ticks).is_some();
         count(&mut self.replacements, DOUBLE_PUSHES, ticks);
         if self.replacements.len() < DOUBLE_PUSHES {
@@ -97,14 +97,14 @@ impl DuplicateKeys {
     }
 
     /// Records that a peer's connection ended, and whether another replaced it.
-    pub fn disconnected(&mut self, key: &PublicKey, is_replaced: bool) {
+    pub(crate) fn disconnected(&mut self, key: &PublicKey, is_replaced: bool) {
         if let Some(origins) = self.others.get_mut(key) {
             origins.is_replaced = is_replaced;
         }
     }
 
     /// Records a connection. Returns a warning at the first sign that two nodes have the key.
-    pub fn connected(
+    pub(crate) fn connected(
         &mut self,
         key: &PublicKey,
         at: SocketAddr,
@@ -122,7 +122,7 @@ impl DuplicateKeys {
     }
 
     /// All current warnings.
-    pub fn warnings(&self, ticks: Tick) -> Vec<PeerProblem> {
+    pub(crate) fn warnings(&self, ticks: Tick) -> Vec<PeerProblem> {
         let others = self.others.iter().filter_map(|(key, origins)| origins.warnings(key, ticks));
         self.own_warning(ticks).into_iter().chain(others.take(DOUBLES_TOLD)).collect()
     }

@@ -33,7 +33,7 @@ pub(super) struct EngineRequest {
 
 impl EngineRequest {
     /// Runs until the request has a result, or the engine cancels it.
-    pub async fn run(self, shared: &Shared, network: &Network) {
+    pub(crate) async fn run(self, shared: &Shared, network: &Network) {
         let ask = self.ask;
         let progress = Mutex::new(ResponseProgress::default());
         let on_progress = |newest| *lock(&progress) = newest;

@@ -32,7 +32,7 @@ const BEACONS_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The introductions in which this node takes part.
 #[derive(Default)]
-pub struct Introductions {
+pub(crate) struct Introductions {
     /// Those that it asks for. It counts them for itself.
     wanted: Mutex<Limits>,
     /// Those that it makes, by the peer that asks.
@@ -45,13 +45,13 @@ pub struct Introductions {
 
 impl Introductions {
     /// Waits until a node connects.
-    pub async fn next_joined(&self) {
+    pub(crate) async fn next_joined(&self) {
         // The sender is part of `self`.
         let _ = self.joined.subscribe().changed().await;
     }
 
     /// Wakes those that wait for a node to connect.
-    pub fn note_joined(&self) {
+    pub(crate) fn note_joined(&self) {
         self.joined.send_replace(());
     }
 }

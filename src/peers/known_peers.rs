@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Loads the address book. It is empty if it cannot be read.
-pub fn remembered(node: &Node) -> Book {
+pub(crate) fn remembered(node: &Node) -> Book {
     let [seed, ..] = random::words();
     let me = node.key();
     let bytes = node.store.load(files::PEERS);

@@ -47,7 +47,7 @@ impl Peers {
 
 impl Shared {
     /// The current beacon, if there is one.
-    pub fn own_beacon(&self) -> Option<Beacon> {
+    pub(crate) fn own_beacon(&self) -> Option<Beacon> {
         self.beacon.load_full().map(|beacon| Beacon::clone(&beacon))
     }
 

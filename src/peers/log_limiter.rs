@@ -11,7 +11,7 @@ use crate::{
 
 /// The number of messages of each kind.
 #[derive(Debug, Default)]
-pub struct LogLimiter(Mutex<BTreeMap<String, u64>>);
+pub(crate) struct LogLimiter(Mutex<BTreeMap<String, u64>>);
 
 /// Letters at the beginning of a message that define its kind. Numbers, ids and names come later.
 const KIND_LETTERS: usize = 24;
@@ -19,7 +19,7 @@ const KIND_LETTERS: usize = 24;
 impl LogLimiter {
     /// Counts a message. Returns the count if the message should be logged: the first few do, then
     /// every power of two.
-    pub fn count(&self, what: &str) -> Option<u64> {
+    pub(crate) fn count(&self, what: &str) -> Option<u64> {
         let mut counts = lock(&self.0);
         let kind: String = what.chars().take(KIND_LETTERS).collect();
         let has_capacity = counts.len() < COMPLAINTS_KINDS_MAX || counts.contains_key(&kind);

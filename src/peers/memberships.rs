@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Counts the questions of peers.
-pub struct Memberships(Mutex<PeerRates>);
+pub(crate) struct Memberships(Mutex<PeerRates>);
 
 impl Default for Memberships {
     fn default() -> Memberships {

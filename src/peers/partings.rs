@@ -6,11 +6,11 @@ use crate::{key::PublicKey, limits::BOOK_MET_MAX, time::Timestamp};
 
 /// The newest end of a connection with each peer since the start, in seconds since 1970.
 #[derive(Debug, Default)]
-pub struct Partings(BTreeMap<PublicKey, Timestamp>);
+pub(crate) struct Partings(BTreeMap<PublicKey, Timestamp>);
 
 impl Partings {
     /// Notes that a connection has ended. Of too many peers, the newest stay.
-    pub fn note(&mut self, key: PublicKey, now: Timestamp) {
+    pub(crate) fn note(&mut self, key: PublicKey, now: Timestamp) {
         self.0.insert(key, now);
         if self.0.len() > BOOK_MET_MAX {
             let oldest = self.0.iter().min_by_key(|(_, ended)| **ended).map(|(key, _)| *key);
@@ -19,12 +19,12 @@ impl Partings {
     }
 
     /// The time for one peer.
-    pub fn of(&self, key: &PublicKey) -> Option<Timestamp> {
+    pub(crate) fn of(&self, key: &PublicKey) -> Option<Timestamp> {
         self.0.get(key).copied()
     }
 
     /// All that are remembered.
-    pub fn all(&self) -> impl Iterator<Item = (PublicKey, Timestamp)> {
+    pub(crate) fn all(&self) -> impl Iterator<Item = (PublicKey, Timestamp)> {
         self.0.iter().map(|(key, ended)| (*key, *ended))
     }
 }

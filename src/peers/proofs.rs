@@ -54,11 +54,11 @@ impl Default for ProofTasks {
 }
 
 impl ProofTasks {
-    pub fn on_page_changed(&self) {
+    pub(crate) fn on_page_changed(&self) {
         self.page_changed.notify_one();
     }
 
-    pub fn on_peer_joined(&self) {
+    pub(crate) fn on_peer_joined(&self) {
         for (_, wake) in lock(&self.running).values() {
             wake.notify_one();
         }

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// A job for the sync engine's thread.
-pub enum Job {
+pub(crate) enum Job {
     Input(Input),
     /// A page was changed on this node.
     Changed(Id),
@@ -52,7 +52,7 @@ pub enum Job {
 
 /// The queue, shared by all threads.
 #[derive(Default)]
-pub struct Queue {
+pub(crate) struct Queue {
     state: Mutex<State>,
     added: Condvar,
 }
@@ -83,7 +83,7 @@ impl State {
 
 impl Queue {
     /// Adds an event. A notice may be dropped.
-    pub fn push(&self, input: Input) {
+    pub(crate) fn push(&self, input: Input) {
         let bytes = notice_bytes(&input);
         let mut state = self.state();
         if bytes > 0 && state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
@@ -104,7 +104,7 @@ impl Queue {
     }
 
     /// Adds a change of a page, unless the same change is among the newest jobs.
-    pub fn changed(&self, page: Id) {
+    pub(crate) fn changed(&self, page: Id) {
         let state = self.state();
         let is_queued = state
             .jobs
@@ -118,7 +118,7 @@ impl Queue {
     }
 
     /// Adds a report, which counts as a notice. Returns false if too many notices are waiting.
-    pub fn report(&self, peer: PublicKey, report: Report, bytes: usize) -> bool {
+    pub(crate) fn report(&self, peer: PublicKey, report: Report, bytes: usize) -> bool {
         let mut state = self.state();
         if state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
             return false;
@@ -129,7 +129,7 @@ impl Queue {
     }
 
     /// Runs a closure that must not be lost, such as the result of a call.
-    pub fn complete(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) {
+    pub(crate) fn complete(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) {
         let mut state = self.state();
         state.closures += 1;
         self.put(state, Job::Run(Box::new(run)));
@@ -141,12 +141,12 @@ impl Queue {
     }
 
     /// Requests the bucket of a key in a light copy.
-    pub fn want_bucket(&self, page: Id, key: Id) {
+    pub(crate) fn want_bucket(&self, page: Id, key: Id) {
         self.put(self.state(), Job::Bucket { page, key });
     }
 
     /// Runs a closure on the engine. Returns false if too many are waiting.
-    pub fn run(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) -> bool {
+    pub(crate) fn run(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) -> bool {
         let mut state = self.state();
         if state.closures >= JOBS_LOOKS_MAX {
             return false;
@@ -157,14 +157,14 @@ impl Queue {
     }
 
     /// Ends the thread. Waiting jobs are discarded.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         let mut state = self.state();
         state.jobs.clear();
         self.put(state, Job::Stop);
     }
 
     /// Takes the next job. Returns `None` if none arrives within `patience`.
-    pub fn next(&self, patience: Duration) -> Option<Job> {
+    pub(crate) fn next(&self, patience: Duration) -> Option<Job> {
         let state = self.state();
         let waited = self.added.wait_timeout_while(state, patience, |state| state.jobs.is_empty());
         let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);

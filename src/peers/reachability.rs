@@ -91,12 +91,12 @@ impl Reachability {
 
 impl Outside {
     /// Notes that a peer has joined or that an address has changed.
-    pub fn wake(&self) {
+    pub(crate) fn wake(&self) {
         self.changed.notify_one();
     }
 
     /// Forgets a peer whose connection has ended.
-    pub fn forget(&self, peer: &PublicKey) {
+    pub(crate) fn forget(&self, peer: &PublicKey) {
         lock(&self.state).probed.remove(peer);
         self.wake();
     }

@@ -14,7 +14,7 @@ const PEERS_MAX: usize = 32;
 pub(super) struct SearchLog(BTreeMap<Id, BTreeSet<PublicKey>>);
 
 impl SearchLog {
-    pub fn begin(&mut self, page: Id) {
+    pub(crate) fn begin(&mut self, page: Id) {
         if tracing::enabled!(target: flow::TARGET, Level::DEBUG) {
             let _page = flow::page_span(&page).entered();
             debug!(target: flow::TARGET, "searching for the page");
@@ -23,7 +23,7 @@ impl SearchLog {
     }
 
     /// Logs the first request to a peer about each missing page.
-    pub fn on_request(&mut self, peer: &PublicKey, request: &[u8]) {
+    pub(crate) fn on_request(&mut self, peer: &PublicKey, request: &[u8]) {
         if self.0.is_empty() {
             return;
         }
@@ -43,7 +43,7 @@ impl SearchLog {
         }
     }
 
-    pub fn end(&mut self, page: &Id, has_arrived: bool) {
+    pub(crate) fn end(&mut self, page: &Id, has_arrived: bool) {
         let Some(asked) = self.0.remove(page) else { return };
         let asked: Vec<String> = asked.iter().map(PublicKey::stub).collect();
 

@@ -12,7 +12,7 @@ use crate::{
 
 /// A node found by discovery.
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub(crate) struct Seen {
     pub beacon: Beacon,
     /// Further addresses from which its announcements came.
     pub hints: Vec<SocketAddr>,
@@ -20,11 +20,11 @@ pub struct Seen {
 
 /// Recently found nodes, the newest last.
 #[derive(Clone, Debug, Default)]
-pub struct Sightings(VecDeque<Seen>);
+pub(crate) struct Sightings(VecDeque<Seen>);
 
 impl Sightings {
     /// Adds a node, and replaces an older entry with the same key.
-    pub fn add(&mut self, seen: Seen) {
+    pub(crate) fn add(&mut self, seen: Seen) {
         self.0.retain(|known| known.beacon.key() != seen.beacon.key());
         self.0.push_back(seen);
         if self.0.len() > SIGHTINGS_MAX {
@@ -33,20 +33,20 @@ impl Sightings {
     }
 
     /// The addresses of a node, if it was found.
-    pub fn of(&self, key: &PublicKey) -> Option<Vec<SocketAddr>> {
+    pub(crate) fn of(&self, key: &PublicKey) -> Option<Vec<SocketAddr>> {
         self.0.iter().find(|seen| seen.beacon.key() == *key).map(Seen::addresses)
     }
 
     /// All nodes that match a short beacon. Several can match, since 32 bits of a key can be
     /// forged.
-    pub fn meant_by(&self, short: &Short) -> Vec<Seen> {
+    pub(crate) fn meant_by(&self, short: &Short) -> Vec<Seen> {
         self.0.iter().filter(|seen| short.matches(&seen.beacon.key())).cloned().collect()
     }
 }
 
 impl Seen {
     /// Addresses to try: those in the beacon first, then those of its announcements.
-    pub fn addresses(&self) -> Vec<SocketAddr> {
+    pub(crate) fn addresses(&self) -> Vec<SocketAddr> {
         let mut addresses = self.beacon.addresses().to_vec();
         addresses.extend(self.hints.iter().filter(|hint| !self.beacon.addresses().contains(hint)));
         addresses

@@ -19,7 +19,7 @@ use crate::{
 
 /// Bound sockets for peers, with problems for the addresses that could not be bound.
 #[derive(Debug, Default)]
-pub struct PeerSockets {
+pub(crate) struct PeerSockets {
     pub sockets: Vec<UdpSocket>,
     pub problems: Vec<Problem>,
 }
@@ -27,7 +27,7 @@ pub struct PeerSockets {
 impl PeerSockets {
     /// Binds as many addresses as possible. A node without peers still answers the pages that it
     /// has.
-    pub fn open(listen: &PeerListen) -> PeerSockets {
+    pub(crate) fn open(listen: &PeerListen) -> PeerSockets {
         let mut bound = PeerSockets::default();
         for address in listen.addresses() {
             match bind(*address) {

@@ -100,7 +100,7 @@ impl Row {
 
 impl WantedPages {
     /// Wants a page for a person, who does not wait for the end of a pause.
-    pub fn urge(&mut self, reason: Reason, demand: Demand, now: Tick) {
+    pub(crate) fn urge(&mut self, reason: Reason, demand: Demand, now: Tick) {
         if reason == Reason::Comparison {
             self.compared.insert(demand.page, now + CANDIDATE_KEPT);
         }
@@ -112,7 +112,7 @@ impl WantedPages {
     }
 
     /// Wants a page for a DNS query. Returns whether a new search begins.
-    pub fn query(&mut self, demand: Demand, now: Tick) -> bool {
+    pub(crate) fn query(&mut self, demand: Demand, now: Tick) -> bool {
         let is_same =
             |row: &&Row| row.reason == Reason::Query && row.terms.name == demand.terms.name;
         let is_due = match self.rows(&demand.page).iter().find(is_same) {
@@ -128,7 +128,7 @@ impl WantedPages {
     }
 
     /// Replaces the pages of a reason. The most important pages come first.
-    pub fn select(&mut self, reason: Reason, demands: Vec<Demand>, now: Tick) {
+    pub(crate) fn select(&mut self, reason: Reason, demands: Vec<Demand>, now: Tick) {
         for row in self.pages.values_mut().flat_map(|entry| &mut entry.rows) {
             if row.reason == reason {
                 row.rank = usize::MAX;
@@ -150,7 +150,7 @@ impl WantedPages {
     }
 
     /// Ends these reasons for a page. Its lookup continues if it has another reason.
-    pub fn end(&mut self, page: &Id, reasons: &[Reason]) {
+    pub(crate) fn end(&mut self, page: &Id, reasons: &[Reason]) {
         if let Some(entry) = self.pages.get_mut(page) {
             entry.rows.retain(|row| !reasons.contains(&row.reason));
             self.step_at = Some(Tick::START);
@@ -158,14 +158,14 @@ impl WantedPages {
     }
 
     /// Ends all reasons for a page that is stored now.
-    pub fn on_stored(&mut self, page: &Id) {
+    pub(crate) fn on_stored(&mut self, page: &Id) {
         if self.pages.remove(page).is_some() {
             self.step_at = Some(Tick::START);
         }
     }
 
     /// Notes that a lookup has ended without its page. A reason that has come since gets its own try.
-    pub fn on_failed(&mut self, page: &Id, now: Tick) {
+    pub(crate) fn on_failed(&mut self, page: &Id, now: Tick) {
         let Some(entry) = self.pages.get_mut(page) else { return };
         entry.terms = None;
         for row in entry.rows.iter_mut().filter(|row| row.state == State::Running) {
@@ -175,20 +175,20 @@ impl WantedPages {
     }
 
     /// Notes that the sync engine has lost its lookups.
-    pub fn on_restart(&mut self) {
+    pub(crate) fn on_restart(&mut self) {
         for entry in self.pages.values_mut() {
             entry.terms = None;
         }
         self.step_at = Some(Tick::START);
     }
 
-    pub fn step_at(&self) -> Option<Tick> {
+    pub(crate) fn step_at(&self) -> Option<Tick> {
         self.step_at
     }
 
     /// Returns the lookups whose terms have changed. `None` ends a lookup. `fetched` gives the received bytes of a page that a
     /// connected peer has.
-    pub fn step(
+    pub(crate) fn step(
         &mut self,
         fetched: &dyn Fn(&Id) -> Option<u64>,
         now: Tick,
@@ -304,7 +304,7 @@ impl WantedPages {
     }
 
     /// Whether a query may wait for a page: its search is young, and few queries wait.
-    pub fn may_wait(&self, page: &Id, now: Tick) -> bool {
+    pub(crate) fn may_wait(&self, page: &Id, now: Tick) -> bool {
         let is_young = |row: &Row| {
             row.reason == Reason::Query && row.is_searching() && now < row.requested_at + MISS_HOPE
         };
@@ -317,38 +317,38 @@ impl WantedPages {
     }
 
     /// Counts a waiting query, unless too many wait. [`WantedPages::leave`] has to follow.
-    pub fn enter(&mut self, page: Id) -> bool {
+    pub(crate) fn enter(&mut self, page: Id) -> bool {
         let has_capacity = self.has_capacity(&page);
         self.waiting.extend(has_capacity.then_some(page));
         has_capacity
     }
 
-    pub fn leave(&mut self, page: &Id) {
+    pub(crate) fn leave(&mut self, page: &Id) {
         if let Some(position) = self.waiting.iter().position(|id| id == page) {
             self.waiting.swap_remove(position);
         }
     }
 
-    pub fn is_searching(&self, page: &Id, reason: Reason) -> bool {
+    pub(crate) fn is_searching(&self, page: &Id, reason: Reason) -> bool {
         self.rows(page).iter().any(|row| row.reason == reason && row.is_searching())
     }
 
     /// The pages with a lookup.
-    pub fn searched(&self) -> Vec<Id> {
+    pub(crate) fn searched(&self) -> Vec<Id> {
         self.pages_with(&Row::is_searching)
     }
 
     /// The pages that have failed lately for a reason.
-    pub fn resting(&self, reason: Reason) -> Vec<Id> {
+    pub(crate) fn resting(&self, reason: Reason) -> Vec<Id> {
         self.pages_with(&|row| row.reason == reason && matches!(row.state, State::Resting(_)))
     }
 
-    pub fn compared(&self) -> Vec<Id> {
+    pub(crate) fn compared(&self) -> Vec<Id> {
         self.compared.keys().copied().collect()
     }
 
     /// Ends the comparisons that no command has asked for lately, and returns their pages.
-    pub fn end_comparisons(&mut self, now: Tick) -> Vec<Id> {
+    pub(crate) fn end_comparisons(&mut self, now: Tick) -> Vec<Id> {
         let mut ended = self.compared();
         ended.retain(|page| self.compared[page] <= now);
         for page in &ended {

@@ -37,27 +37,27 @@ pub(super) struct Web {
 }
 
 impl Web {
-    pub fn on_joined(&self, shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) {
+    pub(crate) fn on_joined(&self, shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) {
         let task = shared.runtime.spawn(exchange::keep_asking(shared.clone(), peer, at));
         lock(&self.asking).insert(peer, task.abort_handle());
     }
 
-    pub fn on_closed(&self, peer: &PublicKey) {
+    pub(crate) fn on_closed(&self, peer: &PublicKey) {
         if let Some(task) = lock(&self.asking).remove(peer) {
             task.abort();
         }
     }
 
     /// The address at which this node has dialled a peer.
-    pub fn address_of(&self, peer: &PublicKey) -> Option<WebAddress> {
+    pub(crate) fn address_of(&self, peer: &PublicKey) -> Option<WebAddress> {
         lock(&self.dialled).get(peer).cloned()
     }
 
-    pub fn contacts(&self) -> Vec<WebAddress> {
+    pub(crate) fn contacts(&self) -> Vec<WebAddress> {
         lock(&self.settings).contacts()
     }
 
-    pub fn problem(&self) -> Option<PeerProblem> {
+    pub(crate) fn problem(&self) -> Option<PeerProblem> {
         lock(&self.listener).as_ref()?.as_ref().err().cloned()
     }
 }

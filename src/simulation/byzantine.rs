@@ -34,7 +34,7 @@ const PIECES_KEPT: u64 = 7_500;
 
 /// The false data of a node.
 #[derive(Clone, Default)]
-pub struct Deception {
+pub(crate) struct Deception {
     pub lies: Vec<Lie>,
     /// The node's key, for votes that contradict each other.
     pub key: Option<Arc<SecretKey>>,
@@ -50,7 +50,7 @@ pub struct Deception {
 
 /// The nodes from which ballots are withheld.
 #[derive(Clone)]
-pub enum KeptFrom {
+pub(crate) enum KeptFrom {
     All,
     These(BTreeSet<PublicKey>),
 }
@@ -59,7 +59,7 @@ pub enum KeptFrom {
 type Open = (Id, usize, Arc<Trie>);
 
 /// A node's replica with its false data.
-pub struct LyingReplica<'a> {
+pub(crate) struct LyingReplica<'a> {
     pub node: &'a dyn Replica,
     pub deception: &'a Deception,
     /// The receiver of the data, or `None` for all.
@@ -68,7 +68,7 @@ pub struct LyingReplica<'a> {
 
 impl Deception {
     /// A node with this key that does not lie.
-    pub fn of(key: Arc<SecretKey>) -> Deception {
+    pub(crate) fn of(key: Arc<SecretKey>) -> Deception {
         Deception { key: Some(key), ..Deception::default() }
     }
 
@@ -107,7 +107,7 @@ impl Deception {
     }
 
     /// Whether a notice is withheld from this node.
-    pub fn keeps(&self, notice: &[u8], to: &PublicKey) -> bool {
+    pub(crate) fn keeps(&self, notice: &[u8], to: &PublicKey) -> bool {
         let is_of_some = matches!(self.kept, Some(KeptFrom::These(_)));
         is_of_some
             && self.keeps_ballots(Some(to))
@@ -119,7 +119,7 @@ impl Deception {
     }
 
     /// Changes an answer in transit. Returns whether every receiver can prove that it is false.
-    pub fn change(&self, request: &[u8], answer: &mut Vec<u8>, chance: &mut Chance) -> bool {
+    pub(crate) fn change(&self, request: &[u8], answer: &mut Vec<u8>, chance: &mut Chance) -> bool {
         let is_false = self.change_items(request, answer, chance).unwrap_or(false);
         if self.has(Lie::Garbled) && !answer.is_empty() {
             garble(answer, chance);
@@ -179,7 +179,7 @@ impl Deception {
     }
 
     /// Whether all notices are sent twice.
-    pub fn repeats(&self) -> bool {
+    pub(crate) fn repeats(&self) -> bool {
         self.has(Lie::Repeats)
     }
 

@@ -20,13 +20,13 @@ use crate::{
 };
 
 /// The seals of honest nodes by page and height.
-pub type Seals = BTreeMap<(Id, u64), (Id, String)>;
+pub(crate) type Seals = BTreeMap<(Id, u64), (Id, String)>;
 
 /// Checks one page of a node.
 ///
 /// # Errors
 /// The violated invariant.
-pub fn invariants(member: &mut Member, id: &Id, seals: &mut Seals) -> Result<(), String> {
+pub(crate) fn invariants(member: &mut Member, id: &Id, seals: &mut Seals) -> Result<(), String> {
     let Some(node) = member.node.clone() else { return Ok(()) };
     let Some(page) = node.page(id) else { return Ok(()) };
     invariant_steps_keep_the_rules(member)?;
@@ -126,7 +126,7 @@ fn invariant_answers_are_the_state(node: &Node, page: &Governance) -> Result<(),
 }
 
 /// Builds a query for the address of a name in wire form.
-pub fn query(name: &[u8]) -> Vec<u8> {
+pub(crate) fn query(name: &[u8]) -> Vec<u8> {
     let head = [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
     [&head[..], name, &[0, 1, 0, 1]].concat()
 }
@@ -135,7 +135,7 @@ pub fn query(name: &[u8]) -> Vec<u8> {
 ///
 /// # Errors
 /// The node and the fault of its page.
-pub fn invariant_what_is_served_was_signed(member: &Member) -> Result<(), String> {
+pub(crate) fn invariant_what_is_served_was_signed(member: &Member) -> Result<(), String> {
     let Some(node) = &member.node else { return Ok(()) };
     node.pages().iter().try_for_each(|page| {
         let verified = verify(node, page, true, &mut |_, _, _| {});
@@ -147,7 +147,7 @@ pub fn invariant_what_is_served_was_signed(member: &Member) -> Result<(), String
 ///
 /// # Errors
 /// The node whose state differs.
-pub fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(), String> {
+pub(crate) fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(), String> {
     let restarted = member.restarted()?;
     let states = |node: &Node| -> Vec<_> {
         node.pages().iter().map(|page| (page.page().head(), page.contents())).collect()
@@ -162,7 +162,7 @@ pub fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(), String
 ///
 /// # Errors
 /// The node whose answer differs.
-pub fn invariant_answer_was_signed(
+pub(crate) fn invariant_answer_was_signed(
     member: &Member,
     id: &Id,
     served: &View,
@@ -196,7 +196,7 @@ fn replayed(member: &Member, node: &Node, id: &Id) -> Result<Governance, String>
 ///
 /// # Errors
 /// The nodes that differ.
-pub fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String> {
+pub(crate) fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String> {
     let mut first: BTreeMap<Id, (&Member, Governance)> = BTreeMap::new();
     for member in members {
         for page in member.node.iter().flat_map(|node| node.pages()) {
@@ -235,7 +235,7 @@ pub fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String
 }
 
 /// Number of changes in the seals of a node's log.
-pub fn sealed(node: &Node, id: &Id) -> u64 {
+pub(crate) fn sealed(node: &Node, id: &Id) -> u64 {
     let whole = node.read_whole(id).unwrap_or_default();
     let seals = whole.said.iter().filter(|(kind, _)| *kind == Kind::Seal);
     let seals = seals.filter_map(|(_, bytes)| SealRecord::decode(bytes).ok());
@@ -243,7 +243,7 @@ pub fn sealed(node: &Node, id: &Id) -> u64 {
 }
 
 /// How often a node fetched a page by state transfer, according to its logs.
-pub fn taken_over(node: &Node) -> u64 {
+pub(crate) fn taken_over(node: &Node) -> u64 {
     let wholes = Replica::pages(node).into_iter().filter_map(|id| node.read_whole(&id).ok());
     wholes.map(|whole| whole.jumps.len() as u64).sum()
 }

@@ -17,7 +17,7 @@ const STEP: u64 = 50;
 
 /// The slow lines, and the transfers on them.
 #[derive(Default)]
-pub struct Lines {
+pub(crate) struct Lines {
     /// The bytes a second of a node's line, in each direction. Other nodes have no limit.
     pub rates: BTreeMap<usize, u64>,
     /// By the asking node and its request.
@@ -43,17 +43,17 @@ struct Message {
 }
 
 impl Lines {
-    pub fn is_slow(&self, a: usize, b: usize) -> bool {
+    pub(crate) fn is_slow(&self, a: usize, b: usize) -> bool {
         self.rates.contains_key(&a) || self.rates.contains_key(&b)
     }
 
     /// Whether this request travels on a slow line.
-    pub fn carries(&self, asker: usize, ask: AskId) -> bool {
+    pub(crate) fn carries(&self, asker: usize, ask: AskId) -> bool {
         self.transfers.contains_key(&(asker, ask))
     }
 
     /// Begins the response to a request on a slow line.
-    pub fn respond(&mut self, asker: usize, ask: AskId, bytes: Vec<u8>) {
+    pub(crate) fn respond(&mut self, asker: usize, ask: AskId, bytes: Vec<u8>) {
         if let Some(transfer) = self.transfers.get_mut(&(asker, ask)) {
             transfer.message =
                 Some(Message { from: transfer.server, to: asker, bytes, arrived: 0 });
@@ -61,7 +61,7 @@ impl Lines {
     }
 
     /// Drops the transfers of a connection that has ended.
-    pub fn disconnect(&mut self, a: usize, b: usize) {
+    pub(crate) fn disconnect(&mut self, a: usize, b: usize) {
         self.transfers
             .retain(|(asker, _), transfer| ![(a, b), (b, a)].contains(&(*asker, transfer.server)));
     }

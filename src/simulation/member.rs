@@ -1,8 +1,8 @@
 //! A simulated node: a real node on an in-memory disk, with its sync engine.
 
 mod exchange;
-pub mod late;
-pub mod watch;
+pub(crate) mod late;
+pub(crate) mod watch;
 
 use std::{
     cell::RefCell,
@@ -32,13 +32,13 @@ use crate::{
     util::mutex::lock,
 };
 
-pub const DATA_DIR: &str = "/data";
+pub(crate) const DATA_DIR: &str = "/data";
 const PORT: u16 = 31415;
 /// Lifetime of its beacon, which is renewed after half of that time (choice: longer than most scenarios).
 const BEACON_LIFE: Duration = Duration::from_secs(60 * 24 * 3600);
 
 /// A node of the simulation.
-pub struct Member {
+pub(crate) struct Member {
     pub name: String,
     /// The plan in the scenario that created it.
     pub plan: String,
@@ -90,7 +90,7 @@ impl Clock {
 
 impl Member {
     /// Creates a stopped node. Its address depends on `number`.
-    pub fn new(name: &str, number: u32, ticks: &Arc<AtomicU64>, skew: i64, seed: u64) -> Member {
+    pub(crate) fn new(name: &str, number: u32, ticks: &Arc<AtomicU64>, skew: i64, seed: u64) -> Member {
         let address = Ipv4Addr::from(0x0a01_0000 + number);
         let secret = Arc::new(SecretKey::from_seed(&first_random(name, seed)));
         let key = secret.public();
@@ -161,7 +161,7 @@ impl Member {
     ///
     /// # Errors
     /// Why it does not start, or starts with damage.
-    pub fn restarted(&self) -> Result<Arc<Node>, String> {
+    pub(crate) fn restarted(&self) -> Result<Arc<Node>, String> {
         self.opened(&self.disk.reboot(Survival { bytes: Bytes::Kept, names: Names::Kept }))
     }
 
@@ -169,7 +169,7 @@ impl Member {
     ///
     /// # Errors
     /// The state in which that fails.
-    pub fn survives(&self) -> Result<(), String> {
+    pub(crate) fn survives(&self) -> Result<(), String> {
         for survival in Survival::all() {
             let found = self.opened(&self.disk.reboot(survival));
             let kept = found.and_then(|node| invariant_nothing_acknowledged_is_lost(self, &node));
@@ -182,7 +182,7 @@ impl Member {
     ///
     /// # Errors
     /// Why it failed, as a sentence.
-    pub fn start(&mut self) -> Result<(), String> {
+    pub(crate) fn start(&mut self) -> Result<(), String> {
         let node = self.opened(&self.disk)?;
         let changed = self.changed.clone();
         node.on_change(Box::new(move |page| {
@@ -200,17 +200,17 @@ impl Member {
     }
 
     /// Moves the clock by this many seconds.
-    pub fn jump(&self, seconds: i64) {
+    pub(crate) fn jump(&self, seconds: i64) {
         self.clock.skew.fetch_add(seconds, Ordering::Relaxed);
     }
 
     /// Clears the address book.
-    pub fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         self.book = Book::new(self.key, self.seed);
     }
 
     /// Stops the node. With `survival` its disk keeps only what a crash would leave.
-    pub fn stop(&mut self, survival: Option<Survival>) {
+    pub(crate) fn stop(&mut self, survival: Option<Survival>) {
         self.node = None;
         self.book = self.machine.book().clone();
         self.life += 1;
@@ -229,7 +229,7 @@ impl Member {
     }
 
     /// Its signed beacon.
-    pub fn beacon(&self) -> Option<Beacon> {
+    pub(crate) fn beacon(&self) -> Option<Beacon> {
         let key = SecretKey::from_seed(&first_random(&self.name, self.seed));
         let elapsed = self.clock.ticks.load(Ordering::Relaxed) / 1000;
         let renewed = elapsed - elapsed % (BEACON_LIFE.as_secs() / 2);
@@ -237,7 +237,7 @@ impl Member {
     }
 
     /// Returns the pages that have changed since the last call.
-    pub fn take_changed(&self) -> BTreeSet<Id> {
+    pub(crate) fn take_changed(&self) -> BTreeSet<Id> {
         std::mem::take(&mut *lock(&self.changed))
     }
 }
@@ -253,7 +253,7 @@ fn first_random(name: &str, seed: u64) -> [u8; 32] {
 ///
 /// # Errors
 /// The first rule that it has broken.
-pub fn invariant_steps_keep_the_rules(member: &Member) -> Result<(), String> {
+pub(crate) fn invariant_steps_keep_the_rules(member: &Member) -> Result<(), String> {
     let watch = member.watch.borrow();
     watch.violation().map_or(Ok(()), |violation| Err(format!("{} {violation}", member.name)))
 }
@@ -262,7 +262,7 @@ pub fn invariant_steps_keep_the_rules(member: &Member) -> Result<(), String> {
 ///
 /// # Errors
 /// The damage that a node found at its start.
-pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
+pub(crate) fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
     let damaged = node.damaged().into_iter().map(|damage| damage.sentence);
     let has_gaps = |id: &Id| !node.missing_for_repair(id).is_empty();
     let gaps = Replica::pages(node).into_iter().filter(has_gaps);
@@ -285,7 +285,7 @@ pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
 ///
 /// # Errors
 /// The change that was lost.
-pub fn invariant_nothing_acknowledged_is_lost(member: &Member, node: &Node) -> Result<(), String> {
+pub(crate) fn invariant_nothing_acknowledged_is_lost(member: &Member, node: &Node) -> Result<(), String> {
     for (page, statements) in &member.acknowledged {
         for id in statements {
             if node.stored(page, id).is_none() {

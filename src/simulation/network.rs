@@ -12,7 +12,7 @@ use crate::{
 
 /// Which nodes can reach each other.
 #[derive(Default)]
-pub struct Connectivity {
+pub(crate) struct Connectivity {
     /// The partition of each node. Nodes of different partitions cannot reach each other.
     pub group: Vec<usize>,
     /// Messages from the first node to the second are lost.
@@ -22,12 +22,12 @@ pub struct Connectivity {
 }
 
 impl Connectivity {
-    pub fn new(nodes: usize) -> Connectivity {
+    pub(crate) fn new(nodes: usize) -> Connectivity {
         Connectivity { group: vec![0; nodes], ..Connectivity::default() }
     }
 
     /// Whether messages from `a` reach `b`.
-    pub fn reaches(&self, a: usize, b: usize) -> bool {
+    pub(crate) fn reaches(&self, a: usize, b: usize) -> bool {
         self.group[a] == self.group[b] && !self.muted.contains(&(a, b))
     }
 

@@ -27,17 +27,17 @@ use crate::{
 };
 
 /// Start of the simulation: 2026-11-20, in seconds since 1970 (UTC).
-pub const BEGIN: u64 = 1_795_132_800;
+pub(crate) const BEGIN: u64 = 1_795_132_800;
 /// The total power in basis points.
 const ALL: u16 = 10_000;
 
 /// The key of a participant.
-pub fn key(person: &str) -> SecretKey {
+pub(crate) fn key(person: &str) -> SecretKey {
     SecretKey::from_seed(Id::hash(&[b"djdns/world/", person.as_bytes()]).as_bytes())
 }
 
 /// An additional key of a participant.
-pub fn other_key(person: &str, n: u32) -> SecretKey {
+pub(crate) fn other_key(person: &str, n: u32) -> SecretKey {
     let seed = Id::hash(&[b"djdns/world/", person.as_bytes(), b"/", &n.to_be_bytes()]);
     SecretKey::from_seed(seed.as_bytes())
 }
@@ -46,7 +46,7 @@ pub fn other_key(person: &str, n: u32) -> SecretKey {
 ///
 /// # Errors
 /// Why it failed, as a sentence.
-pub fn found(plan: &PagePlan, begin: u64) -> Result<(Page, PageLog), String> {
+pub(crate) fn found(plan: &PagePlan, begin: u64) -> Result<(Page, PageLog), String> {
     let name = Name::parse(&plan.name).map_err(|refusal| refusal.to_string())?;
     let people = plan.power.iter().map(|(person, power)| (key(person).public(), *power));
     let numbered = |(person, count): (&String, &u32)| {
@@ -76,23 +76,23 @@ fn names(count: u32, page: &Name) -> Result<Vec<(Owner, RecordSets)>, String> {
 ///
 /// # Errors
 /// Why it is invalid, as a sentence.
-pub fn owner(page: &Governance, word: &str) -> Result<Owner, String> {
+pub(crate) fn owner(page: &Governance, word: &str) -> Result<Owner, String> {
     Owner::parse(word, page.page().name()).map_err(|refusal| format!("`{word}`: {refusal}"))
 }
 
 /// Record sets with a single address.
-pub fn addressed(address: Ipv4Addr) -> Vec<RecordSet> {
+pub(crate) fn addressed(address: Ipv4Addr) -> Vec<RecordSet> {
     let rdata = vec![Rdata(address.octets().into())];
     vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }]
 }
 
 /// Whether the record sets have exactly this address.
-pub fn has_address(sets: &RecordSets, address: Ipv4Addr) -> bool {
+pub(crate) fn has_address(sets: &RecordSets, address: Ipv4Addr) -> bool {
     sets.clone().into_vec() == addressed(address)
 }
 
 /// A record set that links to a page, with the beacon of one of its hosts if it fits.
-pub fn linked(page: &Id, beacon: Option<String>) -> Vec<RecordSet> {
+pub(crate) fn linked(page: &Id, beacon: Option<String>) -> Vec<RecordSet> {
     let link = |beacons| PageLink { page: *page, beacons }.to_rdata();
     let rdata = link(beacon.into_iter().collect()).or_else(|| link(Vec::new()));
     let rdata = rdata.map(|rdata| Rdata(rdata.into())).into_iter().collect();
@@ -100,7 +100,7 @@ pub fn linked(page: &Id, beacon: Option<String>) -> Vec<RecordSet> {
 }
 
 /// Creates an operation that sets the records of an owner, at the time of its author's node.
-pub fn operation(
+pub(crate) fn operation(
     (page, now): (&Governance, u64),
     key: &SecretKey,
     slot: u32,
@@ -114,13 +114,13 @@ pub fn operation(
 }
 
 /// Creates a ballot.
-pub fn ballot(key: &SecretKey, sequence: u64, mut rows: Vec<(Id, Choice)>) -> Body {
+pub(crate) fn ballot(key: &SecretKey, sequence: u64, mut rows: Vec<(Id, Choice)>) -> Body {
     rows.order_by_key(|(id, _)| *id);
     Body::Ballot(Ballot { voter: key.public().raw(), sequence, rows, reason: String::new() })
 }
 
 /// Creates a presence with another node or with delegates.
-pub fn presence(
+pub(crate) fn presence(
     page: &Governance,
     key: &SecretKey,
     change: impl FnOnce(&mut Presence),
@@ -134,12 +134,12 @@ pub fn presence(
 }
 
 /// Lends all power to one key.
-pub fn lend_all(presence: &mut Presence, to: &SecretKey) {
+pub(crate) fn lend_all(presence: &mut Presence, to: &SecretKey) {
     presence.away = vec![(to.public().raw(), ALL)];
 }
 
 /// Signs a statement without checking it.
-pub fn sign_unchecked(page: &Id, body: &Body, key: &SecretKey) -> (Id, Vec<u8>) {
+pub(crate) fn sign_unchecked(page: &Id, body: &Body, key: &SecretKey) -> (Id, Vec<u8>) {
     let (kind, body) = match body {
         Body::Operation(body) => (Kind::Operation, codec::encode(body)),
         Body::Ballot(body) => (Kind::Ballot, codec::encode(body)),
@@ -151,7 +151,7 @@ pub fn sign_unchecked(page: &Id, body: &Body, key: &SecretKey) -> (Id, Vec<u8>) 
 }
 
 /// A signed statement with its id.
-pub type Signed = (Id, Vec<u8>);
+pub(crate) type Signed = (Id, Vec<u8>);
 
 /// Caches ballots of many keys. Signing them takes long, and they are the same in every run.
 #[derive(Default)]

@@ -10,19 +10,19 @@ use super::report::{StoreError, failed};
 use crate::id::Id;
 
 /// The first bytes of a file, which identify its kind.
-pub type Magic = [u8; 8];
+pub(crate) type Magic = [u8; 8];
 
 /// Bytes before the content: the magic and the hash.
-pub const HEAD_BYTES: usize = 8 + 32;
+pub(crate) const HEAD_BYTES: usize = 8 + 32;
 
 /// Suffix of temporary files.
-pub const NEW_SUFFIX: &str = ".new";
+pub(crate) const NEW_SUFFIX: &str = ".new";
 
 /// Reads the content of an existing file. Returns `None` if it is damaged.
 ///
 /// # Errors
 /// A disk error.
-pub fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8>>, StoreError> {
+pub(crate) fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8>>, StoreError> {
     let io = failed("read", path);
     let file = disk.open(path, Access::Read).map_err(&io)?;
     let length = file.length().map_err(&io)?;
@@ -39,7 +39,7 @@ pub fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8
 ///
 /// # Errors
 /// [`StoreError`]. The old content remains, unless only the last sync failed.
-pub fn write(
+pub(crate) fn write(
     disk: &dyn Disk,
     dir: &Path,
     name: &str,
@@ -53,7 +53,7 @@ pub fn write(
 ///
 /// # Errors
 /// As for [`write()`].
-pub fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreError> {
+pub(crate) fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreError> {
     let dir = path.parent().unwrap_or(path);
     let new = path.with_added_extension(&NEW_SUFFIX[1..]);
     let file = disk.open(&new, Access::Create).map_err(failed("create", &new))?;
@@ -72,7 +72,7 @@ pub fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreEr
 ///
 /// # Errors
 /// A disk error.
-pub fn remove_if_there(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
+pub(crate) fn remove_if_there(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
     if disk.exists(path).map_err(failed("look for", path))? {
         disk.remove(path).map_err(failed("remove", path))?;
     }
@@ -80,7 +80,7 @@ pub fn remove_if_there(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
 }
 
 /// The result of removing what an interrupted change left. A file that is in use can stay until the next opening.
-pub fn unless_busy(removal: Result<(), StoreError>) -> Result<(), StoreError> {
+pub(crate) fn unless_busy(removal: Result<(), StoreError>) -> Result<(), StoreError> {
     match removal {
         Err(error) if is_busy(&error) => Ok(()),
         removal => removal,
@@ -88,17 +88,17 @@ pub fn unless_busy(removal: Result<(), StoreError>) -> Result<(), StoreError> {
 }
 
 /// Whether an operation failed because a file is in use.
-pub fn is_busy(error: &StoreError) -> bool {
+pub(crate) fn is_busy(error: &StoreError) -> bool {
     matches!(error, StoreError::Io { source, .. } if source.kind() == ErrorKind::ResourceBusy)
 }
 
 /// The bytes of a file with this content.
-pub fn framed(magic: &Magic, content: &[u8]) -> Vec<u8> {
+pub(crate) fn framed(magic: &Magic, content: &[u8]) -> Vec<u8> {
     [&magic[..], Id::hash(&[content]).as_bytes(), content].concat()
 }
 
 /// The content in the bytes of a file. `None` if they are damaged.
-pub fn content<'b>(bytes: &'b [u8], magic: &Magic) -> Option<&'b [u8]> {
+pub(crate) fn content<'b>(bytes: &'b [u8], magic: &Magic) -> Option<&'b [u8]> {
     let rest = bytes.strip_prefix(magic)?;
     let (digest, content) = rest.split_first_chunk::<32>()?;
     (Id::hash(&[content]).as_bytes() == digest).then_some(content)

@@ -15,7 +15,7 @@ use crate::{id::Id, limits::LOG_EXTENTS_MAX};
 
 /// The place of a record in its frame, and the hash of its octets there.
 #[derive(Clone, Copy)]
-pub struct Extent {
+pub(crate) struct Extent {
     start: u32,
     len: u32,
     hash: Id,
@@ -23,7 +23,7 @@ pub struct Extent {
 
 /// The extents of frames, by page and offset. Those of a log that was replaced since fail their check.
 #[derive(Default)]
-pub struct Extents {
+pub(crate) struct Extents {
     frames: BTreeMap<(Id, u64), Vec<Extent>>,
     /// The number of extents that were added since `frames` was empty.
     count: usize,
@@ -31,7 +31,7 @@ pub struct Extents {
 
 impl Extent {
     /// The extents of all records in a frame whose digest is right.
-    pub fn all(frame: &[u8]) -> Vec<Extent> {
+    pub(crate) fn all(frame: &[u8]) -> Vec<Extent> {
         let mut end = HEAD_BYTES;
         let extent = |record: Record| {
             let start = end;
@@ -43,7 +43,7 @@ impl Extent {
     }
 
     /// Reads the record from the frame at this offset of a log, if it is still there and unchanged.
-    pub fn read(&self, log: &dyn DiskFile, frame: u64) -> Option<Record> {
+    pub(crate) fn read(&self, log: &dyn DiskFile, frame: u64) -> Option<Record> {
         let mut bytes = vec![0; self.len as usize];
         let count = log.read_at(frame + u64::from(self.start), &mut bytes).ok()?;
         (Id::hash(&[&bytes[..count]]) == self.hash)
@@ -53,12 +53,12 @@ impl Extent {
 
 impl Extents {
     /// The extent of a record, if its frame is remembered.
-    pub fn get(&self, page: &Id, spot: Spot) -> Option<Extent> {
+    pub(crate) fn get(&self, page: &Id, spot: Spot) -> Option<Extent> {
         self.frames.get(&(*page, spot.offset))?.get(spot.position as usize).copied()
     }
 
     /// Remembers a frame. If there is no space, all others are forgotten.
-    pub fn insert(&mut self, page: &Id, frame: u64, extents: Vec<Extent>) {
+    pub(crate) fn insert(&mut self, page: &Id, frame: u64, extents: Vec<Extent>) {
         if self.count + extents.len() > LOG_EXTENTS_MAX {
             *self = Extents::default();
         }

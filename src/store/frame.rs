@@ -16,11 +16,11 @@ use crate::id::Id;
 use crate::limits::LOG_FRAME_BYTES_MAX;
 
 /// Octets of the file header.
-pub const FILE_HEAD_BYTES: usize = 8 + 4 + 32 + 8 + 8;
+pub(crate) const FILE_HEAD_BYTES: usize = 8 + 4 + 32 + 8 + 8;
 /// Octets of a frame header.
-pub const HEAD_BYTES: usize = 4 + 4 + 8 + 8;
+pub(crate) const HEAD_BYTES: usize = 4 + 4 + 8 + 8;
 /// Octets of the chain digest at the end of a frame.
-pub const DIGEST_BYTES: usize = 32;
+pub(crate) const DIGEST_BYTES: usize = 32;
 
 const FILE_MAGIC: [u8; 8] = *b"djdnslog";
 const FORMAT_VERSION: u32 = 1;
@@ -30,7 +30,7 @@ const NAMED: u8 = 1;
 
 /// A position between two frames, with all that the next frame depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LogPosition {
+pub(crate) struct LogPosition {
     /// Octets of the log before this position.
     pub offset: u64,
     /// Sequence number of the next frame, starting at 0.
@@ -41,14 +41,14 @@ pub struct LogPosition {
 
 /// The content of the file header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FileHead {
+pub(crate) struct FileHead {
     pub page: Id,
     pub nonce: [u8; 8],
 }
 
 /// A valid frame header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Head {
+pub(crate) struct Head {
     pub payload_bytes: usize,
     pub sequence: u64,
 }
@@ -68,7 +68,7 @@ pub enum FileHeadFault {
 
 impl FileHead {
     /// Encodes the header.
-    pub fn encode(&self) -> [u8; FILE_HEAD_BYTES] {
+    pub(crate) fn encode(&self) -> [u8; FILE_HEAD_BYTES] {
         let mut bytes = [0; FILE_HEAD_BYTES];
         bytes[..8].copy_from_slice(&FILE_MAGIC);
         bytes[8..12].copy_from_slice(&FORMAT_VERSION.to_le_bytes());
@@ -83,7 +83,7 @@ impl FileHead {
     ///
     /// # Errors
     /// [`FileHeadFault`], also if `bytes` is too short.
-    pub fn decode(bytes: &[u8]) -> Result<FileHead, FileHeadFault> {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<FileHead, FileHeadFault> {
         let bytes: &[u8; FILE_HEAD_BYTES] = bytes.first_chunk().ok_or(FileHeadFault::NoLog)?;
         if bytes[..8] != FILE_MAGIC {
             return Err(FileHeadFault::NoLog);
@@ -105,7 +105,7 @@ impl FileHead {
     }
 
     /// The position of the first frame.
-    pub fn start(&self) -> LogPosition {
+    pub(crate) fn start(&self) -> LogPosition {
         let digest = *Id::hash(&[&self.encode()]).as_bytes();
         LogPosition { offset: FILE_HEAD_BYTES as u64, sequence: 0, digest }
     }
@@ -124,7 +124,7 @@ impl Head {
     }
 
     /// Decodes the frame header at the start of `bytes`, if it is valid.
-    pub fn decode(nonce: &[u8; 8], bytes: &[u8]) -> Option<Head> {
+    pub(crate) fn decode(nonce: &[u8; 8], bytes: &[u8]) -> Option<Head> {
         let bytes: &[u8; HEAD_BYTES] = bytes.first_chunk()?;
         if bytes[..4] != FRAME_MAGIC || bytes[16..] != first_8(&[nonce, &bytes[..16]]) {
             return None;
@@ -135,12 +135,12 @@ impl Head {
     }
 
     /// Octets of the whole frame.
-    pub fn frame_bytes(&self) -> usize {
+    pub(crate) fn frame_bytes(&self) -> usize {
         HEAD_BYTES + self.payload_bytes + DIGEST_BYTES
     }
 
     /// Offset of the first valid frame header with a later sequence number.
-    pub fn find_later(nonce: &[u8; 8], sequence: u64, bytes: &[u8]) -> Option<usize> {
+    pub(crate) fn find_later(nonce: &[u8; 8], sequence: u64, bytes: &[u8]) -> Option<usize> {
         let later = |at: &usize| {
             bytes[*at..].starts_with(&FRAME_MAGIC)
                 && Head::decode(nonce, &bytes[*at..]).is_some_and(|head| head.sequence > sequence)
@@ -149,32 +149,32 @@ impl Head {
     }
 
     /// Offset of the last valid frame header.
-    pub fn find_last(nonce: &[u8; 8], bytes: &[u8]) -> Option<usize> {
+    pub(crate) fn find_last(nonce: &[u8; 8], bytes: &[u8]) -> Option<usize> {
         let mut found = memchr::memmem::rfind_iter(bytes, &FRAME_MAGIC);
         found.find(|at| Head::decode(nonce, &bytes[*at..]).is_some())
     }
 }
 
 /// Builds a frame in the buffer from which it is written.
-pub struct FrameBuilder {
+pub(crate) struct FrameBuilder {
     bytes: Vec<u8>,
 }
 
 impl FrameBuilder {
     /// Creates a frame without records. `payload_bytes` is the expected size.
-    pub fn with_capacity(payload_bytes: usize) -> FrameBuilder {
+    pub(crate) fn with_capacity(payload_bytes: usize) -> FrameBuilder {
         let mut bytes = Vec::with_capacity(HEAD_BYTES + payload_bytes + DIGEST_BYTES);
         bytes.resize(HEAD_BYTES, 0);
         FrameBuilder { bytes }
     }
 
     /// Octets of the payload so far.
-    pub fn payload_bytes(&self) -> usize {
+    pub(crate) fn payload_bytes(&self) -> usize {
         self.bytes.len() - HEAD_BYTES
     }
 
     /// Appends a record.
-    pub fn push(&mut self, record: &Record) {
+    pub(crate) fn push(&mut self, record: &Record) {
         let named = if record.is_named() { NAMED } else { UNNAMED };
         self.bytes.extend([record.kind, named]);
         // If the length overflows at 4 GiB, the payload is over its limit anyway.
@@ -186,7 +186,7 @@ impl FrameBuilder {
     }
 
     /// Completes the frame for the position `place`. Returns it with the position after it.
-    pub fn finish(mut self, nonce: &[u8; 8], place: &LogPosition) -> (Vec<u8>, LogPosition) {
+    pub(crate) fn finish(mut self, nonce: &[u8; 8], place: &LogPosition) -> (Vec<u8>, LogPosition) {
         let head = Head { payload_bytes: self.payload_bytes(), sequence: place.sequence };
         self.bytes[..HEAD_BYTES].copy_from_slice(&head.encode(nonce));
         let digest = chain(&place.digest, &self.bytes);
@@ -197,12 +197,12 @@ impl FrameBuilder {
 }
 
 /// Octets of `record` in a payload.
-pub fn record_bytes(record: &Record) -> usize {
+pub(crate) fn record_bytes(record: &Record) -> usize {
     6 + if record.is_named() { 32 } else { 0 } + record.bytes.len()
 }
 
 /// The position after a whole frame, or `None` if its chain digest is wrong.
-pub fn follow(place: &LogPosition, frame: &[u8]) -> Option<LogPosition> {
+pub(crate) fn follow(place: &LogPosition, frame: &[u8]) -> Option<LogPosition> {
     let (content, digest) = frame.split_last_chunk::<DIGEST_BYTES>()?;
     follow_verified(place, frame).filter(|_| *digest == chain(&place.digest, content))
 }
@@ -214,23 +214,23 @@ pub(super) fn follow_verified(place: &LogPosition, frame: &[u8]) -> Option<LogPo
 }
 
 /// Iterates over the records of a payload, and stops after an invalid one.
-pub struct Records<'a> {
+pub(crate) struct Records<'a> {
     rest: &'a [u8],
 }
 
 /// The payload contains an invalid record, although its digest is right.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BadRecord;
+pub(crate) struct BadRecord;
 
 impl<'a> Records<'a> {
     /// The records of a whole frame.
-    pub fn of(frame: &'a [u8]) -> Records<'a> {
+    pub(crate) fn of(frame: &'a [u8]) -> Records<'a> {
         let end = frame.len().saturating_sub(DIGEST_BYTES);
         Records::in_payload(frame.get(HEAD_BYTES..end).unwrap_or_default())
     }
 
     /// The records in a part of a payload that begins with one.
-    pub fn in_payload(rest: &'a [u8]) -> Records<'a> {
+    pub(crate) fn in_payload(rest: &'a [u8]) -> Records<'a> {
         Records { rest }
     }
 

@@ -84,7 +84,7 @@ impl Store {
 
 /// The end of the log in a page's directory, and the image that belongs to it. Returns `None` without a
 /// matching image, or if the index knows a longer log.
-pub fn of_log(
+pub(crate) fn of_log(
     disk: &dyn Disk,
     dir: &Path,
     page: &Id,
@@ -121,7 +121,7 @@ pub fn of_log(
 ///
 /// # Errors
 /// A disk error.
-pub fn remove(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+pub(crate) fn remove(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
     remove_if_there(disk, &dir.join(IMAGE))?;
     tidy(disk, dir)?;
     disk.sync_dir(dir).map_err(failed("sync", dir))
@@ -131,7 +131,7 @@ pub fn remove(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
 ///
 /// # Errors
 /// A disk error.
-pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+pub(crate) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
     remove_if_there(disk, &new_path(dir, IMAGE))
 }
 

@@ -25,7 +25,7 @@ mod in_memory;
 mod on_disk;
 
 /// An open index.
-pub struct Index {
+pub(crate) struct Index {
     disk: Option<OnDisk>,
     memory: InMemory,
     /// The pages whose logs are shortened.
@@ -35,7 +35,7 @@ pub struct Index {
 /// The database failed or panicked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct IndexFault(String);
+pub(crate) struct IndexFault(String);
 
 impl From<io::Error> for IndexFault {
     fn from(error: io::Error) -> IndexFault {
@@ -51,7 +51,7 @@ impl From<LogFault> for IndexFault {
 
 /// Whether the index existed before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Age {
+pub(crate) enum Age {
     Old,
     New,
 }
@@ -61,7 +61,7 @@ impl Index {
     ///
     /// # Errors
     /// [`IndexFault`] if it is unusable. Call [`Index::delete`] and open it again.
-    pub fn open(dir: Option<&Path>) -> Result<(Index, Age), IndexFault> {
+    pub(crate) fn open(dir: Option<&Path>) -> Result<(Index, Age), IndexFault> {
         let opened = dir.map(OnDisk::open).transpose()?;
         let (disk, age) = opened.map_or((None, Age::New), |(disk, age)| (Some(disk), age));
         let short = disk.as_ref().map(OnDisk::short_logs).transpose()?.unwrap_or_default();
@@ -69,12 +69,12 @@ impl Index {
     }
 
     /// Whether the records of a page have to be added again at each opening.
-    pub fn is_short(&self, page: &Id) -> bool {
+    pub(crate) fn is_short(&self, page: &Id) -> bool {
         lock(&self.short).contains(page)
     }
 
     /// Keeps the records of a page in memory, until the page is removed from the index. It must have none yet.
-    pub fn set_short(&self, page: &Id) {
+    pub(crate) fn set_short(&self, page: &Id) {
         lock(&self.short).insert(*page);
     }
 
@@ -82,12 +82,12 @@ impl Index {
     ///
     /// # Errors
     /// A disk error.
-    pub fn delete(dir: Option<&Path>) -> io::Result<()> {
+    pub(crate) fn delete(dir: Option<&Path>) -> io::Result<()> {
         dir.map_or(Ok(()), OnDisk::delete)
     }
 
     /// The space that it takes on the disk.
-    pub fn disk_bytes(&self) -> u64 {
+    pub(crate) fn disk_bytes(&self) -> u64 {
         self.disk.as_ref().map_or(0, OnDisk::bytes)
     }
 
@@ -95,12 +95,12 @@ impl Index {
     ///
     /// # Errors
     /// [`IndexFault`], after which the index is unusable. The same holds for the other calls.
-    pub fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
+    pub(crate) fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
         self.disk.as_ref().map_or_else(|| Ok(self.memory.places()), OnDisk::places)
     }
 
     /// Adds records of `page`, whose log is then indexed up to `end`.
-    pub fn add(
+    pub(crate) fn add(
         &self,
         page: &Id,
         spots: &[(Id, Spot)],
@@ -116,7 +116,7 @@ impl Index {
     }
 
     /// Possible locations of a record, sorted by page id.
-    pub fn find(&self, id: &Id) -> Result<Vec<(Id, Spot)>, IndexFault> {
+    pub(crate) fn find(&self, id: &Id) -> Result<Vec<(Id, Spot)>, IndexFault> {
         let mut found = self.disk.as_ref().map_or(Ok(Vec::new()), |disk| disk.find(id))?;
         for row in self.memory.find(id) {
             found.insert(found.partition_point(|(page, _)| *page < row.0), row);
@@ -125,7 +125,7 @@ impl Index {
     }
 
     /// The ids that start with these hexadecimal digits, sorted and unique.
-    pub fn ids_with_prefix(&self, prefix: &str) -> Result<Vec<Id>, IndexFault> {
+    pub(crate) fn ids_with_prefix(&self, prefix: &str) -> Result<Vec<Id>, IndexFault> {
         let on_disk =
             self.disk.as_ref().map_or(Ok(Vec::new()), |disk| disk.ids_with_prefix(prefix));
         let mut ids = [on_disk?, self.memory.ids_with_prefix(prefix)].concat();
@@ -135,7 +135,7 @@ impl Index {
     }
 
     /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
-    pub fn forget(&self, page: &Id) -> Result<(), IndexFault> {
+    pub(crate) fn forget(&self, page: &Id) -> Result<(), IndexFault> {
         self.memory.forget(page);
         let was_short = lock(&self.short).remove(page);
         let Some(disk) = &self.disk else { return Ok(()) };

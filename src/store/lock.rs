@@ -12,7 +12,7 @@ use crate::os::{file_system, permissions};
 /// A held lock, released when dropped. The file stays, because two processes could otherwise lock two files
 /// of the same name.
 #[derive(Debug)]
-pub struct Lock {
+pub(crate) struct Lock {
     file: File,
     /// The first line of the file, which names the holder.
     line: String,
@@ -33,7 +33,7 @@ const TEXT_BYTES_MAX: u64 = 16 << 10;
 
 /// Why the lock was not acquired.
 #[derive(Debug)]
-pub enum LockError {
+pub(crate) enum LockError {
     /// Another process holds it, with this description.
     Held(String),
     Io(io::Error),
@@ -44,7 +44,7 @@ impl Lock {
     ///
     /// # Errors
     /// [`LockError`].
-    pub fn take(path: &Path, holder: &str) -> Result<Lock, LockError> {
+    pub(crate) fn take(path: &Path, holder: &str) -> Result<Lock, LockError> {
         let mut options = permissions::private_options();
         options.read(true).write(true).create(true).truncate(false);
         let opened = file_system::retry_while_busy(path, || options.open(path));

@@ -21,7 +21,7 @@ use crate::{
 
 /// An open log that is valid up to its end.
 #[derive(Debug)]
-pub struct Log {
+pub(crate) struct Log {
     path: PathBuf,
     head: FileHead,
     end: LogPosition,
@@ -32,7 +32,7 @@ pub struct Log {
 
 /// The findings of [`Log::open`] besides the log.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Opened {
+pub(crate) struct Opened {
     /// Octets after the end, left by an unfinished write.
     pub torn_bytes: u64,
     /// Whether the position in question is a position of this log.
@@ -45,7 +45,7 @@ pub struct Opened {
 
 /// The location of a record in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Spot {
+pub(crate) struct Spot {
     /// Offset of its frame.
     pub offset: u64,
     /// Number of records before it in the frame.
@@ -57,7 +57,7 @@ impl Log {
     ///
     /// # Errors
     /// The first fault.
-    pub fn open(
+    pub(crate) fn open(
         disk: &dyn Disk,
         path: &Path,
         page: &Id,
@@ -107,7 +107,7 @@ impl Log {
     ///
     /// # Errors
     /// [`StoreError`] if a record is too large or the disk fails. Part of the file may exist then.
-    pub fn found(
+    pub(crate) fn found(
         disk: &dyn Disk,
         path: &Path,
         head: FileHead,
@@ -155,7 +155,7 @@ impl Log {
     /// # Errors
     /// [`StoreError::TooLarge`], [`StoreError::DiskFull`] and other disk errors. Nothing is changed then.
     /// [`StoreError::Poisoned`] if that cannot be guaranteed.
-    pub fn append(&mut self, disk: &dyn Disk, records: &[Record]) -> Result<(), StoreError> {
+    pub(crate) fn append(&mut self, disk: &dyn Disk, records: &[Record]) -> Result<(), StoreError> {
         if self.poisoned {
             return Err(StoreError::Poisoned { path: self.path.clone() });
         }
@@ -182,19 +182,19 @@ impl Log {
     ///
     /// # Errors
     /// [`StoreError`] if the disk fails.
-    pub fn cut(&self, disk: &dyn Disk) -> Result<(), StoreError> {
+    pub(crate) fn cut(&self, disk: &dyn Disk) -> Result<(), StoreError> {
         let file = disk.open(&self.path, Access::Write).map_err(failed("open", &self.path))?;
         file.truncate(self.end.offset).map_err(failed("truncate", &self.path))?;
         file.sync().map_err(failed("sync", &self.path))
     }
 
     /// Makes the log refuse changes until it is opened again.
-    pub fn poison(&mut self) {
+    pub(crate) fn poison(&mut self) {
         self.poisoned = true;
     }
 
     /// The position of the next frame.
-    pub fn end(&self) -> LogPosition {
+    pub(crate) fn end(&self) -> LogPosition {
         self.end
     }
 
@@ -207,7 +207,7 @@ impl Log {
     }
 
     /// Sets the path after the file was moved.
-    pub fn moved_to(self, path: PathBuf) -> Log {
+    pub(crate) fn moved_to(self, path: PathBuf) -> Log {
         Log { path, ..self }
     }
 
@@ -220,7 +220,7 @@ impl Log {
 }
 
 /// Temporary path of a log that will replace the one in the page's directory.
-pub fn new_path(dir: &Path) -> PathBuf {
+pub(crate) fn new_path(dir: &Path) -> PathBuf {
     dir.join(format!("{LOG}{NEW_SUFFIX}"))
 }
 
@@ -228,12 +228,12 @@ pub fn new_path(dir: &Path) -> PathBuf {
 ///
 /// # Errors
 /// A disk error.
-pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+pub(crate) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
     remove_if_there(disk, &new_path(dir))
 }
 
 /// The named records of the frame at `offset`.
-pub fn named(offset: u64, frame: &[u8]) -> impl Iterator<Item = (Id, Spot)> {
+pub(crate) fn named(offset: u64, frame: &[u8]) -> impl Iterator<Item = (Id, Spot)> {
     let ids = Records::of(frame).map_while(Result::ok).map(|record| record.id);
     (0u32..)
         .zip(ids)

@@ -22,7 +22,7 @@ pub(super) struct PinnedDir {
 }
 
 impl PinnedDir {
-    pub fn at(path: PathBuf) -> Option<PinnedDir> {
+    pub(crate) fn at(path: PathBuf) -> Option<PinnedDir> {
         let own = path.metadata().ok()?;
         Some(PinnedDir { path, own })
     }

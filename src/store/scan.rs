@@ -15,12 +15,12 @@ use crate::id::Id;
 use crate::limits::LOG_FRAME_BYTES_MAX;
 
 /// Bytes per read for sequential reading, large enough to make the cost of system calls negligible.
-pub const CHUNK_STREAM: usize = 1024 * 1024;
+pub(crate) const CHUNK_STREAM: usize = 1024 * 1024;
 /// Bytes per read for the lookup of one record. Most frames are smaller.
-pub const CHUNK_POINT: usize = 16 * 1024;
+pub(crate) const CHUNK_POINT: usize = 16 * 1024;
 
 /// A log that is open for reading, with a position.
-pub struct Scan {
+pub(crate) struct Scan {
     path: PathBuf,
     head: FileHead,
     place: LogPosition,
@@ -33,7 +33,7 @@ pub struct Scan {
 
 /// The result of one step.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Step<'a> {
+pub(crate) enum Step<'a> {
     /// A valid frame (header, payload, digest) and its offset.
     Frame { offset: u64, frame: &'a [u8] },
     /// The end of the log.
@@ -47,7 +47,7 @@ impl Scan {
     ///
     /// # Errors
     /// A fault at byte 0 if the file is not a readable log of `page`.
-    pub fn open(disk: &dyn Disk, path: &Path, page: &Id, chunk: usize) -> Result<Scan, LogFault> {
+    pub(crate) fn open(disk: &dyn Disk, path: &Path, page: &Id, chunk: usize) -> Result<Scan, LogFault> {
         let fault = |what| LogFault { path: path.to_owned(), offset: 0, sequence: 0, what };
         let unreadable = |error: io::Error| fault(FaultKind::Unreadable(error.to_string()));
         let file = disk.open(path, Access::Read).map_err(unreadable)?;
@@ -72,7 +72,7 @@ impl Scan {
     ///
     /// # Errors
     /// A fault if the log is shorter.
-    pub fn limit(&mut self, end: u64) -> Result<(), LogFault> {
+    pub(crate) fn limit(&mut self, end: u64) -> Result<(), LogFault> {
         if end > self.window.length {
             return Err(self.fault(FaultKind::AcknowledgedLost));
         }
@@ -85,7 +85,7 @@ impl Scan {
     ///
     /// # Errors
     /// A fault if the log ends before `offset`.
-    pub fn seek(&mut self, offset: u64) -> Result<(), LogFault> {
+    pub(crate) fn seek(&mut self, offset: u64) -> Result<(), LogFault> {
         if offset <= FILE_HEAD_BYTES as u64 {
             self.place = self.head.start();
             return Ok(());
@@ -107,7 +107,7 @@ impl Scan {
 
     /// Whether the first bytes of the log have the recorded CRC. Reports to `progress` how many bytes it has read. False after a read
     /// error, which [`Scan::step`] then locates.
-    pub fn begins_with(&mut self, verified: &Verified, progress: &mut dyn FnMut(u64)) -> bool {
+    pub(crate) fn begins_with(&mut self, verified: &Verified, progress: &mut dyn FnMut(u64)) -> bool {
         if verified.bytes > self.window.length {
             return false;
         }
@@ -127,7 +127,7 @@ impl Scan {
     ///
     /// # Errors
     /// A fault if the log cannot be read.
-    pub fn skip(&mut self, verified: &Verified) -> Result<(), LogFault> {
+    pub(crate) fn skip(&mut self, verified: &Verified) -> Result<(), LogFault> {
         self.seek(verified.bytes)?;
         self.place.sequence = verified.frames;
         Ok(())
@@ -144,7 +144,7 @@ impl Scan {
     ///
     /// # Errors
     /// A fault if the log cannot be read.
-    pub fn seek_back(&mut self, mut offset: u64) -> Result<(), LogFault> {
+    pub(crate) fn seek_back(&mut self, mut offset: u64) -> Result<(), LogFault> {
         let nonce = self.head.nonce;
         while offset > FILE_HEAD_BYTES as u64 {
             let from = offset.saturating_sub(CHUNK_POINT as u64);
@@ -161,7 +161,7 @@ impl Scan {
     ///
     /// # Errors
     /// A fault if the frame is invalid and is not an unfinished last write.
-    pub fn step(&mut self) -> Result<Step<'_>, LogFault> {
+    pub(crate) fn step(&mut self) -> Result<Step<'_>, LogFault> {
         let offset = self.place.offset;
         let rest = self.window.length - offset;
         if rest == 0 {
@@ -193,30 +193,30 @@ impl Scan {
 
     /// Reads the first record without checking its frame. A damaged length field reads at most to the end of
     /// the file.
-    pub fn first_unchecked(&mut self) -> Option<Record> {
+    pub(crate) fn first_unchecked(&mut self) -> Option<Record> {
         let start = self.head.start().offset;
         let bytes = self.window.get(start, HEAD_BYTES + LOG_FRAME_BYTES_MAX).ok()?;
         Records::of(bytes).next()?.ok()
     }
 
     /// Creates a fault at the current position.
-    pub fn fault(&self, what: FaultKind) -> LogFault {
+    pub(crate) fn fault(&self, what: FaultKind) -> LogFault {
         let LogPosition { offset, sequence, .. } = self.place;
         LogFault { path: self.path.clone(), offset, sequence, what }
     }
 
     /// The current position.
-    pub fn place(&self) -> LogPosition {
+    pub(crate) fn place(&self) -> LogPosition {
         self.place
     }
 
     /// The file header.
-    pub fn head(&self) -> FileHead {
+    pub(crate) fn head(&self) -> FileHead {
         self.head
     }
 
     /// Bytes that are visible to this scan.
-    pub fn length(&self) -> u64 {
+    pub(crate) fn length(&self) -> u64 {
         self.window.length
     }
 

@@ -110,7 +110,7 @@ impl Store {
 ///
 /// # Errors
 /// A disk error.
-pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+pub(crate) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
     let is_ours = |name: &String| name.strip_suffix(NEW_SUFFIX).and_then(Declared::of).is_some();
     for name in disk.list(dir).map_err(failed("list", dir))?.into_iter().filter(is_ours) {
         let new = dir.join(name);

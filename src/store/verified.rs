@@ -18,7 +18,7 @@ const MAGIC: Magic = *b"djdnsvf1";
 
 /// The first bytes of a log, which consist of its header and of valid frames.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Verified {
+pub(crate) struct Verified {
     pub bytes: u64,
     pub frames: u64,
     pub crc: u32,
@@ -26,7 +26,7 @@ pub struct Verified {
 
 impl Verified {
     /// Reads the file in a page's directory. Nothing is verified if the file is missing or damaged.
-    pub fn read(disk: &dyn Disk, dir: &Path) -> Verified {
+    pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Verified {
         let content = atomic_file::read(disk, &dir.join(VERIFIED), &MAGIC).ok().flatten();
         let decode = |content: Vec<u8>| {
             let ([bytes, frames], crc) = content.as_chunks::<8>() else { return None };
@@ -40,14 +40,14 @@ impl Verified {
     ///
     /// # Errors
     /// A disk error.
-    pub fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+    pub(crate) fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
         let content =
             [&self.bytes.to_le_bytes()[..], &self.frames.to_le_bytes(), &self.crc.to_le_bytes()];
         atomic_file::write(disk, dir, VERIFIED, &MAGIC, &content.concat())
     }
 
     /// Adds the next bytes of the log, and the number of frames in them.
-    pub fn extend(&mut self, bytes: &[u8], frames: u64) {
+    pub(crate) fn extend(&mut self, bytes: &[u8], frames: u64) {
         let mut hasher = Hasher::new_with_initial(self.crc);
         hasher.update(bytes);
         self.crc = hasher.finalize();

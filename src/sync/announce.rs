@@ -25,7 +25,7 @@ use crate::{
 
 /// Announces this node's new standing. Before, it had this seal and open set. `source` has the news already, so it gets
 /// only the standing.
-pub fn announce(
+pub(crate) fn announce(
     (seal, open): (Id, &Arc<Trie>),
     local: &LocalPage,
     source: Option<&PublicKey>,
@@ -73,7 +73,7 @@ pub fn announce(
 }
 
 /// Sends the announcements whose time has come.
-pub fn run(local: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
+pub(crate) fn run(local: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
     let Some(standing) = page.standing() else { return };
     let now = manager.now.tick();
 

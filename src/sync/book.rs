@@ -32,7 +32,7 @@ use crate::{
 };
 
 pub use file::BookRefusal;
-pub use group::Group;
+pub(crate) use group::Group;
 pub(crate) use web::{WebEntries, WebEntry, WebSource};
 
 /// The known nodes.

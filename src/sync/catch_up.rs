@@ -34,14 +34,14 @@ use crate::{
 
 /// The catch-up of one page.
 #[derive(Default)]
-pub struct CatchUp {
+pub(crate) struct CatchUp {
     batch: Option<Batch>,
     /// Peers that still owe the seals above a height, and were so late that another peer was asked.
     overtaken: BTreeMap<PublicKey, u64>,
 }
 
 /// The result of [`CatchUp::step`].
-pub enum Step {
+pub(crate) enum Step {
     /// It waits for an answer, or there is nothing to fetch.
     Wait,
     /// It applied a seal that this peer gave.
@@ -167,26 +167,26 @@ impl Batch {
 }
 
 impl CatchUp {
-    pub fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         self.batch.is_some()
     }
 
     /// The number of statements that have arrived for the next seal.
-    pub fn received_statements(&self) -> usize {
+    pub(crate) fn received_statements(&self) -> usize {
         self.batch.as_ref().map_or(0, |batch| batch.received.len())
     }
 
     /// Drops the seals that are being applied or requested.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.batch = None;
     }
 
-    pub fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
         self.overtaken.remove(peer);
     }
 
     /// Applies the next seal, or asks the best peer that is ahead for more.
-    pub fn step(
+    pub(crate) fn step(
         &mut self,
         held: &LocalPage,
         page: &mut PageContext,
@@ -258,7 +258,7 @@ impl CatchUp {
 
     /// Handles a response with the next seals. Returns them if they were requested as evidence of a fork instead (T4).
     /// `items` is `None` if the request failed.
-    pub fn on_seals(
+    pub(crate) fn on_seals(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,
@@ -317,7 +317,7 @@ impl CatchUp {
     }
 
     /// Ends a request whose response is no longer needed, because the page has moved on since.
-    pub fn on_outdated(&mut self, peer: &PublicKey, above: CertificatesRequest) {
+    pub(crate) fn on_outdated(&mut self, peer: &PublicKey, above: CertificatesRequest) {
         self.batch.take_if(|batch| batch.awaits(peer, above));
         self.overtaken.remove(peer);
     }
@@ -487,7 +487,7 @@ impl CatchUp {
     }
 
     /// Takes the received statements that a seal lists. Returns the remaining statements.
-    pub fn on_statements(
+    pub(crate) fn on_statements(
         &mut self,
         peer: &PublicKey,
         asked: &StatementsRequest,

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The shared state of one page.
-pub struct PageContext {
+pub(crate) struct PageContext {
     pub id: Id,
     pub policy: Wish,
     /// Whether the page names this node, so that the person's size limit does not stop it (N8).
@@ -51,7 +51,7 @@ pub struct PageContext {
 
 /// What a request for the page's ladder depends on (N20).
 #[derive(Default)]
-pub struct LadderTerms {
+pub(crate) struct LadderTerms {
     /// Whether this node has seats that the ladder may repeat.
     pub has_seats: bool,
     /// The height from which the seal of the light copy is proved.
@@ -61,7 +61,7 @@ pub struct LadderTerms {
 }
 
 impl PageContext {
-    pub fn new(id: Id) -> PageContext {
+    pub(crate) fn new(id: Id) -> PageContext {
         PageContext {
             id,
             policy: Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None },
@@ -81,23 +81,23 @@ impl PageContext {
     }
 
     /// This node's standing; none while the page is not held.
-    pub fn standing(&self) -> Option<Standing> {
+    pub(crate) fn standing(&self) -> Option<Standing> {
         self.local.as_ref().map(|local| local.standing)
     }
 
     /// Looks at the page again at this time at the latest.
-    pub fn wake(&mut self, at: Tick) {
+    pub(crate) fn wake(&mut self, at: Tick) {
         self.look_at = self.look_at.min(at);
     }
 
     /// Bytes that the state may have: the person's limit, or that of a page that no person has chosen.
-    pub fn bytes_max(&self) -> Option<u64> {
+    pub(crate) fn bytes_max(&self) -> Option<u64> {
         let chosen = self.policy.bytes_max.filter(|_| !self.is_sealed_here);
         chosen.or_else(|| self.lookup.as_ref()?.terms.bytes_max)
     }
 
     /// Why a state that is larger than this is not fetched, and what to do.
-    pub fn too_large_message(&self, max: u64) -> String {
+    pub(crate) fn too_large_message(&self, max: u64) -> String {
         let lookup = self.lookup.as_ref().filter(|_| self.policy.bytes_max.is_none());
         match lookup {
             Some(PageLookup { terms, .. }) => {
@@ -108,7 +108,7 @@ impl PageContext {
     }
 
     /// Asks a few peers for their standing, first the peers that are known to hold the page.
-    pub fn ask_standings(&mut self, manager: &mut PeerManager) {
+    pub(crate) fn ask_standings(&mut self, manager: &mut PeerManager) {
         let mut known: Vec<PublicKey> = manager.peers.keys().copied().collect();
         known.order_by_key(|key| !self.peers.contains_key(key));
         for peer in known.into_iter().take(STANDINGS_ASKED_MAX) {
@@ -117,7 +117,7 @@ impl PageContext {
     }
 
     /// Sends a request, if the peer and the page's rate have capacity for it. Returns whether it was sent.
-    pub fn ask(&mut self, peer: &PublicKey, request: Request, manager: &mut PeerManager) -> bool {
+    pub(crate) fn ask(&mut self, peer: &PublicKey, request: Request, manager: &mut PeerManager) -> bool {
         let Request::Chain(above) = request else { return self.send(peer, request, None, manager) };
 
         if self.ladder.is_busy {
@@ -141,7 +141,7 @@ impl PageContext {
     }
 
     /// [`PageContext::ask`] for the next parts of a ladder.
-    pub fn ask_parts(
+    pub(crate) fn ask_parts(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,
@@ -181,7 +181,7 @@ impl PageContext {
     }
 
     /// When the rate limit allows the next request; none: now.
-    pub fn blocked_until(&mut self, now: Tick) -> Option<Tick> {
+    pub(crate) fn blocked_until(&mut self, now: Tick) -> Option<Tick> {
         let rate = self.policy.bytes_per_second_max;
         if self.rate_limiter.map(|limiter| limiter.rate()) != rate.map(|rate| rate.max(1)) {
             self.rate_limiter = rate.map(|rate| PageRate::new(rate, now));
@@ -190,27 +190,27 @@ impl PageContext {
     }
 
     /// [`PageContext::rows_max`] for parts of the state that show this many bytes each.
-    pub fn parts_max(&self, bytes: u32) -> usize {
+    pub(crate) fn parts_max(&self, bytes: u32) -> usize {
         let bytes = self.rate_limiter.map_or(1, |limiter| limiter.travelling(bytes.into()));
         self.rows_max(bytes, PARTS_ASKED_MAX)
     }
 
     /// Rows of this many bytes that one request may ask for: at least one, at most `most`.
-    pub fn rows_max(&self, bytes: u64, most: usize) -> usize {
+    pub(crate) fn rows_max(&self, bytes: u64, most: usize) -> usize {
         let rows = self.rate_limiter.map(|limiter| limiter.rows(bytes));
         rows.map_or(most, |rows| rows.clamp(1, most as u64) as usize)
     }
 
     /// Bytes that one part of the state may have. With a limited rate they are limited to one step, so that
     /// answers leave bandwidth for other traffic on the line.
-    pub fn part_bytes_max(&self) -> u32 {
+    pub(crate) fn part_bytes_max(&self) -> u32 {
         let bytes = self.rate_limiter.map(|limiter| u32::try_from(limiter.shown_in_a_step()));
         let bytes = bytes.map(|bytes| bytes.unwrap_or(u32::MAX));
         bytes.map_or(PIECE_BYTES_MAX, |bytes| bytes.clamp(PART_BYTES_SLOW_MIN, PIECE_BYTES_MAX))
     }
 
     /// Corrects the rate limit by the bytes that an answer really had, and ends the peer's series of timeouts.
-    pub fn on_answer(&mut self, asked: &Asked, bytes: usize) {
+    pub(crate) fn on_answer(&mut self, asked: &Asked, bytes: usize) {
         self.peers.get_mut(&asked.peer).into_iter().for_each(PeerState::answered);
         if let Some(limiter) = &mut self.rate_limiter {
             limiter.settle(&asked.request, asked.counted, bytes as u64);
@@ -218,26 +218,26 @@ impl PageContext {
     }
 
     /// Leaves a peer alone after a useless answer, for longer each time.
-    pub fn back_off(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
+    pub(crate) fn back_off(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
         let until = self.peers.get_mut(peer).map(|state| state.back_off(manager));
         until.into_iter().for_each(|at| self.wake(at));
     }
 
     /// Leaves a peer alone for this long.
-    pub fn pause_peer(&mut self, peer: &PublicKey, pause: Duration, manager: &mut PeerManager) {
+    pub(crate) fn pause_peer(&mut self, peer: &PublicKey, pause: Duration, manager: &mut PeerManager) {
         let until = manager.after(pause);
         self.peers.get_mut(peer).into_iter().for_each(|state| state.not_before = until);
         self.wake(until);
     }
 
     /// Leaves a peer alone after a timeout, for longer each time.
-    pub fn timed_out(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
+    pub(crate) fn timed_out(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
         let until = self.peers.get_mut(peer).map(|state| state.timed_out(manager));
         until.into_iter().for_each(|at| self.wake(at));
     }
 
     /// Credits a peer with a useful answer.
-    pub fn reward(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
+    pub(crate) fn reward(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
         manager.reward(peer);
         self.peers.get_mut(peer).into_iter().for_each(PeerState::rewarded);
 
@@ -253,7 +253,7 @@ impl PageContext {
     }
 
     /// Peers that fit and can be asked now. Peers that fit and are left alone wake the page when that ends.
-    pub fn available(&mut self, now: Tick, fits: impl Fn(&PeerState) -> bool) -> Vec<PublicKey> {
+    pub(crate) fn available(&mut self, now: Tick, fits: impl Fn(&PeerState) -> bool) -> Vec<PublicKey> {
         let mut available = Vec::new();
         let mut next = Tick::NEVER;
         for (peer, state) in self.peers.iter().filter(|(_, state)| fits(state)) {
@@ -267,12 +267,12 @@ impl PageContext {
     }
 
     /// Whether a peer gets no requests until a long response has ended (N6).
-    pub fn is_waiting(&self, peer: &PublicKey) -> bool {
+    pub(crate) fn is_waiting(&self, peer: &PublicKey) -> bool {
         self.peers.get(peer).is_some_and(|state| state.wait.is_some())
     }
 
     /// Leaves a peer alone that has not proved the known seal. It may be behind or lack the proof, so that is no fault (T9).
-    pub fn on_unproved(
+    pub(crate) fn on_unproved(
         &mut self,
         peer: &PublicKey,
         manager: &mut PeerManager,
@@ -289,14 +289,14 @@ impl PageContext {
     }
 
     /// The peers from which the page can come. Peers with another history must not end the search for more peers.
-    pub fn sources(&self) -> impl Iterator<Item = PublicKey> {
+    pub(crate) fn sources(&self) -> impl Iterator<Item = PublicKey> {
         let useful =
             self.peers.iter().filter(|(_, state)| !state.lacks_proof || self.lookup.is_none());
         useful.map(|(peer, _)| *peer)
     }
 
     /// Handles the refusal of something that a peer gave.
-    pub fn refused(&mut self, peer: &PublicKey, refused: Refused, manager: &mut PeerManager) {
+    pub(crate) fn refused(&mut self, peer: &PublicKey, refused: Refused, manager: &mut PeerManager) {
         match refused {
             Refused::Fault(what) => manager.lied(peer, what),
             Refused::NotNow(_) => {
@@ -317,13 +317,13 @@ impl PageContext {
     }
 
     /// Ends the lookup: the page is not available.
-    pub fn give_up(&mut self, why: String, manager: &mut PeerManager) {
+    pub(crate) fn give_up(&mut self, why: String, manager: &mut PeerManager) {
         self.lookup = None;
         manager.event(Event::GaveUp { page: self.id, why });
     }
 
     /// Ends the download of a state that is no use: a page that is held stays at its seal, a lookup ends.
-    pub fn fail(&mut self, why: String, manager: &mut PeerManager) {
+    pub(crate) fn fail(&mut self, why: String, manager: &mut PeerManager) {
         match self.local {
             None => self.give_up(why, manager),
             Some(_) => self.stall(why, manager),
@@ -332,7 +332,7 @@ impl PageContext {
 
     /// Ends a download that this node cannot store. A page that a person wants is fetched again later, with
     /// longer pauses each time, unless it is too large for this machine.
-    pub fn not_stored(&mut self, why: String, manager: &mut PeerManager, replica: &dyn Replica) {
+    pub(crate) fn not_stored(&mut self, why: String, manager: &mut PeerManager, replica: &dyn Replica) {
         let may_fit = !replica.exceeds_memory(&self.id);
         let lookup = self.lookup.as_mut().filter(|lookup| may_fit && lookup.terms.is_lasting);
         let Some(lookup) = lookup else { return self.fail(why, manager) };
@@ -343,7 +343,7 @@ impl PageContext {
 
     /// Whether statements pass between this node and a peer (N3, N4): at the same seal, if either side holds
     /// back the other's seal until it is due, or if the peer is behind for long.
-    pub fn exchanges(&self, state: &PeerState, now: Moment) -> bool {
+    pub(crate) fn exchanges(&self, state: &PeerState, now: Moment) -> bool {
         let Some(local) = &self.local else { return false };
         if state.standing.seal == local.standing.seal {
             return true;
@@ -359,7 +359,7 @@ impl PageContext {
     }
 
     /// When statements begin to pass with the next peer that is behind, if it stays there.
-    pub fn next_exchange(&self, now: Moment) -> Option<Tick> {
+    pub(crate) fn next_exchange(&self, now: Moment) -> Option<Tick> {
         let local = self.local.as_ref().filter(|local| !local.is_forked)?;
         let below = self.peers.values().filter(|state| state.is_below(local, &self.id));
         below.map(PeerState::behind_at).filter(|at| *at > now.tick()).min()
@@ -367,7 +367,7 @@ impl PageContext {
 
     /// The seal that keeps the page out of sync, because it is not due (T7): a peer's next seal, or the newest
     /// one here while peers hold it back.
-    pub fn postponed(&self, unix: u64) -> Option<Postponed> {
+    pub(crate) fn postponed(&self, unix: u64) -> Option<Postponed> {
         let early = self.peers.values().filter(|state| state.is_early(unix));
         let early = early.filter_map(|state| state.future_seal).min_by_key(|seal| seal.height);
         let theirs =
@@ -381,7 +381,7 @@ impl PageContext {
     }
 
     /// Whether a peer has nothing that is to be fetched.
-    pub fn is_matched(&self, state: &PeerState, unix: u64) -> bool {
+    pub(crate) fn is_matched(&self, state: &PeerState, unix: u64) -> bool {
         let Some(local) = &self.local else { return false };
         let theirs = &state.standing;
         let ours = &local.standing;
@@ -390,7 +390,7 @@ impl PageContext {
     }
 
     /// Whether a peer's seal is no higher than the newest here, and known to be of another history.
-    pub fn is_elsewhere(&self, state: &PeerState) -> bool {
+    pub(crate) fn is_elsewhere(&self, state: &PeerState) -> bool {
         let theirs = state.standing.height;
         let seal = Some(state.standing.seal);
         let is_asked = state.evidence == seal && state.below != seal;

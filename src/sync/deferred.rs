@@ -14,7 +14,7 @@ use crate::{id::Id, limits::*, time::Tick};
 
 /// The deferred statements of one page.
 #[derive(Default)]
-pub struct Deferred {
+pub(crate) struct Deferred {
     /// At most [`LATER_MAX`].
     ids: BTreeSet<Id>,
     /// The timeout after which they are requested again; none: there are none.
@@ -28,16 +28,16 @@ pub struct Deferred {
 }
 
 impl Deferred {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.ids.is_empty()
     }
 
-    pub fn contains(&self, id: &Id) -> bool {
+    pub(crate) fn contains(&self, id: &Id) -> bool {
         self.ids.contains(id)
     }
 
     /// Defers a statement.
-    pub fn defer(&mut self, id: Id, manager: &mut PeerManager) {
+    pub(crate) fn defer(&mut self, id: Id, manager: &mut PeerManager) {
         if self.ids.len() < LATER_MAX {
             self.ids.insert(id);
         }
@@ -48,13 +48,13 @@ impl Deferred {
     }
 
     /// Notes that a new statement was admitted.
-    pub fn changed(&mut self) {
+    pub(crate) fn changed(&mut self) {
         self.is_changed |= !self.ids.is_empty();
     }
 
     /// Returns when to request the statements again, and forgets them if that is now. None: there are none.
     /// `is_settled`: all announced statements have arrived.
-    pub fn take(&mut self, is_settled: bool, manager: &mut PeerManager) -> Option<Tick> {
+    pub(crate) fn take(&mut self, is_settled: bool, manager: &mut PeerManager) -> Option<Tick> {
         let now = manager.now.tick();
         let at = self.at?;
         let soon_at = self.soon_at.max(now);

@@ -58,12 +58,12 @@ tagged! {
 }
 
 impl Request {
-    pub fn encode(self) -> Vec<u8> {
+    pub(crate) fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Endorsements(self))
     }
 
     /// `None` if the bytes are another request, or malformed.
-    pub fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
         let RawRequest::Endorsements(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         Some(request)
     }
@@ -178,7 +178,7 @@ pub(crate) struct Report {
 
 impl Report {
     /// Verifies a response. `None` if it is empty, malformed, or for another seal.
-    pub fn read(bytes: &[u8], seal: &LightSeal, now: Timestamp) -> Option<Report> {
+    pub(crate) fn read(bytes: &[u8], seal: &LightSeal, now: Timestamp) -> Option<Report> {
         let mut responses: Vec<Response> = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let response = responses.pop()?;
         let state_root = seal.newest.state_root;
@@ -223,7 +223,7 @@ impl Report {
     }
 
     /// Adds what an earlier report has, and drops what concerns no seat or none of the strongest successors.
-    pub fn merge(&mut self, earlier: Option<&Report>, page: &Id, successors_max: usize) {
+    pub(crate) fn merge(&mut self, earlier: Option<&Report>, page: &Id, successors_max: usize) {
         if let Some(earlier) = earlier {
             for (key, known) in &earlier.members {
                 let has_room = self.members.len() < 2 * SEATS_MAX;
@@ -253,12 +253,12 @@ impl Report {
     }
 
     /// Whether a search has ended less than `age` before the last response.
-    pub fn is_searched(&self, age: Duration) -> bool {
+    pub(crate) fn is_searched(&self, age: Duration) -> bool {
         self.searched.is_some_and(|ended| self.received.since(ended) < age)
     }
 
     /// The endorsed successors of the page, the most power first.
-    pub fn endorsed(&self, page: &Id) -> Vec<Endorsed> {
+    pub(crate) fn endorsed(&self, page: &Id) -> Vec<Endorsed> {
         let mut by_page: BTreeMap<Id, Endorsed> = BTreeMap::new();
         for (key, member) in &self.members {
             let successor = member.newest().and_then(Presence::successor);
@@ -276,7 +276,7 @@ impl Report {
     }
 
     /// The last signatures on the page, whose newest seal is `seal`.
-    pub fn signatures(&self, seal: &LightSeal) -> Signatures {
+    pub(crate) fn signatures(&self, seal: &LightSeal) -> Signatures {
         let sealed = Timestamp(seal.newest.time);
         let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect_tree();
         let last_signed = |node: &PublicKey| {
@@ -297,21 +297,21 @@ impl Report {
     }
 
     /// When a node of a participant last attested the page.
-    pub fn last_attested(&self, participant: &PublicKey) -> Option<Timestamp> {
+    pub(crate) fn last_attested(&self, participant: &PublicKey) -> Option<Timestamp> {
         let nodes = self.members.get(participant)?.presences().filter_map(Presence::node);
         nodes.filter_map(|node| self.attested.get(&node).copied()).max()
     }
 
-    pub fn total_power(&self) -> u64 {
+    pub(crate) fn total_power(&self) -> u64 {
         self.roll.total
     }
 
-    pub fn parameters(&self) -> &Parameters {
+    pub(crate) fn parameters(&self) -> &Parameters {
         &self.roll.parameters
     }
 
     /// The participants with their power. `None` unless peers have shown all of them.
-    pub fn all_members(&self) -> Option<BTreeMap<PublicKey, u32>> {
+    pub(crate) fn all_members(&self) -> Option<BTreeMap<PublicKey, u32>> {
         let shown: u64 = self.members.values().map(|member| u64::from(member.power)).sum();
         let members = self.members.iter().map(|(key, member)| (*key, member.power));
 
@@ -319,7 +319,7 @@ impl Report {
     }
 
     /// The genesis of an endorsed page, if a peer has sent it.
-    pub fn genesis(&self, successor: &Id) -> Option<&Genesis> {
+    pub(crate) fn genesis(&self, successor: &Id) -> Option<&Genesis> {
         self.successors.get(successor)
     }
 }

@@ -16,7 +16,7 @@ use super::{
 use crate::{governance::seal::SealRecord, id::Id, key::PublicKey, limits::*, page::entry::Rdata};
 
 /// Asks each peer with an unknown seal at or below the local height for evidence.
-pub fn search(
+pub(crate) fn search(
     held: &LocalPage,
     page: &mut PageContext,
     manager: &mut PeerManager,
@@ -82,7 +82,7 @@ fn own_seal_at(held: &LocalPage, height: u64, replica: &dyn Replica) -> Option<I
 }
 
 /// Asks a peer for its seals from the first height on at which both sides have one. Once for each of its seals.
-pub fn ask_evidence(
+pub(crate) fn ask_evidence(
     peer: &PublicKey,
     height: u64,
     seal: Id,
@@ -100,7 +100,7 @@ pub fn ask_evidence(
 
 /// Stops asking a peer for the way to its seal for a while, because it leads to another history. The pause grows
 /// each time; for all else the peer stays of use.
-pub fn avoid(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut PeerManager) {
+pub(crate) fn avoid(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut PeerManager) {
     let height = page.standing().map_or(0, |ours| ours.height);
     let Some(state) = page.peers.get_mut(peer) else { return };
     let until = state.avoid(manager);
@@ -112,7 +112,7 @@ pub fn avoid(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut 
 
 /// Checks the seals that a peer showed as evidence. Returns whether they prove a fork that was not known; else the
 /// peer is left alone for a while.
-pub fn on_evidence(
+pub(crate) fn on_evidence(
     peer: &PublicKey,
     above: CertificatesRequest,
     items: Vec<Rdata>,

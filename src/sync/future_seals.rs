@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Notes that the next seal of a peer is not due.
-pub fn postpone(
+pub(crate) fn postpone(
     peer: &PublicKey,
     height: u64,
     time: u64,
@@ -34,7 +34,7 @@ pub fn postpone(
 }
 
 /// Holds back the next seals of a peer, and wants what they list.
-pub fn hold(
+pub(crate) fn hold(
     peer: &PublicKey,
     records: &VecDeque<SealRecord>,
     page: &mut PageContext,
@@ -78,7 +78,7 @@ fn future_seal<'a>(peer: &PublicKey, page: &'a mut PageContext) -> Option<&'a mu
 }
 
 /// Releases the seals that are due by now, and asks for those that peers sealed on top of the others.
-pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
+pub(crate) fn look(page: &mut PageContext, manager: &mut PeerManager) {
     let unix = manager.now.unix;
     let ticks = manager.now.tick();
     let local = page.local.as_ref().map(|local| (local.standing.height, local.time));
@@ -120,7 +120,7 @@ pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
 }
 
 /// Takes the answer to a request of [`look`]; `items` is none after a failure. Returns whether it was one.
-pub fn on_seals(
+pub(crate) fn on_seals(
     peer: &PublicKey,
     above: CertificatesRequest,
     items: Option<&[Rdata]>,
@@ -159,7 +159,7 @@ pub fn on_seals(
 }
 
 /// Looks again at what the seals list, because some of it was refused before.
-pub fn look_again(page: &mut PageContext) {
+pub(crate) fn look_again(page: &mut PageContext) {
     let future_seals = page.peers.values_mut().filter_map(|state| state.future_seal.as_mut());
     future_seals.for_each(|future_seal| future_seal.looked = None);
 }

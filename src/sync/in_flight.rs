@@ -15,7 +15,7 @@ use crate::{
 
 /// Requests for parts that are under way.
 #[derive(Default)]
-pub struct InFlight {
+pub(crate) struct InFlight {
     rows: Vec<Pending>,
     /// Moving averages of the milliseconds per answer, and of the parts in it, in sixteenths. An answer with many parts
     /// takes longer than one with a single part.
@@ -38,13 +38,13 @@ struct Pending {
 
 impl InFlight {
     /// The number of requests, without hedges.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.rows.iter().filter(|row| !row.is_hedge).count()
     }
 
     /// Whether no more parts may be requested. A response may trickle for long, so it takes no place once others have brought
     /// its parts.
-    pub fn is_full(&self, fetch: &Fetch) -> bool {
+    pub(crate) fn is_full(&self, fetch: &Fetch) -> bool {
         let is_needed =
             |row: &Pending| row.parts.parts.iter().any(|part| fetch.lacks(&part.path, &part.hash));
         self.rows.iter().filter(|row| !row.is_hedge && is_needed(row)).count() >= FAR_ASKS_MAX
@@ -66,7 +66,7 @@ impl InFlight {
     }
 
     /// Adds a request. An answer of the peer is late at `peer_late_at` at the earliest.
-    pub fn sent(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: Tick, now: Tick) {
+    pub(crate) fn sent(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: Tick, now: Tick) {
         let is_hedge = false;
         let is_hedged = false;
         let peer = *peer;
@@ -74,7 +74,7 @@ impl InFlight {
     }
 
     /// Adds a request to a second peer for late parts of `owing`.
-    pub fn hedge(
+    pub(crate) fn hedge(
         &mut self,
         owing: &PublicKey,
         peer: &PublicKey,
@@ -92,7 +92,7 @@ impl InFlight {
     }
 
     /// The next late request whose parts are still lacking, with its peer. None while there are enough hedges.
-    pub fn late(&self, now: Tick, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
+    pub(crate) fn late(&self, now: Tick, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
         if self.hedges_overdue_at(now).count() >= FAR_HEDGES_MAX {
             return None;
         }
@@ -107,7 +107,7 @@ impl InFlight {
     }
 
     /// When the next request is late, or may be hedged.
-    pub fn next_late(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn next_late(&self, now: Tick) -> Option<Tick> {
         let open = self.rows.iter().filter(|row| !row.is_hedged);
         open.map(|row| self.late_at(row))
             .filter(|at| *at > now)
@@ -116,7 +116,7 @@ impl InFlight {
     }
 
     /// Removes a request that has ended, with an answer or without.
-    pub fn completed(&mut self, peer: &PublicKey, asked: &Parts, is_answer: bool, now: Tick) {
+    pub(crate) fn completed(&mut self, peer: &PublicKey, asked: &Parts, is_answer: bool, now: Tick) {
         let is_it = |row: &Pending| row.peer == *peer && row.parts == *asked;
         let Some(at) = self.rows.iter().position(is_it) else { return };
         let row = self.rows.swap_remove(at);
@@ -137,7 +137,7 @@ impl InFlight {
     }
 
     /// Whether any request contains this part.
-    pub fn asks(&self, path: &Path) -> bool {
+    pub(crate) fn asks(&self, path: &Path) -> bool {
         self.rows.iter().any(|row| row.parts.parts.iter().any(|part| part.path == *path))
     }
 }

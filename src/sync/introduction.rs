@@ -29,7 +29,7 @@ use crate::{
 
 /// The node that a peer is asked to introduce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Who {
+pub(crate) enum Who {
     Key(PublicKey),
     /// The id of a short beacon (D1).
     Id([u8; 4]),
@@ -39,7 +39,7 @@ pub enum Who {
 
 /// An introduced node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Introduced {
+pub(crate) struct Introduced {
     pub key: PublicKey,
     pub beacon: Option<Beacon>,
     /// The address that the neighbour sees.
@@ -48,7 +48,7 @@ pub struct Introduced {
 
 /// A request for an introduction, or a part of one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Request {
+pub(crate) enum Request {
     /// Asks a neighbour to introduce a node. The answer is none or one [`Introduced`].
     Meet(Who),
     /// Asks a node to call another one. The answer is empty.
@@ -56,12 +56,12 @@ pub enum Request {
 }
 
 #[derive(Serialize, Deserialize)]
-pub struct RawMeet {
+pub(crate) struct RawMeet {
     who: Rdata,
 }
 
 #[derive(Serialize, Deserialize)]
-pub struct RawIntroduced {
+pub(crate) struct RawIntroduced {
     key: RawKey,
     /// None or one.
     beacon: Vec<Rdata>,
@@ -76,11 +76,11 @@ tagged! {
 }
 
 /// Bytes of an answer: a beacon, a key and an address.
-pub const ANSWER_BYTES_MAX: usize = BEACON_BYTES_MAX + 96;
+pub(crate) const ANSWER_BYTES_MAX: usize = BEACON_BYTES_MAX + 96;
 
 impl Who {
     /// Whether a node with this key, which the neighbour sees at this address, is meant.
-    pub fn is(&self, key: &PublicKey, address: SocketAddr) -> bool {
+    pub(crate) fn is(&self, key: &PublicKey, address: SocketAddr) -> bool {
         match self {
             Who::Key(meant) => meant == key,
             Who::Id(id) => *id == Short::of(key, 0).id(),
@@ -133,12 +133,12 @@ impl Introduced {
     }
 
     /// Encodes the answer to [`Request::Meet`].
-    pub fn write_answer(introduced: Option<&Introduced>) -> Vec<u8> {
+    pub(crate) fn write_answer(introduced: Option<&Introduced>) -> Vec<u8> {
         codec::encode(&introduced.iter().map(|node| node.write()).collect::<Vec<_>>())
     }
 
     /// Reads the answer to [`Request::Meet`]. `None` if it is empty or malformed.
-    pub fn read_answer(answer: &[u8]) -> Option<Introduced> {
+    pub(crate) fn read_answer(answer: &[u8]) -> Option<Introduced> {
         let all: Vec<RawIntroduced> = codec::decode(answer, ANSWER_BYTES_MAX).ok()?;
         let [one] = &all[..] else { return None };
         Introduced::read(one)
@@ -146,7 +146,7 @@ impl Introduced {
 
     /// Whether the node may be called, if the neighbour has this address. A neighbour on the internet cannot name
     /// addresses of a private network or of this machine, and none can name a port of another service.
-    pub fn is_callable(&self, neighbour: SocketAddr) -> bool {
+    pub(crate) fn is_callable(&self, neighbour: SocketAddr) -> bool {
         self.address.port() >= INTRODUCTION_PORT_MIN
             && reach(self.address.ip()).is_some_and(|own| Some(own) >= reach(neighbour.ip()))
     }
@@ -154,7 +154,7 @@ impl Introduced {
 
 impl Request {
     /// Encodes the message.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&match self {
             Request::Meet(who) => RawRequest::Meet(RawMeet { who: who.write() }),
             Request::Call(introduced) => RawRequest::Call(introduced.write()),
@@ -162,7 +162,7 @@ impl Request {
     }
 
     /// Reads a request. `None` if it is malformed.
-    pub fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
         Some(match codec::decode(bytes, ANSWER_BYTES_MAX).ok()? {
             RawRequest::Meet(meet) => Request::Meet(Who::read(&meet.who.0)?),
             RawRequest::Call(introduced) => Request::Call(Introduced::read(&introduced)?),
@@ -183,7 +183,7 @@ pub(crate) enum Way {
 }
 
 impl Way {
-    pub fn of(peer: SocketAddr) -> Way {
+    pub(crate) fn of(peer: SocketAddr) -> Way {
         match peer.port() {
             0 => Way::Relay,
             STREAM_PORT => Way::Stream,
@@ -215,7 +215,7 @@ fn reach(ip: IpAddr) -> Option<u8> {
 
 /// Limits the introductions in which a node participates, and remembers whom it calls.
 #[derive(Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     rates: PeerRates,
     /// Introduced nodes that are being called, and when that began.
     called: BTreeMap<PublicKey, Tick>,
@@ -231,12 +231,12 @@ impl Default for Limits {
 
 impl Limits {
     /// Counts an introduction for this peer. False: there were too many, or fewer than `kept` would be left for it.
-    pub fn take(&mut self, peer: &PublicKey, kept: u64, now: Tick) -> bool {
+    pub(crate) fn take(&mut self, peer: &PublicKey, kept: u64, now: Tick) -> bool {
         self.rates.take(peer, kept, now)
     }
 
     /// The calls to an introduced node. There are none while it is called because of another introduction.
-    pub fn begin(&mut self, node: &PublicKey, now: Tick) -> Calls {
+    pub(crate) fn begin(&mut self, node: &PublicKey, now: Tick) -> Calls {
         let [.., last] = INTRODUCTION_CALLS;
         self.called.retain(|_, since| now < *since + last);
         let is_called = self.called.contains_key(node);
@@ -247,14 +247,14 @@ impl Limits {
 
 /// The calls to an introduced node: now, and twice again after short pauses.
 #[derive(Clone, Copy, Debug)]
-pub struct Calls {
+pub(crate) struct Calls {
     since: Tick,
     made: usize,
 }
 
 /// The next step with an introduced node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub(crate) enum Step {
     Call,
     /// Wait so long, or until it is connected.
     Wait(Duration),
@@ -263,7 +263,7 @@ pub enum Step {
 
 impl Calls {
     /// The next step, while the node is not connected.
-    pub fn next(&mut self, now: Tick) -> Step {
+    pub(crate) fn next(&mut self, now: Tick) -> Step {
         let due = |after: Duration| (self.since + after).since(now);
         match INTRODUCTION_CALLS.get(self.made).map(|after| due(*after)) {
             Some(Duration::ZERO) => {

@@ -78,12 +78,12 @@ struct Transfer {
 
 impl LadderSync {
     /// The bytes of all parts so far.
-    pub fn received_bytes(&self) -> u64 {
+    pub(crate) fn received_bytes(&self) -> u64 {
         self.received_bytes
     }
 
     /// Sets the seats of the stored copy, for the next request.
-    pub fn set_stored(&mut self, seats: Vec<Excerpt>, page: &mut PageContext) {
+    pub(crate) fn set_stored(&mut self, seats: Vec<Excerpt>, page: &mut PageContext) {
         self.stored = seats;
         self.update_terms(page);
     }
@@ -94,7 +94,7 @@ impl LadderSync {
     }
 
     /// Frees what was kept for a later transfer.
-    pub fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         if self.transfer.is_none() {
             self.leftovers = Vec::new();
             self.leftover_memory = 0;
@@ -103,12 +103,12 @@ impl LadderSync {
         }
     }
 
-    pub fn take_outcomes(&mut self) -> Vec<Outcome> {
+    pub(crate) fn take_outcomes(&mut self) -> Vec<Outcome> {
         std::mem::take(&mut self.outcomes)
     }
 
     /// Requests the next parts.
-    pub fn run(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+    pub(crate) fn run(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         self.interrupt_trickle(page, manager);
 
         let Some(transfer) = self.transfer.as_mut().filter(|transfer| !transfer.is_asked) else { return };
@@ -151,7 +151,7 @@ impl LadderSync {
     }
 
     /// Takes the response to a request for heads. `None` if the request has failed.
-    pub fn on_heads(
+    pub(crate) fn on_heads(
         &mut self,
         peer: PublicKey,
         above: CertificatesRequest,
@@ -183,7 +183,7 @@ impl LadderSync {
     }
 
     /// Takes the response to a request for the parts of a transfer. `None` if the request has failed.
-    pub fn on_parts(
+    pub(crate) fn on_parts(
         &mut self,
         number: u64,
         response: Option<&[u8]>,

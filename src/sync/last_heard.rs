@@ -37,12 +37,12 @@ tagged! {
 }
 
 impl Request {
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::LastHeard(self.clone()))
     }
 
     /// Reads a request. `None` if it is malformed or names too many nodes.
-    pub fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
         let RawRequest::LastHeard(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         (request.nodes.len() <= HEARD_ASKED_MAX).then_some(request)
     }
@@ -57,37 +57,37 @@ pub(crate) struct LastHeard {
 }
 
 impl LastHeard {
-    pub fn new(now: Timestamp) -> LastHeard {
+    pub(crate) fn new(now: Timestamp) -> LastHeard {
         LastHeard { since: now, nodes: BTreeMap::new() }
     }
 
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&(self.since, envelopes(self.nodes.values())))
     }
 
-    pub fn decode(bytes: &[u8]) -> Option<LastHeard> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<LastHeard> {
         let (since, stored): (Timestamp, Vec<Rdata>) = codec::decode(bytes, bytes.len()).ok()?;
         let nodes = stored.iter().filter_map(|bytes| Attestation::admit(&bytes.0).ok());
         Some(LastHeard { since, nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect_tree() })
     }
 
     /// Since when this node has listened for the nodes of the page.
-    pub fn since(&self) -> Timestamp {
+    pub(crate) fn since(&self) -> Timestamp {
         self.since
     }
 
     /// The time of a node's last attestation.
-    pub fn time(&self, node: &PublicKey) -> Option<Timestamp> {
+    pub(crate) fn time(&self, node: &PublicKey) -> Option<Timestamp> {
         self.nodes.get(&node.raw()).map(|attestation| Timestamp(attestation.time()))
     }
 
     /// The last attestation of each node.
-    pub fn attestations(&self) -> impl Iterator<Item = &Attestation> {
+    pub(crate) fn attestations(&self) -> impl Iterator<Item = &Attestation> {
         self.nodes.values()
     }
 
     /// Keeps an attestation of a node of the page, if it is due and clearly newer. Returns whether it was kept.
-    pub fn take(&mut self, page: &Governance, attestation: &Attestation, now: Timestamp) -> bool {
+    pub(crate) fn take(&mut self, page: &Governance, attestation: &Attestation, now: Timestamp) -> bool {
         let node = attestation.node();
         let time = Timestamp(attestation.time());
         // A time ahead was kept while this machine's clock was wrong.
@@ -107,7 +107,7 @@ impl LastHeard {
     }
 
     /// A request about the silent nodes among `nodes`, the longest silence first.
-    pub fn request(&self, page: Id, nodes: &[PublicKey], now: Timestamp) -> Option<Request> {
+    pub(crate) fn request(&self, page: Id, nodes: &[PublicKey], now: Timestamp) -> Option<Request> {
         let known = nodes.iter().map(|node| (node.raw(), self.time(node).unwrap_or_default()));
         let mut nodes: Vec<_> =
             known.filter(|(_, time)| *time + 2 * HEARD_RENEWED_AFTER <= now).collect();
@@ -118,7 +118,7 @@ impl LastHeard {
     }
 
     /// The response to a request.
-    pub fn response(&self, request: &Request) -> Vec<u8> {
+    pub(crate) fn response(&self, request: &Request) -> Vec<u8> {
         let newer = |(node, time): &(RawKey, Timestamp)| {
             self.nodes.get(node).filter(|attestation| Timestamp(attestation.time()) > *time)
         };

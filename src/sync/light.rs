@@ -50,7 +50,7 @@ use crate::{
 mod participants;
 
 /// The store of light copies, if this engine may use it.
-pub fn light_store<'r>(
+pub(crate) fn light_store<'r>(
     manager: &PeerManager,
     replica: &'r dyn Replica,
 ) -> Option<&'r dyn LightStore> {
@@ -58,7 +58,7 @@ pub fn light_store<'r>(
 }
 
 /// The seal that a snapshot is about to fetch.
-pub struct Offer<'s> {
+pub(crate) struct Offer<'s> {
     pub genesis: &'s Genesis,
     /// From the genesis. Empty for a page that was never sealed.
     pub proofs: &'s [ChainProof],
@@ -69,7 +69,7 @@ pub struct Offer<'s> {
 
 /// The next step of the snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NextStep {
+pub(crate) enum NextStep {
     Continue,
     /// The page's size is being sampled.
     Wait,
@@ -79,7 +79,7 @@ pub enum NextStep {
 
 /// The sync of one page's light copy.
 #[derive(Default)]
-pub struct LightSync {
+pub(crate) struct LightSync {
     is_held: bool,
     /// The height of the copy's seal.
     pub height: u64,
@@ -126,17 +126,17 @@ struct Pending {
 
 impl LightSync {
     /// Whether the page has a light copy.
-    pub fn is_held(&self) -> bool {
+    pub(crate) fn is_held(&self) -> bool {
         self.is_held
     }
 
     /// Whether the page has a light copy that still lacks something.
-    pub fn is_behind(&self) -> bool {
+    pub(crate) fn is_behind(&self) -> bool {
         self.is_held && !self.is_in_step
     }
 
     /// Requests the bucket of a key.
-    pub fn want(&mut self, key: Id, now: Tick) {
+    pub(crate) fn want(&mut self, key: Id, now: Tick) {
         if self.wanted.len() <= LIGHT_WANTED_MAX {
             let until = now + MISS_SOUGHT;
             self.wanted.entry(key).or_insert(Wanted { until, prefix: None }).until = until;
@@ -144,13 +144,13 @@ impl LightSync {
         }
     }
 
-    pub fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
         self.missed.remove(peer);
         self.from_genesis.remove(peer);
     }
 
     /// Chooses between the whole page and a light copy, before and while the snapshot fetches the state.
-    pub fn decide(
+    pub(crate) fn decide(
         &mut self,
         offer: &Offer,
         page: &mut PageContext,
@@ -237,7 +237,7 @@ impl LightSync {
     }
 
     /// Stores the buckets that are complete, and requests what is missing. `pulls`: changes may be fetched now (N8).
-    pub fn look(
+    pub(crate) fn look(
         &mut self,
         pulls: bool,
         page: &mut PageContext,
@@ -550,13 +550,13 @@ impl LightSync {
     }
 
     /// Whether a response is for the light copy. Its request has then ended.
-    pub fn claims(&mut self, peer: &PublicKey, request: &Request) -> bool {
+    pub(crate) fn claims(&mut self, peer: &PublicKey, request: &Request) -> bool {
         let at = self.pending.iter().position(|pending| pending.peer == *peer && pending.request == *request);
         at.map(|at| self.pending.swap_remove(at)).is_some()
     }
 
     /// Takes the upper part of an open set, and requests the statements in it. Attestations have no place of their own.
-    pub fn on_open(
+    pub(crate) fn on_open(
         &mut self,
         peer: &PublicKey,
         asked: &Parts,
@@ -593,7 +593,7 @@ impl LightSync {
     }
 
     /// Takes a response that is a list; `items` is none after a failure.
-    pub fn on_items(
+    pub(crate) fn on_items(
         &mut self,
         peer: &PublicKey,
         request: &Request,
@@ -656,7 +656,7 @@ impl LightSync {
     }
 
     /// Takes the proofs of a ladder. `None` after a failure.
-    pub fn on_chain(
+    pub(crate) fn on_chain(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,

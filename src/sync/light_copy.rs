@@ -27,10 +27,10 @@ use crate::{
 pub(crate) mod fuzz;
 mod seats;
 
-pub use seats::LightSeats;
+pub(crate) use seats::LightSeats;
 
 /// The wildcard right below a page's apex, in wire form. Every absent name needs its bucket.
-pub const WILDCARD: &[u8] = b"\x01*";
+pub(crate) const WILDCARD: &[u8] = b"\x01*";
 
 /// A light copy of a page. Cheap to clone.
 #[derive(Clone)]

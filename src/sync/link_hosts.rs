@@ -98,7 +98,7 @@ pub(crate) struct LostPage {
 
 impl SealSigners {
     /// Keeps `peer` if it is among `nodes`, and a few of the other nodes.
-    pub fn new(height: u64, mut nodes: Vec<RawKey>, peer: &PublicKey) -> SealSigners {
+    pub(crate) fn new(height: u64, mut nodes: Vec<RawKey>, peer: &PublicKey) -> SealSigners {
         nodes.order_by_key(|node| (*node != peer.raw(), *node));
         nodes.dedup();
         nodes.truncate(PEERS_ANSWER_MAX);
@@ -106,7 +106,7 @@ impl SealSigners {
     }
 
     /// Verifies the genesis and the certificates that a peer has served.
-    pub fn verify(
+    pub(crate) fn verify(
         page: &Id,
         genesis: &[u8],
         proofs: &[ChainProof],
@@ -190,7 +190,7 @@ impl Default for LinkHosts {
 
 impl LinkHosts {
     /// Reads what [`LinkHosts::take_changes`] wrote. Anything else gives an empty table, which fills again.
-    pub fn decode(bytes: &[u8]) -> LinkHosts {
+    pub(crate) fn decode(bytes: &[u8]) -> LinkHosts {
         let rows: Vec<(Id, KnownHosts)> = codec::decode(bytes, bytes.len()).unwrap_or_default();
         let links = rows
             .into_iter()
@@ -199,7 +199,7 @@ impl LinkHosts {
     }
 
     /// The bytes to store, if the remembered nodes have changed since the last call.
-    pub fn take_changes(&mut self) -> Option<Vec<u8>> {
+    pub(crate) fn take_changes(&mut self) -> Option<Vec<u8>> {
         if !std::mem::take(&mut self.is_changed) {
             return None;
         }
@@ -210,7 +210,7 @@ impl LinkHosts {
     }
 
     /// Replaces the pages that hosted pages link to. The most important pages come first.
-    pub fn set_links(&mut self, pages: impl Iterator<Item = Id>, now: Moment) {
+    pub(crate) fn set_links(&mut self, pages: impl Iterator<Item = Id>, now: Moment) {
         let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect_tree();
         for (_, link) in self.links.extract_if(.., |page, _| !pages.contains(page)) {
             self.is_changed |= !link.known.hosts.is_empty();
@@ -228,7 +228,7 @@ impl LinkHosts {
     }
 
     /// Takes the beacon of a peer's greeting.
-    pub fn on_beacon(&mut self, beacon: &Beacon, now: Moment) {
+    pub(crate) fn on_beacon(&mut self, beacon: &Beacon, now: Moment) {
         let peer = self.peers.entry(beacon.key()).or_default();
         peer.beacon = Some(beacon.clone());
 
@@ -239,7 +239,7 @@ impl LinkHosts {
     }
 
     /// Takes a peer's claim to hold a page. The link may come later.
-    pub fn on_claim(&mut self, peer: &PublicKey, page: Id, height: u64, now: Moment) {
+    pub(crate) fn on_claim(&mut self, peer: &PublicKey, page: Id, height: u64, now: Moment) {
         let claims = &mut self.peers.entry(*peer).or_default().claims;
         if claims.len() < PAGE_CLAIMS_MAX || claims.contains_key(&page) {
             claims.entry(page).or_default().height = height;
@@ -248,7 +248,7 @@ impl LinkHosts {
     }
 
     /// Forgets the claims of a peer that has disconnected.
-    pub fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
         self.peers.remove(peer);
         self.unchecked.remove(peer);
     }
@@ -280,7 +280,7 @@ impl LinkHosts {
     }
 
     /// The peers for which the driver has to call [`LinkHosts::next_check`] until it returns `None`.
-    pub fn take_unchecked(&mut self) -> BTreeSet<PublicKey> {
+    pub(crate) fn take_unchecked(&mut self) -> BTreeSet<PublicKey> {
         for key in &self.unchecked {
             self.peers.entry(*key).and_modify(|peer| peer.is_checking = true);
         }
@@ -288,7 +288,7 @@ impl LinkHosts {
     }
 
     /// The next page that a peer has to serve.
-    pub fn next_check(&mut self, key: &PublicKey, now: Tick) -> Option<Id> {
+    pub(crate) fn next_check(&mut self, key: &PublicKey, now: Tick) -> Option<Id> {
         let peer = self.peers.get_mut(key)?;
         let page = peer.pending.pop_first().filter(|_| peer.failures < CLAIM_FAILURES_MAX);
         peer.is_checking = page.is_some();
@@ -298,7 +298,7 @@ impl LinkHosts {
     }
 
     /// Takes the result of a check. `None`: the peer did not serve the page.
-    pub fn on_checked(
+    pub(crate) fn on_checked(
         &mut self,
         key: &PublicKey,
         page: &Id,
@@ -328,7 +328,7 @@ impl LinkHosts {
 
     /// The signed beacons of the nodes that may have a linked page: signers, then other remembered nodes, then claims.
     /// Connected nodes come first in each group, because this node can introduce them.
-    pub fn beacons(&self, page: &Id) -> Vec<(RawKey, Vec<u8>)> {
+    pub(crate) fn beacons(&self, page: &Id) -> Vec<(RawKey, Vec<u8>)> {
         let Some(LinkedPage { known, .. }) = self.links.get(page) else { return Vec::new() };
 
         let connected = self.claimants(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
@@ -353,7 +353,7 @@ impl LinkHosts {
     }
 
     /// Notes that a reader wants a page. Without a connected host, a search for the page is scheduled.
-    pub fn on_wanted(&mut self, page: &Id, now: Tick) {
+    pub(crate) fn on_wanted(&mut self, page: &Id, now: Tick) {
         let Some(LinkedPage { known, search_at, .. }) = self.links.get(page) else { return };
         let is_host = |key: RawKey| match known.seal.nodes.is_empty() {
             true => known.position(key).is_some(),
@@ -373,7 +373,7 @@ impl LinkHosts {
     }
 
     /// The scheduled searches.
-    pub fn take_lost(&mut self) -> Vec<LostPage> {
+    pub(crate) fn take_lost(&mut self) -> Vec<LostPage> {
         let with_beacons = |page: Id| {
             let hosts = self.links.get(&page)?.known.hosts.iter();
             let beacons = hosts.filter_map(|host| Beacon::admit(&host.beacon.0).ok()).collect();

@@ -22,7 +22,7 @@ use crate::{
 
 /// A question about at most [`MEMBERSHIP_KEYS_MAX`] keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Question {
+pub(crate) struct Question {
     salt: [u8; MEMBERSHIP_SALT_BYTES],
     /// A mark of each key.
     marks: Vec<Id>,
@@ -30,7 +30,7 @@ pub struct Question {
 
 /// A page in which one of the keys participates.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Membership {
+pub(crate) struct Membership {
     /// The place of the key in the question.
     pub key: u8,
     pub page: Id,
@@ -38,7 +38,7 @@ pub struct Membership {
 }
 
 #[derive(Serialize, Deserialize)]
-pub struct RawQuestion {
+pub(crate) struct RawQuestion {
     salt: Rdata,
     marks: Vec<Id>,
 }
@@ -50,7 +50,7 @@ tagged! {
 }
 
 /// Limits how often peers may ask.
-pub fn rates() -> PeerRates {
+pub(crate) fn rates() -> PeerRates {
     let per_peer =
         Rate::one_per(MEMBERSHIP_QUESTIONS_PER_PEER, MEMBERSHIP_QUESTIONS_PER_PEER_EVERY);
     let all = Rate::one_per(MEMBERSHIP_QUESTIONS_ALL, MEMBERSHIP_QUESTIONS_ALL_EVERY);
@@ -59,20 +59,20 @@ pub fn rates() -> PeerRates {
 
 impl Question {
     /// Asks for these keys. Those beyond [`MEMBERSHIP_KEYS_MAX`] are left out.
-    pub fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> Question {
+    pub(crate) fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> Question {
         let keys = keys.iter().take(MEMBERSHIP_KEYS_MAX);
         Question { salt, marks: keys.map(|key| mark(&salt, key)).collect() }
     }
 
     /// Encodes the message.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let salt = Rdata(self.salt.into());
         let marks = self.marks.clone();
         codec::encode(&RawRequest::Membership(RawQuestion { salt, marks }))
     }
 
     /// Reads a question. `None` if it is malformed, or names no key or too many.
-    pub fn decode(bytes: &[u8]) -> Option<Question> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Question> {
         let RawRequest::Membership(raw) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let salt = (*raw.salt.0).try_into().ok()?;
         let is_valid = (1..=MEMBERSHIP_KEYS_MAX).contains(&raw.marks.len());
@@ -80,7 +80,7 @@ impl Question {
     }
 
     /// The memberships on these pages, as far as [`MEMBERSHIP_COMPARED_MAX`] participants reach. Small pages come first.
-    pub fn find<'p>(&self, pages: impl IntoIterator<Item = &'p Page>) -> Vec<Membership> {
+    pub(crate) fn find<'p>(&self, pages: impl IntoIterator<Item = &'p Page>) -> Vec<Membership> {
         self.find_within(MEMBERSHIP_COMPARED_MAX, pages.into_iter().collect())
     }
 
@@ -107,7 +107,7 @@ impl Question {
     }
 
     /// Reads an answer. `None` if it is malformed, too long, or about other keys.
-    pub fn read_answer(&self, answer: &[u8]) -> Option<Vec<Membership>> {
+    pub(crate) fn read_answer(&self, answer: &[u8]) -> Option<Vec<Membership>> {
         let found: Vec<Membership> = codec::decode(answer, MEMBERSHIP_ANSWER_BYTES_MAX).ok()?;
         let is_asked = |membership: &Membership| usize::from(membership.key) < self.marks.len();
         (found.len() <= MEMBERSHIPS_MAX && found.iter().all(is_asked)).then_some(found)
@@ -115,7 +115,7 @@ impl Question {
 }
 
 /// Encodes an answer.
-pub fn write_answer(found: &[Membership]) -> Vec<u8> {
+pub(crate) fn write_answer(found: &[Membership]) -> Vec<u8> {
     codec::encode(found)
 }
 

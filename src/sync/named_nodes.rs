@@ -15,14 +15,14 @@ use crate::{
 
 /// Who names a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum NamedBy {
+pub(crate) enum NamedBy {
     User,
     Page(Id),
 }
 
 /// The named nodes. A clone shares them.
 #[derive(Clone, Default)]
-pub struct NamedNodes(Arc<RwLock<Names>>);
+pub(crate) struct NamedNodes(Arc<RwLock<Names>>);
 
 #[derive(Default)]
 struct Names {
@@ -50,7 +50,7 @@ impl PageNodes {
 
 impl NamedNodes {
     /// Who names the node at this address. `None`: it is a stranger.
-    pub fn named_by(&self, key: Option<&PublicKey>, address: &SocketAddr) -> Option<NamedBy> {
+    pub(crate) fn named_by(&self, key: Option<&PublicKey>, address: &SocketAddr) -> Option<NamedBy> {
         if self.is_named_by_user(key, address) {
             return Some(NamedBy::User);
         }
@@ -60,39 +60,39 @@ impl NamedNodes {
     }
 
     /// Whether the user named this key or this address.
-    pub fn is_named_by_user(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
+    pub(crate) fn is_named_by_user(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
         let names = self.read();
         key.is_some_and(|key| names.user_keys.contains(key))
             || names.user_addresses.contains(address)
     }
 
     /// Whether the user named any node.
-    pub fn has_user_nodes(&self) -> bool {
+    pub(crate) fn has_user_nodes(&self) -> bool {
         let names = self.read();
         !names.user_keys.is_empty() || !names.user_addresses.is_empty()
     }
 
     /// Whether this page names a node.
-    pub fn page_names(&self, page: &Id, key: &PublicKey) -> bool {
+    pub(crate) fn page_names(&self, page: &Id, key: &PublicKey) -> bool {
         self.read().pages.get(page).is_some_and(|page| page.names(key))
     }
 
     /// Whether a seat of this page names a node.
-    pub fn has_seat(&self, page: &Id, key: &PublicKey) -> bool {
+    pub(crate) fn has_seat(&self, page: &Id, key: &PublicKey) -> bool {
         self.read().pages.get(page).is_some_and(|page| page.seating.names(key))
     }
 
     /// Whether a node has a seat on this page, or is a further machine of a participant.
-    pub fn is_member(&self, page: &Id, key: &PublicKey) -> bool {
+    pub(crate) fn is_member(&self, page: &Id, key: &PublicKey) -> bool {
         self.read().pages.get(page).is_some_and(|page| page.seating.includes(key))
     }
 
-    pub fn seating(&self, page: &Id) -> Seating {
+    pub(crate) fn seating(&self, page: &Id) -> Seating {
         self.read().pages.get(page).map(|page| page.seating.clone()).unwrap_or_default()
     }
 
     /// Whether a named node is likely to be at this IP address.
-    pub fn expects(&self, ip: IpAddr) -> bool {
+    pub(crate) fn expects(&self, ip: IpAddr) -> bool {
         let names = self.read();
         names.seen.contains(&ip)
             || names.user_addresses.iter().any(|address| address.ip() == ip)
@@ -100,7 +100,7 @@ impl NamedNodes {
     }
 
     /// Adds a node that the user named: by its key, or else by its addresses.
-    pub fn add_user_node(&self, key: Option<PublicKey>, addresses: &[SocketAddr]) {
+    pub(crate) fn add_user_node(&self, key: Option<PublicKey>, addresses: &[SocketAddr]) {
         let mut names = self.write();
         key.into_iter().for_each(|key| remember(&mut names.user_keys, key));
         for address in addresses {
@@ -112,17 +112,17 @@ impl NamedNodes {
     }
 
     /// Records the IP address of a named peer.
-    pub fn note_seen(&self, ip: IpAddr) {
+    pub(crate) fn note_seen(&self, ip: IpAddr) {
         remember(&mut self.write().seen, ip);
     }
 
     /// Replaces the seats of a page.
-    pub fn set_seats(&self, page: Id, seating: Seating) {
+    pub(crate) fn set_seats(&self, page: Id, seating: Seating) {
         self.write().pages.entry(page).or_default().seating = seating;
     }
 
     /// Replaces the beacons of a page.
-    pub fn set_beacons(&self, page: Id, beacons: &[Beacon]) {
+    pub(crate) fn set_beacons(&self, page: Id, beacons: &[Beacon]) {
         let mut names = self.write();
         let page = names.pages.entry(page).or_default();
         page.keys = beacons.iter().map(Beacon::key).collect_tree();
@@ -130,7 +130,7 @@ impl NamedNodes {
     }
 
     /// Forgets the nodes of a page.
-    pub fn remove_page(&self, page: &Id) {
+    pub(crate) fn remove_page(&self, page: &Id) {
         self.write().pages.remove(page);
     }
 

@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// One page.
-pub struct Page {
+pub(crate) struct Page {
     pub context: PageContext,
     pub light: LightSync,
     catch_up: CatchUp,
@@ -78,7 +78,7 @@ pub struct Page {
 }
 
 impl Page {
-    pub fn new(id: Id) -> Page {
+    pub(crate) fn new(id: Id) -> Page {
         Page {
             context: PageContext::new(id),
             light: LightSync::default(),
@@ -107,24 +107,24 @@ impl Page {
     }
 
     /// When the next timer of the page is due.
-    pub fn wake_at(&self) -> Tick {
+    pub(crate) fn wake_at(&self) -> Tick {
         self.context.look_at.min(self.meet_at).min(self.seat_calls.at)
     }
 
     /// Whether the peers of this node get the changes of the page without delay.
-    pub fn passes_news_on(&self) -> bool {
+    pub(crate) fn passes_news_on(&self) -> bool {
         self.context.local.is_some()
             && self.context.policy.pace == Pace::Live
             && self.too_large.is_none()
     }
 
     /// Whether the operator chose how the page is followed.
-    pub fn has_policy(&self) -> bool {
+    pub(crate) fn has_policy(&self) -> bool {
         self.context.policy != PageContext::new(self.context.id).policy
     }
 
     /// Updates this node's standing, notifies peers of it, and requests what is missing.
-    pub fn look(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
+    pub(crate) fn look(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         self.context.look_at = Tick::NEVER;
         for until in [self.arriving_until, self.awaits_host_until] {
             if until > manager.now.tick() {
@@ -250,7 +250,7 @@ impl Page {
     }
 
     /// Ends the search for the whole page. Its light copy stays.
-    pub fn end_lookup(&mut self) {
+    pub(crate) fn end_lookup(&mut self) {
         self.context.lookup = None;
         self.snapshot.stop();
     }
@@ -415,7 +415,7 @@ impl Page {
     }
 
     /// Records the standing of a peer.
-    pub fn on_standing(
+    pub(crate) fn on_standing(
         &mut self,
         peer: &PublicKey,
         standing: Standing,
@@ -440,7 +440,7 @@ impl Page {
     }
 
     /// Records the standing of a peer that follows the page as it did before, or not at all.
-    pub fn on_new_standing(
+    pub(crate) fn on_new_standing(
         &mut self,
         peer: &PublicKey,
         standing: Standing,
@@ -451,7 +451,7 @@ impl Page {
     }
 
     /// Takes the ids of new statements that a peer has.
-    pub fn on_news(
+    pub(crate) fn on_news(
         &mut self,
         peer: &PublicKey,
         news: &News,
@@ -468,7 +468,7 @@ impl Page {
     }
 
     /// Removes a peer that is disconnected or holds the page no longer.
-    pub fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
         if self.context.peers.remove(peer).is_some() {
             self.meetings = 0;
         }
@@ -601,7 +601,7 @@ impl Page {
         complete + manager.arriving_bytes(&self.context.id)
     }
 
-    pub fn progress(&self, manager: &PeerManager) -> Progress {
+    pub(crate) fn progress(&self, manager: &PeerManager) -> Progress {
         let (_, fetched_thousandths) = self.snapshot.progress();
         Progress {
             height: self.context.standing().map(|ours| ours.height),
@@ -618,7 +618,7 @@ impl Page {
 
 /// Answers to requests. `None` in place of the items: the request failed.
 impl Page {
-    pub fn on_open(
+    pub(crate) fn on_open(
         &mut self,
         peer: &PublicKey,
         asked: &Parts,
@@ -648,7 +648,7 @@ impl Page {
     }
 
     /// Takes a small page with its open statements (N16).
-    pub fn on_small_page(
+    pub(crate) fn on_small_page(
         &mut self,
         peer: &PublicKey,
         mut small: SmallPage,
@@ -676,7 +676,7 @@ impl Page {
     }
 
     /// Takes an answer that is a list of items.
-    pub fn on_items(
+    pub(crate) fn on_items(
         &mut self,
         peer: &PublicKey,
         request: &Request,
@@ -707,7 +707,7 @@ impl Page {
     }
 
     /// Ends a request for seals above one that is no longer the newest here.
-    pub fn on_outdated_seals(&mut self, peer: &PublicKey, above: CertificatesRequest) {
+    pub(crate) fn on_outdated_seals(&mut self, peer: &PublicKey, above: CertificatesRequest) {
         self.catch_up.on_outdated(peer, above);
     }
 

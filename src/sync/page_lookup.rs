@@ -27,7 +27,7 @@ pub(crate) struct Terms {
 
 impl Terms {
     /// The terms of [`Input::Want`](super::Input::Want).
-    pub fn of(name: Name, why: Want) -> Terms {
+    pub(crate) fn of(name: Name, why: Want) -> Terms {
         Terms {
             name,
             takes_any_name: false,
@@ -39,7 +39,7 @@ impl Terms {
     }
 
     /// Adds the terms of another reason. The wider terms hold.
-    pub fn merge(&mut self, other: &Terms) {
+    pub(crate) fn merge(&mut self, other: &Terms) {
         self.takes_any_name |= other.takes_any_name || self.name != other.name;
         self.bytes_max = self.bytes_max.zip(other.bytes_max).map(|(a, b)| a.max(b));
         self.needs_whole |= other.needs_whole;
@@ -48,7 +48,7 @@ impl Terms {
     }
 
     /// The nearest released reason.
-    pub fn why(&self) -> Want {
+    pub(crate) fn why(&self) -> Want {
         match (self.needs_whole, self.is_lasting) {
             (true, _) => Want::Anchor,
             (false, true) => Want::Link,
@@ -63,7 +63,7 @@ impl Terms {
 }
 
 /// The search for one page.
-pub struct PageLookup {
+pub(crate) struct PageLookup {
     pub terms: Terms,
     /// Nodes that may have it, named by the pages that link to it.
     pub beacons: Vec<Beacon>,
@@ -78,7 +78,7 @@ pub struct PageLookup {
 }
 
 impl PageLookup {
-    pub fn new(terms: Terms, beacons: Vec<Beacon>, now: Tick) -> PageLookup {
+    pub(crate) fn new(terms: Terms, beacons: Vec<Beacon>, now: Tick) -> PageLookup {
         let until = (!terms.is_lasting).then_some(now + WANT_RESOLVE_TIME);
         PageLookup {
             terms,
@@ -91,7 +91,7 @@ impl PageLookup {
         }
     }
 
-    pub fn set_terms(&mut self, terms: Terms, now: Tick) {
+    pub(crate) fn set_terms(&mut self, terms: Terms, now: Tick) {
         self.until = (!terms.is_lasting).then_some(self.until.unwrap_or(now + WANT_RESOLVE_TIME));
 
         // A person wants it now, whether there was space for it or not.
@@ -103,17 +103,17 @@ impl PageLookup {
     }
 
     /// Whether a query wants the page, and the user has not joined it.
-    pub fn is_on_demand(&self) -> bool {
+    pub(crate) fn is_on_demand(&self) -> bool {
         self.terms.is_queried && !self.terms.is_chosen()
     }
 
     /// Whether the time for a search is over.
-    pub fn is_over(&self, now: Tick) -> bool {
+    pub(crate) fn is_over(&self, now: Tick) -> bool {
         self.until.is_some_and(|until| until <= now)
     }
 
     /// Whether it is time to ask all peers for their standing. The next time is later each time.
-    pub fn asks_now(&mut self, manager: &mut PeerManager) -> bool {
+    pub(crate) fn asks_now(&mut self, manager: &mut PeerManager) -> bool {
         if self.ask_at > manager.now.tick() {
             return false;
         }
@@ -124,19 +124,19 @@ impl PageLookup {
     }
 
     /// When the search continues without any event.
-    pub fn wake_at(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn wake_at(&self, now: Tick) -> Option<Tick> {
         let times = self.until.into_iter().chain([self.ask_at]);
         times.filter(|at| *at > now).min()
     }
 
     /// Until when no download may begin; none: one may begin now.
-    pub fn rests_until(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn rests_until(&self, now: Tick) -> Option<Tick> {
         Some(self.rests_until).filter(|until| *until > now)
     }
 
     /// Puts off the next download, for longer each time, because there was no space for the last one. Returns
     /// the end of the pause.
-    pub fn rest(&mut self, manager: &mut PeerManager) -> Tick {
+    pub(crate) fn rest(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(ROOM_WAIT, ROOM_WAIT_MAX).pause(self.rests);
         self.rests += 1;
         self.rests_until = manager.after(span);
@@ -144,7 +144,7 @@ impl PageLookup {
     }
 
     /// Why a page with this genesis is not taken from any peer (P6).
-    pub fn refuses(&self, genesis: &Genesis) -> Option<String> {
+    pub(crate) fn refuses(&self, genesis: &Genesis) -> Option<String> {
         let raw = genesis.raw();
         if raw.name != self.terms.name && !self.terms.takes_any_name {
             return Some(
@@ -156,7 +156,7 @@ impl PageLookup {
 }
 
 /// Reads the genesis of a page. The page id is its hash, and so its proof.
-pub fn read_genesis(page: &Id, bytes: &[u8]) -> Result<Genesis, String> {
+pub(crate) fn read_genesis(page: &Id, bytes: &[u8]) -> Result<Genesis, String> {
     let genesis = Genesis::decode(bytes).map_err(|why| format!("invalid genesis: {why}"))?;
     match genesis.id() == *page {
         true => Ok(genesis),

@@ -12,7 +12,7 @@ use crate::{
 
 /// Paces the requests for one page by the bytes of their responses.
 #[derive(Clone, Copy, Debug)]
-pub struct PageRate {
+pub(crate) struct PageRate {
     /// Bytes per second.
     rate: u64,
     /// Holds half a step at most. Requests wait while it is in debt.
@@ -22,34 +22,34 @@ pub struct PageRate {
 }
 
 impl PageRate {
-    pub fn new(rate: u64, now: Tick) -> PageRate {
+    pub(crate) fn new(rate: u64, now: Tick) -> PageRate {
         let rate = rate.max(1);
         let bytes = RateLimiter::empty(Rate::per_second(step(rate) / 2, rate), now);
         PageRate { rate, bytes, compression: WHOLE }
     }
 
-    pub fn rate(&self) -> u64 {
+    pub(crate) fn rate(&self) -> u64 {
         self.rate
     }
 
     /// When the next request may be sent; none: now.
-    pub fn opens_at(&mut self, now: Tick) -> Option<Tick> {
+    pub(crate) fn opens_at(&mut self, now: Tick) -> Option<Tick> {
         let wait = self.bytes.wait(0, now);
         (!wait.is_zero()).then(|| now + wait)
     }
 
     /// The number of rows of this size in one request.
-    pub fn rows(&self, bytes: u64) -> u64 {
+    pub(crate) fn rows(&self, bytes: u64) -> u64 {
         step(self.rate) / (bytes + ROW_NAMED_BYTES)
     }
 
     /// Takes the expected bytes of a request.
-    pub fn take(&mut self, bytes: u64) {
+    pub(crate) fn take(&mut self, bytes: u64) {
         self.bytes.spend(bytes);
     }
 
     /// Replaces the expected bytes of a request by the actual bytes.
-    pub fn settle(&mut self, request: &Request, counted: u64, came: u64) {
+    pub(crate) fn settle(&mut self, request: &Request, counted: u64, came: u64) {
         self.bytes.refund(counted);
         self.bytes.spend(on_the_wire(request, came));
         if matches!(request, Request::Subtrees(_)) {
@@ -59,17 +59,17 @@ impl PageRate {
     }
 
     /// Uncompressed bytes of state parts that fit a step.
-    pub fn shown_in_a_step(&self) -> u64 {
+    pub(crate) fn shown_in_a_step(&self) -> u64 {
         step(self.rate).saturating_mul(WHOLE) / self.compression
     }
 
     /// Expected compressed bytes of state parts.
-    pub fn travelling(&self, shown: u64) -> u64 {
+    pub(crate) fn travelling(&self, shown: u64) -> u64 {
         shown * self.compression / WHOLE
     }
 
     /// Expected bytes of a request and its response on the wire.
-    pub fn likely(&self, request: &Request) -> u64 {
+    pub(crate) fn likely(&self, request: &Request) -> u64 {
         let shown = likely_bytes(request);
         let is_state = matches!(request, Request::Subtrees(_));
         on_the_wire(request, if is_state { self.travelling(shown) } else { shown })
@@ -85,7 +85,7 @@ fn step(rate: u64) -> u64 {
 const WHOLE: u64 = 1024;
 
 /// Bytes of a request and its response on the wire, in both directions, with packet headers and acknowledgements.
-pub fn on_the_wire(request: &Request, answer: u64) -> u64 {
+pub(crate) fn on_the_wire(request: &Request, answer: u64) -> u64 {
     let packets = |bytes: u64| bytes.div_ceil(PACKET_BYTES).max(1);
     let asked = request.encode().len() as u64;
     asked + answer + (packets(asked) + packets(answer)) * PACKET_BESIDE_BYTES

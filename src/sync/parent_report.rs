@@ -24,12 +24,12 @@ tagged! {
 }
 
 impl ParentReport {
-    pub fn encode(self) -> Vec<u8> {
+    pub(crate) fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Parent(self))
     }
 
     /// `None` if the bytes are another request, or malformed.
-    pub fn decode(bytes: &[u8]) -> Option<ParentReport> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<ParentReport> {
         let RawRequest::Parent(report) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         Some(report)
     }

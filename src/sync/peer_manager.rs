@@ -34,7 +34,7 @@ use crate::{
 const NOTICE_RATE: Rate = Rate::per_second(NOTICE_BUDGET_BYTES, NOTICE_BYTES_PER_SECOND);
 
 /// A connected peer.
-pub struct Peer {
+pub(crate) struct Peer {
     pub address: SocketAddr,
     pub outbound: bool,
     pub since: Moment,
@@ -81,7 +81,7 @@ pub struct Peer {
 
 /// The message by which a request is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
+pub(crate) enum Form {
     /// The request itself.
     Plain,
     /// In place of a request for a ladder: a request for its heads, or for the parts of the transfer with this number (N20).
@@ -90,7 +90,7 @@ pub enum Form {
 }
 
 /// A request under way.
-pub struct Asked {
+pub(crate) struct Asked {
     pub peer: PublicKey,
     pub request: Request,
     pub form: Form,
@@ -115,7 +115,7 @@ struct Record {
 
 /// A fault that costs credit. Honest peers commit some of them from time to time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Charge {
+pub(crate) enum Charge {
     /// No answer in time.
     Silent,
     /// The connection failed under a request.
@@ -133,7 +133,7 @@ pub enum Charge {
 type Rank = (bool, u32, Reverse<u32>, usize);
 
 /// The connected peers, and all that pages share.
-pub struct PeerManager {
+pub(crate) struct PeerManager {
     pub me: PublicKey,
     pub now: Moment,
     pub peers: BTreeMap<PublicKey, Peer>,
@@ -228,7 +228,7 @@ impl Peer {
 }
 
 impl PeerManager {
-    pub fn new(me: PublicKey, seed: u64, book: Book) -> PeerManager {
+    pub(crate) fn new(me: PublicKey, seed: u64, book: Book) -> PeerManager {
         let now = Moment { unix: 0, ticks: 0 };
         PeerManager {
             me,
@@ -252,7 +252,7 @@ impl PeerManager {
     }
 
     /// The next pseudorandom number (splitmix64, Steele et al. 2014).
-    pub fn chance(&mut self) -> u64 {
+    pub(crate) fn chance(&mut self) -> u64 {
         self.chance = self.chance.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.chance;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -261,38 +261,38 @@ impl PeerManager {
     }
 
     /// A pseudorandom index below `count`, or 0. It is the same on 32 and 64 bits.
-    pub fn pick(&mut self, count: usize) -> usize {
+    pub(crate) fn pick(&mut self, count: usize) -> usize {
         (self.chance() % count.max(1) as u64) as usize
     }
 
     /// A time after this span, with a random jitter of a quarter, so that nodes do not act at the same time.
-    pub fn after(&mut self, span: Duration) -> Tick {
+    pub(crate) fn after(&mut self, span: Duration) -> Tick {
         let jitter = Duration::from_millis(self.chance() % (millis(span) / 2 + 1));
         self.now.tick() + span - span / 4 + jitter
     }
 
     /// This machine's clock at tick 0, in seconds since 1970. It changes when the clock is set.
-    pub fn clock(&self) -> i64 {
+    pub(crate) fn clock(&self) -> i64 {
         self.now.unix as i64 - (self.now.ticks / 1000) as i64
     }
 
-    pub fn push(&mut self, output: Output) {
+    pub(crate) fn push(&mut self, output: Output) {
         self.outputs.push(output);
     }
 
-    pub fn event(&mut self, event: Event) {
+    pub(crate) fn event(&mut self, event: Event) {
         self.push(Output::Event(event));
     }
 
-    pub fn has_outputs(&self) -> bool {
+    pub(crate) fn has_outputs(&self) -> bool {
         !self.outputs.is_empty()
     }
 
-    pub fn take_outputs(&mut self) -> Vec<Output> {
+    pub(crate) fn take_outputs(&mut self) -> Vec<Output> {
         std::mem::take(&mut self.outputs)
     }
 
-    pub fn notify(&mut self, peer: &PublicKey, notice: &Notice) {
+    pub(crate) fn notify(&mut self, peer: &PublicKey, notice: &Notice) {
         let Some(found) = self.peers.get_mut(peer) else { return };
         let notice = notice.encode();
         if found.sent_notice_bytes.has(notice.len() as u64, self.now.tick()) {
@@ -302,18 +302,18 @@ impl PeerManager {
     }
 
     /// Whether this node has used half of the bytes of notices that a peer accepts.
-    pub fn has_sent_many_notices(&mut self, peer: &PublicKey) -> bool {
+    pub(crate) fn has_sent_many_notices(&mut self, peer: &PublicKey) -> bool {
         let now = self.now.tick();
         self.peers.get_mut(peer).is_some_and(|peer| !peer.sent_notice_bytes.is_over_half_full(now))
     }
 
-    pub fn notify_all(&mut self, notice: &Notice) {
+    pub(crate) fn notify_all(&mut self, notice: &Notice) {
         let peers: Vec<PublicKey> = self.peers.keys().copied().collect();
         peers.iter().for_each(|peer| self.notify(peer, notice));
     }
 
     /// Sends a peer the standings of this node soon.
-    pub fn send_standings_soon(&mut self, peer: &PublicKey) {
+    pub(crate) fn send_standings_soon(&mut self, peer: &PublicKey) {
         let at = self.after(UNTOLD_AGAIN);
         if let Some(peer) = self.peers.get_mut(peer) {
             peer.standings_again = peer.standings_again.min(at);
@@ -321,7 +321,7 @@ impl PeerManager {
     }
 
     /// Sends a request to a peer; none: it is not connected, or has too many requests already.
-    pub fn ask(
+    pub(crate) fn ask(
         &mut self,
         peer: &PublicKey,
         request: Request,
@@ -332,7 +332,7 @@ impl PeerManager {
     }
 
     /// [`PeerManager::ask`] that sends these bytes.
-    pub fn ask_in_form(
+    pub(crate) fn ask_in_form(
         &mut self,
         peer: &PublicKey,
         request: Request,
@@ -369,12 +369,12 @@ impl PeerManager {
     }
 
     /// Records the expected bytes that the rate limit has counted for a request.
-    pub fn count(&mut self, ask: AskId, bytes: u64) {
+    pub(crate) fn count(&mut self, ask: AskId, bytes: u64) {
         self.asks.get_mut(&ask).into_iter().for_each(|asked| asked.counted = bytes);
     }
 
     /// Records how much of a response has arrived. The report also shows that the driver still watches the request.
-    pub fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) {
+    pub(crate) fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) {
         let Some(asked) = self.asks.get_mut(&ask) else { return };
         let now = self.now.tick();
         let new_bytes = progress.received_bytes.saturating_sub(asked.meter.received_bytes());
@@ -391,31 +391,31 @@ impl PeerManager {
     }
 
     /// Marks a request that the driver is told to end.
-    pub fn cancel(&mut self, ask: AskId) {
+    pub(crate) fn cancel(&mut self, ask: AskId) {
         if let Some(asked) = self.asks.get_mut(&ask) {
             asked.is_cancelled = true;
         }
     }
 
     /// A request that is under way.
-    pub fn asked(&self, ask: AskId) -> Option<&Asked> {
+    pub(crate) fn asked(&self, ask: AskId) -> Option<&Asked> {
         self.asks.get(&ask)
     }
 
     /// The requests for a page that are under way, oldest first.
-    pub fn asks_of(&self, page: &Id) -> impl Iterator<Item = (AskId, &Asked)> {
+    pub(crate) fn asks_of(&self, page: &Id) -> impl Iterator<Item = (AskId, &Asked)> {
         let page = Some(*page);
         let asks = self.asks.iter().map(|(ask, asked)| (*ask, asked));
         asks.filter(move |(_, asked)| asked.request.page() == page)
     }
 
     /// The received bytes of a page's responses that are still arriving.
-    pub fn arriving_bytes(&self, page: &Id) -> u64 {
+    pub(crate) fn arriving_bytes(&self, page: &Id) -> u64 {
         self.asks_of(page).map(|(_, asked)| asked.meter.received_bytes()).sum()
     }
 
     /// Removes a request that has ended.
-    pub fn answered(&mut self, ask: AskId) -> Option<Asked> {
+    pub(crate) fn answered(&mut self, ask: AskId) -> Option<Asked> {
         let asked = self.asks.remove(&ask)?;
         self.deadlines.remove(&(asked.deadline, ask));
         if let Some(peer) = self.peers.get_mut(&asked.peer) {
@@ -426,23 +426,23 @@ impl PeerManager {
     }
 
     /// When the answer to a request sent now would be late.
-    pub fn late_at(&self, peer: &PublicKey) -> Tick {
+    pub(crate) fn late_at(&self, peer: &PublicKey) -> Tick {
         let after = self.peers.get(peer).map_or(Duration::ZERO, Peer::late_after);
         self.now.tick() + after
     }
 
     /// The usual time of a peer's responses.
-    pub fn round_trip(&self, peer: &PublicKey) -> Duration {
+    pub(crate) fn round_trip(&self, peer: &PublicKey) -> Duration {
         self.peers.get(peer).and_then(|peer| peer.round_trip).unwrap_or_default()
     }
 
     /// A request that is under way in its own encoding.
-    pub fn request(&self, ask: AskId) -> Option<&Request> {
+    pub(crate) fn request(&self, ask: AskId) -> Option<&Request> {
         Some(&self.asks.get(&ask).filter(|asked| asked.form == Form::Plain)?.request)
     }
 
     /// Peers with late answers, and when the oldest of these requests was sent.
-    pub fn late(&self) -> BTreeMap<PublicKey, Tick> {
+    pub(crate) fn late(&self) -> BTreeMap<PublicKey, Tick> {
         let mut late: BTreeMap<PublicKey, Tick> = BTreeMap::new();
         for asked in self.asks.values().filter(|asked| asked.late_at <= self.now.tick()) {
             let since = late.entry(asked.peer).or_insert(asked.at);
@@ -452,7 +452,7 @@ impl PeerManager {
     }
 
     /// [`PeerManager::late`] without the peers from which a response is arriving.
-    pub fn owing(&self) -> BTreeMap<PublicKey, Tick> {
+    pub(crate) fn owing(&self) -> BTreeMap<PublicKey, Tick> {
         let mut owing = self.late();
         for asked in self.asks.values() {
             if asked.meter.grew_at().is_some_and(|at| self.now.tick() < at + NETWORK_SILENT) {
@@ -463,7 +463,7 @@ impl PeerManager {
     }
 
     /// Peers that have owed an answer for long, or whose last request timed out.
-    pub fn silent(&self) -> BTreeSet<PublicKey> {
+    pub(crate) fn silent(&self) -> BTreeSet<PublicKey> {
         let owing = self
             .owing()
             .into_iter()
@@ -473,18 +473,18 @@ impl PeerManager {
     }
 
     /// Requests whose timeout the driver has not reported.
-    pub fn overdue(&mut self) -> Vec<AskId> {
+    pub(crate) fn overdue(&mut self) -> Vec<AskId> {
         let due = self.deadlines.iter().take_while(|(at, _)| *at <= self.now.tick());
         due.map(|(_, ask)| *ask).collect()
     }
 
     /// When the next request is overdue.
-    pub fn next_deadline(&self) -> Option<Tick> {
+    pub(crate) fn next_deadline(&self) -> Option<Tick> {
         self.deadlines.first().map(|(at, _)| *at)
     }
 
     /// Adds a connected peer.
-    pub fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool, ties: PeerTies) {
+    pub(crate) fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool, ties: PeerTies) {
         let named_by = self.named.named_by(Some(&key), &address);
 
         let now = self.now;
@@ -527,7 +527,7 @@ impl PeerManager {
     }
 
     /// Why a node may not connect; none: it may.
-    pub fn refuses(&self, key: &PublicKey) -> Option<String> {
+    pub(crate) fn refuses(&self, key: &PublicKey) -> Option<String> {
         if *key == self.me {
             return Some("this is the node itself".to_owned());
         }
@@ -544,7 +544,7 @@ impl PeerManager {
     }
 
     /// Removes a peer, with its requests.
-    pub fn left(&mut self, key: &PublicKey) {
+    pub(crate) fn left(&mut self, key: &PublicKey) {
         if self.peers.remove(key).is_none() {
             return;
         }
@@ -556,7 +556,7 @@ impl PeerManager {
     }
 
     /// Disconnects a peer that sent provably false data, reports it, and never connects to it again (T5).
-    pub fn lied(&mut self, key: &PublicKey, what: impl Into<String>) {
+    pub(crate) fn lied(&mut self, key: &PublicKey, what: impl Into<String>) {
         // One answer may contain several faults.
         if self.book.lie(key).is_some() && !self.peers.contains_key(key) {
             return;
@@ -572,7 +572,7 @@ impl PeerManager {
     }
 
     /// Takes credit from a peer. One without any is disconnected for a while.
-    pub fn charge(&mut self, key: &PublicKey, charge: Charge) {
+    pub(crate) fn charge(&mut self, key: &PublicKey, charge: Charge) {
         let before = self.peers.get(key).map_or_else(|| self.credit_of(key), |peer| peer.credit);
         let credit = before.saturating_sub(charge.cost());
         if credit == 0 || charge.is_rule() {
@@ -602,30 +602,30 @@ impl PeerManager {
     }
 
     /// Adds credit for a useful answer.
-    pub fn reward(&mut self, key: &PublicKey) {
+    pub(crate) fn reward(&mut self, key: &PublicKey) {
         if let Some(peer) = self.peers.get_mut(key) {
             peer.credit = (peer.credit + 1).min(CREDIT_MAX);
         }
     }
 
     /// Records an answer of any kind.
-    pub fn spoke(&mut self, key: &PublicKey) {
+    pub(crate) fn spoke(&mut self, key: &PublicKey) {
         self.peers.get_mut(key).into_iter().for_each(Peer::spoke);
     }
 
     /// Whether a peer participates in the exchange of votes on seals.
-    pub fn has_rounds(&self, key: &PublicKey) -> bool {
+    pub(crate) fn has_rounds(&self, key: &PublicKey) -> bool {
         self.peers.get(key).is_some_and(|peer| !peer.is_without_rounds)
     }
 
     /// Whether a peer is asked for ladders in parts (N20).
-    pub fn serves_ladder_parts(&self, key: &PublicKey) -> bool {
+    pub(crate) fn serves_ladder_parts(&self, key: &PublicKey) -> bool {
         self.has_ladder_parts && self.peers.get(key).is_some_and(|peer| !peer.is_without_ladder_parts)
     }
 
     /// Records a failed request. Requests that were under way together and timed out count once, because a short outage
     /// affects all of them.
-    pub fn failed(&mut self, asked: &Asked, failed: AskFailed) {
+    pub(crate) fn failed(&mut self, asked: &Asked, failed: AskFailed) {
         match failed {
             AskFailed::TimedOut => {
                 let Some(peer) = self.peers.get_mut(&asked.peer) else { return };
@@ -663,7 +663,7 @@ impl PeerManager {
     }
 
     /// Whether a notice of this length is within the rate limit of the peer.
-    pub fn listens(&mut self, key: &PublicKey, bytes: usize) -> bool {
+    pub(crate) fn listens(&mut self, key: &PublicKey, bytes: usize) -> bool {
         let Some(peer) = self.peers.get_mut(key) else { return false };
         let is_allowed = peer.notice_bytes.has(bytes as u64, self.now.tick());
         if is_allowed {
@@ -675,7 +675,7 @@ impl PeerManager {
     }
 
     /// The best peer to ask, by [`Rank`]. Equal ones are chosen at random.
-    pub fn best(&mut self, of: impl IntoIterator<Item = PublicKey>) -> Option<PublicKey> {
+    pub(crate) fn best(&mut self, of: impl IntoIterator<Item = PublicKey>) -> Option<PublicKey> {
         let late = self.late();
         let mut rows: Vec<(PublicKey, Rank)> = Vec::new();
         for key in of {

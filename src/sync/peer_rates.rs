@@ -12,7 +12,7 @@ use crate::{
 
 /// Counts the requests of all peers.
 #[derive(Debug)]
-pub struct PeerRates {
+pub(crate) struct PeerRates {
     per_peer: Rate,
     all: RateLimiter,
     /// Peers with less than a full bucket.
@@ -20,13 +20,13 @@ pub struct PeerRates {
 }
 
 impl PeerRates {
-    pub fn new(per_peer: Rate, all: Rate) -> PeerRates {
+    pub(crate) fn new(per_peer: Rate, all: Rate) -> PeerRates {
         PeerRates { per_peer, all: RateLimiter::new(all, Tick::START), peers: BTreeMap::new() }
     }
 
     /// Counts a request for this peer. Returns false if a limit is reached, or if the peer would have fewer than
     /// `reserved` tokens left.
-    pub fn take(&mut self, peer: &PublicKey, reserved: u64, now: Tick) -> bool {
+    pub(crate) fn take(&mut self, peer: &PublicKey, reserved: u64, now: Tick) -> bool {
         self.peers.retain(|_, bucket| !bucket.is_full(now));
         let mut bucket =
             self.peers.get(peer).copied().unwrap_or(RateLimiter::new(self.per_peer, now));

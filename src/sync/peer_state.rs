@@ -12,7 +12,7 @@ use crate::{
 
 /// One peer on one page. Times are in ticks.
 #[derive(Default)]
-pub struct PeerState {
+pub(crate) struct PeerState {
     pub standing: Standing,
     /// Whether it asked to be notified of news.
     pub live: bool,
@@ -62,7 +62,7 @@ pub struct PeerState {
 
 /// Seals of a peer that are held back until the first of them is due (T7).
 #[derive(Clone, Copy)]
-pub struct FutureSeal {
+pub(crate) struct FutureSeal {
     /// Height of the first one.
     pub height: u64,
     /// Time of the first one, in seconds since 1970 (UTC).
@@ -77,7 +77,7 @@ pub struct FutureSeal {
 
 /// The exchange of votes on the next seal with one peer on one page. Times are in ticks.
 #[derive(Default)]
-pub struct RoundsExchange {
+pub(crate) struct RoundsExchange {
     pub is_asked: bool,
     /// When the last request was sent.
     pub asked_at: Tick,
@@ -88,7 +88,7 @@ pub struct RoundsExchange {
 }
 
 /// Where this node stands on a page that it holds.
-pub struct LocalState {
+pub(crate) struct LocalState {
     pub standing: Standing,
     /// Time of the newest seal, in seconds since 1970 (UTC).
     pub time: u64,
@@ -99,7 +99,7 @@ pub struct LocalState {
 }
 
 impl LocalState {
-    pub fn of(held: &LocalPage) -> LocalState {
+    pub(crate) fn of(held: &LocalPage) -> LocalState {
         LocalState {
             standing: Standing::of(held),
             time: held.governance.page().head().time,
@@ -120,22 +120,22 @@ impl Standing {
 }
 
 /// Whether a seal of this time is due by a clock (S4).
-pub fn is_due(time: u64, unix: u64) -> bool {
+pub(crate) fn is_due(time: u64, unix: u64) -> bool {
     time <= unix.saturating_add(SEAL_AHEAD.as_secs())
 }
 
 impl PeerState {
-    pub fn new(standing: Standing, live: bool, now: Tick) -> PeerState {
+    pub(crate) fn new(standing: Standing, live: bool, now: Tick) -> PeerState {
         PeerState { standing, live, compare_at: now, since: now, ..PeerState::default() }
     }
 
     /// When it may get the next request.
-    pub fn ready_at(&self) -> Tick {
+    pub(crate) fn ready_at(&self) -> Tick {
         if self.wait.is_some() { Tick::NEVER } else { self.not_before }
     }
 
     /// Records a new standing. Returns whether the peer has moved to a higher seal.
-    pub fn moved(&mut self, standing: Standing, manager: &mut PeerManager) -> bool {
+    pub(crate) fn moved(&mut self, standing: Standing, manager: &mut PeerManager) -> bool {
         let before = std::mem::replace(&mut self.standing, standing);
         if before == standing {
             return false;
@@ -153,14 +153,14 @@ impl PeerState {
     }
 
     /// Whether it has the same seal as this node, and no further ids in its open set.
-    pub fn has_nothing_beyond(&self, ours: &Standing) -> bool {
+    pub(crate) fn has_nothing_beyond(&self, ours: &Standing) -> bool {
         let theirs = &self.standing;
         theirs.seal == ours.seal && (theirs.open == ours.open || self.compared == Some(theirs.open))
     }
 
     /// Records statements that the peer announced and did not deliver. Returns whether that is a fault:
     /// one of them was denied before, or there are too many for a race between news and requests.
-    pub fn denies(&mut self, ids: &[Id]) -> bool {
+    pub(crate) fn denies(&mut self, ids: &[Id]) -> bool {
         let is_again = ids.iter().any(|id| self.denied.contains(id));
         let is_much = self.denied.len() + ids.len() > DENIED_MAX;
         let capacity = DENIED_MAX.saturating_sub(self.denied.len());
@@ -169,24 +169,24 @@ impl PeerState {
     }
 
     /// Forgets all failures: the operator decided on a fork, so the peer may be of use now (T4).
-    pub fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.rewarded();
         (self.compared, self.no_seals, self.evidence, self.below) = (None, None, None, None);
         (self.avoided, self.avoided_until) = (0, Tick::START);
     }
 
     /// Gave a useful answer.
-    pub fn rewarded(&mut self) {
+    pub(crate) fn rewarded(&mut self) {
         (self.failures, self.not_before) = (0, Tick::START);
     }
 
     /// Gave some answer.
-    pub fn answered(&mut self) {
+    pub(crate) fn answered(&mut self) {
         self.timeouts = 0;
     }
 
     /// Pauses requests after a useless answer, twice as long each time. Returns the end of the pause.
-    pub fn back_off(&mut self, manager: &mut PeerManager) -> Tick {
+    pub(crate) fn back_off(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.failures);
         self.failures += 1;
         self.not_before = manager.after(span);
@@ -195,7 +195,7 @@ impl PeerState {
 
     /// Pauses requests after a timeout. The limit is lower than after useless answers, because the answer may
     /// have been lost on the way. Returns the end of the pause.
-    pub fn timed_out(&mut self, manager: &mut PeerManager) -> Tick {
+    pub(crate) fn timed_out(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(PAUSE_FIRST, PAUSE_SILENT_MAX).pause(self.timeouts);
         self.timeouts += 1;
         self.not_before = self.not_before.max(manager.after(span));
@@ -204,7 +204,7 @@ impl PeerState {
 
     /// Pauses requests for seals and certificates, because the peer follows another history. Returns the end
     /// of the pause.
-    pub fn avoid(&mut self, manager: &mut PeerManager) -> Tick {
+    pub(crate) fn avoid(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.avoided);
         self.avoided += 1;
         self.avoided_until = manager.after(span);
@@ -212,24 +212,24 @@ impl PeerState {
     }
 
     /// When the peer counts as behind for long, if it does not move (N3).
-    pub fn behind_at(&self) -> Tick {
+    pub(crate) fn behind_at(&self) -> Tick {
         self.since + BEHIND_TIME
     }
 
     /// Whether its next seal is held back here, because it is not due (T7).
-    pub fn is_early(&self, unix: u64) -> bool {
+    pub(crate) fn is_early(&self, unix: u64) -> bool {
         self.future_seal.is_some_and(|seal| !is_due(seal.time, unix))
     }
 
     /// Whether it stands at an ancestor of the newest seal here.
-    pub fn is_below(&self, local: &LocalState, page: &Id) -> bool {
+    pub(crate) fn is_below(&self, local: &LocalState, page: &Id) -> bool {
         let seal = self.standing.seal;
         self.standing.height < local.standing.height && (self.below == Some(seal) || seal == *page)
     }
 }
 
 /// A delayed announcement.
-pub struct Waiting {
+pub(crate) struct Waiting {
     /// When it is sent.
     pub(super) at: Tick,
     /// The seal and the open set of this node at the last announcement.

@@ -60,24 +60,24 @@ impl Stage {
     };
 
     /// Whether a participant has proposed the petition.
-    pub fn is_taken_up(self) -> bool {
+    pub(crate) fn is_taken_up(self) -> bool {
         self >= Stage::Proposed
     }
 }
 
 impl Request {
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::Stages(self.clone()))
     }
 
     /// Reads a request. `None` if it is malformed or names too many petitions.
-    pub fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
         let RawRequest::Stages(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         (request.petitions.len() <= IDS_MAX).then_some(request)
     }
 
     /// Reads the response to this request. `None` if it is malformed. A stage of a later version is unknown.
-    pub fn read(&self, bytes: &[u8]) -> Option<Response> {
+    pub(crate) fn read(&self, bytes: &[u8]) -> Option<Response> {
         let (mark, octets): (Id, Rdata) = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let stage =
             |octet: &u8| Stage::ALL.get(usize::from(*octet)).map_or(Stage::Unknown, |stage| *stage);
@@ -87,7 +87,7 @@ impl Request {
 }
 
 impl Response {
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&(self.mark, Rdata(self.stages.iter().map(|stage| *stage as u8).collect())))
     }
 }

@@ -32,7 +32,7 @@ use crate::{
 
 /// The comparisons of one page's open set that are under way, by peer.
 #[derive(Default)]
-pub struct Reconciliation {
+pub(crate) struct Reconciliation {
     comparisons: BTreeMap<PublicKey, Comparison>,
 }
 
@@ -56,24 +56,24 @@ struct Received {
 }
 
 impl Reconciliation {
-    pub fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         !self.comparisons.is_empty()
     }
 
-    pub fn is_comparing(&self, peer: &PublicKey) -> bool {
+    pub(crate) fn is_comparing(&self, peer: &PublicKey) -> bool {
         self.comparisons.contains_key(peer)
     }
 
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.comparisons.clear();
     }
 
-    pub fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
         self.comparisons.remove(peer);
     }
 
     /// Continues the comparisons, and begins one if `may_begin` and no other peer is expected to answer soon.
-    pub fn run(
+    pub(crate) fn run(
         &mut self,
         may_begin: bool,
         page: &mut PageContext,
@@ -201,7 +201,7 @@ impl Reconciliation {
     }
 
     /// Notes that the want list had no space for all ids that were found, so that the comparison is repeated later.
-    pub fn on_full(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_full(&mut self, peer: &PublicKey) {
         if let Some(comparison) = self.comparisons.get_mut(peer) {
             comparison.all_ids_fit = false;
         }
@@ -209,7 +209,7 @@ impl Reconciliation {
 
     /// Handles a response with parts of a peer's open set, and returns the ids in them. `answer` is `None` if the
     /// request failed.
-    pub fn on_open(
+    pub(crate) fn on_open(
         &mut self,
         peer: &PublicKey,
         asked: &Parts,

@@ -40,7 +40,7 @@ pub(super) struct ResponseWait {
 }
 
 impl ResponseMeter {
-    pub fn new(patience: Duration, bytes_max: usize, now: Tick) -> ResponseMeter {
+    pub(crate) fn new(patience: Duration, bytes_max: usize, now: Tick) -> ResponseMeter {
         let timeout = TransferTimeout::new(patience + REQUEST_TIME, bytes_max, now);
         ResponseMeter {
             progress: ResponseProgress::default(),
@@ -51,11 +51,11 @@ impl ResponseMeter {
     }
 
     /// Counts new bytes of any response of the same peer, because this response may be queued behind it.
-    pub fn on_peer_bytes(&mut self, bytes: u64, now: Tick) {
+    pub(crate) fn on_peer_bytes(&mut self, bytes: u64, now: Tick) {
         self.timeout.on_traffic(bytes, now);
     }
 
-    pub fn record(&mut self, progress: ResponseProgress, now: Tick) {
+    pub(crate) fn record(&mut self, progress: ResponseProgress, now: Tick) {
         if progress.received_bytes == 0 {
             self.began_at = now;
             self.grew_at = None;
@@ -65,35 +65,35 @@ impl ResponseMeter {
         self.progress = progress;
     }
 
-    pub fn received_bytes(&self) -> u64 {
+    pub(crate) fn received_bytes(&self) -> u64 {
         self.progress.received_bytes
     }
 
-    pub fn grew_at(&self) -> Option<Tick> {
+    pub(crate) fn grew_at(&self) -> Option<Tick> {
         self.grew_at
     }
 
-    pub fn has_timed_out(&self, now: Tick) -> bool {
+    pub(crate) fn has_timed_out(&self, now: Tick) -> bool {
         self.timeout.remaining(now).is_zero()
     }
 
     /// The time since the response began.
-    pub fn age(&self, now: Tick) -> Duration {
+    pub(crate) fn age(&self, now: Tick) -> Duration {
         now.since(self.began_at)
     }
 
     /// The average bytes a second since the response began.
-    pub fn rate(&self, now: Tick) -> u64 {
+    pub(crate) fn rate(&self, now: Tick) -> u64 {
         self.progress.received_bytes * 1000 / millis(self.age(now)).max(1)
     }
 
     /// The time that the rest takes at the average rate.
-    pub fn remaining_time(&self, now: Tick) -> Duration {
+    pub(crate) fn remaining_time(&self, now: Tick) -> Duration {
         let rest = self.progress.announced_bytes.saturating_sub(self.progress.received_bytes);
         Duration::from_millis(rest.saturating_mul(1000) / self.rate(now).max(1))
     }
 
-    pub fn is_long(&self, now: Tick) -> bool {
+    pub(crate) fn is_long(&self, now: Tick) -> bool {
         self.remaining_time(now) > LONG_TIME
     }
 }

@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Runs the timers of the page's next seal, and sends peers the messages that they lack.
-pub fn run(
+pub(crate) fn run(
     page: &mut PageContext,
     want_list: &mut WantList,
     manager: &mut PeerManager,
@@ -70,7 +70,7 @@ pub fn run(
 ///
 /// After a peer's open set has matched once, only announced statements and running comparisons count. Open sets differ
 /// briefly with every statement, and the usual seal must not wait for that.
-pub fn report_synced(
+pub(crate) fn report_synced(
     page: &mut PageContext,
     reconciliation: &Reconciliation,
     want_list: &WantList,
@@ -186,7 +186,7 @@ fn send_if_due(
 }
 
 /// Handles the response of a peer. `answer` is `None` if the request failed.
-pub fn on_answer(
+pub(crate) fn on_answer(
     peer: &PublicKey,
     answer: Option<&RoundMessages>,
     page: &mut PageContext,

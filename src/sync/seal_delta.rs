@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// The request for the seals above the newest one of a page. It names the largest open batches.
-pub fn request(open: &Governance) -> SealsRequest {
+pub(crate) fn request(open: &Governance) -> SealsRequest {
     let page = open.page();
     let sizes = open.batches().filter_map(|batch| {
         let operations = batch.as_batch()?.operations.len();
@@ -49,12 +49,12 @@ pub fn request(open: &Governance) -> SealsRequest {
 }
 
 /// Whether the page has left the base of a [`request`], so that the answer cannot be read.
-pub fn is_outdated(next: &SealsRequest, page: Option<&Page>) -> bool {
+pub(crate) fn is_outdated(next: &SealsRequest, page: Option<&Page>) -> bool {
     !next.batches.is_empty() && page.is_none_or(|page| bit(next, &page.seal()) == 0)
 }
 
 /// Reads the answer of a peer. `page` is the sealed page here.
-pub fn read(
+pub(crate) fn read(
     answer: &[u8],
     peer: &PublicKey,
     next: &SealsRequest,
@@ -72,7 +72,7 @@ pub fn read(
 }
 
 /// Writes the next seals, each after its statements that the requester is missing. None: they are not all stored.
-pub fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
+pub(crate) fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
     let records = records(held, next, replica)?;
     let base_seal = records.first()?.seal.previous;
     let base = bit(next, &base_seal);

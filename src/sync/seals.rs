@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Reads seals that follow each other above a height.
-pub fn read_seals(page: &Id, above: u64, items: &[Rdata]) -> Result<VecDeque<SealRecord>, String> {
+pub(crate) fn read_seals(page: &Id, above: u64, items: &[Rdata]) -> Result<VecDeque<SealRecord>, String> {
     let mut records: VecDeque<SealRecord> = VecDeque::new();
     for item in items {
         let record = SealRecord::decode(&item.0).map_err(|why| format!("invalid seal: {why}"))?;
@@ -32,7 +32,7 @@ pub fn read_seals(page: &Id, above: u64, items: &[Rdata]) -> Result<VecDeque<Sea
 }
 
 /// Checks the next seal's list of statements and its certificate.
-pub fn check(record: &SealRecord, page: &Governance) -> Result<(), String> {
+pub(crate) fn check(record: &SealRecord, page: &Governance) -> Result<(), String> {
     if record.seal.contents != record.contents.root() {
         return Err(
             "the list of proposals and votes does not match the hash in the seal".to_owned()
@@ -42,20 +42,20 @@ pub fn check(record: &SealRecord, page: &Governance) -> Result<(), String> {
 }
 
 /// The ids of all statements that a seal lists.
-pub fn listed(contents: &Contents) -> impl Iterator<Item = &Id> {
+pub(crate) fn listed(contents: &Contents) -> impl Iterator<Item = &Id> {
     let operations = contents.presences.iter().chain(&contents.operations);
     operations.chain(&contents.batches).chain(&contents.ballots)
 }
 
 /// The kind of an encoded statement; none for a seal record.
-pub fn kind_of(bytes: &[u8]) -> Option<Kind> {
+pub(crate) fn kind_of(bytes: &[u8]) -> Option<Kind> {
     // A statement is an array of four that begins with its kind. A seal record is not.
     let kind = bytes.strip_prefix(&[0x94])?.first()?;
     Kind::from_tag(*kind)
 }
 
 /// The operations in a batch; none for other statements.
-pub fn operations_of(bytes: &[u8]) -> Option<Vec<Id>> {
+pub(crate) fn operations_of(bytes: &[u8]) -> Option<Vec<Id>> {
     kind_of(bytes).filter(|kind| *kind == Kind::Batch)?;
     let batch = Statement::reopen(bytes).ok()?;
     batch.as_batch().map(|batch| batch.operations.clone())
@@ -63,7 +63,7 @@ pub fn operations_of(bytes: &[u8]) -> Option<Vec<Id>> {
 
 /// Whether a seal is an ancestor of the newest one here: its record is stored, or it is in the window of a
 /// state that was taken over (N5).
-pub fn is_ancestor(held: &LocalPage, seal: &Id, replica: &dyn Replica) -> bool {
+pub(crate) fn is_ancestor(held: &LocalPage, seal: &Id, replica: &dyn Replica) -> bool {
     let page = held.governance.page().id();
     let is_other = held.forks.has(seal);
     *seal == page

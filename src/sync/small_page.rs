@@ -39,7 +39,7 @@ tagged! {
 
 /// Of a page that is not small, only the standing and the genesis are set.
 #[derive(Default, Serialize, Deserialize)]
-pub struct SmallPage {
+pub(crate) struct SmallPage {
     pub standing: Standing,
     pub genesis: Vec<Rdata>,
     pub chain: Vec<Rdata>,

@@ -46,7 +46,7 @@ use crate::{
 
 /// The state transfer of one page.
 #[derive(Default)]
-pub struct SnapshotSync {
+pub(crate) struct SnapshotSync {
     download: Option<Download>,
 }
 
@@ -84,32 +84,32 @@ struct Target {
 
 impl SnapshotSync {
     /// Begins a download above the height that is held, with what is stored of an earlier one.
-    pub fn begin(&mut self, from: u64, stashed: Stashed) {
+    pub(crate) fn begin(&mut self, from: u64, stashed: Stashed) {
         let genesis = stashed.genesis.and_then(|bytes| Genesis::decode(&bytes).ok());
         let stashed = stashed.leaves;
         self.download = Some(Download { from, genesis, stashed, ..Download::default() });
     }
 
-    pub fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         self.download.is_some()
     }
 
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.download = None;
     }
 
     /// Whether the genesis is here.
-    pub fn has_genesis(&self) -> bool {
+    pub(crate) fn has_genesis(&self) -> bool {
         self.download.as_ref().is_some_and(|download| download.genesis.is_some())
     }
 
     /// Whether the seal whose state is fetched is known.
-    pub fn has_target(&self) -> bool {
+    pub(crate) fn has_target(&self) -> bool {
         self.download.as_ref().is_some_and(|download| download.target.is_some())
     }
 
     /// The seal whose state is fetched, once it is known.
-    pub fn offer(&self) -> Option<Offer<'_>> {
+    pub(crate) fn offer(&self) -> Option<Offer<'_>> {
         let download = self.download.as_ref()?;
         let genesis = download.genesis.as_ref()?;
         let target = download.target.as_ref()?;
@@ -120,14 +120,14 @@ impl SnapshotSync {
     }
 
     /// The received bytes, and their approximate share of the state in thousandths.
-    pub fn progress(&self) -> (u64, u32) {
+    pub(crate) fn progress(&self) -> (u64, u32) {
         let fetch = self.download.as_ref().and_then(|download| download.fetch.as_ref());
         let share = fetch.map_or(0, |fetch| fetch.share() / (WHOLE / 1000));
         (fetch.map_or(0, Fetch::done_bytes), share as u32)
     }
 
     /// Requests what is missing, and installs the state once it is complete. Returns its source if it was installed.
-    pub fn run(
+    pub(crate) fn run(
         &mut self,
         held: Option<&LocalPage>,
         page: &mut PageContext,
@@ -169,7 +169,7 @@ impl SnapshotSync {
     }
 
     /// Handles a response with the genesis. `items` is `None` if the request failed.
-    pub fn on_genesis(
+    pub(crate) fn on_genesis(
         &mut self,
         peer: &PublicKey,
         items: Option<Vec<Rdata>>,
@@ -258,7 +258,7 @@ impl SnapshotSync {
     }
 
     /// Handles the proofs of a ladder. `None` if the request failed.
-    pub fn on_chain(
+    pub(crate) fn on_chain(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,
@@ -390,7 +390,7 @@ impl SnapshotSync {
     }
 
     /// Handles a response with parts of the state. `items` is `None` if the request failed.
-    pub fn on_parts(
+    pub(crate) fn on_parts(
         &mut self,
         peer: &PublicKey,
         asked: &Parts,
@@ -467,7 +467,7 @@ impl SnapshotSync {
     }
 
     /// Handles a response with the window of seals. `items` is `None` if the request failed.
-    pub fn on_window(
+    pub(crate) fn on_window(
         &mut self,
         peer: &PublicKey,
         asked: WindowRequest,

@@ -6,14 +6,14 @@ use crate::{id::Id, time::Tick, util::collect::CollectTree as _};
 
 /// At most one time for each page.
 #[derive(Default)]
-pub struct Timers {
+pub(crate) struct Timers {
     by_page: BTreeMap<Id, Tick>,
     by_time: BTreeSet<(Tick, Id)>,
 }
 
 impl Timers {
     /// Replaces the timer of a page. `None` removes it.
-    pub fn set(&mut self, page: Id, at: Option<Tick>) {
+    pub(crate) fn set(&mut self, page: Id, at: Option<Tick>) {
         let before = match at {
             Some(at) => self.by_page.insert(page, at),
             None => self.by_page.remove(&page),
@@ -25,12 +25,12 @@ impl Timers {
     }
 
     /// The earliest time.
-    pub fn next(&self) -> Option<Tick> {
+    pub(crate) fn next(&self) -> Option<Tick> {
         self.by_time.first().map(|(at, _)| *at)
     }
 
     /// The pages whose time has come, in the order of their ids.
-    pub fn due(&self, now: Tick) -> BTreeSet<Id> {
+    pub(crate) fn due(&self, now: Tick) -> BTreeSet<Id> {
         self.by_time.iter().take_while(|(at, _)| *at <= now).map(|(_, page)| *page).collect_tree()
     }
 }

@@ -24,7 +24,7 @@ const LARGE_RESPONSE_STATEMENTS: usize = 32;
 
 /// The statements that one page lacks, and the peers that have them.
 #[derive(Default)]
-pub struct WantList {
+pub(crate) struct WantList {
     rows: BTreeMap<Id, Row>,
     /// How many of them each peer was the first to announce.
     shares: BTreeMap<PublicKey, usize>,
@@ -54,21 +54,21 @@ impl Row {
 }
 
 impl WantList {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.rows.len()
     }
 
     /// Whether this statement is wanted.
-    pub fn has(&self, id: &Id) -> bool {
+    pub(crate) fn has(&self, id: &Id) -> bool {
         self.rows.contains_key(id)
     }
 
     /// The peers that have announced open statements that are still missing.
-    pub fn announcers(&self) -> BTreeSet<PublicKey> {
+    pub(crate) fn announcers(&self) -> BTreeSet<PublicKey> {
         let open = self.rows.values().filter(|row| !row.may_be_gone);
         open.flat_map(|row| &row.announcers).copied().collect_tree()
     }
@@ -93,7 +93,7 @@ impl WantList {
     }
 
     /// Peers whose share of the list is used up.
-    pub fn full(&self) -> BTreeSet<PublicKey> {
+    pub(crate) fn full(&self) -> BTreeSet<PublicKey> {
         let shares = self.shares.iter().filter(|(_, count)| **count >= DUE_PER_PEER_MAX);
         shares.map(|(peer, _)| *peer).collect_tree()
     }
@@ -150,7 +150,7 @@ impl WantList {
     }
 
     /// Adds what a peer announced as news, as far as there is space.
-    pub fn on_news(
+    pub(crate) fn on_news(
         &mut self,
         peer: &PublicKey,
         ids: &[Id],
@@ -169,7 +169,7 @@ impl WantList {
 
     /// Adds what a seal or a ballot of a peer names, which the peer may have dropped since. Returns whether there was space
     /// for all of it.
-    pub fn on_named<'a>(
+    pub(crate) fn on_named<'a>(
         &mut self,
         peer: &PublicKey,
         ids: impl Iterator<Item = &'a Id>,
@@ -191,7 +191,7 @@ impl WantList {
     }
 
     /// Adds what was found in the open set of a peer. Returns whether there was space for all of it.
-    pub fn on_found(
+    pub(crate) fn on_found(
         &mut self,
         peer: &PublicKey,
         ids: Vec<Id>,
@@ -217,7 +217,7 @@ impl WantList {
 
     /// Notes that a peer moved to a higher seal. If it took over the state there, it has dropped what it
     /// announced before (N5).
-    pub fn on_moved(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_moved(&mut self, peer: &PublicKey) {
         for row in self.rows.values_mut() {
             if row.announcers.contains(peer) {
                 row.may_be_gone = true;
@@ -226,7 +226,7 @@ impl WantList {
     }
 
     /// Removes a peer, and the statements that only it has.
-    pub fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
         self.shares.clear();
         for row in self.rows.values_mut() {
             row.announcers.retain(|from| from != peer);
@@ -265,7 +265,7 @@ impl WantList {
     }
 
     /// Requests each missing statement from the best of its announcers.
-    pub fn fetch(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+    pub(crate) fn fetch(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         loop {
             let now = manager.now.tick();
             let requestable = self.requestable(now);
@@ -312,7 +312,7 @@ impl WantList {
 
     /// Handles the response to a request for statements. Returns the requested statements in it, with their ids.
     /// `items` is `None` if the request failed.
-    pub fn on_statements(
+    pub(crate) fn on_statements(
         &mut self,
         peer: &PublicKey,
         asked: &StatementsRequest,
@@ -347,7 +347,7 @@ impl WantList {
     }
 
     /// Removes statements that have arrived, also with their batch or their seal.
-    pub fn remove<'a>(&mut self, ids: impl Iterator<Item = &'a Id>) {
+    pub(crate) fn remove<'a>(&mut self, ids: impl Iterator<Item = &'a Id>) {
         for id in ids {
             if let Some(row) = self.rows.remove(id) {
                 self.move_share(row.announcers.first().copied(), None);
@@ -379,7 +379,7 @@ impl WantList {
 ///
 /// Ballots count only once their operation is here. Thousands of ballots fill the list in every comparison, so that the
 /// operation itself may never get a row.
-pub fn ballot_targets(statements: &[(Id, Vec<u8>)]) -> BTreeSet<Id> {
+pub(crate) fn ballot_targets(statements: &[(Id, Vec<u8>)]) -> BTreeSet<Id> {
     let mut targets = BTreeSet::new();
     if statements.len() < LARGE_RESPONSE_STATEMENTS {
         return targets;

@@ -2,18 +2,18 @@
 //!
 //! A description is complete: each changed record is part of a clause, or is counted in a note.
 
-pub mod diff;
+pub(crate) mod diff;
 mod members;
-pub mod own_proposal;
+pub(crate) mod own_proposal;
 mod records;
 mod renames;
 mod requests;
 mod roster;
-pub mod summary;
-pub mod undo;
+pub(crate) mod summary;
+pub(crate) mod undo;
 pub(crate) mod undone_work;
 
-pub use roster::second_member;
+pub(crate) use roster::second_member;
 
 use super::{
     bare_ascii,
@@ -35,7 +35,7 @@ use crate::{
     util::plural::percent,
 };
 
-pub fn describe(change: &Change) -> Description {
+pub(crate) fn describe(change: &Change) -> Description {
     let mut description = match &change.content {
         Content::Operations(operations) => of_operations(change, operations),
         Content::Counted(operations) => Description::of(make_changes(*operations)),
@@ -267,7 +267,7 @@ fn of_presence(before: Option<&Presence>, after: &Presence) -> Description {
 }
 
 /// A key as `did:key:…`, or why it is invalid.
-pub fn key_text(key: RawKey) -> String {
+pub(crate) fn key_text(key: RawKey) -> String {
     PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.to_string())
 }
 
@@ -277,7 +277,7 @@ fn key_stub(key: RawKey) -> String {
 }
 
 /// A whole domain name without the final dot. International labels stay in their `xn--` form, which has no look-alikes.
-pub fn full_name(page: &Name, owner: &Owner) -> String {
+pub(crate) fn full_name(page: &Name, owner: &Owner) -> String {
     bare_ascii(owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
 }
 

@@ -1,22 +1,22 @@
 //! The sentences of failures and notes, in one file for each area. [`crate::api::error`] has their data.
 
-pub mod action;
-pub mod claim;
-pub mod client;
-pub mod daemon;
-pub mod files;
-pub mod governance;
+pub(crate) mod action;
+pub(crate) mod claim;
+pub(crate) mod client;
+pub(crate) mod daemon;
+pub(crate) mod files;
+pub(crate) mod governance;
 mod increment;
-pub mod link;
-pub mod note;
-pub mod owner;
-pub mod page;
-pub mod peer;
+pub(crate) mod link;
+pub(crate) mod note;
+pub(crate) mod owner;
+pub(crate) mod page;
+pub(crate) mod peer;
 mod plan;
-pub mod proposal;
+pub(crate) mod proposal;
 mod request;
 mod restart;
-pub mod seal;
+pub(crate) mod seal;
 mod successor;
-pub mod sync;
-pub mod transfer;
+pub(crate) mod sync;
+pub(crate) mod transfer;

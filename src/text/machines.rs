@@ -8,11 +8,11 @@ use crate::{
 };
 
 /// The limit of a removal.
-pub const KEY_STAYS: &str =
+pub(crate) const KEY_STAYS: &str =
     "Your key is not revoked: anyone who has that machine can still vote as you";
 
 /// The role and the age of a machine, as in "makes changes final for you, added 3 days ago".
-pub fn about(machine: &MemberMachine, now: Timestamp) -> String {
+pub(crate) fn about(machine: &MemberMachine, now: Timestamp) -> String {
     let role =
         if machine.seals { "makes changes final for you" } else { "votes and opens services" };
     match machine.added {
@@ -22,7 +22,7 @@ pub fn about(machine: &MemberMachine, now: Timestamp) -> String {
 }
 
 /// The result of adding this machine.
-pub fn added(list: &MemberMachines) -> String {
+pub(crate) fn added(list: &MemberMachines) -> String {
     let name = list.this_machine().map_or("", |machine| &machine.name);
     let role = match list.machines.iter().find(|machine| machine.seals) {
         Some(sealing) if sealing.is_this => ", and makes changes final for you".to_owned(),
@@ -36,7 +36,7 @@ pub fn added(list: &MemberMachines) -> String {
 }
 
 /// The result of removing a machine from one club.
-pub fn removed(removal: &RemovedMachine, is_lost: bool) -> String {
+pub(crate) fn removed(removal: &RemovedMachine, is_lost: bool) -> String {
     let name = &removal.machine.name;
     let headline =
         format!("you removed {name} from your machines in {}", typed_page(&removal.remaining.page));
@@ -65,6 +65,6 @@ pub(crate) fn replaced(removal: &RemovedMachine) -> String {
 }
 
 /// Settings that wait for the passphrase of a key.
-pub fn unmerged(page: &Name) -> String {
+pub(crate) fn unmerged(page: &Name) -> String {
     format!("your machines changed your settings in {} while they were apart", typed_page(page))
 }

@@ -26,7 +26,7 @@ const DESCRIPTION_CHARS_MAX: usize = 300;
 
 /// A message for a desktop, a phone or a program. Its text is one line without control characters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Notice {
+pub(crate) struct Notice {
     /// A [`NewsKind::topic`], `summary` or `test`.
     pub kind: &'static str,
     /// `None` if the notice is about several clubs, or about none.
@@ -41,7 +41,7 @@ pub struct Notice {
 
 impl Notice {
     /// The notice about one item. The reader's `own` key is the author of `review` if that is one of the user's keys.
-    pub fn of(
+    pub(crate) fn of(
         club: &ClubNews,
         item: &NewsItem,
         review: Option<&Review>,
@@ -58,7 +58,7 @@ impl Notice {
     }
 
     /// One notice in place of many.
-    pub fn summary(items: &[(&ClubNews, &NewsItem)]) -> Notice {
+    pub(crate) fn summary(items: &[(&ClubNews, &NewsItem)]) -> Notice {
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, item) in items {
             *counts.entry(item.kind.topic()).or_default() += 1;
@@ -126,29 +126,29 @@ impl Notice {
     }
 
     /// The notice that shows whether an address works.
-    pub fn test() -> Notice {
+    pub(crate) fn test() -> Notice {
         let text = "Notices from djdns will arrive here.".to_owned();
         Notice { kind: "test", club: None, id: None, text, link: None }
     }
 
     /// Whether a link or a name was taken from the reader, or her withdrawal was overridden.
-    pub fn is_loss(&self) -> bool {
+    pub(crate) fn is_loss(&self) -> bool {
         matches!(self.kind, "unlinked" | "removed" | "overridden")
     }
 
     /// The text, followed by the link.
-    pub fn body(&self) -> String {
+    pub(crate) fn body(&self) -> String {
         self.link.as_ref().map_or_else(|| self.text.clone(), |link| format!("{} {link}", self.text))
     }
 
     /// The body after the club's name.
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         self.club
             .as_ref()
             .map_or_else(|| self.body(), |club| format!("{}: {}", bare(club), self.body()))
     }
 
-    pub fn title(&self) -> String {
+    pub(crate) fn title(&self) -> String {
         self.club
             .as_ref()
             .map_or_else(|| "djdns".to_owned(), |club| format!("djdns: {}", bare(club)))

@@ -91,7 +91,7 @@ pub fn kept(kept: Kept) -> String {
 }
 
 /// All remarks about a page in a list, or an empty string. A page that is too large has its own remark.
-pub fn of(page: &PageSummary) -> String {
+pub(crate) fn of(page: &PageSummary) -> String {
     if let Some(damage) = &page.damaged {
         return format!("damaged {damage}");
     }

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Says that no peer is connected, and how peers are found.
-pub fn no_peers(network: &NetworkState) -> String {
+pub(crate) fn no_peers(network: &NetworkState) -> String {
     let lan = if network.is_on_lan {
         "Peers on this network are found automatically"
     } else {

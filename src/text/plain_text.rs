@@ -1,18 +1,18 @@
 //! Makes messages and other people's text safe and readable in a terminal.
 
 /// Replaces control characters, which could steer the terminal or reverse the surrounding text.
-pub fn clean(text: &str) -> String {
+pub(crate) fn clean(text: &str) -> String {
     let steers = |c: char| c.is_control() && c != '\n' || is_bidi_control(c);
     text.chars().map(|c| if steers(c) { '\u{fffd}' } else { c }).collect()
 }
 
 /// Unicode's Bidi_Control (UAX 9, section 2): characters that only change the direction of others.
-pub fn is_bidi_control(c: char) -> bool {
+pub(crate) fn is_bidi_control(c: char) -> bool {
     matches!(c, '\u{61c}' | '\u{200e}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Joins the lines of a message as sentences, for a table cell or a log.
-pub fn one_line(message: &str) -> String {
+pub(crate) fn one_line(message: &str) -> String {
     let mut joined = String::with_capacity(message.len());
     for line in message.lines() {
         if !joined.is_empty() {
@@ -24,7 +24,7 @@ pub fn one_line(message: &str) -> String {
 }
 
 /// Formats a message as an item of a list, with its further lines indented.
-pub fn list_item(message: &str) -> String {
+pub(crate) fn list_item(message: &str) -> String {
     format!("- {}\n", clean(message).replace('\n', "\n  "))
 }
 

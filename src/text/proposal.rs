@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// A choice, as it is typed and shown.
-pub fn choice(choice: Choice) -> &'static str {
+pub(crate) fn choice(choice: Choice) -> &'static str {
     match choice {
         Choice::Approve => "approve",
         Choice::Reject => "reject",
@@ -27,12 +27,12 @@ pub fn choice(choice: Choice) -> &'static str {
 }
 
 /// The state of a proposal in messages. People read `final` for what the protocol calls sealed.
-pub fn state(state: ProposalState) -> &'static str {
+pub(crate) fn state(state: ProposalState) -> &'static str {
     if state == ProposalState::Sealed { "final" } else { state.word() }
 }
 
 /// "1999 open, 1 ratified".
-pub fn states(batch: &Batch) -> String {
+pub(crate) fn states(batch: &Batch) -> String {
     let counts = batch.states.iter().map(|(proposal_state, count)| format!("{count} {}", state(*proposal_state)));
     counts.collect::<Vec<_>>().join(", ")
 }

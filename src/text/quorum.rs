@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The condition that must hold before a page can be sealed. It follows "until".
-pub fn condition(&Shortfall { shares, quorum, named, able }: &Shortfall) -> String {
+pub(crate) fn condition(&Shortfall { shares, quorum, named, able }: &Shortfall) -> String {
     let who = shares.reaching(quorum);
     if named < quorum {
         format!("{who} have named a node (so far {})", shares.number(named))
@@ -19,7 +19,7 @@ pub fn condition(&Shortfall { shares, quorum, named, able }: &Shortfall) -> Stri
     }
 }
 
-pub fn obstacle(obstacle: &Obstacle, people: &People) -> Advice {
+pub(crate) fn obstacle(obstacle: &Obstacle, people: &People) -> Advice {
     let page = &obstacle.page;
     let condition = condition(&obstacle.shortfall);
     let fact = format!(
@@ -28,7 +28,7 @@ pub fn obstacle(obstacle: &Obstacle, people: &People) -> Advice {
     Advice::in_one_line(fact, remedies(obstacle, people))
 }
 
-pub fn warning(warning: &QuorumWarning, people: &People) -> Advice {
+pub(crate) fn warning(warning: &QuorumWarning, people: &People) -> Advice {
     match warning {
         QuorumWarning::Obstacle(obstacle) => {
             let page = &obstacle.page;
@@ -109,7 +109,7 @@ fn listed(Participants { count, first }: &Participants, people: &People) -> Stri
 }
 
 /// How far the next seal is, in one line.
-pub fn progress(SealProgress { page, percent, next }: &SealProgress, people: &People) -> String {
+pub(crate) fn progress(SealProgress { page, percent, next }: &SealProgress, people: &People) -> String {
     let state = match percent {
         None => "has not begun".to_owned(),
         Some(percent) => format!("has {percent} % of its signatures"),

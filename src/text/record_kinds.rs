@@ -15,7 +15,7 @@ const STRING_BYTES_MAX: usize = 255;
 
 /// The forms with which records are added and changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// A or AAAA.
     Address,
     /// CNAME.
@@ -33,7 +33,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    pub const ALL: [Kind; 7] = [
+    pub(crate) const ALL: [Kind; 7] = [
         Kind::Address,
         Kind::Alias,
         Kind::Service,
@@ -44,7 +44,7 @@ impl Kind {
     ];
 
     /// Its value in forms and addresses.
-    pub fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             Kind::Address => "address",
             Kind::Alias => "alias",
@@ -56,7 +56,7 @@ impl Kind {
         }
     }
 
-    pub fn parse(word: &str) -> Option<Kind> {
+    pub(crate) fn parse(word: &str) -> Option<Kind> {
         Kind::ALL.into_iter().find(|kind| kind.word() == word)
     }
 }
@@ -64,7 +64,7 @@ impl Kind {
 /// The kind of a record, and the values of its form's fields.
 ///
 /// Data that the form of its type cannot give back unchanged has the kind [`Kind::Other`].
-pub fn fields(rtype: RecordType, data: &[u8]) -> (Kind, Vec<(&'static str, String)>) {
+pub(crate) fn fields(rtype: RecordType, data: &[u8]) -> (Kind, Vec<(&'static str, String)>) {
     let text = data_text(rtype, data);
     let words: Vec<&str> = text.split(' ').collect();
     let host = |name: &str| match name.strip_suffix('.') {
@@ -93,7 +93,7 @@ pub fn fields(rtype: RecordType, data: &[u8]) -> (Kind, Vec<(&'static str, Strin
 }
 
 /// The data of a TXT record with this text. A long text is divided into strings, which readers join (RFC 7208 section 3.3).
-pub fn text_data(text: impl AsRef<[u8]>) -> Vec<u8> {
+pub(crate) fn text_data(text: impl AsRef<[u8]>) -> Vec<u8> {
     let text = text.as_ref();
     if text.is_empty() {
         return vec![0];
@@ -116,7 +116,7 @@ fn readable_text(data: &[u8]) -> Option<String> {
 
 /// A record as people describe it.
 #[derive(Clone, Debug)]
-pub struct Description {
+pub(crate) struct Description {
     pub rtype: RecordType,
     pub label: String,
     pub value: String,
@@ -126,7 +126,7 @@ pub struct Description {
 
 impl Description {
     /// The value with its detail.
-    pub fn in_full(&self) -> String {
+    pub(crate) fn in_full(&self) -> String {
         if self.detail.is_empty() {
             return self.value.clone();
         }
@@ -135,7 +135,7 @@ impl Description {
 }
 
 /// The records of one name as a list shows them. The order of types would part IPv6 from IPv4 addresses, so addresses come first.
-pub fn in_list_order<'d>(records: impl Iterator<Item = &'d Description>) -> Vec<&'d Description> {
+pub(crate) fn in_list_order<'d>(records: impl Iterator<Item = &'d Description>) -> Vec<&'d Description> {
     let (mut addresses, rest): (Vec<_>, Vec<_>) =
         records.partition(|record| matches!(record.rtype, RecordType::A | RecordType::AAAA));
     addresses.extend(rest);
@@ -143,7 +143,7 @@ pub fn in_list_order<'d>(records: impl Iterator<Item = &'d Description>) -> Vec<
 }
 
 /// Describes a record. `None` for the records that only add details to an album.
-pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
+pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
     let (kind, fields) = fields(rtype, data);
     let field = |name: &str| {
         let found = fields.iter().find(|(field, _)| *field == name);

@@ -4,7 +4,7 @@ use super::bare;
 use crate::api::machines::MemberMachines;
 
 /// The role of a machine for a member who has just been restored on it, in lines.
-pub fn restored(list: &MemberMachines) -> String {
+pub(crate) fn restored(list: &MemberMachines) -> String {
     let club = bare(&list.page);
     let role = match list.machines.iter().find(|machine| machine.seals && !machine.is_this) {
         Some(other) => format!("Your machine {} still makes changes final for you", other.name),

@@ -36,7 +36,7 @@ pub(crate) enum Progress {
 }
 
 impl Progress {
-    pub fn words(self) -> &'static str {
+    pub(crate) fn words(self) -> &'static str {
         match self {
             Progress::Replaced => "replaced",
             Progress::Withdrawn => "withdrawn",

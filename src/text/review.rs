@@ -1,6 +1,6 @@
 //! Presents a proposal to voters: a sentence, what to look at, and the votes as people.
 
-pub mod standing;
+pub(crate) mod standing;
 
 use super::{
     change::{describe, full_name, key_text, quoted},

@@ -101,7 +101,7 @@ impl Text {
 }
 
 /// Formats a number with commas between thousands.
-pub fn number(number: usize) -> String {
+pub(crate) fn number(number: usize) -> String {
     match number / 1000 {
         0 => number.to_string(),
         thousands => format!("{},{:03}", self::number(thousands), number % 1000),
@@ -109,7 +109,7 @@ pub fn number(number: usize) -> String {
 }
 
 /// A number with a noun that takes `s` in the plural.
-pub fn count(count: usize, noun: &str) -> String {
+pub(crate) fn count(count: usize, noun: &str) -> String {
     format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
 }
 

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The message for a user without a proposal.
-pub const NO_PROPOSAL: &str = "You have no proposal to undo";
+pub(crate) const NO_PROPOSAL: &str = "You have no proposal to undo";
 
 fn person(key: RawKey) -> Word {
     Word::Person(PublicKey::admit(key).map(|key| key.to_string()).unwrap_or_default())

@@ -13,17 +13,17 @@ use crate::{
 const FOREIGN_NAMED: usize = 5;
 
 /// The advice for a user who is still a member.
-pub const LEAVE_FIRST: &str = "Leave each club first, and keep djdns running until that is final. \
+pub(crate) const LEAVE_FIRST: &str = "Leave each club first, and keep djdns running until that is final. \
                                Otherwise the other members miss your vote and your machine.";
-pub const KEYS_WARNING: &str =
+pub(crate) const KEYS_WARNING: &str =
     "Without your keys or their recovery code, you can never vote as this member again.";
-pub const DATA_WARNING: &str = "Sites and music that no other machine has are lost with the data.";
-pub const ROOT_FIRST: &str =
+pub(crate) const DATA_WARNING: &str = "Sites and music that no other machine has are lost with the data.";
+pub(crate) const ROOT_FIRST: &str =
     "This machine uses djdns for its names, and only an administrator can undo that.";
 
 impl Item {
     /// The item as a noun.
-    pub fn title(&self) -> &'static str {
+    pub(crate) fn title(&self) -> &'static str {
         match self.kind {
             ItemKind::Nameserver => "djdns as this machine's nameserver",
             ItemKind::HttpsRoot => "the root certificates for https",
@@ -39,13 +39,13 @@ impl Item {
     }
 
     /// The title and the path.
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         let path = self.path.as_ref().map(|path| format!(" ({})", path.display()));
         clean(&format!("{}{}", self.title(), path.unwrap_or_default()))
     }
 
     /// How the user removes a program that djdns cannot remove.
-    pub fn remedy(&self) -> Option<String> {
+    pub(crate) fn remedy(&self) -> Option<String> {
         let path = typed(self.path.as_deref()?.display());
         Some(match self.obstacle? {
             ItemObstacle::NeedsRoot if self.kind == ItemKind::Menu => {
@@ -68,7 +68,7 @@ impl Item {
 
 impl Installation {
     /// The command by which an administrator undoes the set-up of the system.
-    pub fn root_command(&self) -> String {
+    pub(crate) fn root_command(&self) -> String {
         let program = typed(self.program.display());
         if Platform::CURRENT == Platform::Windows {
             return format!("& {program} system disable");
@@ -79,7 +79,7 @@ impl Installation {
 
 impl Uninstalled {
     /// The result, one sentence on each line.
-    pub fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self) -> Vec<String> {
         let has_program = self.kept.iter().any(|item| item.kind == ItemKind::Program);
         let first = if has_program {
             "djdns is removed, except for the program."

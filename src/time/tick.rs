@@ -11,31 +11,31 @@ use super::millis;
 ///
 /// Unlike an `Instant`, any value can be made, so tests and simulations choose the time. Arithmetic saturates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Tick(pub u64);
+pub(crate) struct Tick(pub u64);
 
 impl Tick {
     /// The start of the clock. A deadline with this value is due.
-    pub const START: Tick = Tick(0);
+    pub(crate) const START: Tick = Tick(0);
     /// A deadline that never comes.
-    pub const NEVER: Tick = Tick(u64::MAX);
+    pub(crate) const NEVER: Tick = Tick(u64::MAX);
 
     /// The earliest later point. A deadline with this value is not due yet, so it cannot cause a busy loop.
-    pub fn next(self) -> Tick {
+    pub(crate) fn next(self) -> Tick {
         Tick(self.0.saturating_add(1))
     }
 
     /// The time that has passed since `earlier`. Zero if `earlier` is later.
-    pub fn since(self, earlier: Tick) -> Duration {
+    pub(crate) fn since(self, earlier: Tick) -> Duration {
         Duration::from_millis(self.0.saturating_sub(earlier.0))
     }
 }
 
 /// The source of [`Tick`]s that a driver was given: a function that returns milliseconds.
 #[derive(Clone, Copy, Debug)]
-pub struct Clock(pub fn() -> u64);
+pub(crate) struct Clock(pub fn() -> u64);
 
 impl Clock {
-    pub fn now(self) -> Tick {
+    pub(crate) fn now(self) -> Tick {
         Tick((self.0)())
     }
 }

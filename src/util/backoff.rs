@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// Pauses that double after each failure, up to a maximum.
 #[derive(Clone, Copy, Debug)]
-pub struct Backoff {
+pub(crate) struct Backoff {
     pub first: Duration,
     pub max: Duration,
 }

@@ -14,17 +14,17 @@ const RECORD_BYTES: usize = 1024;
 
 /// Records in the order in which they were added.
 #[derive(Clone, Default)]
-pub struct Chunks(Vec<Vec<u8>>);
+pub(crate) struct Chunks(Vec<Vec<u8>>);
 
 impl Chunks {
     /// Chunks that will have many records.
-    pub fn large() -> Chunks {
+    pub(crate) fn large() -> Chunks {
         Chunks(vec![Vec::with_capacity(FIRST_BYTES)])
     }
 
     /// Adds the record that `write` appends.
     #[inline]
-    pub fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
+    pub(crate) fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
         let count = self.0.len();
         let size = |nth: usize| if nth <= 2 { FIRST_BYTES } else { LATER_BYTES };
         let has_capacity = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_BYTES <= size(count);
@@ -47,13 +47,13 @@ impl Chunks {
     }
 
     /// Removes all records, and keeps the memory of the first chunk.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.truncate(1);
         self.0.iter_mut().for_each(Vec::clear);
     }
 
     /// All records.
-    pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &[u8]> {
         self.0.iter().flat_map(|chunk| {
             let mut rest = &chunk[..];
             std::iter::from_fn(move || {

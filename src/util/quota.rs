@@ -18,21 +18,21 @@ pub enum Source {
 
 /// The places that one sender may occupy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Shares {
+pub(crate) struct Shares {
     pub per_key: usize,
     pub per_address: usize,
 }
 
 /// The quota that is used up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OverQuota {
+pub(crate) enum OverQuota {
     Key,
     Address,
 }
 
 /// The occupied places, by key and address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub(crate) struct Tally {
     keys: OrdMap<PublicKey, usize>,
     addresses: OrdMap<IpAddr, usize>,
 }
@@ -80,14 +80,14 @@ impl fmt::Display for Source {
 impl Shares {
     /// A quarter of the free places for each sender. So there is always space for another one, without removing what
     /// waits (dynamic thresholds, Choudhury and Hahne 1998).
-    pub fn of_free(free: usize) -> Shares {
+    pub(crate) fn of_free(free: usize) -> Shares {
         Shares { per_key: free / 4, per_address: free / 4 }
     }
 }
 
 impl Tally {
     /// Counts something that waits in so many places.
-    pub fn add(&mut self, key: &PublicKey, source: Source, places: usize) {
+    pub(crate) fn add(&mut self, key: &PublicKey, source: Source, places: usize) {
         *self.keys.entry(*key).or_default() += places;
         if let Some(group) = source.group() {
             *self.addresses.entry(group).or_default() += places;
@@ -95,7 +95,7 @@ impl Tally {
     }
 
     /// Counts it no longer.
-    pub fn remove(&mut self, key: &PublicKey, source: Source, places: usize) {
+    pub(crate) fn remove(&mut self, key: &PublicKey, source: Source, places: usize) {
         free(&mut self.keys, key, places);
         source.group().inspect(|group| free(&mut self.addresses, group, places));
     }
@@ -104,7 +104,7 @@ impl Tally {
     ///
     /// # Errors
     /// The quota that is used up.
-    pub fn check(&self, shares: Shares, key: &PublicKey, source: Source) -> Result<(), OverQuota> {
+    pub(crate) fn check(&self, shares: Shares, key: &PublicKey, source: Source) -> Result<(), OverQuota> {
         if self.keys.get(key).copied().unwrap_or_default() >= shares.per_key {
             return Err(OverQuota::Key);
         }

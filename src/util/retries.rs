@@ -6,7 +6,7 @@ use crate::{key::PublicKey, limits::CLOCK_SET_BACK_MIN, time::Timestamp, util::b
 
 /// The next attempt for each host. Not stored: after a restart all hosts are asked again.
 #[derive(Clone, Debug, Default)]
-pub struct Retries(BTreeMap<PublicKey, Retry>);
+pub(crate) struct Retries(BTreeMap<PublicKey, Retry>);
 
 #[derive(Clone, Copy, Debug)]
 struct Retry {
@@ -20,12 +20,12 @@ struct Retry {
 
 impl Retries {
     /// Whether a host may be asked now.
-    pub fn is_due(&self, host: &PublicKey, now: Timestamp) -> bool {
+    pub(crate) fn is_due(&self, host: &PublicKey, now: Timestamp) -> bool {
         self.next(host, now) <= now
     }
 
     /// When a host may be asked: `now`, if it was never asked or the clock was set back since.
-    pub fn next(&self, host: &PublicKey, now: Timestamp) -> Timestamp {
+    pub(crate) fn next(&self, host: &PublicKey, now: Timestamp) -> Timestamp {
         let is_current = |retry: &&Retry| retry.since.since(now) <= CLOCK_SET_BACK_MIN;
         self.0.get(host).filter(is_current).map_or(now, |retry| retry.next)
     }
@@ -36,34 +36,34 @@ impl Retries {
     }
 
     /// Whether a host was asked and has not answered since.
-    pub fn is_silent(&self, host: &PublicKey) -> bool {
+    pub(crate) fn is_silent(&self, host: &PublicKey) -> bool {
         self.0.get(host).is_some_and(|retry| !retry.has_answered)
     }
 
     /// Notes that a host is asked. Without an answer it is asked again after a pause that doubles each time.
-    pub fn asked(&mut self, host: &PublicKey, pauses: Backoff, now: Timestamp) {
+    pub(crate) fn asked(&mut self, host: &PublicKey, pauses: Backoff, now: Timestamp) {
         let pause = pauses.after(self.0.get(host).map_or(Duration::ZERO, |retry| retry.pause));
         self.0.insert(*host, Retry { since: now, next: now + pause, pause, has_answered: false });
     }
 
     /// Notes an answer, after which the host is asked again in so much time.
-    pub fn settle(&mut self, host: &PublicKey, after: Duration, pauses: Backoff, now: Timestamp) {
+    pub(crate) fn settle(&mut self, host: &PublicKey, after: Duration, pauses: Backoff, now: Timestamp) {
         let pause = Duration::from_secs(pauses.first.as_secs() / 2);
         self.0.insert(*host, Retry { since: now, next: now + after, pause, has_answered: true });
     }
 
     /// Makes a host due. Returns whether it was not.
-    pub fn forget(&mut self, host: &PublicKey) -> bool {
+    pub(crate) fn forget(&mut self, host: &PublicKey) -> bool {
         self.0.remove(host).is_some()
     }
 
     /// Makes all hosts due.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
 
     /// Forgets the hosts that are not among these.
-    pub fn retain(&mut self, hosts: &[PublicKey]) {
+    pub(crate) fn retain(&mut self, hosts: &[PublicKey]) {
         self.0.retain(|host, _| hosts.contains(host));
     }
 }

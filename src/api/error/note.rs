@@ -113,7 +113,7 @@ pub(crate) enum Approval {
 
 impl ActionNote {
     /// Whether something did not work, or may cause harm.
-    pub fn is_warning(&self) -> bool {
+    pub(crate) fn is_warning(&self) -> bool {
         use ActionNote::*;
         !matches!(
             self,

@@ -40,7 +40,7 @@ pub(crate) enum LinkStanding {
 
 /// Another waiting request for the same name, or for a name above or below it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Related {
+pub(crate) struct Related {
     pub id: Id,
     pub author: PublicKey,
 }

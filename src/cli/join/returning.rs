@@ -20,7 +20,7 @@ use crate::{
 
 /// The options of `djdns join` for a person who is a member already.
 #[derive(Args)]
-pub struct Returning {
+pub(crate) struct Returning {
     /// Use your recovery code, which is read from a prompt or from standard input
     #[arg(long, conflicts_with_all = ["name", "only_follow", "lost_key", "signing-key"])]
     pub recover: bool,
@@ -33,7 +33,7 @@ pub struct Returning {
 }
 
 /// Refuses a recovery code among the arguments, without repeating it.
-pub fn refuse_code_in(arguments: &[String]) -> Result<()> {
+pub(crate) fn refuse_code_in(arguments: &[String]) -> Result<()> {
     let words: Vec<&str> =
         arguments.iter().flat_map(|argument| argument.split_whitespace()).collect();
     let loose: Vec<&str> = words.into_iter().filter(|word| !word.contains([':', '/'])).collect();
@@ -48,7 +48,7 @@ pub fn refuse_code_in(arguments: &[String]) -> Result<()> {
 }
 
 /// Reads a valid recovery code. A user at a terminal can try again.
-pub fn read_code(context: &Context) -> Result<SecretText> {
+pub(crate) fn read_code(context: &Context) -> Result<SecretText> {
     if !io::stdin().is_terminal() {
         let unreadable =
             |error| ClientError::refused(format!("cannot read the recovery code: {error}"));
@@ -81,7 +81,7 @@ pub fn read_code(context: &Context) -> Result<SecretText> {
 
 impl Returning {
     /// Restores a member, or sends a request to join or to replace a lost key. `code` is the code of `--recover`.
-    pub fn join(
+    pub(crate) fn join(
         &self,
         context: &mut Context,
         trusted: &TrustedPage,

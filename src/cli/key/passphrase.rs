@@ -11,7 +11,7 @@ use crate::{
 ///
 /// # Errors
 /// When the two differ, it is empty, or there is no terminal to ask on.
-pub fn chosen(key: &str) -> Result<Zeroizing<String>> {
+pub(crate) fn chosen(key: &str) -> Result<Zeroizing<String>> {
     if let Some(phrase) = from_environment()? {
         return Ok(phrase);
     }
@@ -29,7 +29,7 @@ pub fn chosen(key: &str) -> Result<Zeroizing<String>> {
 ///
 /// # Errors
 /// When there is no terminal to ask on.
-pub fn of(key: &str) -> Result<Zeroizing<String>> {
+pub(crate) fn of(key: &str) -> Result<Zeroizing<String>> {
     match from_environment()? {
         Some(phrase) => Ok(phrase),
         None => ask(&format!("Passphrase of `{key}`: ")),

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Prints the recovery code of a key.
-pub fn code(context: &mut Context, name: Option<&str>) -> Result<()> {
+pub(crate) fn code(context: &mut Context, name: Option<&str>) -> Result<()> {
     let code = context.recovery_code(name)?;
     if context.json {
         let key = code.key.to_string();
@@ -142,7 +142,7 @@ pub(crate) fn report(context: &mut Context, proposals: &[KeyProposal]) -> Result
 }
 
 /// Switches this machine to a new key whose proposal has become final. After a failure, the next command tries again.
-pub fn finish_replacements(context: &mut Context) {
+pub(crate) fn finish_replacements(context: &mut Context) {
     for club in context.finish_key_replacements().unwrap_or_default() {
         context.note(format!("your new key has replaced your old key in {}", typed_page(&club)));
     }
@@ -150,7 +150,7 @@ pub fn finish_replacements(context: &mut Context) {
 }
 
 /// Reports requests to join that were not sent, and reminds a user at a terminal once to write down the recovery code.
-pub fn remind(context: &mut Context) {
+pub(crate) fn remind(context: &mut Context) {
     let early = copies::read(context).early_requests;
     let is_read = io::stderr().is_terminal() && !context.json;
     if (early.is_empty() && !is_read) || !context.daemon_runs().unwrap_or(false) {

@@ -28,7 +28,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name claim --page homelab"
 )]
-pub struct Claim {
+pub(crate) struct Claim {
     /// A name directly below a page, such as home.ourclub
     #[arg(value_name = "NAME", value_parser = args::name)]
     name: Name,
@@ -45,7 +45,7 @@ pub struct Claim {
 /// List the names that this machine has claimed, and the addresses that they follow.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name list")]
-pub struct List {}
+pub(crate) struct List {}
 
 /// Keep the A and AAAA records of a claimed name at this machine's addresses.
 ///
@@ -55,7 +55,7 @@ pub struct List {}
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name follow nas.homelab --lan"
 )]
-pub struct Follow {
+pub(crate) struct Follow {
     /// A claimed name, or a name below it
     #[arg(value_name = "NAME", value_parser = args::name)]
     name: Name,
@@ -75,7 +75,7 @@ pub struct Follow {
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name release homelab --yes"
 )]
-pub struct Release {
+pub(crate) struct Release {
     /// A claimed name
     #[arg(value_name = "NAME", value_parser = args::name)]
     name: Name,
@@ -129,7 +129,7 @@ impl<'a> Row<'a> {
 }
 
 impl Claim {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let name = typed_page(&self.name);
         if self.page {
             let claimed = context.claim_page(&self.name)?;
@@ -182,7 +182,7 @@ impl Claim {
 }
 
 impl List {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let List {} = self;
         let names = context.claimed_names()?;
         if context.json {
@@ -221,7 +221,7 @@ impl List {
 }
 
 impl Follow {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let scope = if self.lan { Scope::Lan } else { Scope::Public };
         let claimed = context.follow_name(&self.name, (!self.stop).then_some(scope))?;
         if context.json {
@@ -250,7 +250,7 @@ impl Follow {
 }
 
 impl Release {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let options = ReleaseOptions { key: self.author.key, force: self.yes };
         let release = context.release_name(&self.name, &options)?;
         if context.json {

@@ -23,7 +23,7 @@ use crate::{
 /// only, and it is not secret. Once you are admitted and this machine has the page, it seals changes for you.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page accept ff.ct --as frank")]
-pub struct Accept {
+pub(crate) struct Accept {
     /// The page: its whole id, or its name if the page is on this machine
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -39,7 +39,7 @@ struct Accepted {
 }
 
 impl Accept {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Acceptance { page, name, key: author, code } =
             context.accept_page(&self.page, self.author.key.as_deref())?;
         let called = name.map_or(self.page, |name| name.to_string());
@@ -61,7 +61,7 @@ impl Accept {
 ///
 /// # Errors
 /// If the text is not an acceptance code.
-pub fn read(code: &str) -> Result<Signature, String> {
+pub(crate) fn read(code: &str) -> Result<Signature, String> {
     operation::read_acceptance(&pasted::code(code)).ok_or_else(|| {
         format!("`{code}` is not an acceptance code: expected accept:… from `djdns page accept`")
     })

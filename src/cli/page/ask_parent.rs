@@ -26,7 +26,7 @@ use crate::{
 /// Prints the id of the proposal or request.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page ask-parent ff.ct")]
-pub struct AskParent {
+pub(crate) struct AskParent {
     /// The old or the new page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -43,7 +43,7 @@ struct Asked {
 }
 
 impl AskParent {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let asked = context.ask_parent_again(&self.page, self.author.key.as_deref())?;
         let id = asked.id().to_string();
 

@@ -35,7 +35,7 @@ use crate::{
 /// says whose machine the file should visit next. In this way a club decides without any network.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry ct.bundle")]
-pub struct Carry {
+pub(crate) struct Carry {
     /// The file; `-` is standard input
     file: PathBuf,
     /// Also trust the page for its name, in place of the page that the name comes from now
@@ -47,7 +47,7 @@ pub struct Carry {
 }
 
 impl Carry {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         context.allow_creating();
         let Some(bytes) = zone::read_if(&self.file, bundle::is_bundle)? else {
             if self.file.as_os_str() == "-" {
@@ -154,7 +154,7 @@ fn rivalry(context: &mut Context, imported: &PageSummary) -> Option<String> {
 ///
 /// # Errors
 /// When the bundle contradicts the page on this machine.
-pub fn report(context: &mut Context, carried: &Carried) -> Result<()> {
+pub(crate) fn report(context: &mut Context, carried: &Carried) -> Result<()> {
     if context.json {
         output::print_json(carried)?;
     } else if let Some(sentence) = sentence(carried) {

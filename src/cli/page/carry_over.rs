@@ -19,7 +19,7 @@ use crate::{
 /// going back. `djdns status` prints it when it is needed.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry-over 3fa2c1d0 ff.ct")]
-pub struct CarryOver {
+pub(crate) struct CarryOver {
     /// The replaced page: the first digits of its id, or its name after a renaming
     #[arg(value_name = "OLD", value_parser = args::page)]
     old: PageSelector,
@@ -29,7 +29,7 @@ pub struct CarryOver {
 }
 
 impl CarryOver {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let carried = context.carry_over_selected(&self.old, &self.new)?;
 
         if context.json {

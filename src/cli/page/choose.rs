@@ -38,7 +38,7 @@ use crate::{
 /// public domain, transfer the zone again there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page choose ff.ct 3fa2c1")]
-pub struct Choose {
+pub(crate) struct Choose {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -87,7 +87,7 @@ fn choose_known(context: &mut Context, page: &str, known: KnownSeal) -> Result<(
 }
 
 impl Choose {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let chosen = match &self.seal {
             SealArgument::OfFork(digits) => context.choose_report(&self.page, digits)?,
             SealArgument::Known(known) => return choose_known(context, &self.page, *known),

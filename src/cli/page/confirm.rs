@@ -20,7 +20,7 @@ use crate::{
 /// `djdns status` names. Only --accept-fork-risk ends that wait.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page confirm ff.ct")]
-pub struct Confirm {
+pub(crate) struct Confirm {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -36,7 +36,7 @@ struct Confirmed {
 }
 
 impl Confirm {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let was_waiting = match self.accept_fork_risk {
             true => context.accept_fork_risk(&self.page)?,
             false => context.confirm_page(&self.page)?,

@@ -48,7 +48,7 @@ use crate::{
                   bob=2\n  djdns page create friends.ct --participant alice --zone friends.zone \
                   --parent ct --as alice\n  djdns page create ourtown --participants members.csv"
 )]
-pub struct Create {
+pub(crate) struct Create {
     /// The page's name
     #[arg(value_parser = args::name)]
     name: Name,
@@ -87,7 +87,7 @@ struct Created {
 }
 
 impl Create {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         context.allow_creating();
         if self.parent.is_none() && self.author.key.is_some() {
             context.note("note: --as has no effect without --parent");
@@ -132,7 +132,7 @@ impl Create {
 }
 
 /// A number of entries, in words.
-pub fn entries(count: usize) -> String {
+pub(crate) fn entries(count: usize) -> String {
     format!("{count} {}", agree(count, "entry", "entries"))
 }
 
@@ -197,7 +197,7 @@ fn read_founders(context: &Context, file: &Path) -> Result<Vec<(PublicKey, u32)>
 ///
 /// # Errors
 /// When the daemon cannot be asked.
-pub fn link(
+pub(crate) fn link(
     context: &mut Context,
     name: &Name,
     page: Id,

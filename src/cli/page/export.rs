@@ -28,7 +28,7 @@ use crate::{
                   --format bundle -o ff.ct.bundle\n  djdns page export ff.ct --height 41 -o before.zone\n  \
                   djdns page export ff.ct --since 0 -o news.bundle"
 )]
-pub struct Export {
+pub(crate) struct Export {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -67,7 +67,7 @@ enum Format {
 }
 
 impl Export {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let format = match if context.json { Format::Json } else { self.format } {
             Format::Zone => ExportFormat::Zone,
             Format::Bundle => ExportFormat::Bundle,

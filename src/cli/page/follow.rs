@@ -25,7 +25,7 @@ const IGNORED: &str = "ignored: this node signs the page's seals, so it updates 
 #[command(
     after_help = "EXAMPLE\n  djdns page follow music.ct\n  djdns page follow music.ct --every 6h --max-size 500M\n  djdns page follow ct --tree --max-size 2G"
 )]
-pub struct Follow {
+pub(crate) struct Follow {
     /// The page: its name, or the first digits of its id; all digits if it is not on this machine yet
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -87,7 +87,7 @@ enum History {
 }
 
 impl Follow {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if self.reverse_names || self.no_reverse_names {
             context.set_reverse_names(&self.page, self.reverse_names)?;
             let state = if self.reverse_names { "used" } else { "not used" };
@@ -140,7 +140,7 @@ impl Follow {
 }
 
 /// The settings of [`Follow`] in a few words, after "updates". `is_signer`: this node signs the page's seals.
-pub fn words(following: &Following, is_signer: bool) -> String {
+pub(crate) fn words(following: &Following, is_signer: bool) -> String {
     let mut words = match following.pace() {
         Pace::Live => "live, as soon as the page changes".to_owned(),
         Pace::Paused => "paused".to_owned(),

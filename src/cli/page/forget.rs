@@ -19,7 +19,7 @@ use crate::{
 /// needs --yes.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page forget music.ct")]
-pub struct Forget {
+pub(crate) struct Forget {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -32,7 +32,7 @@ pub struct Forget {
 }
 
 impl Forget {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let options = ForgetOptions { untrust: self.untrust, force: self.yes };
         let forgotten = context.forget_report(&self.page, &options)?;
         if context.json {

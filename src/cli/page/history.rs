@@ -42,7 +42,7 @@ use crate::{
 /// event. A seal there is the signed record that makes changes final; its height is its number.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff --limit 20")]
-pub struct History {
+pub(crate) struct History {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -55,7 +55,7 @@ pub struct History {
 }
 
 impl History {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(place) = context.named_proposal(&self.page, None)? {
             return single::show(context, &place);
         }

@@ -32,7 +32,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns page import ff.ct ff.ct.zone --as alice\n  djdns page import ct ct.bundle"
 )]
-pub struct Import {
+pub(crate) struct Import {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -49,7 +49,7 @@ pub struct Import {
 }
 
 impl Import {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let bytes = zone::read(&self.file)?;
         if Increment::is_in(&bytes) {
             let report = carry_increment(context, &bytes, Some(&self.page))?;

@@ -45,7 +45,7 @@ use crate::{
 /// with `djdns page join`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page list --json\n  djdns page list --tree")]
-pub struct List {
+pub(crate) struct List {
     /// List the hierarchy: the trusted pages and the pages that they link to, with what is stored and how fresh it is
     #[arg(long)]
     tree: bool,
@@ -76,7 +76,7 @@ pub struct List {
 /// - open_operations_max: how many changes one participant may have pending until they are final
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page show ff.ct")]
-pub struct Show {
+pub(crate) struct Show {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -92,7 +92,7 @@ pub struct Show {
 /// Of more than 200 participants, a terminal shows the 20 who carry the most votes. --details and --json list all.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page participants ff.ct")]
-pub struct Participants {
+pub(crate) struct Participants {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -109,7 +109,7 @@ pub struct Participants {
 /// heights. If they follow seals that are stored, --full first asks peers for them, and fails if no peer has them.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page verify ff.ct --full")]
-pub struct Verify {
+pub(crate) struct Verify {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -132,7 +132,7 @@ pub struct Verify {
 /// --replace. The command warns if the page replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1 12:9b41…64-digits…07")]
-pub struct Join {
+pub(crate) struct Join {
     /// The name
     #[arg(value_parser = args::name)]
     name: Name,
@@ -180,7 +180,7 @@ struct Checked<'r> {
 }
 
 impl List {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if self.tree {
             return super::tree::list(context);
         }
@@ -231,7 +231,7 @@ impl List {
 }
 
 impl Show {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         // Only JSON has the participants.
         let listing = if context.json { Listing::All } else { Listing::Short };
         let report = match context.listed_members(&self.page, listing) {
@@ -313,7 +313,7 @@ fn with_unit(name: &str, value: u32) -> String {
 }
 
 impl Participants {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let listing = context.listing();
         let report = context.listed_members(&self.page, listing)?;
         if context.json {
@@ -376,7 +376,7 @@ fn lending(participant: &Participant, known: &Acquaintances) -> String {
 }
 
 impl Verify {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let verified = context.verify_report(&self.page, self.full)?;
         let forked = verified.forked.clone().map(ClientError::refused);
         let skipped = context.skipped_heights(&verified);
@@ -439,7 +439,7 @@ impl Verify {
 }
 
 impl Join {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         context.allow_creating();
         let Join { name, page, known, replace, light } = self;
         check_name(&name)?;

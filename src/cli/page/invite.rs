@@ -17,7 +17,7 @@ use crate::{
 /// Requests go to the nodes that host the page. If there is no such node, this machine hosts the page for you.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page invite ff.ct")]
-pub struct Invite {
+pub(crate) struct Invite {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     pub page: PageSelector,
@@ -34,7 +34,7 @@ struct Invited {
 }
 
 impl Invite {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Invitation { name, page, line, .. } = context.invite(&self.page)?;
         if context.json {
             let page_id = page.to_string();

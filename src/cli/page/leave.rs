@@ -18,7 +18,7 @@ use crate::{
 /// This needs the same votes as any change of participants. The page stays on this machine, and its names still work.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page leave ff.ct --as bob")]
-pub struct Leave {
+pub(crate) struct Leave {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     pub page: PageSelector,
@@ -30,7 +30,7 @@ pub struct Leave {
 }
 
 impl Leave {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let options = SignOptions { key: self.author.key, reason: self.reason };
         let key = options.key.as_deref();
         if !seats::before_removal(context, &self.page, Leaver::User(key), key)? {

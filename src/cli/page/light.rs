@@ -22,7 +22,7 @@ use crate::{
 
 /// A row of `page list`.
 #[derive(Serialize)]
-pub struct Listed {
+pub(crate) struct Listed {
     #[serde(flatten)]
     pub page: PageSummary,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -32,15 +32,15 @@ pub struct Listed {
 }
 
 impl Listed {
-    pub fn of(report: LightReport) -> Listed {
+    pub(crate) fn of(report: LightReport) -> Listed {
         Listed { page: report.summary, light: Some(report.light), is_too_large: false }
     }
 
-    pub fn whole(row: PageRow) -> Listed {
+    pub(crate) fn whole(row: PageRow) -> Listed {
         Listed { is_too_large: row.is_too_large(), page: row.summary, light: None }
     }
 
-    pub fn remarks(&self) -> String {
+    pub(crate) fn remarks(&self) -> String {
         if self.is_too_large {
             return PageDamage::TooLarge.to_string();
         }
@@ -56,7 +56,7 @@ impl Listed {
 }
 
 /// The stored part of a page, such as `2 buckets with 610 of about 10000000 entries`.
-pub fn stored(page: &PageSummary, light: &LightFacts) -> String {
+pub(crate) fn stored(page: &PageSummary, light: &LightFacts) -> String {
     let buckets = counted(light.buckets, "bucket");
     let entries = page.entries;
     match light.page_entries {
@@ -72,7 +72,7 @@ fn rounded(number: u64) -> u64 {
 }
 
 /// Prints `page show`.
-pub fn show(context: &Context, report: &LightReport) -> Result<()> {
+pub(crate) fn show(context: &Context, report: &LightReport) -> Result<()> {
     if context.json {
         return output::print_json(report);
     }

@@ -44,7 +44,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns page renew ff.ct --without cleo --without dan\n  djdns page renew ff.ct --only-active\n  djdns page renew ff.ct\n  djdns page renew ff --rename ff.ct"
 )]
-pub struct Renew {
+pub(crate) struct Renew {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -83,7 +83,7 @@ struct Renewed {
 }
 
 impl Renew {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let mut options = RenewOptions {
             without: context.members_or_keys(&self.page, &self.without)?,
             replace: self.replace,

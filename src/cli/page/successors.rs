@@ -46,7 +46,7 @@ pub(in crate::cli) use json::SuccessionJson;
 /// page has accepted since.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page successors ff.ct")]
-pub struct Successors {
+pub(crate) struct Successors {
     /// The old or the new page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -70,7 +70,7 @@ pub struct Successors {
     after_help = "EXAMPLE\n  djdns page switch ourclub\n  djdns page switch ourclub 5f0c7a21 --decline",
     group = clap::ArgGroup::new("instead").args(["decline", "rejoin", "back", "propose_changes", "dismiss_changes"])
 )]
-pub struct Switch {
+pub(crate) struct Switch {
     /// The old page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
@@ -114,7 +114,7 @@ struct Outcome {
 }
 
 impl Successors {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let succession =
             context.succession(&self.page, if self.all { Detail::All } else { Detail::Card })?;
         if context.json {
@@ -136,7 +136,7 @@ impl Successors {
 }
 
 impl Switch {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let succession = context.succession(&self.page, Detail::Summary)?;
         let old = succession.page;
         let name = bare(&succession.name);

@@ -37,7 +37,7 @@ use crate::{
     time::{left, since},
 };
 
-pub struct Cards<'a> {
+pub(crate) struct Cards<'a> {
     pub known: &'a Acquaintances,
     pub reviews: &'a Reviews,
     pub style: Style,
@@ -45,13 +45,13 @@ pub struct Cards<'a> {
 
 impl<'a> Cards<'a> {
     /// For cards whose reviews the caller passes.
-    pub fn new(known: &'a Acquaintances, style: Style) -> Cards<'a> {
+    pub(crate) fn new(known: &'a Acquaintances, style: Style) -> Cards<'a> {
         static NONE: LazyLock<Reviews> = LazyLock::new(Reviews::default);
         Cards { known, reviews: &NONE, style }
     }
 
     /// A card for each item. `None` if an item has no review.
-    pub fn all(
+    pub(crate) fn all(
         &self,
         page: &str,
         batches: &[Batch],
@@ -67,7 +67,7 @@ impl<'a> Cards<'a> {
     }
 
     /// The card of an operation outside a list. If a batch decides it, the card has the batch's id, and its review if that is loaded.
-    pub fn operation(&self, operation: &Proposal) -> Option<String> {
+    pub(crate) fn operation(&self, operation: &Proposal) -> Option<String> {
         let Some(batch) = operation.deciding_batch() else { return self.alone(operation) };
         let review = self.reviews.get(batch).or(self.reviews.get(operation.id))?;
 
@@ -140,13 +140,13 @@ impl<'a> Cards<'a> {
     }
 
     /// The sentence with its notes, the files of a site, and the votes.
-    pub fn change(&self, review: &Review) -> String {
+    pub(crate) fn change(&self, review: &Review) -> String {
         let sentence = sentences::line(&review.sentence(self.known.reader()), self.known);
         format!("{}\n{}", self.style.paint(Paint::Bold, &sentence), self.body(review))
     }
 
     /// All that a card has below its first line: the changes, the notes, and the votes with their reasons.
-    pub fn body(&self, review: &Review) -> String {
+    pub(crate) fn body(&self, review: &Review) -> String {
         let mut out = sentences::contents(review, self.known, self.style);
         for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::site_files) {
             let line = self.style.paint(diff_paint(&line), &clean(line.to_string().trim_start()));
@@ -161,7 +161,7 @@ impl<'a> Cards<'a> {
     }
 
     /// A row of the timeline: the change, its votes, and when it became final.
-    pub fn final_change(&self, change: &FinalChange<Review>) -> String {
+    pub(crate) fn final_change(&self, change: &FinalChange<Review>) -> String {
         let since = since(change.time.0, clock::now());
         let state = format!("{} is final since {since}", change.review.id.short());
         let known = &self.known.with_replaced(&change.replaced_keys);
@@ -169,7 +169,7 @@ impl<'a> Cards<'a> {
     }
 
     /// The user's proposal that has failed or is held up, with the cause and the command that takes it further.
-    pub fn setback(&self, own: &OwnProposal) -> String {
+    pub(crate) fn setback(&self, own: &OwnProposal) -> String {
         let author = key_text(own.change.author);
         let reader = Reader { people: self.known.people(), own: Some(&author) };
         let lines = own_proposal::setback(own).into_iter().map(|text| text.line(reader));
@@ -181,7 +181,7 @@ impl<'a> Cards<'a> {
     }
 
     /// The user's open proposal that a member has rejected.
-    pub fn objected(&self, Objected { page, review, .. }: &Objected) -> String {
+    pub(crate) fn objected(&self, Objected { page, review, .. }: &Objected) -> String {
         let id = review.id.short();
         let withdraw = format!("djdns vote {} {id} --withdraw", typed_page(page));
         let last_line = format!(
@@ -194,7 +194,7 @@ impl<'a> Cards<'a> {
     }
 
     /// A proposal that waits for votes or for its seal, as an item of a list.
-    pub fn waiting(&self, review: &Review) -> String {
+    pub(crate) fn waiting(&self, review: &Review) -> String {
         let is_accepted = review.votes.as_ref().is_some_and(|votes| votes.is_accepted);
         let state =
             if is_accepted { "has its votes, and is not final yet" } else { "waits for votes" };
@@ -203,7 +203,7 @@ impl<'a> Cards<'a> {
     }
 
     /// Lines below a card.
-    pub fn footer(&self, text: &str) -> String {
+    pub(crate) fn footer(&self, text: &str) -> String {
         self.lines(Paint::Dim, text)
     }
 
@@ -219,7 +219,7 @@ impl<'a> Cards<'a> {
 }
 
 /// The id of a proposal and its state.
-pub fn state(operation: &Proposal) -> String {
+pub(crate) fn state(operation: &Proposal) -> String {
     let id = operation.id.short();
     let state = standing::state(operation.state, operation.expires_in);
     match operation.state {
@@ -232,13 +232,13 @@ pub fn state(operation: &Proposal) -> String {
 }
 
 /// How a proposal would make it harder for changes to become final.
-pub fn warning(operation: &Proposal, known: &Acquaintances) -> Option<String> {
+pub(crate) fn warning(operation: &Proposal, known: &Acquaintances) -> Option<String> {
     let warning = operation.quorum_warning.as_ref()?;
     Some(standing::warning(warning, known.reader()).to_string())
 }
 
 /// The progress of the page's next seal, if one of these changes waits for it.
-pub fn next_seal(
+pub(crate) fn next_seal(
     context: &mut Context,
     page: &str,
     batches: &[Batch],
@@ -251,7 +251,7 @@ pub fn next_seal(
 }
 
 /// Why accepted changes are not final yet, if there is a known reason.
-pub fn delay(machines: &PageMachines, known: &Acquaintances) -> Option<String> {
+pub(crate) fn delay(machines: &PageMachines, known: &Acquaintances) -> Option<String> {
     let seal = &machines.seal;
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
         Some(advice) => Some(advice.to_string()),

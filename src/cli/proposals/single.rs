@@ -32,7 +32,7 @@ struct SingleListing {
     listing: Listing,
 }
 
-pub fn show(context: &mut Context, place: &ProposalPlace) -> Result<()> {
+pub(crate) fn show(context: &mut Context, place: &ProposalPlace) -> Result<()> {
     let card = context.proposal_card(place)?;
     let page = place.page.to_string();
     let report = match context.find_proposal(&page, &place.id.to_string()) {

@@ -48,7 +48,7 @@ fn json(applied: &ProposedBatch) -> BatchJson<'_> {
 }
 
 /// Prints all differences, as the result of a dry run.
-pub fn show_differences(context: &mut Context, applied: &ProposedBatch) -> Result<()> {
+pub(crate) fn show_differences(context: &mut Context, applied: &ProposedBatch) -> Result<()> {
     let fits = applied.changes.len() - applied.left_out;
     let mut text = String::new();
     for (n, change) in applied.changes.iter().enumerate() {
@@ -91,7 +91,7 @@ fn show_left_out(context: &Context, applied: &ProposedBatch, dry_run: bool) {
 }
 
 /// Prints the ids to vote on, and notes about what was proposed.
-pub fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
+pub(crate) fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
     if !dry_run {
         show_left_out(context, applied, dry_run);
     }

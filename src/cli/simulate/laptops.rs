@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Measures pages with these numbers of participants.
-pub fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut Context) -> Result<()> {
+pub(crate) fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut Context) -> Result<()> {
     let settings = participants.iter().flat_map(|count| laptops::settings(*count));
     let reports: Vec<Report> = settings.map(|setting| laptops::run(setting, seed, seeds)).collect();
     match context.json {

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Measures networks with these numbers of nodes.
-pub fn run(nodes: &[u32], seed: u64, context: &mut Context) -> Result<()> {
+pub(crate) fn run(nodes: &[u32], seed: u64, context: &mut Context) -> Result<()> {
     let run = |nodes: &u32| scale::run_in_full(*nodes as usize, seed).map_err(ClientError::refused);
     let full = nodes.iter().map(run).collect::<Result<Vec<FullReport>>>()?;
     if context.json {

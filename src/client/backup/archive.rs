@@ -28,15 +28,15 @@ use crate::{
 
 pub(super) const ABOUT: &str = "djdns-backup";
 const CHECKSUM: &str = "checksum";
-pub const SETTINGS: &str = "settings/djdns.toml";
+pub(crate) const SETTINGS: &str = "settings/djdns.toml";
 /// The set-up of the machine that is not in its files, as JSON.
-pub const MACHINE: &str = "machine";
-pub const KEYS: &str = "keys/";
+pub(crate) const MACHINE: &str = "machine";
+pub(crate) const KEYS: &str = "keys/";
 /// The identity keys that were replaced, as `NAME.PUBLIC_KEY`. Versions up to 0.4 skip them.
-pub const REPLACED_KEYS: &str = "replaced-keys/";
-pub const KEY_ENDING: &str = ".key";
-pub const DATA: &str = "data/";
-pub const MUSIC: &str = "music/";
+pub(crate) const REPLACED_KEYS: &str = "replaced-keys/";
+pub(crate) const KEY_ENDING: &str = ".key";
+pub(crate) const DATA: &str = "data/";
+pub(crate) const MUSIC: &str = "music/";
 
 /// The newest format that this version reads and writes.
 const FORMAT: u32 = 1;
@@ -45,7 +45,7 @@ const BLOCK: usize = 512;
 
 /// The first file of a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct About {
+pub(crate) struct About {
     pub format: u32,
     /// The version of djdns that wrote it.
     pub djdns: String,
@@ -61,7 +61,7 @@ pub struct About {
 
 impl About {
     /// Describes a backup that begins now.
-    pub fn new(made: u64, node: Option<String>, keys: bool) -> About {
+    pub(crate) fn new(made: u64, node: Option<String>, keys: bool) -> About {
         About { format: FORMAT, djdns: env!("CARGO_PKG_VERSION").to_owned(), made, node, keys }
     }
 }
@@ -84,7 +84,7 @@ impl Sum {
 }
 
 /// Writes a backup.
-pub struct Writer<'a> {
+pub(crate) struct Writer<'a> {
     out: &'a mut dyn Write,
     made: u64,
     sum: Sum,
@@ -93,7 +93,7 @@ pub struct Writer<'a> {
 
 /// Why a file did not get into a backup.
 #[derive(Debug)]
-pub enum Unwritten {
+pub(crate) enum Unwritten {
     /// The backup cannot be written.
     Out(io::Error),
     /// The file cannot be read.
@@ -105,7 +105,7 @@ impl<'a> Writer<'a> {
     ///
     /// # Errors
     /// The system's.
-    pub fn new(out: &'a mut dyn Write, about: &About) -> Result<Writer<'a>, Unwritten> {
+    pub(crate) fn new(out: &'a mut dyn Write, about: &About) -> Result<Writer<'a>, Unwritten> {
         let chunk = Zeroizing::new(vec![0; BACKUP_CHUNK_BYTES]);
         let mut writer = Writer { out, made: about.made, sum: Sum::default(), chunk };
         let text = serde_json::to_vec(about).map_err(|error| Unwritten::Out(error.into()))?;
@@ -117,7 +117,7 @@ impl<'a> Writer<'a> {
     ///
     /// # Errors
     /// [`Unwritten`]; [`io::ErrorKind::UnexpectedEof`] if the file is shorter.
-    pub fn add(
+    pub(crate) fn add(
         &mut self,
         name: &str,
         size: u64,
@@ -160,7 +160,7 @@ impl<'a> Writer<'a> {
     ///
     /// # Errors
     /// The system's.
-    pub fn finish(mut self) -> Result<(), Unwritten> {
+    pub(crate) fn finish(mut self) -> Result<(), Unwritten> {
         let sum = self.sum.text();
         self.add(CHECKSUM, sum.len() as u64, &mut sum.as_bytes(), &mut |_| {})?;
         self.out.write_all(&[0; 2 * BLOCK]).map_err(Unwritten::Out)
@@ -189,7 +189,7 @@ impl From<Refusal> for ClientError {
 }
 
 /// A file in a backup that is being read.
-pub struct Member<'a> {
+pub(crate) struct Member<'a> {
     pub name: &'a str,
     pub size: u64,
     left: u64,
@@ -220,7 +220,7 @@ impl Member<'_> {
     ///
     /// # Errors
     /// [`Refusal`], or what `write` says.
-    pub fn copy(&mut self, write: &mut dyn FnMut(&[u8]) -> Result<()>) -> Result<()> {
+    pub(crate) fn copy(&mut self, write: &mut dyn FnMut(&[u8]) -> Result<()>) -> Result<()> {
         let mut chunk = Zeroizing::new(vec![0; BACKUP_CHUNK_BYTES]);
         while self.left > 0 {
             write(self.next(&mut chunk)?)?;
@@ -232,7 +232,7 @@ impl Member<'_> {
     ///
     /// # Errors
     /// [`Refusal`], also if it has more than `bytes_max` bytes.
-    pub fn bytes(&mut self, bytes_max: usize) -> Result<Zeroizing<Vec<u8>>, Refusal> {
+    pub(crate) fn bytes(&mut self, bytes_max: usize) -> Result<Zeroizing<Vec<u8>>, Refusal> {
         let damaged = || Refusal::Damaged(self.backup.to_owned());
         if self.size > bytes_max as u64 {
             return Err(damaged());
@@ -247,7 +247,7 @@ impl Member<'_> {
     }
 
     /// [`Member::bytes`] of a file that has to be text.
-    pub fn text(&mut self, bytes_max: usize) -> Result<Zeroizing<String>, Refusal> {
+    pub(crate) fn text(&mut self, bytes_max: usize) -> Result<Zeroizing<String>, Refusal> {
         let bytes = self.bytes(bytes_max)?;
         let text = str::from_utf8(&bytes).map(|text| Zeroizing::new(text.to_owned()));
         text.map_err(|_| Refusal::Damaged(self.backup.to_owned()))
@@ -268,7 +268,7 @@ fn unread(backup: &str, error: io::Error) -> Refusal {
 ///
 /// # Errors
 /// [`Refusal`], or what `visit` says.
-pub fn read(
+pub(crate) fn read(
     backup: &Path,
     from: impl Read,
     visit: &mut dyn FnMut(&About, &mut Member<'_>) -> Result<()>,

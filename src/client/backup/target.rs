@@ -20,7 +20,7 @@ use crate::{
 const INCOMPLETE_MAX: usize = 9;
 
 /// An open destination.
-pub struct Target {
+pub(crate) struct Target {
     out: BufWriter<Sink>,
     path: PathBuf,
     /// Whether it may replace an earlier file.
@@ -39,7 +39,7 @@ impl Target {
     ///
     /// # Errors
     /// When the file exists and may not be replaced, another backup writes it, or the system refuses.
-    pub fn open(path: &Path, replaces: bool) -> Result<Target> {
+    pub(crate) fn open(path: &Path, replaces: bool) -> Result<Target> {
         let failed = |error: io::Error| ClientError::file("written", path, &error);
         let target = |sink: Sink, path: PathBuf| Target {
             out: BufWriter::with_capacity(BACKUP_CHUNK_BYTES, sink),
@@ -85,7 +85,7 @@ impl Target {
     ///
     /// # Errors
     /// The system's, or that a file of this name has appeared meanwhile.
-    pub fn finish(mut self) -> Result<()> {
+    pub(crate) fn finish(mut self) -> Result<()> {
         self.out.flush().map_err(|error| self.failed(&error))?;
         let Sink::File(file) = self.out.get_ref() else { return Ok(()) };
         let moved = if self.replaces { file.finish_replacing() } else { file.finish_new() };
@@ -103,7 +103,7 @@ impl Target {
     ///
     /// # Errors
     /// The system's, or that all other paths are taken.
-    pub fn finish_beside(mut self, may_replace: &dyn Fn(&Path) -> bool) -> Result<Option<PathBuf>> {
+    pub(crate) fn finish_beside(mut self, may_replace: &dyn Fn(&Path) -> bool) -> Result<Option<PathBuf>> {
         if !self.replaces || !self.path.is_file() {
             return self.finish().map(|()| None);
         }
@@ -157,7 +157,7 @@ impl Write for Sink {
 }
 
 /// Why the backup was not written to this destination.
-pub fn unwritten(destination: &Path, error: &io::Error) -> ClientError {
+pub(crate) fn unwritten(destination: &Path, error: &io::Error) -> ClientError {
     let path = destination.display();
     ClientError::refused(match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {

@@ -60,7 +60,7 @@ type Due<'a> = (&'a Verified, Vec<SetEntry>);
 
 impl Approver {
     /// Unlocks the key, which has to be a participant of the page.
-    pub fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<Approver> {
+    pub(crate) fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<Approver> {
         let key = participant::signer(client, page, key)?;
         let draft = signing::draft(client, page, &key.public(), Vec::new(), 0)?;
         Ok(Approver {
@@ -77,12 +77,12 @@ impl Approver {
     }
 
     /// Whether a request or a proposal is the rule's business, and no news for its moderator.
-    pub fn handles(&self, id: &Id) -> bool {
+    pub(crate) fn handles(&self, id: &Id) -> bool {
         self.handled.contains(id) || self.signed.contains(id)
     }
 
     /// Approves what is due, and returns the time until more is due. A lasting failure is reported once.
-    pub fn round(&mut self, client: &mut Client) -> Duration {
+    pub(crate) fn round(&mut self, client: &mut Client) -> Duration {
         let result = self.approve(client, true);
         let was_failing = std::mem::replace(&mut self.is_failing, result.is_err());
         result.unwrap_or_else(|error| {
@@ -97,7 +97,7 @@ impl Approver {
     }
 
     /// Approves what is due. Without `takes_turns`, it does not wait for another moderator to propose.
-    pub fn approve(&mut self, client: &mut Client, takes_turns: bool) -> Result<Duration> {
+    pub(crate) fn approve(&mut self, client: &mut Client, takes_turns: bool) -> Result<Duration> {
         if let Some(successor) = client.call(carry_over::neighbors(self.page))?.successor {
             self.page = successor.id;
             self.name = successor.name;

@@ -44,7 +44,7 @@ pub(super) struct ClickableNotices {
 struct WaitingNotice(Arc<Mutex<Child>>);
 
 impl ConsoleCommand {
-    pub fn new(client: &Client, program: &Path) -> Result<ConsoleCommand> {
+    pub(crate) fn new(client: &Client, program: &Path) -> Result<ConsoleCommand> {
         let mut words = client.login_command(program, "menu", true)?;
         words.push("--open".to_owned());
 
@@ -60,7 +60,7 @@ impl ConsoleCommand {
 
 impl ClickableNotices {
     /// Shows a notice. Returns false if this desktop reports no clicks, so that the caller has to show it.
-    pub fn show(&mut self, notice: &Notice, console: &ConsoleCommand) -> bool {
+    pub(crate) fn show(&mut self, notice: &Notice, console: &ConsoleCommand) -> bool {
         self.failure = Arc::default();
         if !desktop::reports_clicks() {
             return false;
@@ -94,7 +94,7 @@ impl ClickableNotices {
     }
 
     /// Why the newest notice was not shown.
-    pub fn failure(&self) -> Option<String> {
+    pub(crate) fn failure(&self) -> Option<String> {
         lock(&self.failure).clone()
     }
 }

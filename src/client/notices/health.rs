@@ -41,7 +41,7 @@ pub(super) struct LoginLock {
 
 impl LoginLock {
     /// `None` if the watcher runs already.
-    pub fn take(client: &Client) -> Result<Option<LoginLock>> {
+    pub(crate) fn take(client: &Client) -> Result<Option<LoginLock>> {
         client.create_notices_dir()?;
         let file = client.login_lock_file()?;
 
@@ -62,7 +62,7 @@ impl LoginLock {
     }
 
     /// Shows these problems to `status`. After a failure, the next call tries again.
-    pub fn publish(&mut self, problems: Vec<NoticeProblem>) {
+    pub(crate) fn publish(&mut self, problems: Vec<NoticeProblem>) {
         if self.published.as_ref() == Some(&problems) {
             return;
         }

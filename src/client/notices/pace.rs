@@ -45,7 +45,7 @@ pub(super) struct Pace {
 
 impl Pace {
     /// The step for this number of unsent items. With `is_last` no later step follows, so nothing waits for more items.
-    pub fn step(&mut self, unsent: usize, now: Tick, is_last: bool) -> Step {
+    pub(crate) fn step(&mut self, unsent: usize, now: Tick, is_last: bool) -> Step {
         if self.unsent == 0 {
             self.first = now;
         }
@@ -77,7 +77,7 @@ impl Pace {
     }
 
     /// Counts a notice that covered this number of items.
-    pub fn sent(&mut self, items: usize, now: Tick) {
+    pub(crate) fn sent(&mut self, items: usize, now: Tick) {
         for ((_, interval), restored) in LIMITS.into_iter().zip(&mut self.restored) {
             *restored = now.max(*restored) + interval;
         }
@@ -85,18 +85,18 @@ impl Pace {
     }
 
     /// Whether other members' decisions wait for the next digest.
-    pub fn holds_decisions(&self, now: Tick) -> bool {
+    pub(crate) fn holds_decisions(&self, now: Tick) -> bool {
         let (burst, interval) = DECISIONS_LIMIT;
         now + (burst - 1) * interval < self.decisions_restored
     }
 
     /// Counts a notice about such decisions.
-    pub fn sent_decisions(&mut self, now: Tick) {
+    pub(crate) fn sent_decisions(&mut self, now: Tick) {
         self.decisions_restored = now.max(self.decisions_restored) + DECISIONS_LIMIT.1;
     }
 
     /// Delays the next attempt. Returns whether the attempt before had worked.
-    pub fn failed(&mut self, now: Tick) -> bool {
+    pub(crate) fn failed(&mut self, now: Tick) -> bool {
         let is_first = self.pause.is_zero();
         self.pause = Backoff::new(RETRY_MIN, RETRY_MAX).after(self.pause);
         self.retry = now + self.pause;

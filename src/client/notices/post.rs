@@ -40,7 +40,7 @@ pub(crate) struct Topic {
 }
 
 impl Topic {
-    pub fn new(url: &str, token: Option<&str>) -> Result<Topic> {
+    pub(crate) fn new(url: &str, token: Option<&str>) -> Result<Topic> {
         Ok(Topic { url: parse(url)?, authorization: token.map(bearer).transpose()? })
     }
 }

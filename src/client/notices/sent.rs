@@ -49,7 +49,7 @@ fn entry(item: &NewsItem) -> Id {
 
 impl Sent {
     /// Locks and reads a file. Damaged lines are skipped.
-    pub fn open(key_dir: &Path, file: UserFile) -> Result<Sent, LockError> {
+    pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<Sent, LockError> {
         let lock = Lock::take(&file.path(key_dir).with_extension("lock"), WATCHER)?;
         let (key_dir, order) = (key_dir.to_owned(), ids(&file.read(key_dir)));
         let entries = order.iter().copied().collect();
@@ -57,7 +57,7 @@ impl Sent {
     }
 
     /// Begins an empty list with the entries of another file.
-    pub fn inherit(&mut self, file: UserFile) {
+    pub(crate) fn inherit(&mut self, file: UserFile) {
         if self.order.is_empty() {
             for entry in ids(&file.read(&self.key_dir)) {
                 self.insert(entry);
@@ -66,7 +66,7 @@ impl Sent {
     }
 
     /// The items that were not sent yet. Decisions from before a club was first seen count as sent.
-    pub fn unsent<'n>(&mut self, clubs: &'n [ClubNews]) -> Vec<(&'n ClubNews, &'n NewsItem)> {
+    pub(crate) fn unsent<'n>(&mut self, clubs: &'n [ClubNews]) -> Vec<(&'n ClubNews, &'n NewsItem)> {
         for club in clubs {
             if self.insert(club.page_id) {
                 for item in
@@ -79,7 +79,7 @@ impl Sent {
         items(clubs).filter(|(_, item)| !self.entries.contains(&entry(item))).collect()
     }
 
-    pub fn add(&mut self, item: &NewsItem) {
+    pub(crate) fn add(&mut self, item: &NewsItem) {
         self.insert(entry(item));
     }
 
@@ -91,7 +91,7 @@ impl Sent {
     }
 
     /// Writes the file if it has changed. Forgets the oldest entries that the current news does not need.
-    pub fn save(&mut self, clubs: &[ClubNews]) -> io::Result<()> {
+    pub(crate) fn save(&mut self, clubs: &[ClubNews]) -> io::Result<()> {
         if !std::mem::take(&mut self.is_changed) {
             return Ok(());
         }

@@ -45,7 +45,7 @@ pub(crate) fn without_secret(url: &str) -> String {
 
 impl NoticeSettings {
     /// The settings as they may be shown.
-    pub fn without_secrets(&self) -> NoticeSettings {
+    pub(crate) fn without_secrets(&self) -> NoticeSettings {
         NoticeSettings {
             url: self.url.as_deref().map(without_secret),
             token: self.token.as_ref().map(|_| HIDDEN.to_owned()),
@@ -54,7 +54,7 @@ impl NoticeSettings {
     }
 
     /// Sets the address. The address as it was shown keeps its secret, and the token is never sent to another server.
-    pub fn set_url(&mut self, url: Option<String>) {
+    pub(crate) fn set_url(&mut self, url: Option<String>) {
         if url == self.url.as_deref().map(without_secret) {
             return;
         }
@@ -81,7 +81,7 @@ impl NoticeSettings {
     }
 
     /// `None` if the bytes are damaged.
-    pub fn parse(bytes: &[u8]) -> Option<NoticeSettings> {
+    pub(crate) fn parse(bytes: &[u8]) -> Option<NoticeSettings> {
         serde_json::from_slice(bytes).ok()
     }
 }

@@ -67,7 +67,7 @@ pub(crate) struct Watcher<'c> {
 
 impl<'c> Watcher<'c> {
     /// A watcher for the channels of the settings, and for `channels`.
-    pub fn new(
+    pub(crate) fn new(
         client: &'c mut Client,
         settings: NoticeSettings,
         channels: Vec<Channel>,
@@ -78,12 +78,12 @@ impl<'c> Watcher<'c> {
     }
 
     /// Also approves the requests of owners.
-    pub fn with_approver(self, approver: Option<Approver>) -> Watcher<'c> {
+    pub(crate) fn with_approver(self, approver: Option<Approver>) -> Watcher<'c> {
         Watcher { approver, ..self }
     }
 
     /// The watcher of the login. `None` if it runs already.
-    pub fn at_login(client: &'c mut Client) -> Result<Option<Watcher<'c>>> {
+    pub(crate) fn at_login(client: &'c mut Client) -> Result<Option<Watcher<'c>>> {
         let Some(login) = LoginLock::take(client)? else { return Ok(None) };
 
         Ok(Some(Watcher {
@@ -97,7 +97,7 @@ impl<'c> Watcher<'c> {
     }
 
     /// Sends what is new now. Needs no daemon. Fails if a channel has failed.
-    pub fn run_once(&mut self, show: Show<'_>) -> Result<()> {
+    pub(crate) fn run_once(&mut self, show: Show<'_>) -> Result<()> {
         if let Some(approver) = &mut self.approver {
             approver.approve(self.client, false)?;
         }
@@ -112,7 +112,7 @@ impl<'c> Watcher<'c> {
     }
 
     /// Sends notices until the output is closed, or the start at login is removed. Outlasts any failure of the daemon.
-    pub fn run(&mut self, show: Show<'_>) -> Result<()> {
+    pub(crate) fn run(&mut self, show: Show<'_>) -> Result<()> {
         let mut known = None;
         let mut timeout = Duration::MAX;
         let mut failures = 0_u32;

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// A page that a name and all names below it are to come from.
-pub struct NewAnchor<'a> {
+pub(crate) struct NewAnchor<'a> {
     pub name: &'a Name,
     pub page: Id,
     /// Whether the user has agreed that another page is replaced (`--replace`).
@@ -97,7 +97,7 @@ impl Client {
 }
 
 /// Refuses a name that never resolves from a page.
-pub fn check_name(name: &Name) -> Result<()> {
+pub(crate) fn check_name(name: &Name) -> Result<()> {
     if name.labels().last().is_some_and(|label| label == b"localhost") {
         return Err(ClientError::refused(format!(
             "{name} never resolves from a page\n\
@@ -113,7 +113,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// The node's refusal; and when the page would replace another page, and the user did not agree.
-    pub fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
+    pub(crate) fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
         let trusted = self.set(client)?;
         client.warn_of_takeover(self.name);
         if self.name.is_root() {
@@ -161,7 +161,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the page cannot be trusted for the name.
-    pub fn compare(&self, client: &mut Client) -> Result<Option<Comparison>> {
+    pub(crate) fn compare(&self, client: &mut Client) -> Result<Option<Comparison>> {
         let mut last_progress = None;
         loop {
             let call = calls::compare(self.name.clone(), self.page);
@@ -179,7 +179,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the user has not agreed.
-    pub fn get_consent(&self, client: &mut Client, comparison: &Comparison) -> Result<()> {
+    pub(crate) fn get_consent(&self, client: &mut Client, comparison: &Comparison) -> Result<()> {
         let facts = self.describe(client, comparison);
         let missing = comparison.fetch.as_ref().filter(|fetch| fetch.state() != JoinState::Fetched);
         if self.replaces {
@@ -224,7 +224,7 @@ impl NewAnchor<'_> {
     }
 
     /// The comparison as lines of text.
-    pub fn describe(&self, client: &mut Client, comparison: &Comparison) -> String {
+    pub(crate) fn describe(&self, client: &mut Client, comparison: &Comparison) -> String {
         // Without readable keys the user is no participant of any page.
         let members = participant::members(client, &comparison.current.to_string());
         let is_participant = members.is_ok_and(|keys| !keys.is_empty());
@@ -237,7 +237,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the page turns out not to be usable for the name.
-    pub fn wait_for_page(
+    pub(crate) fn wait_for_page(
         &self,
         client: &mut Client,
         trusted: &mut TrustedPage,

@@ -81,7 +81,7 @@ impl Client {
 const HEAD: [&str; 8] = ["number", "time", "cause", "kind", "id", "by", "what", "chain"];
 
 /// The limit for a file that is compared with these rows. Twice the length allows for a file saved as UTF-16.
-pub fn limit(rows: &[AuditRow]) -> Limit<'static> {
+pub(crate) fn limit(rows: &[AuditRow]) -> Limit<'static> {
     let longest =
         |row| line(row, AuditFormat::Json).len().max(line(row, AuditFormat::Csv).len()) as u64;
     let bytes = 2 * rows.iter().map(longest).sum::<u64>() + AUDIT_EXCESS_BYTES_MAX;

@@ -159,7 +159,7 @@ pub(super) fn taken(name: &Name) -> Option<ActionNote> {
 ///
 /// # Errors
 /// If the participants or parameters are invalid.
-pub fn genesis(
+pub(crate) fn genesis(
     name: Name,
     participants: Vec<(PublicKey, u32)>,
     parameters: Parameters,

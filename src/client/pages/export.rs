@@ -91,7 +91,7 @@ impl Client {
 pub(crate) struct Output<'a>(pub &'a mut dyn Write);
 
 impl Output<'_> {
-    pub fn write(&mut self, bytes: &[u8]) -> Result<()> {
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
         self.0.write_all(bytes).map_err(|error| match error.downcast::<ClientError>() {
             Ok(error) => error,
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => ClientError::Cancelled,
@@ -114,7 +114,7 @@ impl Source {
 }
 
 /// The records of a page that are served now.
-pub struct Contents {
+pub(crate) struct Contents {
     pub name: Name,
     pub entries: Vec<(Owner, Vec<RecordSet>)>,
 }
@@ -130,7 +130,7 @@ struct Exported {
 ///
 /// # Errors
 /// The node's refusal.
-pub fn contents(client: &mut Client, page: &str) -> Result<Contents> {
+pub(crate) fn contents(client: &mut Client, page: &str) -> Result<Contents> {
     let mut all = Vec::new();
     let source = Source { page: page.to_owned(), height: None };
     let name = each_part(client, &source, &mut |_, part| {

@@ -36,7 +36,7 @@ pub(crate) enum ListFormat {
 
 impl ListFormat {
     /// `None` for a zone file, and for a file in an unknown format.
-    pub fn of(text: &str, page: &Name) -> Option<ListFormat> {
+    pub(crate) fn of(text: &str, page: &Name) -> Option<ListFormat> {
         let sample = sample(text);
         let first = sample.first()?;
         let mut lines = text.lines().map(str::trim_start);
@@ -59,7 +59,7 @@ impl ListFormat {
     }
 
     /// The format as the object of a sentence.
-    pub fn noun(self) -> &'static str {
+    pub(crate) fn noun(self) -> &'static str {
         match self {
             ListFormat::Hosts => "a hosts file",
             ListFormat::Pihole => "a configuration of Pi-hole",
@@ -80,7 +80,7 @@ pub(crate) enum Appearance {
 }
 
 impl Appearance {
-    pub fn of(text: &str) -> Appearance {
+    pub(crate) fn of(text: &str) -> Appearance {
         let sample = sample(text);
         if is_most(&sample, is_foreign_line) {
             Appearance::Foreign
@@ -158,7 +158,7 @@ pub(crate) enum LineKind {
 }
 
 impl LineKind {
-    pub fn of(line: &str) -> LineKind {
+    pub(crate) fn of(line: &str) -> LineKind {
         if dnsmasq_option(line).is_some_and(|(option, _)| DNSMASQ_OPTIONS.contains(&option)) {
             return LineKind::Host;
         }

@@ -111,7 +111,7 @@ impl Client {
 const FIRST_PART: usize = 200;
 
 /// Requests the events of a page in parts, newest first.
-pub struct Parts {
+pub(crate) struct Parts {
     page: PageSelector,
     next: HistoryOf,
     /// The largest number of further events.
@@ -119,17 +119,17 @@ pub struct Parts {
 }
 
 impl Parts {
-    pub fn new(page: &str, &HistoryOptions { diff, limit }: &HistoryOptions) -> Parts {
+    pub(crate) fn new(page: &str, &HistoryOptions { diff, limit }: &HistoryOptions) -> Parts {
         let next = HistoryOf { from: None, count: FIRST_PART, diff };
         Parts { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX) }
     }
 
-    pub fn has_more(&self) -> bool {
+    pub(crate) fn has_more(&self) -> bool {
         self.left > 0
     }
 
     /// All further rows.
-    pub fn rest(&mut self, client: &mut Client) -> Result<Vec<Row>> {
+    pub(crate) fn rest(&mut self, client: &mut Client) -> Result<Vec<Row>> {
         let mut rows = self.next(client)?;
         while self.has_more() {
             rows.extend(self.next(client)?);
@@ -137,7 +137,7 @@ impl Parts {
         Ok(rows)
     }
 
-    pub fn next(&mut self, client: &mut Client) -> Result<Vec<Row>> {
+    pub(crate) fn next(&mut self, client: &mut Client) -> Result<Vec<Row>> {
         let of = HistoryOf { count: self.next.count.min(self.left), ..self.next };
         let Rows { mut rows, next } = client.history_part(&self.page, of)?;
         rows.truncate(self.left);

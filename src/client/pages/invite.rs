@@ -61,7 +61,7 @@ impl Client {
 ///
 /// # Errors
 /// When the daemon cannot be asked.
-pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
+pub(crate) fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
     let name = field::name(&page.name)?;
     let id = field::id(&page.page_id)?;
     dht_entry::permit(client, Some(id), true);

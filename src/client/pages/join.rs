@@ -367,7 +367,7 @@ pub(crate) fn new_key_name(client: &Client, person: Option<&str>) -> Result<Stri
 ///
 /// # Errors
 /// If they are not an invitation.
-pub fn parse(words: &[String]) -> Result<Invitation> {
+pub(crate) fn parse(words: &[String]) -> Result<Invitation> {
     let line = words.join(" ");
     let invitation = line.parse().map_err(|refusal| other_command(words, refusal))?;
 

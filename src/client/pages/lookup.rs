@@ -16,7 +16,7 @@ use crate::{
 
 /// The page that an id names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Meant {
+pub(crate) struct Meant {
     pub id: Id,
     /// The name that it was founded with (P6); `None` if the page is not on this machine, or too damaged.
     pub name: Option<String>,
@@ -26,7 +26,7 @@ pub struct Meant {
 ///
 /// # Errors
 /// When no page on this machine has them, or several do. A whole id is always accepted.
-pub fn meant(client: &mut Client, digits: &str) -> Result<Meant> {
+pub(crate) fn meant(client: &mut Client, digits: &str) -> Result<Meant> {
     among(&all(client)?, digits)
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn named(client: &mut Client, name: &Name) -> Result<Id> {
 ///
 /// # Errors
 /// The node's refusal.
-pub fn all(client: &mut Client) -> Result<Vec<PageSummary>> {
+pub(crate) fn all(client: &mut Client) -> Result<Vec<PageSummary>> {
     client.call(calls::pages())
 }
 

@@ -12,7 +12,7 @@ use crate::{
 ///
 /// # Errors
 /// The node's refusal; then nothing is imported.
-pub fn carry(
+pub(crate) fn carry(
     client: &mut Client,
     genesis: Rdata,
     entries: impl IntoIterator<Item = Rdata>,
@@ -29,7 +29,7 @@ pub fn carry(
 ///
 /// # Errors
 /// The node's refusal; then nothing is founded.
-pub fn found(
+pub(crate) fn found(
     client: &mut Client,
     genesis: Rdata,
     entries: impl IntoIterator<Item = Rdata>,

@@ -89,7 +89,7 @@ impl Tolerance {
 }
 
 /// A warning for a page that one lost key locks, with remedies; `None` for other pages.
-pub fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
+pub(crate) fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
     let total = total(powers);
     let needed = quorum(parameters.track2_bp, total);
     let mut locking: Vec<u32> =

@@ -48,7 +48,7 @@ impl ZoneFile {
 ///
 /// # Errors
 /// The first errors, with line and column.
-pub fn parse(client: &Client, file: &Path, text: &[u8], name: &Name) -> Result<ZoneContents> {
+pub(crate) fn parse(client: &Client, file: &Path, text: &[u8], name: &Name) -> Result<ZoneContents> {
     let mut entries = Vec::new();
     let mut keep = |entry: &[u8]| entries.push(zonefile::decoded(entry));
     let rest = parse_encoded(client, file, text, name, &mut keep)?;
@@ -59,7 +59,7 @@ pub fn parse(client: &Client, file: &Path, text: &[u8], name: &Name) -> Result<Z
 ///
 /// # Errors
 /// As for [`parse`].
-pub fn initial_entries(client: &Client, file: &ZoneFile, name: &Name) -> Result<Vec<Rdata>> {
+pub(crate) fn initial_entries(client: &Client, file: &ZoneFile, name: &Name) -> Result<Vec<Rdata>> {
     let mut entries = Vec::new();
     // An estimate that saves moving the list. Memory that stays unused costs nothing.
     let _ = entries.try_reserve_exact(file.text.len() / 20);
@@ -155,7 +155,7 @@ const ERRORS_MAX: usize = 9;
 const SEARCHED_BYTES_MAX: usize = 4 << 20;
 
 /// Reports the warnings of a zone file, and the record types that were ignored.
-pub fn report(client: &Client, contents: &ZoneContents) {
+pub(crate) fn report(client: &Client, contents: &ZoneContents) {
     report_on(client, contents, contents.entries.len());
 }
 
@@ -179,7 +179,7 @@ fn report_on(client: &Client, contents: &ZoneContents, entries: usize) {
 }
 
 /// The size limit for zone files and bundles.
-pub const LIMIT: Limit<'static> = match PAGES_MEMORY_MAX {
+pub(crate) const LIMIT: Limit<'static> = match PAGES_MEMORY_MAX {
     None => Limit {
         bytes: PAGE_FILE_BYTES_MAX,
         of: "a zone file or a bundle",

@@ -33,7 +33,7 @@ pub(super) struct SeatLoan {
 
 impl SeatLoan {
     /// Names the delegate's node in a presence. This machine stays one of the lender's machines.
-    pub fn apply(&self, draft: &Draft, presence: &mut Presence) -> Result<()> {
+    pub(crate) fn apply(&self, draft: &Draft, presence: &mut Presence) -> Result<()> {
         list_this_machine(draft, presence);
         name_node(draft, presence, self.target.node.raw(), false)?;
         presence.set_seat_lent_to(Some(self.delegate.raw()));

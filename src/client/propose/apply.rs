@@ -69,7 +69,7 @@ pub(crate) struct Import<'a> {
 }
 
 impl Import<'_> {
-    pub fn apply(
+    pub(crate) fn apply(
         &self,
         client: &mut Client,
         page: &str,
@@ -110,7 +110,7 @@ impl Import<'_> {
     }
 
     /// Compares the file with the page as the plan's author left it.
-    pub fn compare(&self, client: &mut Client, plan: &Plan) -> Result<Difference> {
+    pub(crate) fn compare(&self, client: &mut Client, plan: &Plan) -> Result<Difference> {
         let page = &plan.page.name;
         let hosts = hosts::to_zone(client, self.file, self.text, page, &self.ending)?;
         let contents = zone::parse(

@@ -72,7 +72,7 @@ impl NameChange {
 }
 
 /// The first of these names, and how many more there are.
-pub fn first_names<'n>(mut names: impl ExactSizeIterator<Item = &'n str>) -> String {
+pub(crate) fn first_names<'n>(mut names: impl ExactSizeIterator<Item = &'n str>) -> String {
     let mut first: Vec<&str> = names.by_ref().take(NOTED_OWNERS).collect();
     let more = format!("{} more", names.len());
     if names.len() > 0 {

@@ -19,7 +19,7 @@ use crate::{
 
 /// One entry, before and after.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Differing {
+pub(crate) struct Differing {
     pub owner: Owner,
     pub before: Vec<RecordSet>,
     /// Valid for the owner and the page (P8); empty when the entry is deleted.
@@ -28,7 +28,7 @@ pub struct Differing {
 
 /// The differences between a page and a zone file.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Difference {
+pub(crate) struct Difference {
     /// Sorted by owner. An entry of [`Present::open`] is listed even if it equals the file.
     pub entries: Vec<Differing>,
     /// Links to subpages that are missing from the zone file. They stay.
@@ -42,7 +42,7 @@ pub struct Difference {
 }
 
 /// A page with the open changes of an author that a zone file replaces.
-pub struct Present {
+pub(crate) struct Present {
     pub entries: BTreeMap<Owner, Vec<RecordSet>>,
     /// The names of these changes, sorted.
     pub open: Vec<Owner>,
@@ -50,7 +50,7 @@ pub struct Present {
 
 /// The records that a zone file deletes by lacking them. Links always stay.
 #[derive(Clone, Copy)]
-pub enum Scope {
+pub(crate) enum Scope {
     Everything,
     /// Neither djdns's own types, nor the names that another key than `requester` owns (G15).
     Ordinary {
@@ -65,7 +65,7 @@ impl Scope {
     }
 
     /// Whether a file with these records of a name agrees with the served records.
-    pub fn leaves_unchanged(self, served: &[RecordSet], in_file: &[RecordSet]) -> bool {
+    pub(crate) fn leaves_unchanged(self, served: &[RecordSet], in_file: &[RecordSet]) -> bool {
         let stays = |set: &RecordSet| {
             in_file.contains(set) || self.spares(set) || set.rtype == RecordType::PAGE
         };
@@ -77,7 +77,7 @@ impl Scope {
 ///
 /// # Errors
 /// If the file needs a change of a link, or of records outside its scope.
-pub fn compare(
+pub(crate) fn compare(
     page: &Name,
     present: Present,
     zone: Vec<(Owner, RecordSets)>,
@@ -178,7 +178,7 @@ fn keep_link(
 
 impl Differing {
     /// Removed records, then added records.
-    pub fn lines(&self) -> Vec<Line> {
+    pub(crate) fn lines(&self) -> Vec<Line> {
         let before = record_lines(&self.owner, &self.before);
         let after = record_lines(&self.owner, &self.after);
         let line = |kind, text: &String| Line { kind: Some(kind), text: text.clone() };

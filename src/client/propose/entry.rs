@@ -17,13 +17,13 @@ use crate::{
 };
 
 /// The record sets at one owner.
-pub type Sets = Vec<RecordSet>;
+pub(crate) type Sets = Vec<RecordSet>;
 
 /// The whole entry after an edit.
 ///
 /// # Errors
 /// The refusal of the edit, or as [`checked`].
-pub fn edited(
+pub(crate) fn edited(
     page: &Name,
     owner: &Owner,
     before: &[RecordSet],
@@ -59,7 +59,7 @@ pub(crate) fn checked(
 ///
 /// # Errors
 /// A usage error.
-pub fn owner(client: &Client, page: &Name, text: &str) -> Result<Owner> {
+pub(crate) fn owner(client: &Client, page: &Name, text: &str) -> Result<Owner> {
     let (owner, is_whole) = parse_owner(page, text)?;
     let doubt = Some(text).filter(|text| !is_whole && !text.ends_with('.'));
     let doubt = doubt.and_then(|text| rdata::of_owner(text, page));
@@ -91,7 +91,7 @@ fn of_whole_name(text: &str, page: &Name) -> Option<Owner> {
 ///
 /// # Errors
 /// A usage error.
-pub fn data(rtype: RecordType, words: &[String], page: &Name) -> Result<Rdata> {
+pub(crate) fn data(rtype: RecordType, words: &[String], page: &Name) -> Result<Rdata> {
     rdata::parse_words(rtype, words, page)
         .map(|data| Rdata(data.into()))
         .map_err(|refusal| ClientError::invalid(format!("invalid {rtype} data: {refusal}")))
@@ -100,7 +100,7 @@ pub fn data(rtype: RecordType, words: &[String], page: &Name) -> Result<Rdata> {
 /// Warns of texts in BEACON and PAGE records that are not beacons.
 ///
 /// Any text is allowed there (P7), but only a beacon leads to a node.
-pub fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
+pub(crate) fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
     let texts = match rtype {
         RecordType::BEACON => texts_of_record(&data.0),
         RecordType::PAGE => {
@@ -119,7 +119,7 @@ pub fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
 }
 
 /// Replaces the records of one type.
-pub fn set(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
+pub(crate) fn set(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
     let set = at(sets, rtype);
     set.ttl = ttl.unwrap_or(set.ttl);
     set.rdata = vec![data];
@@ -127,7 +127,7 @@ pub fn set(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) ->
 }
 
 /// Adds a record to those of its type.
-pub fn add(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
+pub(crate) fn add(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
     let set = at(sets, rtype);
     set.ttl = ttl.unwrap_or(set.ttl);
     if let Err(place) = set.rdata.binary_search(&data) {
@@ -137,7 +137,7 @@ pub fn add(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) ->
 }
 
 /// Deletes the records of one type, or all.
-pub fn delete(sets: &mut Sets, rtype: Option<RecordType>) -> Result<()> {
+pub(crate) fn delete(sets: &mut Sets, rtype: Option<RecordType>) -> Result<()> {
     let gone = |set: &RecordSet| rtype.is_none_or(|rtype| set.rtype == rtype);
     if !sets.iter().any(gone) {
         let what = rtype.map_or("record".to_owned(), |rtype| format!("{rtype} record"));
@@ -151,12 +151,12 @@ pub fn delete(sets: &mut Sets, rtype: Option<RecordType>) -> Result<()> {
 }
 
 /// [`link_to`] without beacons.
-pub fn link(sets: &mut Sets, subpage: Id) -> Result<()> {
+pub(crate) fn link(sets: &mut Sets, subpage: Id) -> Result<()> {
     link_to(sets, &PageLink { page: subpage, beacons: Vec::new() })
 }
 
 /// Links a subpage. BEACON records at the name stay. The link takes the place of a delegation, so the name never stops answering.
-pub fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
+pub(crate) fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
     if let Some(present) = linked(sets) {
         return Err(ClientError::refused(match present == link.page {
             true => "this subpage is already linked here".to_owned(),

@@ -357,7 +357,7 @@ pub(crate) fn sign<'a>(
 }
 
 impl Cited {
-    pub fn new(request: &Verified, standing: Standing, names: Vec<Owner>, by_rule: bool) -> Cited {
+    pub(crate) fn new(request: &Verified, standing: Standing, names: Vec<Owner>, by_rule: bool) -> Cited {
         let from_owner = standing.is_from_owner();
         Cited {
             citation: Citation { from_owner, by_rule, ..Citation::of(&request.parts[0].0) },

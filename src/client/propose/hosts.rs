@@ -35,7 +35,7 @@ pub(crate) enum Ending {
 
 impl Ending {
     /// The meaning of the options `--ending` and `--yes`.
-    pub fn of(chosen: Option<Name>, skips_questions: bool) -> Ending {
+    pub(crate) fn of(chosen: Option<Name>, skips_questions: bool) -> Ending {
         match chosen {
             Some(ending) => Ending::Replace(ending),
             None if skips_questions => Ending::Warn,

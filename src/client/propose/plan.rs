@@ -78,7 +78,7 @@ impl Plan {
     }
 
     /// For a whole name, in the page that answers for it.
-    pub fn for_name(
+    pub(crate) fn for_name(
         client: &mut Client,
         name: &Name,
         options: &ProposeOptions,
@@ -89,7 +89,7 @@ impl Plan {
     }
 
     /// For a page that the user has named. No other page is changed.
-    pub fn on_page(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
+    pub(crate) fn on_page(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
         let page = client.call(calls::plan::page(page, None))?;
         if page.is_claimed && options.no_vote {
             return Err(ClientError::refused(
@@ -100,7 +100,7 @@ impl Plan {
     }
 
     /// [`Plan::on_page`] with exactly this key. It never uses the name key.
-    pub fn with_key(
+    pub(crate) fn with_key(
         client: &mut Client,
         page: &str,
         key: &SecretKey,
@@ -113,7 +113,7 @@ impl Plan {
     }
 
     /// [`Plan::on_page`] for a plan that only compares. No key is unlocked.
-    pub fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
+    pub(crate) fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
         let author = match options.key.as_deref() {
             None => match &participant::members(client, page).unwrap_or_default()[..] {
                 [only] => Some(only.file.public()),
@@ -137,7 +137,7 @@ impl Plan {
     }
 
     /// `None` for the name key, and in a dry run without a key.
-    pub fn author(&self) -> Option<PublicKey> {
+    pub(crate) fn author(&self) -> Option<PublicKey> {
         match &self.way {
             Way::NameKey => None,
             Way::Proposal(key) | Way::Request(key) => Some(key.public()),
@@ -146,7 +146,7 @@ impl Plan {
     }
 
     /// The unlocked key of the author.
-    pub fn key(&self) -> Option<&SecretKey> {
+    pub(crate) fn key(&self) -> Option<&SecretKey> {
         match &self.way {
             Way::Proposal(key) | Way::Request(key) => Some(key),
             Way::NameKey | Way::DryRun(_) => None,
@@ -154,12 +154,12 @@ impl Plan {
     }
 
     /// Whether the user can only request changes of this page.
-    pub fn needs_request(&self) -> bool {
+    pub(crate) fn needs_request(&self) -> bool {
         matches!(self.way, Way::Request(_))
     }
 
     /// Fails if the user can only request changes of this page.
-    pub fn require_vote(&self, client: &mut Client) -> Result<()> {
+    pub(crate) fn require_vote(&self, client: &mut Client) -> Result<()> {
         if let Way::Request(key) = &self.way {
             signing::draft(client, &self.page.selector, &key.public(), Vec::new(), 0)?;
         }
@@ -167,7 +167,7 @@ impl Plan {
     }
 
     /// The names with open changes that the author approves, sorted.
-    pub fn open_names(&self, client: &mut Client) -> Result<Vec<Owner>> {
+    pub(crate) fn open_names(&self, client: &mut Client) -> Result<Vec<Owner>> {
         match self.author() {
             Some(author) => client.call(calls::plan::open_names(self.page.id, author)),
             None => Ok(Vec::new()),
@@ -175,7 +175,7 @@ impl Plan {
     }
 
     /// A draft of each of these entries.
-    pub fn drafts(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryDraft>> {
+    pub(crate) fn drafts(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryDraft>> {
         let mut drafts = Vec::with_capacity(owners.len());
         for part in owners.chunks(DRAFT_OWNERS) {
             drafts.extend(client.call(calls::plan::entries(
@@ -188,7 +188,7 @@ impl Plan {
     }
 
     /// The records of these entries, with the author's open proposals. For a request, a light copy is enough.
-    pub fn records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<Sets>> {
+    pub(crate) fn records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<Sets>> {
         if let Way::Request(key) = &self.way {
             let mut records = Vec::new();
             for part in owners.chunks(PARTS_MAX) {
@@ -201,7 +201,7 @@ impl Plan {
     }
 
     /// The reason why a record of this type at `owner` would never answer.
-    pub fn obstacle(
+    pub(crate) fn obstacle(
         &self,
         client: &mut Client,
         owner: &Owner,
@@ -231,7 +231,7 @@ impl Plan {
     }
 
     /// Changes one name, and sends a request if the user has no vote.
-    pub fn submit(
+    pub(crate) fn submit(
         &self,
         client: &mut Client,
         owner: &Owner,
@@ -246,13 +246,13 @@ impl Plan {
     }
 
     /// Sends one request for changes of several names. If they only take earlier requests back, returns a withdrawn request.
-    pub fn request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
+    pub(crate) fn request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
         let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
         self.requesting(client, &owners)?.change(client, edits, self.message())
     }
 
     /// Sends a request that replaces or removes a link.
-    pub fn request_link_change(&self, client: &mut Client, wanted: Wanted) -> Result<Petition> {
+    pub(crate) fn request_link_change(&self, client: &mut Client, wanted: Wanted) -> Result<Petition> {
         let requesting = self.requesting(client, std::slice::from_ref(&wanted.owner))?;
         requesting.change_link(client, wanted, self.message())
     }
@@ -267,7 +267,7 @@ impl Plan {
     }
 
     /// Changes one name, and never sends a request. If the edit only takes an open change back, returns that withdrawn proposal.
-    pub fn change(&self, client: &mut Client, owner: &Owner, edit: EditFn<'_>) -> Result<Proposal> {
+    pub(crate) fn change(&self, client: &mut Client, owner: &Owner, edit: EditFn<'_>) -> Result<Proposal> {
         let batch = self.carry_out(client, &[NameEdit::new(owner.clone(), edit)], Form::Single)?;
 
         match batch.proposals.first().or(batch.withdrawn.first()) {
@@ -277,7 +277,7 @@ impl Plan {
     }
 
     /// Changes many names as one batch, as far as the author has slots. It never sends a request.
-    pub fn change_all(&self, client: &mut Client, edits: &[NameEdit<'_>]) -> Result<ProposedBatch> {
+    pub(crate) fn change_all(&self, client: &mut Client, edits: &[NameEdit<'_>]) -> Result<ProposedBatch> {
         self.carry_out(client, edits, Form::Batch)
     }
 

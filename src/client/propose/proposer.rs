@@ -21,7 +21,7 @@ use crate::{
 
 /// A page and the identity that proposes there.
 #[derive(Clone)]
-pub struct Proposer {
+pub(crate) struct Proposer {
     pub page: PageSelector,
     pub name: Name,
     pub key: SecretKey,
@@ -35,7 +35,7 @@ pub struct Proposer {
 
 impl Proposer {
     /// The author of a plan.
-    pub fn of_plan(plan: &Plan) -> Result<Proposer> {
+    pub(crate) fn of_plan(plan: &Plan) -> Result<Proposer> {
         let key = plan.key().ok_or_else(|| {
             ClientError::refused(
                 "a claimed name has only records, and no members or rules to change",
@@ -51,7 +51,7 @@ impl Proposer {
         })
     }
 
-    pub fn of(
+    pub(crate) fn of(
         client: &mut Client,
         page: &str,
         key: SecretKey,
@@ -69,7 +69,7 @@ impl Proposer {
     }
 
     /// Proposes another subpage, or none, for a linked name.
-    pub fn relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
+    pub(crate) fn relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
         let owners = vec![owner.clone()];
         let proposal = self.propose_track2(client, &owners, &|draft| {
             track2::relink(draft, owner.clone(), subpage.clone())
@@ -101,12 +101,12 @@ impl Proposer {
     }
 
     /// Proposes a change of participants, on top of the changes that are expected to become final before it.
-    pub fn change_roster(&self, client: &mut Client, change: &RosterChange) -> Result<Proposal> {
+    pub(crate) fn change_roster(&self, client: &mut Client, change: &RosterChange) -> Result<Proposal> {
         self.propose_track2(client, &[], &|draft| Ok(track2::roster(draft, change.clone())))
     }
 
     /// The plan for changes of names with the same key and vote.
-    pub fn plan(&self, client: &mut Client) -> Result<Plan> {
+    pub(crate) fn plan(&self, client: &mut Client) -> Result<Plan> {
         let options = ProposeOptions {
             reason: self.approval.clone(),
             no_vote: self.approval.is_none(),
@@ -125,7 +125,7 @@ impl Proposer {
     }
 
     /// Signs and submits one operation with the proposer's approval, or approves an equal operation that is open.
-    pub fn propose_track2(
+    pub(crate) fn propose_track2(
         &self,
         client: &mut Client,
         owners: &[Owner],

@@ -75,7 +75,7 @@ pub(crate) struct Revert {
 }
 
 impl Revert {
-    pub fn plan(
+    pub(crate) fn plan(
         client: &mut Client,
         page: &str,
         id: &str,
@@ -99,7 +99,7 @@ impl Revert {
     }
 
     /// Why nothing can be undone.
-    pub fn hindrance(&self) -> Option<Hindrance> {
+    pub(crate) fn hindrance(&self) -> Option<Hindrance> {
         Some(match self.effect.others.first() {
             _ if !self.reversal.entries.is_empty() => return None,
             _ if !self.reversal.kept.is_empty() => Hindrance::ChangedSince,
@@ -111,7 +111,7 @@ impl Revert {
     }
 
     /// The later changes that stay, such as "ben's change of www.ourclub".
-    pub fn later_work(&self) -> Option<Text> {
+    pub(crate) fn later_work(&self) -> Option<Text> {
         let mut work = Vec::new();
         for kept in &self.reversal.kept {
             let newest = kept.later.first();
@@ -139,7 +139,7 @@ impl Revert {
         Ok(())
     }
 
-    pub fn propose(self, client: &mut Client) -> Result<Reverted> {
+    pub(crate) fn propose(self, client: &mut Client) -> Result<Reverted> {
         let Revert { mut plan, effect, reversal } = self;
         let id = effect.id.short();
         plan.options.reason.get_or_insert_with(|| format!("reverts {id} ({})", effect.summary()));

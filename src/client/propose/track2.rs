@@ -12,13 +12,13 @@ use crate::{
 };
 
 /// Parses an acceptance code. The node checks its key and page.
-pub fn acceptance(code: &str) -> Result<Signature> {
+pub(crate) fn acceptance(code: &str) -> Result<Signature> {
     read_acceptance(&pasted::code(code))
         .ok_or_else(|| ActionError::NotAnAcceptance { code: code.to_owned() }.into())
 }
 
 /// The operation for a roster change.
-pub fn roster(draft: &Draft, change: RosterChange) -> Change {
+pub(crate) fn roster(draft: &Draft, change: RosterChange) -> Change {
     let newcomer = draft.newcomer_version.filter(|_| matches!(change, RosterChange::Add(_)));
     Change::SetRoster(SetRoster { parent: newcomer.unwrap_or(draft.roster_version), change })
 }
@@ -27,7 +27,7 @@ pub fn roster(draft: &Draft, change: RosterChange) -> Change {
 ///
 /// # Errors
 /// A usage error for values that break G1.
-pub fn parameters(draft: &Draft, values: &[(String, String)]) -> Result<Change> {
+pub(crate) fn parameters(draft: &Draft, values: &[(String, String)]) -> Result<Change> {
     let mut parameters = Parameters::default();
     let present = draft.parameters.iter().map(|(name, value)| (name, value.to_string()));
     let changed = values.iter().map(|(name, value)| (name, value.clone()));
@@ -42,7 +42,7 @@ pub fn parameters(draft: &Draft, values: &[(String, String)]) -> Result<Change> 
 ///
 /// # Errors
 /// When no subpage is linked there, or it is the same one.
-pub fn relink(draft: &Draft, owner: Owner, page: Vec<Id>) -> Result<Change> {
+pub(crate) fn relink(draft: &Draft, owner: Owner, page: Vec<Id>) -> Result<Change> {
     let (parent, sets) = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
     let Some(present) = entry::linked(sets) else {
         return Err(ClientError::not_found(format!(

@@ -29,7 +29,7 @@ pub(crate) enum Typist {
 }
 
 impl Typist {
-    pub fn of(client: &Client) -> Typist {
+    pub(crate) fn of(client: &Client) -> Typist {
         if client.ui().can_confirm() { Typist::Person } else { Typist::Script }
     }
 }

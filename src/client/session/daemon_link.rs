@@ -25,16 +25,16 @@ pub(super) struct DaemonLink {
 }
 
 impl DaemonLink {
-    pub fn new(connection: Connection) -> DaemonLink {
+    pub(crate) fn new(connection: Connection) -> DaemonLink {
         DaemonLink { connection, version: None, used_at: clock::tick() }
     }
 
-    pub fn into_connection(self) -> Connection {
+    pub(crate) fn into_connection(self) -> Connection {
         self.connection
     }
 
     /// Exchanges the versions, unless that is done. Returns false if the daemon closes the connection instead.
-    pub fn greet_once(&mut self) -> Result<bool, Failure> {
+    pub(crate) fn greet_once(&mut self) -> Result<bool, Failure> {
         if self.version.is_none() {
             self.version = self.connection.greet()?;
             self.used_at = clock::tick();
@@ -43,14 +43,14 @@ impl DaemonLink {
     }
 
     /// Whether the daemon was not restarted since an update, and is from before the version `needed`.
-    pub fn is_before(&self, needed: &str) -> bool {
+    pub(crate) fn is_before(&self, needed: &str) -> bool {
         self.version.as_deref().is_some_and(|version| {
             is_older(version, env!("CARGO_PKG_VERSION")) && is_older(version, needed)
         })
     }
 
     /// Whether the daemon will read the next request. Asks it after a pause.
-    pub fn is_usable(&mut self, now: Tick) -> bool {
+    pub(crate) fn is_usable(&mut self, now: Tick) -> bool {
         if self.connection.is_lost() {
             return false;
         }
@@ -66,7 +66,7 @@ impl DaemonLink {
         is_open
     }
 
-    pub fn ask(
+    pub(crate) fn ask(
         &mut self,
         request: &Request,
         progress: &mut dyn FnMut(&str, u64, u64),

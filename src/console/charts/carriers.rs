@@ -12,7 +12,7 @@ use crate::{
     util::plural::percent,
 };
 
-pub fn chart(voice: Voice<'_>, carriers: &Carriers) -> Markup {
+pub(crate) fn chart(voice: Voice<'_>, carriers: &Carriers) -> Markup {
     let longest = carriers.strongest.first().map_or(0, |carrier| carrier.share);
     let longest =
         longest.max(carriers.others_share).max(carriers.abstains).max(carriers.names_need);

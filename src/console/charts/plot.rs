@@ -16,7 +16,7 @@ const BAR_WIDTH: f64 = 0.7;
 
 /// The unit of a chart's values. Times are drawn as lines on a logarithmic axis, and other values as stacked bars.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unit {
+pub(crate) enum Unit {
     Queries,
     Percent,
     Bytes,
@@ -25,7 +25,7 @@ pub enum Unit {
 
 impl Unit {
     /// A value with its unit, in at most three significant digits. Counts are exact.
-    pub fn format(self, value: f64) -> String {
+    pub(crate) fn format(self, value: f64) -> String {
         match self {
             Unit::Queries => number(value as u64),
             Unit::Percent => format!("{value:.0}\u{a0}%"),
@@ -57,14 +57,14 @@ fn scaled(mut value: f64, base: f64, units: &[&str]) -> String {
 }
 
 /// A value for each hour. `None` where nothing was measured.
-pub struct Series {
+pub(crate) struct Series {
     pub label: &'static str,
     /// The number of its colour, `--series-N`.
     pub colour: u8,
     pub values: Vec<Option<f64>>,
 }
 
-pub struct Chart<'c> {
+pub(crate) struct Chart<'c> {
     /// The caption of the vertical axis.
     pub caption: &'static str,
     pub unit: Unit,
@@ -158,7 +158,7 @@ impl Chart<'_> {
     }
 
     /// The chart with its legend.
-    pub fn figure(&self) -> Markup {
+    pub(crate) fn figure(&self) -> Markup {
         let axis = self.axis();
         let count = self.hours.len();
         html! {
@@ -244,7 +244,7 @@ impl Chart<'_> {
     }
 
     /// The values as a table in a fold, newest first.
-    pub fn table(&self) -> Markup {
+    pub(crate) fn table(&self) -> Markup {
         let hours = (0..self.hours.len()).rev().filter(|hour| self.values(*hour).next().is_some());
         let table = html! {
             div .wide tabindex="0" role="group" aria-label=(self.caption) {

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.
-pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
+pub(crate) fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
     let summary = &page.summary;
     let name = bare(&summary.name);
     html! {
@@ -39,7 +39,7 @@ pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Ma
 }
 
 /// The form that hosts the page, if one of the user's keys has no node yet.
-pub fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
     let summary = &page.summary;
     let is_unnamed =
         |own: &&OwnKey| page.roster.iter().any(|participant| participant.key == own.key && participant.node.is_none());

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The data that the cards of one page share.
-pub struct Cards<'c, 's> {
+pub(crate) struct Cards<'c, 's> {
     pub console: &'c Console<'s>,
     pub place: Place<'c>,
     pub reviews: &'c Reviews,
@@ -28,7 +28,7 @@ pub struct Cards<'c, 's> {
 }
 
 impl Cards<'_, '_> {
-    pub fn card(&self, item: Item<'_>) -> Markup {
+    pub(crate) fn card(&self, item: Item<'_>) -> Markup {
         let voice = Voice::of(self.console);
         let people = self.console.people;
         let id = item.id();
@@ -216,7 +216,7 @@ fn records_title(item: Item<'_>) -> &'static str {
 }
 
 /// How far an item is, in a word or two. A batch has a badge for each state of its operations.
-pub fn state_badge(item: Item<'_>) -> Markup {
+pub(crate) fn state_badge(item: Item<'_>) -> Markup {
     let of = |state: ProposalState| match state {
         ProposalState::Open => (Tone::Dim, "needs votes"),
         ProposalState::Ratified => (Tone::Good, "in effect"),

@@ -22,7 +22,7 @@ use crate::{
 pub(crate) const CHECK: &str = "Check this before you vote";
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
-pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
+pub(crate) fn details(voice: Voice<'_>, review: &Review) -> Markup {
     let parts = review.description.parts(review.tense);
     html! {
         @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.text(part)) } } } }
@@ -31,7 +31,7 @@ pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
 }
 
 /// All that a row shows below the sentence of a proposal: the votes with their reasons, the parts and the notes.
-pub fn body(voice: Voice<'_>, review: &Review) -> Markup {
+pub(crate) fn body(voice: Voice<'_>, review: &Review) -> Markup {
     let votes = review.votes.iter().flat_map(|votes| [votes.cast(), votes.outlook()]).flatten();
     let votes = Vec::from_iter(votes);
     html! {
@@ -42,12 +42,12 @@ pub fn body(voice: Voice<'_>, review: &Review) -> Markup {
 }
 
 /// The reasons that voters gave, each after its voter.
-pub fn reasons(voice: Voice<'_>, votes: &Votes) -> Markup {
+pub(crate) fn reasons(voice: Voice<'_>, votes: &Votes) -> Markup {
     html! { @for reason in votes.reasons() { blockquote { (voice.text(&reason)) } } }
 }
 
 /// The consequences as a list, and then the warnings. Once a proposal is not open, its warnings ask for nothing.
-pub fn notes(voice: Voice<'_>, notes: &[Note], is_open: bool) -> Markup {
+pub(crate) fn notes(voice: Voice<'_>, notes: &[Note], is_open: bool) -> Markup {
     let (tone, title) = if is_open { (Tone::Notice, CHECK) } else { (Tone::Dim, "") };
     html! {
         @if notes.iter().any(|note| !note.is_warning) {
@@ -63,7 +63,7 @@ pub fn notes(voice: Voice<'_>, notes: &[Note], is_open: bool) -> Markup {
 
 /// The removed and added records of operations or a petition, given their ids and all their lines.
 /// Empty if there are none.
-pub fn records(review: Option<&Review>, reports: &[(Id, &[Line])]) -> Markup {
+pub(crate) fn records(review: Option<&Review>, reports: &[(Id, &[Line])]) -> Markup {
     let mut lines = Vec::new();
     for (id, report) in reports {
         let Some(data) = review.and_then(|review| review.diff(*id)) else {

@@ -15,12 +15,12 @@ use crate::{
 };
 
 /// A field that is not shown.
-pub fn hidden(name: &str, value: &str) -> Markup {
+pub(crate) fn hidden(name: &str, value: &str) -> Markup {
     html! { input type="hidden" name=(name) value=(value); }
 }
 
 /// Which key signs, and its passphrase, for a form that shows no errors at its fields.
-pub fn signature(keys: &[OwnKey]) -> Markup {
+pub(crate) fn signature(keys: &[OwnKey]) -> Markup {
     Form::default().signature(keys)
 }
 
@@ -33,7 +33,7 @@ fn target(place: Place<'_>, id: &str) -> Markup {
 }
 
 /// "You approved this", for each of the user's keys that has voted.
-pub fn own_votes(voice: Voice<'_>, own: &[(String, Choice)]) -> Markup {
+pub(crate) fn own_votes(voice: Voice<'_>, own: &[(String, Choice)]) -> Markup {
     html! {
         @for (key, choice) in own {
             @let (tone, symbol, verb) = match choice {
@@ -50,7 +50,7 @@ pub fn own_votes(voice: Voice<'_>, own: &[(String, Choice)]) -> Markup {
 /// The form that votes. `own` are the votes of the user's keys. Once all have voted, the form is folded away.
 ///
 /// `is_taken_back`: the card says that the author no longer wants the proposal.
-pub fn vote(
+pub(crate) fn vote(
     console: &Console<'_>,
     place: Place<'_>,
     id: &str,
@@ -92,7 +92,7 @@ pub fn vote(
 }
 
 /// The form that grants or refuses a request.
-pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &Petition) -> Markup {
+pub(crate) fn decide(console: &Console<'_>, place: Place<'_>, petition: &Petition) -> Markup {
     let form = console.form(&format!("request-{}", petition.id));
     let error = form.error("reason").unwrap_or_default();
     let reason = html! {
@@ -117,7 +117,7 @@ pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &Petition) -> M
 
 /// A page, and the user's keys that vote on it.
 #[derive(Clone, Copy)]
-pub struct Place<'p> {
+pub(crate) struct Place<'p> {
     /// The name of the page, and its id.
     pub page: &'p str,
     pub id: &'p str,

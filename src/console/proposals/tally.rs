@@ -12,7 +12,7 @@ use crate::{
     text::sentence::{count, number},
 };
 
-pub fn tally(voice: Voice<'_>, votes: &Votes) -> Markup {
+pub(crate) fn tally(voice: Voice<'_>, votes: &Votes) -> Markup {
     let groups = [
         (&votes.agreed, "Agreed", "good", Icon::Check),
         (&votes.against, "Against", "bad", Icon::Cross),

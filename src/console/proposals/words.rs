@@ -14,10 +14,10 @@ use crate::{
 
 /// The names by which the console calls people. A user with one key is "you".
 #[derive(Clone, Copy)]
-pub struct Voice<'v>(Reader<'v>);
+pub(crate) struct Voice<'v>(Reader<'v>);
 
 impl<'v> Voice<'v> {
-    pub fn of(console: &Console<'v>) -> Voice<'v> {
+    pub(crate) fn of(console: &Console<'v>) -> Voice<'v> {
         let own = match console.keys {
             Some([only]) => Some(&*only.key),
             _ => None,
@@ -25,21 +25,21 @@ impl<'v> Voice<'v> {
         Voice(Reader { people: console.people, own })
     }
 
-    pub fn with_people(self, people: &'v People) -> Voice<'v> {
+    pub(crate) fn with_people(self, people: &'v People) -> Voice<'v> {
         Voice(Reader { people, ..self.0 })
     }
 
-    pub fn is_own(self, key: &str) -> bool {
+    pub(crate) fn is_own(self, key: &str) -> bool {
         self.0.is(key)
     }
 
     /// A person's name, also the user's.
-    pub fn name(self, key: &str) -> String {
+    pub(crate) fn name(self, key: &str) -> String {
         self.0.people.name(key)
     }
 
     /// Users' text has its own direction, so that it cannot reorder the sentence around it.
-    pub fn text(self, text: &Text) -> Markup {
+    pub(crate) fn text(self, text: &Text) -> Markup {
         html! {
             @for (n, word) in text.0.iter().enumerate() {
                 @let shown = word.text(self.0, n == 0);
@@ -53,22 +53,22 @@ impl<'v> Voice<'v> {
     }
 
     /// Sentences in a row.
-    pub fn texts(self, texts: &[Text]) -> Markup {
+    pub(crate) fn texts(self, texts: &[Text]) -> Markup {
         html! { @for (n, text) in texts.iter().enumerate() { @if n > 0 { " " } (self.text(text)) } }
     }
 
-    pub fn sentence(self, review: &Review) -> Markup {
+    pub(crate) fn sentence(self, review: &Review) -> Markup {
         self.text(&review.sentence(self.0))
     }
 
     /// "to make wiki.ourclub point to …".
-    pub fn aim(self, review: &Review) -> Markup {
+    pub(crate) fn aim(self, review: &Review) -> Markup {
         self.text(&review.description.aim())
     }
 }
 
 /// A fact as a notice. Its remedy needs a terminal, so it is folded away.
-pub fn advice(tone: Tone, Advice { fact, remedy, .. }: &Advice) -> Markup {
+pub(crate) fn advice(tone: Tone, Advice { fact, remedy, .. }: &Advice) -> Markup {
     let steps = html! {
         @for line in remedy.lines() { p { (sentence(&full_sentence(line.trim_start().trim_start_matches("- ")))) } }
     };

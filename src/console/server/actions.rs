@@ -9,7 +9,7 @@ mod people;
 mod portal;
 pub(crate) mod record_fields;
 pub(crate) mod records;
-pub mod recovery;
+pub(crate) mod recovery;
 mod requests;
 mod seats;
 mod start;
@@ -49,7 +49,7 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
 ///
 /// # Errors
 /// A message for the user if a field is missing or invalid.
-pub fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action, Refusal> {
+pub(crate) fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action, Refusal> {
     let unknown =
         Refusal::new(format!("the console has no action `{}`. Reload the page", form.get("act")));
     let mut parts = PARTS.iter().chain(Features::ACTIONS);
@@ -66,12 +66,12 @@ pub fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action, Refus
 }
 
 #[cfg(test)]
-pub mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::{beacon::Invitation, console::Fields, id::Id, page::name::Name};
 
     /// The equivalent command of a form.
-    pub fn parsed(form: &str) -> Result<String, Refusal> {
+    pub(crate) fn parsed(form: &str) -> Result<String, Refusal> {
         let keys = [("ann", false), ("safe", true)].map(|(name, locked)| {
             OwnKey::new(
                 name.to_owned(),

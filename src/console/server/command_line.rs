@@ -7,20 +7,20 @@ use crate::{
 
 /// The equivalent command of an action. It is shown, and never run.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct CommandLine {
+pub(crate) struct CommandLine {
     arguments: Vec<String>,
     options: Vec<String>,
 }
 
 impl CommandLine {
     /// Appends subcommands and positional arguments.
-    pub fn arguments(&mut self, arguments: &[&str]) -> &mut CommandLine {
+    pub(crate) fn arguments(&mut self, arguments: &[&str]) -> &mut CommandLine {
         self.arguments.extend(arguments.iter().map(|word| (*word).to_owned()));
         self
     }
 
     /// Appends an option, unless its name or its value is empty.
-    pub fn option(&mut self, name: &str, value: &str) -> &mut CommandLine {
+    pub(crate) fn option(&mut self, name: &str, value: &str) -> &mut CommandLine {
         if !name.is_empty() && !value.is_empty() {
             self.options.push(format!("--{name}={value}"));
         }
@@ -28,7 +28,7 @@ impl CommandLine {
     }
 
     /// Appends an option without a value, if it is set.
-    pub fn flag(&mut self, name: &str, is_set: bool) -> &mut CommandLine {
+    pub(crate) fn flag(&mut self, name: &str, is_set: bool) -> &mut CommandLine {
         if is_set {
             self.options.push(format!("--{name}"));
         }
@@ -36,7 +36,7 @@ impl CommandLine {
     }
 
     /// The quoted line. `--` precedes the first argument that a parser would take for an option.
-    pub fn quoted(&self) -> String {
+    pub(crate) fn quoted(&self) -> String {
         let first = self.arguments.iter().position(|word| word.starts_with('-'));
         let (plain, escaped) = self.arguments.split_at(first.unwrap_or(self.arguments.len()));
         let mut words: Vec<&str> = plain.iter().chain(&self.options).map(String::as_str).collect();
@@ -47,6 +47,6 @@ impl CommandLine {
 }
 
 /// Shortens a full id to the digits that commands accept. Returns other text unchanged.
-pub fn abbreviated(text: &str) -> String {
+pub(crate) fn abbreviated(text: &str) -> String {
     if Id::from_hex(text).is_some() { short(text) } else { text.to_owned() }
 }

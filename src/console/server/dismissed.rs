@@ -18,12 +18,12 @@ use crate::{
 const IDS_MAX: usize = 256;
 
 /// The ids of the dismissed notices.
-pub fn all(client: &Client) -> Vec<Id> {
+pub(crate) fn all(client: &Client) -> Vec<Id> {
     client.key_dir().map(|dir| read(&dir)).unwrap_or_default()
 }
 
 /// The action that dismisses a notice. It has no result to show.
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     if form.get("act") != "dismiss" {
         return Ok(None);
     }

@@ -14,7 +14,7 @@ use crate::{
 /// Supplies the form's passphrase and collects notes. It confirms nothing: consent is a checkbox of the form.
 ///
 /// The passphrase is erased when the action's client is dropped.
-pub struct FormUi {
+pub(crate) struct FormUi {
     pub passphrase: Option<Passphrase>,
     pub notes: Arc<Mutex<Vec<(NoteKind, Advice)>>>,
     /// The upload whose browser shows the progress.
@@ -56,7 +56,7 @@ impl Ui for FormUi {
 }
 
 /// Sorts the client's notes for display. The fact of a warning gets its own box.
-pub fn sorted(notes: &[(NoteKind, Advice)]) -> Notes {
+pub(crate) fn sorted(notes: &[(NoteKind, Advice)]) -> Notes {
     let mut sorted = Notes::default();
     for (kind, note) in notes {
         if *kind == NoteKind::Warning {
@@ -70,7 +70,7 @@ pub fn sorted(notes: &[(NoteKind, Advice)]) -> Notes {
 }
 
 /// Sorts the client's notes for a user who may never have seen a terminal. Only warnings and a summary stay in sight.
-pub fn folded(notes: &[(NoteKind, Advice)]) -> Notes {
+pub(crate) fn folded(notes: &[(NoteKind, Advice)]) -> Notes {
     let mut folded = Notes::default();
     for (kind, note) in notes {
         let list =
@@ -96,7 +96,7 @@ const SUMMARIES: [(NoteKind, &str); 2] = [
 ];
 
 /// The error for a form that has no passphrase for an encrypted key.
-pub fn passphrase_needed(key: &str) -> String {
+pub(crate) fn passphrase_needed(key: &str) -> String {
     format!("the key `{key}` has a passphrase. Enter it in the form")
 }
 

@@ -13,7 +13,7 @@ use crate::random;
 
 /// The access that a request gets.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Passage {
+pub(crate) enum Passage {
     /// It has the token: give it the cookie, and lead it to the folder.
     Enter,
     /// The path below the folder.
@@ -22,7 +22,7 @@ pub enum Passage {
 }
 
 /// The secrets of a console.
-pub struct Gate {
+pub(crate) struct Gate {
     /// `None` once it was used.
     token: Option<String>,
     folder: String,
@@ -30,28 +30,28 @@ pub struct Gate {
 }
 
 impl Gate {
-    pub fn new() -> Gate {
+    pub(crate) fn new() -> Gate {
         let [token, folder, secret] = [(); 3].map(|()| word());
         Gate { token: Some(token), folder, secret }
     }
 
     /// The path that lets a browser in, without the first slash.
-    pub fn entrance(&self) -> String {
+    pub(crate) fn entrance(&self) -> String {
         format!("enter/{}", self.token.as_deref().unwrap_or_default())
     }
 
     /// The folder, with slashes around it.
-    pub fn folder(&self) -> String {
+    pub(crate) fn folder(&self) -> String {
         format!("/{}/", self.folder)
     }
 
     /// The cookie of the browser that entered.
-    pub fn cookie(&self) -> String {
+    pub(crate) fn cookie(&self) -> String {
         format!("djdns={}; Path={}; HttpOnly; SameSite=Strict", self.secret, self.folder())
     }
 
     /// Decides on a request.
-    pub fn pass<B>(&mut self, request: &Request<B>) -> Passage {
+    pub(crate) fn pass<B>(&mut self, request: &Request<B>) -> Passage {
         let path = request.uri().path();
         if let Some(token) = path.strip_prefix("/enter/") {
             let fits = self.token.as_deref().is_some_and(|known| is_same(known, token));

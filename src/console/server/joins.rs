@@ -21,7 +21,7 @@ use crate::{
 
 /// The requests that are in progress. Clones share their state.
 #[derive(Clone)]
-pub struct Joins {
+pub(crate) struct Joins {
     options: Options,
     /// By petition.
     states: Arc<Mutex<HashMap<Id, State>>>,
@@ -37,12 +37,12 @@ enum State {
 }
 
 impl Joins {
-    pub fn new(options: &Options) -> Joins {
+    pub(crate) fn new(options: &Options) -> Joins {
         Joins { options: options.clone(), states: Arc::default() }
     }
 
     /// Starts a thread for each remembered request that has none. The page of `invitation` is trusted and fetched first.
-    pub fn resume(&self, invitation: Option<(Id, String)>) {
+    pub(crate) fn resume(&self, invitation: Option<(Id, String)>) {
         let reminders = Client::new(self.options.clone()).reminders();
         let mut states = lock(&self.states);
         states.retain(|id, state| {
@@ -74,7 +74,7 @@ impl Joins {
     }
 
     /// The requests whose pages this machine does not host yet.
-    pub fn pending(&self, client: &mut Client) -> Vec<PendingJoin> {
+    pub(crate) fn pending(&self, client: &mut Client) -> Vec<PendingJoin> {
         // This removes the completed requests. If it fails, the view reports why.
         let _ = client.pages_to_host();
         let states = lock(&self.states).clone();
@@ -183,7 +183,7 @@ fn host_once(client: &mut Client, page: Id, request: &JoinRequest) -> Result<()>
 }
 
 /// Withdraws the trust in a page that has not arrived. Returns false if the page is here.
-pub fn untrust_if_missing(client: &mut Client, page: Id) -> Result<bool> {
+pub(crate) fn untrust_if_missing(client: &mut Client, page: Id) -> Result<bool> {
     let is_missing = |error: &ClientError| error.kind() == ErrorKind::NotFound;
     match client.page_report(&page.to_string()) {
         Err(error) if is_missing(&error) => {}

@@ -11,19 +11,19 @@ use crate::{
 };
 
 /// "You proposed to …", and what became of the proposal or batch.
-pub fn proposed(client: &mut Client, page: &str, id: Id) -> String {
+pub(crate) fn proposed(client: &mut Client, page: &str, id: Id) -> String {
     describe(client, page, id, "You proposed the change.", &|review| {
         words!["You proposed ", review.description.aim(), "."]
     })
 }
 
 /// A headline, and what became of the proposal or batch.
-pub fn with_votes(client: &mut Client, page: &str, id: Id, headline: &str) -> String {
+pub(crate) fn with_votes(client: &mut Client, page: &str, id: Id, headline: &str) -> String {
     describe(client, page, id, headline, &|_| headline.into())
 }
 
 /// "You approved ben's proposal to …", and what became of the proposal or batch.
-pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
+pub(crate) fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
     let verb = match choice {
         Choice::Approve => "You approved ",
         Choice::Reject => "You rejected ",
@@ -35,7 +35,7 @@ pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String 
 }
 
 /// "You refused dan's request to …".
-pub fn refused(client: &mut Client, page: &str, id: Id) -> String {
+pub(crate) fn refused(client: &mut Client, page: &str, id: Id) -> String {
     let message = describe(client, page, id, "You refused the request.", &|review| {
         words![
             "You refused ",
@@ -49,7 +49,7 @@ pub fn refused(client: &mut Client, page: &str, id: Id) -> String {
 }
 
 /// "You asked to …".
-pub fn requested(client: &mut Client, page: &str, request: &Petition) -> String {
+pub(crate) fn requested(client: &mut Client, page: &str, request: &Petition) -> String {
     if request.is_withdrawn() {
         return "You withdrew your earlier request. The records stay as they are.".to_owned();
     }

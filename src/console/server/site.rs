@@ -37,7 +37,7 @@ use crate::{
 };
 
 /// The console of one user.
-pub struct ConsoleSite {
+pub(crate) struct ConsoleSite {
     gate: Mutex<Gate>,
     options: Options,
     /// The client that reads for pages. Each action has its own client, so that a slow action blocks no page.
@@ -53,7 +53,7 @@ pub struct ConsoleSite {
 }
 
 impl ConsoleSite {
-    pub fn new(options: &Options) -> ConsoleSite {
+    pub(crate) fn new(options: &Options) -> ConsoleSite {
         let joins = Joins::new(options);
         joins.resume(None);
         ConsoleSite {
@@ -69,17 +69,17 @@ impl ConsoleSite {
     }
 
     /// The path that lets a browser in, without the first slash.
-    pub fn entrance(&self) -> String {
+    pub(crate) fn entrance(&self) -> String {
         lock(&self.gate).entrance()
     }
 
     /// Deletes the uploads that no action has taken.
-    pub fn discard_uploads(&self) {
+    pub(crate) fn discard_uploads(&self) {
         self.uploads.discard_idle(Tick::NEVER);
     }
 
     /// The time since the browser's last request.
-    pub fn idle_for(&self) -> Duration {
+    pub(crate) fn idle_for(&self) -> Duration {
         clock::tick().since(*lock(&self.used))
     }
 

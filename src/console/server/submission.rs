@@ -19,14 +19,14 @@ use crate::{
 };
 
 /// The action of a valid form. It returns the result in plain sentences, one on each line.
-pub type Action = Box<dyn FnOnce(&mut Client, &mut Submission<'_>) -> Result<String, Refusal>>;
+pub(crate) type Action = Box<dyn FnOnce(&mut Client, &mut Submission<'_>) -> Result<String, Refusal>>;
 
 /// A form as one part of the console has parsed it. `None`: the form's `act` belongs to another part.
-pub type Parsed = Result<Option<Action>, Refusal>;
+pub(crate) type Parsed = Result<Option<Action>, Refusal>;
 
 /// Accepts a form.
 #[expect(clippy::unnecessary_wraps, reason = "it ends each arm of a parser")]
-pub fn action(
+pub(crate) fn action(
     run: impl FnOnce(&mut Client, &mut Submission<'_>) -> Result<String, Refusal> + 'static,
 ) -> Parsed {
     Ok(Some(Box::new(run)))
@@ -34,7 +34,7 @@ pub fn action(
 
 /// Why a form was refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
+pub(crate) struct Refusal {
     /// The field that the user must correct, if the error is about one field.
     pub field: Option<&'static str>,
     pub message: String,
@@ -42,17 +42,17 @@ pub struct Refusal {
 
 impl Refusal {
     /// An error of the whole form.
-    pub fn new(message: impl Display) -> Refusal {
+    pub(crate) fn new(message: impl Display) -> Refusal {
         Refusal { field: None, message: message.to_string() }
     }
 
     /// An error that is shown at a field.
-    pub fn at(field: &'static str, message: impl Display) -> Refusal {
+    pub(crate) fn at(field: &'static str, message: impl Display) -> Refusal {
         Refusal { field: Some(field), message: message.to_string() }
     }
 
     /// Shows the error at this field, unless it has a field.
-    pub fn or_at(self, field: &'static str) -> Refusal {
+    pub(crate) fn or_at(self, field: &'static str) -> Refusal {
         Refusal { field: self.field.or(Some(field)), ..self }
     }
 }
@@ -69,7 +69,7 @@ impl From<ClientError> for Refusal {
 }
 
 /// Assigns an error to a field: `parse::share(text).at("percent")?`.
-pub trait AtField<T> {
+pub(crate) trait AtField<T> {
     fn at(self, field: &'static str) -> Result<T, Refusal>;
 }
 
@@ -80,7 +80,7 @@ impl<T, E: Display> AtField<T> for Result<T, E> {
 }
 
 /// A submitted form. It has no `Debug`, because it may hold a passphrase.
-pub struct Submission<'f> {
+pub(crate) struct Submission<'f> {
     pub fields: &'f Fields,
     /// Seconds since 1970.
     pub now: u64,
@@ -105,7 +105,7 @@ pub struct Submission<'f> {
 }
 
 impl<'f> Submission<'f> {
-    pub fn new(fields: &'f Fields, now: u64) -> Submission<'f> {
+    pub(crate) fn new(fields: &'f Fields, now: u64) -> Submission<'f> {
         let back = link("page", &[("id", fields.get("page"))]);
         Submission {
             fields,
@@ -123,63 +123,63 @@ impl<'f> Submission<'f> {
     }
 
     /// A field without blanks around it, or an empty text.
-    pub fn get(&self, name: &str) -> &'f str {
+    pub(crate) fn get(&self, name: &str) -> &'f str {
         self.fields.get(name)
     }
 
-    pub fn optional(&self, name: &str) -> Option<String> {
+    pub(crate) fn optional(&self, name: &str) -> Option<String> {
         Some(self.get(name)).filter(|value| !value.is_empty()).map(str::to_owned)
     }
 
-    pub fn required(&self, name: &'static str) -> Result<String, Refusal> {
+    pub(crate) fn required(&self, name: &'static str) -> Result<String, Refusal> {
         self.optional(name).ok_or_else(|| Refusal::at(name, format!("the field `{name}` is empty")))
     }
 
     /// Whether a checkbox is checked.
-    pub fn is_checked(&self, name: &str) -> bool {
+    pub(crate) fn is_checked(&self, name: &str) -> bool {
         self.get(name) == "on"
     }
 
     /// A field that may hold a full id, as short as commands accept it.
-    pub fn short(&self, name: &str) -> String {
+    pub(crate) fn short(&self, name: &str) -> String {
         abbreviated(self.get(name))
     }
 
     /// The field `page`: a page's name or id.
-    pub fn page(&self) -> Result<String, Refusal> {
+    pub(crate) fn page(&self) -> Result<String, Refusal> {
         parse::page(&self.required("page")?).at("page")
     }
 
     /// The field `name` as a domain name.
-    pub fn name(&self) -> Result<Name, Refusal> {
+    pub(crate) fn name(&self) -> Result<Name, Refusal> {
         parse::name(&self.required("name")?).at("name")
     }
 
     /// The name of the signing key.
-    pub fn key(&self) -> Option<String> {
+    pub(crate) fn key(&self) -> Option<String> {
         self.optional("as")
     }
 
     /// The reason for a vote or refusal, or the message of a request.
-    pub fn reason(&self) -> Option<String> {
+    pub(crate) fn reason(&self) -> Option<String> {
         self.optional("reason")
     }
 
-    pub fn passphrase(&self) -> Option<Passphrase> {
+    pub(crate) fn passphrase(&self) -> Option<Passphrase> {
         let text = Some(self.fields.exact("passphrase")).filter(|text| !text.is_empty());
         text.map(|text| Passphrase::new(text.to_owned()))
     }
 
-    pub fn sign_options(&self) -> SignOptions {
+    pub(crate) fn sign_options(&self) -> SignOptions {
         SignOptions { key: self.key(), reason: self.reason() }
     }
 
-    pub fn propose_options(&self) -> ProposeOptions {
+    pub(crate) fn propose_options(&self) -> ProposeOptions {
         ProposeOptions { key: self.key(), reason: self.reason(), ..ProposeOptions::default() }
     }
 
     /// The equivalent command, as it is typed in a shell. Empty if the action has none.
-    pub fn command_text(&self) -> String {
+    pub(crate) fn command_text(&self) -> String {
         if self.command == CommandLine::default() {
             return String::new();
         }

@@ -28,14 +28,14 @@ use super::limits::{UPLOAD_IDLE, UPLOADS_MAX};
 use crate::{console::Fields, http::plain, random, time::Tick, util::mutex::lock};
 
 /// The uploads of one console.
-pub struct Uploads {
+pub(crate) struct Uploads {
     /// The directory that has their folders.
     parent: PathBuf,
     open: Mutex<BTreeMap<String, Arc<Upload>>>,
 }
 
 /// A folder from the browser. Its files are deleted when it is dropped.
-pub struct Upload {
+pub(crate) struct Upload {
     folder: Mutex<Folder>,
     progress: Mutex<String>,
     /// The time of its last request, in ticks.
@@ -47,40 +47,40 @@ impl Upload {
     ///
     /// # Errors
     /// A message for the user if some files have not arrived.
-    pub fn files(&self) -> Result<PathBuf, String> {
+    pub(crate) fn files(&self) -> Result<PathBuf, String> {
         lock(&self.folder).complete()
     }
 
     /// Records how far the action is, for the browser.
-    pub fn report_progress(&self, task: &str, done: u64, total: u64) {
+    pub(crate) fn report_progress(&self, task: &str, done: u64, total: u64) {
         *lock(&self.progress) = format!("{done} {total} {task}");
     }
 }
 
 impl Uploads {
     /// Also deletes the folders that a killed console has left in `parent`.
-    pub fn new(parent: &Path) -> Uploads {
+    pub(crate) fn new(parent: &Path) -> Uploads {
         folder::remove_abandoned(parent);
         Uploads { parent: parent.to_owned(), open: Mutex::default() }
     }
 
     /// Whether a path below the console's folder belongs to uploads.
-    pub fn is_for(path: &str) -> bool {
+    pub(crate) fn is_for(path: &str) -> bool {
         path == "upload" || path.starts_with("upload/")
     }
 
-    pub fn get(&self, id: &str) -> Option<Arc<Upload>> {
+    pub(crate) fn get(&self, id: &str) -> Option<Arc<Upload>> {
         lock(&self.open).get(id).cloned()
     }
 
-    pub fn discard(&self, id: &str) {
+    pub(crate) fn discard(&self, id: &str) {
         // Deleting takes time, so it happens after the lock is released.
         let removed = lock(&self.open).remove(id);
         drop(removed);
     }
 
     /// Discards the uploads whose browser has gone.
-    pub fn discard_idle(&self, now: Tick) {
+    pub(crate) fn discard_idle(&self, now: Tick) {
         lock(&self.open).retain(|_, upload| {
             let is_in_use = Arc::strong_count(upload) > 1;
             is_in_use || now.since(Tick(upload.used.load(Ordering::Relaxed))) < UPLOAD_IDLE
@@ -88,7 +88,7 @@ impl Uploads {
     }
 
     /// Answers a request for a path that [`Uploads::is_for`] accepts.
-    pub fn answer(&self, path: &str, request: &Request<Bytes>, now: Tick) -> Response<Full<Bytes>> {
+    pub(crate) fn answer(&self, path: &str, request: &Request<Bytes>, now: Tick) -> Response<Full<Bytes>> {
         let result = match (request.method(), path.strip_prefix("upload/")) {
             (&Method::POST, None) => {
                 self.begin(&Fields::read(request.uri().query().unwrap_or_default().as_bytes()), now)

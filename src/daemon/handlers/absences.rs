@@ -54,7 +54,7 @@ pub(super) struct Absences(BTreeMap<PublicKey, Absence>);
 
 impl Absences {
     /// Empty until this node has listened for the nodes of the page.
-    pub fn find(page: &Governance, attendance: &Attendance<'_>, now: Timestamp) -> Absences {
+    pub(crate) fn find(page: &Governance, attendance: &Attendance<'_>, now: Timestamp) -> Absences {
         if page.seating().power() == 0 {
             return Absences::default();
         }
@@ -125,18 +125,18 @@ impl Absences {
         Absences(rows.filter_map(|row| Some((row.member, absence(row)?))).collect_tree())
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// For how long a member has been away, if that is a week or more.
-    pub fn away_for(&self, key: &PublicKey) -> Option<Duration> {
+    pub(crate) fn away_for(&self, key: &PublicKey) -> Option<Duration> {
         self.0.get(key).filter(|absence| absence.is_away).map(|absence| absence.time)
     }
 
     /// Whether a member is asked to vote. Beyond [`Governance::asks_to_vote`], a lender is asked if a part of her vote ends with
     /// a member who is away, or if too few present members vote themselves.
-    pub fn asks_to_vote(&self, page: &Governance, key: &PublicKey) -> bool {
+    pub(crate) fn asks_to_vote(&self, page: &Governance, key: &PublicKey) -> bool {
         if page.asks_to_vote(key) {
             return true;
         }
@@ -150,12 +150,12 @@ impl Absences {
             || page.vote_path(key, &|_| false).ends.iter().any(|(end, _)| !self.is_present(end))
     }
 
-    pub fn is_present(&self, key: &PublicKey) -> bool {
+    pub(crate) fn is_present(&self, key: &PublicKey) -> bool {
         self.away_for(key).is_none()
     }
 
     /// The members who are gone, and whose seat or vote the page misses, also if no warning is due.
-    pub fn vanished(&self, page: &Governance) -> Vec<PublicKey> {
+    pub(crate) fn vanished(&self, page: &Governance) -> Vec<PublicKey> {
         if self.0.is_empty() {
             return Vec::new();
         }
@@ -210,7 +210,7 @@ impl Absences {
 
     /// The members who are away without a ballot, if a proposal cannot pass with the approval of all present members who have
     /// not voted. The order is that of a warning.
-    pub fn needed_for(&self, page: &Governance, proposal: &Proposal) -> Vec<(PublicKey, Duration)> {
+    pub(crate) fn needed_for(&self, page: &Governance, proposal: &Proposal) -> Vec<(PublicKey, Duration)> {
         if self.0.is_empty() {
             return Vec::new();
         }
@@ -282,7 +282,7 @@ impl Absences {
     }
 
     /// `None` unless absences endanger the page.
-    pub fn warning(&self, page: &Governance) -> Option<LockWarning> {
+    pub(crate) fn warning(&self, page: &Governance) -> Option<LockWarning> {
         if self.0.is_empty() {
             return None;
         }

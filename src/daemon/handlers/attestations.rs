@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The answer to `djdns attestations`.
-pub fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness) {
+pub(crate) fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness) {
     let page = governance.page();
     let field = api.node.field(&page.id());
     let picture = field.picture(governance, api.node.now());
@@ -47,7 +47,7 @@ pub fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness)
 }
 
 /// Why the page is served as stale, or `None` if it is not.
-pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
+pub(crate) fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
     let node = api.node;
     let id = page.page().id();
     let forked = node.forked_at(&id).map(|height| StaleReason::Forked { height });
@@ -98,7 +98,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// Whether the newest seal here is dated so far ahead that peers do not accept it yet (T7).
-pub fn is_ahead(node: &Node, page: &Governance) -> bool {
+pub(crate) fn is_ahead(node: &Node, page: &Governance) -> bool {
     page.page().head().time > node.now().saturating_add(SEAL_AHEAD.as_secs())
 }
 
@@ -116,7 +116,7 @@ fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
 }
 
 /// Why the page is fresh or stale.
-pub fn freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> Freshness {
+pub(crate) fn freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> Freshness {
     // The text about a stale page already names its own seal.
     let peers = api.peers().filter(|_| !is_ahead(api.node, page));
     let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));

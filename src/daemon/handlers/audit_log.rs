@@ -44,7 +44,7 @@ use crate::{
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub fn of(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
+pub(crate) fn of(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
     let mut reader = Reader::default();
     let read = node.store.read(page, Cursor::START, &mut |record| {
         reader.take(record.kind, &record.bytes);
@@ -60,7 +60,7 @@ pub fn of(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub fn before(
+pub(crate) fn before(
     node: &Node,
     page: &Id,
     end: Cursor,

@@ -19,7 +19,7 @@ use crate::{
 pub(super) const FIRST: usize = 3;
 
 /// The reports of some items: the batches, and the other operations.
-pub fn of_items<'i>(
+pub(crate) fn of_items<'i>(
     node: &Node,
     page: &Governance,
     seats: &Seats,
@@ -39,7 +39,7 @@ pub fn of_items<'i>(
 }
 
 /// All batches that a page remembers, also the withdrawn and the closed. The set has their ids, and the ids of their operations.
-pub fn all(node: &Node, page: &Governance, seats: &Seats) -> (Vec<Batch>, HashSet<Id>) {
+pub(crate) fn all(node: &Node, page: &Governance, seats: &Seats) -> (Vec<Batch>, HashSet<Id>) {
     let mut reports = Vec::new();
     let mut batched = HashSet::new();
     let closed = page.closed().filter(|(_, ended)| ended.tally.is_none());
@@ -54,12 +54,12 @@ pub fn all(node: &Node, page: &Governance, seats: &Seats) -> (Vec<Batch>, HashSe
 }
 
 /// The signed statement with this id, open or closed.
-pub fn statement(node: &Node, page: &Governance, id: &Id) -> Option<Statement> {
+pub(crate) fn statement(node: &Node, page: &Governance, id: &Id) -> Option<Statement> {
     page.batch(id).cloned().or_else(|| operations::read_statement(node, id))
 }
 
 /// The state of a batch's operations, with the range of their votes.
-pub fn report(
+pub(crate) fn report(
     node: &Node,
     page: &Governance,
     seats: &Seats,

@@ -35,7 +35,7 @@ const LOOKED_UP_MAX: usize = 300;
 ///
 /// # Errors
 /// [`Failure`] when none or several match, or an operation has changed nothing.
-pub fn of(
+pub(crate) fn of(
     node: &Node,
     page: &Governance,
     prefix: &str,

@@ -29,7 +29,7 @@ const RECORDS_SHOWN: usize = 8;
 ///
 /// # Errors
 /// [`Failure`] when the history cannot be read.
-pub fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Answer, Failure> {
+pub(crate) fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Answer, Failure> {
     let node = api.node;
     let mut excerpt = Excerpt::default();
     let mut details = None;

@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// Explains the answer for a name.
-pub fn explain(api: Api<'_>, name: &Name) -> Explained {
+pub(crate) fn explain(api: Api<'_>, name: &Name) -> Explained {
     let mut explained = explain_pages(api, name);
     explain_delegation(api, &mut explained);
     explain_hidden(api.node, &mut explained);

@@ -25,7 +25,7 @@ use crate::{
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
+pub(crate) fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
     let id = page.page().id();
     let rows = audit_log::of(node, &id)?;
     let contradicting = node.contradicting_at(&id);
@@ -36,7 +36,7 @@ pub fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
+pub(crate) fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
     let id = page.page().id();
     let versions = Versions::read(node, page.page())?;
     let contradicting = node.contradicting_at(&id);
@@ -57,7 +57,7 @@ pub fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer,
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read, or was replaced since the previous part.
-pub fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Failure> {
+pub(crate) fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Failure> {
     let id = page.page().id();
     let log = node.store.log_id(&id).map_err(sentence)?;
     let newest = || Position { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
@@ -161,7 +161,7 @@ const AUDIT_PART: usize = 20_000;
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
+pub(crate) fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
     let mut rows: Vec<AuditRow> = Vec::new();
     for (number, row) in (1..).zip(audit_log::of(node, &page.page().id())?) {
         let by = texts(row.signers());
@@ -186,6 +186,6 @@ pub fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failu
 }
 
 /// Converts a decision about a fork for reports.
-pub fn decided(decision: &Decision) -> Decided {
+pub(crate) fn decided(decision: &Decision) -> Decided {
     Decided { height: decision.height, seal: decision.seal.to_string() }
 }

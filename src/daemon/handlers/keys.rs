@@ -16,7 +16,7 @@ use crate::{
 const FOUND_MAX: usize = 6;
 
 /// Keys whose short form starts with `prefix`.
-pub fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
+pub(crate) fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
     let node = api.node;
     let mut found = BTreeSet::from([node.key()]);
     found.retain(|key| has_prefix(key, prefix));
@@ -37,7 +37,7 @@ pub fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
 }
 
 /// The names that participants, former participants, and people who request to join, give themselves, with their keys.
-pub fn names(node: &Node) -> Vec<(String, String)> {
+pub(crate) fn names(node: &Node) -> Vec<(String, String)> {
     let mut names = Vec::new();
     let mut former = Vec::new();
     for page in node.pages_without_unchosen_successors() {
@@ -53,7 +53,7 @@ pub fn names(node: &Node) -> Vec<(String, String)> {
 }
 
 /// [`names`] for the people of one page.
-pub fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
+pub(crate) fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
     let named = node.named_participants(page).into_iter();
     let named = named.map(|(key, name)| (key.to_string(), name));
     with_former(named.chain(newcomers::names(node, page)).collect(), former_names(node, page))

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The open operations that propose the changes with these fingerprints.
-pub fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
+pub(crate) fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
     let stranded = agenda::stranded_operations(page);
     let open = page.proposals().filter(|proposal| {
         let is_stranded = stranded.contains(&proposal.statement().id());

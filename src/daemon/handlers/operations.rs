@@ -43,7 +43,7 @@ pub(super) fn open_or_ended(
 }
 
 /// The state of an open or closed operation.
-pub fn state(page: &Governance, id: &Id) -> Option<ProposalState> {
+pub(crate) fn state(page: &Governance, id: &Id) -> Option<ProposalState> {
     let Some(proposal) = page.proposal(id) else { return page.outcome(id).map(closed_state) };
     Some(open_state(proposal, &page.state(proposal)))
 }
@@ -74,7 +74,7 @@ pub(super) fn closed_state(outcome: Outcome) -> ProposalState {
 }
 
 /// Reads a statement from the logs.
-pub fn read_statement(node: &Node, id: &Id) -> Option<Statement> {
+pub(crate) fn read_statement(node: &Node, id: &Id) -> Option<Statement> {
     Statement::reopen(&node.store.find(id).ok()??.bytes).ok()
 }
 
@@ -117,7 +117,7 @@ pub(super) fn add_seal_delay(
 }
 
 /// Why this node does not seal a page although it could.
-pub fn unsealed(node: &Node, page: &Governance) -> Option<Problem> {
+pub(crate) fn unsealed(node: &Node, page: &Governance) -> Option<Problem> {
     let id = page.page().id();
     forks::missing_seal(page, &node.decisions(&id)).or_else(|| node.held_back_problem(&id))
 }
@@ -129,7 +129,7 @@ pub(super) fn seal_due(page: &Governance) -> Timestamp {
 }
 
 /// The report about an open operation.
-pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal {
+pub(crate) fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal {
     let state = page.state(proposal);
     let Awaited { named, more } = match state {
         State::Open if !page.is_abandoned(proposal) => awaited(page, proposal),
@@ -201,7 +201,7 @@ fn quorum_warning(page: &Governance, seats: &Seats, proposal: &Open) -> Option<Q
 }
 
 /// The report about a closed operation, with its last tally.
-pub fn ended(node: &Node, page: &Governance, id: &Id) -> Option<Proposal> {
+pub(crate) fn ended(node: &Node, page: &Governance, id: &Id) -> Option<Proposal> {
     let ended = page.ended(id)?;
     let statement = read_statement(node, id)?;
     let operation = statement.as_operation()?;

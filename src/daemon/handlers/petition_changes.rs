@@ -100,7 +100,7 @@ pub(super) struct Stored {
 
 impl Stored {
     /// The entry as it would be if the petition were granted now.
-    pub fn requested_sets(&self, page: &Governance) -> Vec<RecordSet> {
+    pub(crate) fn requested_sets(&self, page: &Governance) -> Vec<RecordSet> {
         let asking = self.petition.asking();
         match &self.edit {
             Some(edit) => edit.apply(&asking.sets, page.ratified(&asking.owner).0.as_slice()),

@@ -34,7 +34,7 @@ const REPORTED_OF_BATCH_MAX: usize = 20;
 ///
 /// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
 /// after the first `after`. Batches come with the first answer.
-pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
+pub(crate) fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
     let attendance = Attendance::of(api);
     let seats = Seats::of(page, &attendance);
 
@@ -97,7 +97,7 @@ fn awaited_names(item: &AgendaItem<'_>) -> Vec<Owner> {
 ///
 /// # Errors
 /// [`Failure`] when none or several match.
-pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+pub(crate) fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
     named(api, page, prefix, REPORTED_OF_BATCH_MAX)
 }
 
@@ -105,7 +105,7 @@ pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<Proposa
 ///
 /// # Errors
 /// [`Failure`] when no batch or several match.
-pub fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+pub(crate) fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
     match named(api, page, prefix, REPORTED_MAX)? {
         list if list.batches.is_empty() => Err(ProposalError::NoBatch {
             page: page.page().name().clone(),

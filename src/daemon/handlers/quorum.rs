@@ -306,7 +306,7 @@ fn may_sign(page: &Governance, node: &PublicKey, own: &PublicKey) -> bool {
 }
 
 /// The nodes that vote on the next seal of a page.
-pub struct Seats<'a> {
+pub(crate) struct Seats<'a> {
     attendance: &'a Attendance<'a>,
     /// The power of the seats for which this node votes.
     pub own: u64,
@@ -326,7 +326,7 @@ pub struct Seats<'a> {
 
 impl Seats<'_> {
     /// Adds up the seats of a page.
-    pub fn of<'a>(page: &Governance, attendance: &'a Attendance<'a>) -> Seats<'a> {
+    pub(crate) fn of<'a>(page: &Governance, attendance: &'a Attendance<'a>) -> Seats<'a> {
         let roster = page.page().roster();
         let total = roster.total();
         let quorum = quorum(page.page().parameters().track2_bp, total);
@@ -355,12 +355,12 @@ impl Seats<'_> {
     }
 
     /// Whether changes become final, if need be by passing the seal from node to node.
-    pub fn are_enough(&self) -> bool {
+    pub(crate) fn are_enough(&self) -> bool {
         self.able >= self.quorum
     }
 
     /// The progress of the next seal. None if it is expected within seconds, or nothing is known of other nodes.
-    pub fn progress(&self, page: &Governance) -> Option<SealProgress> {
+    pub(crate) fn progress(&self, page: &Governance) -> Option<SealProgress> {
         let node = self.attendance.node.filter(|_| self.own < self.quorum)?;
         if self.has_quorum_online && !node.liveness(page).is_overdue() {
             return None;
@@ -375,7 +375,7 @@ impl Seats<'_> {
     }
 
     /// The participants whose nodes cannot sign the next seal.
-    pub fn obstacle(&self, page: &Governance) -> Obstacle {
+    pub(crate) fn obstacle(&self, page: &Governance) -> Obstacle {
         self.attendance.obstacle(page, page.page().roster(), self.quorum)
     }
 
@@ -397,7 +397,7 @@ impl Seats<'_> {
     }
 
     /// A warning if too few nodes can sign the seals after a change of participants.
-    pub fn quorum_warning(
+    pub(crate) fn quorum_warning(
         &self,
         page: &Governance,
         change: &RosterChange,
@@ -429,7 +429,7 @@ fn takes_all(page: &Governance, roster: &Roster, quorum: u64) -> bool {
 /// A node that may have voted for a participant on the next seal, although the newest seal does not name it (S2).
 ///
 /// Another node that votes there too can fork the page.
-pub fn unsealed_node(node: &Node, page: &Governance, participant: &PublicKey) -> Option<PublicKey> {
+pub(crate) fn unsealed_node(node: &Node, page: &Governance, participant: &PublicKey) -> Option<PublicKey> {
     let sealed = page.sealed_presence(participant);
     let named = |statement: &Statement| statement.as_presence().and_then(Presence::node);
     if let Some(speaker) = page.speaker(participant) {
@@ -472,15 +472,15 @@ pub(super) mod tests {
         },
     };
 
-    pub const NOW: u64 = 1_800_000_000;
+    pub(crate) const NOW: u64 = 1_800_000_000;
     const DAY: u64 = 86_400;
 
-    pub fn key(n: u8) -> SecretKey {
+    pub(crate) fn key(n: u8) -> SecretKey {
         SecretKey::from_seed(&[n; 32])
     }
 
     /// A page of so many participants. Participant n names node 100 + n, unless n is in `unnamed`.
-    pub fn page(participants: u8, unnamed: &[u8]) -> Governance {
+    pub(crate) fn page(participants: u8, unnamed: &[u8]) -> Governance {
         let roster = roster_rows((0..participants).map(|n| (key(n).public(), 1)));
         let name = Name::parse("club").unwrap();
         let raw = RawGenesis::new(name, roster, Parameters::default(), 1, Id::ZERO);

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// A page as it was when a client began to read it. Its records are decoded part by part.
-pub struct Reading {
+pub(crate) struct Reading {
     /// By which the client names the page.
     selector: PageSelector,
     /// The height that the client requested; none for the page as it is served.
@@ -25,7 +25,7 @@ pub struct Reading {
 
 impl Reading {
     /// Begins after this owner, or with the first.
-    pub fn new(
+    pub(crate) fn new(
         selector: PageSelector,
         height: Option<u64>,
         page: &Governance,
@@ -40,7 +40,7 @@ impl Reading {
     }
 
     /// Whether the next part belongs to this page and height and follows this owner.
-    pub fn goes_on(
+    pub(crate) fn goes_on(
         &self,
         selector: &PageSelector,
         height: Option<u64>,
@@ -52,7 +52,7 @@ impl Reading {
     }
 
     /// The next part.
-    pub fn part(&mut self) -> Answer {
+    pub(crate) fn part(&mut self) -> Answer {
         let mut entries = Vec::new();
         let mut refused = Vec::new();
         let mut bytes = 0;
@@ -79,7 +79,7 @@ impl Reading {
     }
 
     /// Whether there is no further part.
-    pub fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         self.next >= self.names.len()
     }
 }

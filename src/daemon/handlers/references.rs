@@ -19,7 +19,7 @@ const SEARCHED_NAMES_MAX: usize = 20_000;
 pub(super) struct References(HashMap<Owner, Vec<Reference>>);
 
 impl References {
-    pub fn of(page: &Governance) -> References {
+    pub(crate) fn of(page: &Governance) -> References {
         let mut found = References::default();
         if page.page().entry_count() > SEARCHED_NAMES_MAX {
             return found;
@@ -37,7 +37,7 @@ impl References {
         found
     }
 
-    pub fn to(&self, target: &Owner) -> &[Reference] {
+    pub(crate) fn to(&self, target: &Owner) -> &[Reference] {
         self.0.get(target).map_or(&[], Vec::as_slice)
     }
 }

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The newest operation that removed this key from a page in the last days. `now` is in seconds since 1970.
-pub fn of(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> Option<Removed> {
+pub(crate) fn of(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> Option<Removed> {
     if page.page().roster().power(key).is_some() {
         return None;
     }

@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
-pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> Lookup {
+pub(crate) fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> Lookup {
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     if !offline {
         fetch(api, &path, rtype);
@@ -177,7 +177,7 @@ fn is_soft(api: Api<'_>, view: &View, answer: &Answer, name: &Name) -> bool {
 
 /// The entry that answers for an owner: a delegation or DNAME above it, its own, or the wildcard at
 /// its closest encloser (RFC 4592 section 3.3.1).
-pub fn source(view: &View, page: &Governance, owner: &Owner) -> Owner {
+pub(crate) fn source(view: &View, page: &Governance, owner: &Owner) -> Owner {
     let Some(names) = view.page(&page.page().id()) else { return owner.clone() };
     let above: Vec<Owner> = std::iter::successors(owner.parent(), Owner::parent).collect();
     let cuts = |above: &&Owner| {
@@ -199,7 +199,7 @@ pub fn source(view: &View, page: &Governance, owner: &Owner) -> Owner {
 }
 
 /// The pages on the way to a name, each with its proof.
-pub fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<Step> {
+pub(crate) fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<Step> {
     let node = api.node;
     let walked = view.walk(name);
     let step = |(n, shown): (usize, &&PageView)| {

@@ -20,7 +20,7 @@ use crate::{
 const NAMED_MAX: usize = 3;
 
 /// A node's view of the next seal.
-pub struct SealStatus<'a> {
+pub(crate) struct SealStatus<'a> {
     pub progress: Progress,
     pub own: RawKey,
     /// None if no peer of the page was connected since the start.
@@ -30,7 +30,7 @@ pub struct SealStatus<'a> {
 }
 
 impl SealStatus<'_> {
-    pub fn report(&self, page: &Governance) -> SealProgress {
+    pub(crate) fn report(&self, page: &Governance) -> SealProgress {
         let Progress { percent, awaited } = &self.progress;
         let next = match (self.online, awaited) {
             (None, _) => NextSigner::Unknown,

@@ -18,7 +18,7 @@ use crate::{
 
 /// The participants' nodes under the last seal.
 #[derive(Default)]
-pub struct SealedNodes {
+pub(crate) struct SealedNodes {
     nodes: BTreeMap<RawKey, RawKey>,
     /// The changes that statements make once a seal lists them: a participant, and its node if it has one then.
     changes: HashMap<Id, (RawKey, Option<RawKey>)>,
@@ -26,7 +26,7 @@ pub struct SealedNodes {
 
 impl SealedNodes {
     /// Takes a statement of the log.
-    pub fn statement(&mut self, statement: &Statement) {
+    pub(crate) fn statement(&mut self, statement: &Statement) {
         let change = match statement.body() {
             Body::Presence(presence) => (statement.author().raw(), presence.node.first().copied()),
             Body::Operation(operation) => match &operation.change {
@@ -43,7 +43,7 @@ impl SealedNodes {
     }
 
     /// Takes a part of the state from a snapshot.
-    pub fn leaf(&mut self, value: &[u8]) {
+    pub(crate) fn leaf(&mut self, value: &[u8]) {
         let presence = Page::presence_in(value).and_then(|bytes| Statement::reopen(&bytes).ok());
         if let Some(presence) = presence {
             self.statement(&presence);
@@ -60,12 +60,12 @@ impl SealedNodes {
     }
 
     /// Takes what the next seal applies.
-    pub fn sealed(&mut self, contents: &Contents) {
+    pub(crate) fn sealed(&mut self, contents: &Contents) {
         contents.presences.iter().chain(&contents.operations).for_each(|id| self.apply(id));
     }
 
     /// The participants whose seats signed the next seal, sorted.
-    pub fn signers(&self, certificate: &Certificate) -> Vec<PublicKey> {
+    pub(crate) fn signers(&self, certificate: &Certificate) -> Vec<PublicKey> {
         let mut signers = certificate.seats();
         if !certificate.is_short() {
             return signers;

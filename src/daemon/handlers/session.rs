@@ -54,7 +54,7 @@ use crate::{
 };
 
 /// A client's session, with a page that is being uploaded or read in parts.
-pub struct NodeSession {
+pub(crate) struct NodeSession {
     node: Arc<Node>,
     daemon: Option<Arc<DaemonHandle>>,
     staged: PageLog,
@@ -405,7 +405,7 @@ impl NodeSession {
         NodeSession::new(node.clone(), attached::daemon(node).cloned())
     }
 
-    pub fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
+    pub(crate) fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
         let user = control_socket::user_number(users::real_id());
         NodeSession {
             node,

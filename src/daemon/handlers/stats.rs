@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Collects all counters.
-pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
+pub(crate) fn stats(node: &Node, running: &DaemonHandle) -> Stats {
     let counted = running.witness.counted();
     let day = hours::day(running, node.now());
     let hours =

@@ -29,7 +29,7 @@ pub(super) struct Survey<'a> {
 }
 
 impl<'a> Survey<'a> {
-    pub fn of(api: Api<'a>) -> Survey<'a> {
+    pub(crate) fn of(api: Api<'a>) -> Survey<'a> {
         let node = api.node;
         let pages = api.node.pages();
         let mut served = pages.clone();
@@ -42,7 +42,7 @@ impl<'a> Survey<'a> {
     }
 
     /// The trusted pages that are not served, with the names that they are trusted for.
-    pub fn missing_anchors(&self) -> impl Iterator<Item = (Name, Id)> {
+    pub(crate) fn missing_anchors(&self) -> impl Iterator<Item = (Name, Id)> {
         self.node.anchors().into_iter().filter(|(_, id)| {
             self.pages.iter().all(|page| page.page().id() != *id)
                 && !self.node.loading.has(id)
@@ -51,7 +51,7 @@ impl<'a> Survey<'a> {
     }
 
     /// The pages in which the user may vote. Demonstration pages are left out.
-    pub fn voting(&self) -> impl Iterator<Item = &Governance> {
+    pub(crate) fn voting(&self) -> impl Iterator<Item = &Governance> {
         self.own.iter().filter(|page| !page.page().is_demonstration())
     }
 }

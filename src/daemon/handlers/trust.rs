@@ -30,7 +30,7 @@ use crate::{
 const KEYS_SHOWN: usize = 12;
 
 /// Trusts a page, and fetches it if it is missing.
-pub fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+pub(crate) fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
     let node = api.node;
     node.keep_anchor(&name, page)?;
 
@@ -59,7 +59,7 @@ pub fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<An
 /// Compares a page with the page that its name comes from, and fetches both if they are missing. Changes no anchor.
 ///
 /// Responds with no comparison if the page would replace no other page.
-pub fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+pub(crate) fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
     let node = api.node;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
     let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
@@ -94,7 +94,7 @@ pub fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Resul
 }
 
 /// Trusts a page in place of `current`, to which the user has agreed. A missing page is fetched later.
-pub fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), Failure> {
+pub(crate) fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), Failure> {
     let node = api.node;
     if let Some((other, _)) = node.name_source(name).filter(|(id, _)| ![current, page].contains(id))
     {

@@ -10,7 +10,7 @@ use crate::{
 /// The newest change of a name, if it undid this earlier one.
 ///
 /// None of the records that the earlier one set are served then. The next seal applies both, one after the other (G9).
-pub fn by(page: &Governance, proposal: &Proposal) -> Option<Id> {
+pub(crate) fn by(page: &Governance, proposal: &Proposal) -> Option<Id> {
     let register = proposal.register();
     let Register::Entry(owner) = &register else { return None };
     let newest =

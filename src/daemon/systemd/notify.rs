@@ -36,27 +36,27 @@ static STATES: LazyLock<Option<OutputQueue>> = LazyLock::new(|| {
 });
 
 /// Reports that DNS is answered, with a status text.
-pub fn ready(status: &str) {
+pub(crate) fn ready(status: &str) {
     notify(&format!("READY=1\nSTATUS={}", one_line(status)));
 }
 
 /// Reports that a reload has begun. [`ready`] ends it.
-pub fn reloading() {
+pub(crate) fn reloading() {
     notify(&format!("RELOADING=1\nMONOTONIC_USEC={}", clock::monotonic_microseconds()));
 }
 
 /// Pings the watchdog.
-pub fn alive() {
+pub(crate) fn alive() {
     notify("WATCHDOG=1");
 }
 
 /// Reports that the daemon is stopping.
-pub fn stopping() {
+pub(crate) fn stopping() {
     notify("STOPPING=1\nSTATUS=stopping");
 }
 
 /// Waits briefly until all states are sent.
-pub fn flush() {
+pub(crate) fn flush() {
     if let Some(states) = &*STATES {
         states.flush(OUTPUT_FLUSH_TIME);
     }
@@ -77,7 +77,7 @@ fn one_line(text: &str) -> String {
 /// run on the thread that answers DNS, so that the pings stop if it hangs.
 ///
 /// An overloaded socket drops queries, so a single failure does not count.
-pub async fn keep_watch(addresses: Vec<SocketAddr>) {
+pub(crate) async fn keep_watch(addresses: Vec<SocketAddr>) {
     let Some(interval) = service_manager::watchdog() else { return };
     let mut missed: u32 = 0;
     loop {

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The state of one node. Times are ticks, in milliseconds.
-pub struct Talk {
+pub(crate) struct Talk {
     beacon: Beacon,
     intake: Intake,
     seed: u64,
@@ -27,19 +27,19 @@ pub struct Talk {
 
 impl Talk {
     /// A node that has just started, and sends at once.
-    pub fn new(beacon: Beacon, seed: u64, ticks: Tick) -> Talk {
+    pub(crate) fn new(beacon: Beacon, seed: u64, ticks: Tick) -> Talk {
         let intake = Intake::new(beacon.key());
         let asks_left = LAN_ASKS.len();
         Talk { beacon, intake, seed, asks_left, speaks_at: ticks, spoke_at: None }
     }
 
     /// When it sends next.
-    pub fn speaks_at(&self) -> Tick {
+    pub(crate) fn speaks_at(&self) -> Tick {
         self.speaks_at
     }
 
     /// The datagram to broadcast now; `None` if it is not time.
-    pub fn speak(&mut self, ticks: Tick) -> Option<Vec<u8>> {
+    pub(crate) fn speak(&mut self, ticks: Tick) -> Option<Vec<u8>> {
         if ticks < self.speaks_at {
             return None;
         }
@@ -55,14 +55,14 @@ impl Talk {
     }
 
     /// Starts over, with a new beacon or in a new network.
-    pub fn restart(&mut self, beacon: Option<Beacon>, ticks: Tick) {
+    pub(crate) fn restart(&mut self, beacon: Option<Beacon>, ticks: Tick) {
         self.beacon = beacon.unwrap_or_else(|| self.beacon.clone());
         self.asks_left = LAN_ASKS.len();
         self.speak_soon(Duration::ZERO, ticks);
     }
 
     /// Takes a datagram. Returns a beacon to report.
-    pub fn hear(
+    pub(crate) fn hear(
         &mut self,
         bytes: &[u8],
         from: IpAddr,
@@ -99,7 +99,7 @@ impl Talk {
     }
 
     /// Sends after `later` at the latest, unless it has just sent.
-    pub fn speak_soon(&mut self, later: Duration, ticks: Tick) {
+    pub(crate) fn speak_soon(&mut self, later: Duration, ticks: Tick) {
         let earliest = self.spoke_at.map_or(Tick::START, |spoke| spoke + LAN_SPEAK_GAP);
         self.speaks_at = self.speaks_at.min(earliest.max(ticks + later));
     }

@@ -51,7 +51,7 @@ pub(super) struct Job<'d> {
 }
 
 impl Driver {
-    pub fn start(socket: UdpSocket, engine: Engine, clock: Clock) -> io::Result<Driver> {
+    pub(crate) fn start(socket: UdpSocket, engine: Engine, clock: Clock) -> io::Result<Driver> {
         socket.set_nonblocking(true)?;
         udp::report_local_addresses(&socket)?;
         let port = socket.local_addr()?.port();
@@ -63,12 +63,12 @@ impl Driver {
         Ok(Driver { state, waker, clock, port })
     }
 
-    pub fn with_engine<T>(&self, work: impl FnOnce(&mut Engine) -> T) -> T {
+    pub(crate) fn with_engine<T>(&self, work: impl FnOnce(&mut Engine) -> T) -> T {
         work(&mut lock(&self.state).engine)
     }
 
     /// Starts a job. `start` gets the engine and the time.
-    pub fn job(&self, start: impl FnOnce(&mut Engine, Tick) -> JobId) -> Job<'_> {
+    pub(crate) fn job(&self, start: impl FnOnce(&mut Engine, Tick) -> JobId) -> Job<'_> {
         let (sender, outputs) = mpsc::unbounded_channel();
         let mut state = lock(&self.state);
         let id = start(&mut state.engine, self.clock.now());
@@ -78,7 +78,7 @@ impl Driver {
     }
 
     /// Starts a job whose result is not needed.
-    pub fn start_unobserved(&self, start: impl FnOnce(&mut Engine, Tick)) {
+    pub(crate) fn start_unobserved(&self, start: impl FnOnce(&mut Engine, Tick)) {
         self.with_engine(|engine| start(engine, self.clock.now()));
         self.waker.wake();
     }
@@ -86,7 +86,7 @@ impl Driver {
 
 impl Job<'_> {
     /// Passes on each response as it arrives. Returns the closest nodes of a lookup.
-    pub async fn run(mut self, mut responded: impl FnMut(&Body)) -> Vec<Responder> {
+    pub(crate) async fn run(mut self, mut responded: impl FnMut(&Body)) -> Vec<Responder> {
         loop {
             match self.outputs.recv().await {
                 Some(Output::Response(_, body)) => responded(&body),

@@ -100,7 +100,7 @@ struct Pending {
 
 impl Engine {
     /// `seed` must be secret and random. Times are milliseconds of a monotonic clock.
-    pub fn new(role: Role, seed: Id, now: Tick) -> Engine {
+    pub(crate) fn new(role: Role, seed: Id, now: Tick) -> Engine {
         let derive = |label: &[u8]| Id::hash(&[seed.as_bytes(), label]);
         let own = derive(b"id");
         let capacity = NonZeroUsize::new(DHT_CACHED_MAX).unwrap_or(NonZeroUsize::MIN);
@@ -123,37 +123,37 @@ impl Engine {
         }
     }
 
-    pub fn table(&self) -> &RoutingTable {
+    pub(crate) fn table(&self) -> &RoutingTable {
         &self.table
     }
 
     /// The next pseudorandom number.
-    pub fn random(&mut self) -> Id {
+    pub(crate) fn random(&mut self) -> Id {
         self.counter += 1;
         Id::hash(&[self.seed.as_bytes(), &self.counter.to_be_bytes()])
     }
 
-    pub fn serves(&self) -> bool {
+    pub(crate) fn serves(&self) -> bool {
         self.server.is_some()
     }
 
     /// Replaces the addresses from which lookups start while few nodes are known.
-    pub fn set_entries(&mut self, entries: Vec<SocketAddr>) {
+    pub(crate) fn set_entries(&mut self, entries: Vec<SocketAddr>) {
         self.entries = entries;
     }
 
     /// Restricts lookups to djdns nodes, or lifts that restriction.
-    pub fn set_private(&mut self, is_private: bool) {
+    pub(crate) fn set_private(&mut self, is_private: bool) {
         self.is_private = is_private;
     }
 
     /// The closest nodes that the last lookup of this key, or of a key with the same beginning, found.
-    pub fn recent(&mut self, key: &Key) -> Vec<Contact> {
+    pub(crate) fn recent(&mut self, key: &Key) -> Vec<Contact> {
         self.recent.get(&prefix(key)).cloned().unwrap_or_default()
     }
 
     /// Starts a lookup that sends `query` to ever closer nodes.
-    pub fn look_up(&mut self, key: Key, query: Query, priority: Priority, now: Tick) -> JobId {
+    pub(crate) fn look_up(&mut self, key: Key, query: Query, priority: Priority, now: Tick) -> JobId {
         let mut lookup = Lookup::new(key);
         for contact in self.recent(&key).into_iter().chain(self.table.closest(&key, true)) {
             lookup.add(Some(contact.id), contact.address);
@@ -171,16 +171,16 @@ impl Engine {
     }
 
     /// Starts a job that sends each query to its node.
-    pub fn send_all(&mut self, queries: Vec<(SocketAddr, Query)>, priority: Priority) -> JobId {
+    pub(crate) fn send_all(&mut self, queries: Vec<(SocketAddr, Query)>, priority: Priority) -> JobId {
         self.add(Job::Batch(queries), priority)
     }
 
-    pub fn cancel(&mut self, job: JobId) {
+    pub(crate) fn cancel(&mut self, job: JobId) {
         self.jobs.remove(&job);
     }
 
     /// Handles a datagram.
-    pub fn receive(&mut self, datagram: &[u8], from: SocketAddr, now: Tick) {
+    pub(crate) fn receive(&mut self, datagram: &[u8], from: SocketAddr, now: Tick) {
         let Some(message) = Message::decode(datagram) else { return };
         if message.y == "q" {
             return self.serve(message, from, now);
@@ -221,7 +221,7 @@ impl Engine {
     }
 
     /// Handles timeouts, sends what is due, and returns all outputs since the last call.
-    pub fn advance(&mut self, now: Tick) -> Vec<Output> {
+    pub(crate) fn advance(&mut self, now: Tick) -> Vec<Output> {
         let expired =
             self.pending.extract_if(.., |_, pending| now >= pending.sent_at + DHT_QUERY_TIMEOUT);
         for (_, Pending { job, to, .. }) in expired.collect::<Vec<_>>() {
@@ -247,7 +247,7 @@ impl Engine {
     }
 
     /// Milliseconds until [`Engine::advance`] has to be called, if no datagram arrives. `None`: never.
-    pub fn patience(&self) -> Option<Duration> {
+    pub(crate) fn patience(&self) -> Option<Duration> {
         let is_busy = !self.jobs.is_empty() || !self.pending.is_empty();
         let idle = self.serves().then_some(DHT_CHECK_EVERY);
         is_busy.then_some(DHT_TICK).or(idle)

@@ -75,17 +75,17 @@ pub(crate) struct Item {
 
 impl Message {
     /// Parses a datagram. `None` if it is malformed.
-    pub fn decode(datagram: &[u8]) -> Option<Message> {
+    pub(crate) fn decode(datagram: &[u8]) -> Option<Message> {
         is_shallow(datagram).then(|| serde_bencode::from_bytes(datagram).ok())?
     }
 
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         // Only floats and maps with other keys than strings fail.
         serde_bencode::to_bytes(self).unwrap_or_default()
     }
 
     /// The response to a query that came from `from`, or an error with its code.
-    pub fn reply(t: ByteBuf, from: SocketAddr, result: Result<Body, (i64, &str)>) -> Message {
+    pub(crate) fn reply(t: ByteBuf, from: SocketAddr, result: Result<Body, (i64, &str)>) -> Message {
         let message = Message { t, ip: Some(octets::of_socket(from).into()), ..Message::default() };
         match result {
             Ok(body) => Message { y: "r".to_owned(), r: Some(body), ..message },
@@ -97,13 +97,13 @@ impl Message {
     }
 
     /// The address at which the responder saw this node.
-    pub fn seen_as(&self) -> Option<SocketAddr> {
+    pub(crate) fn seen_as(&self) -> Option<SocketAddr> {
         read_address(self.ip.as_ref()?)
     }
 }
 
 impl Query {
-    pub fn encode(&self, transaction: &[u8], sender: Key, is_read_only: bool) -> Vec<u8> {
+    pub(crate) fn encode(&self, transaction: &[u8], sender: Key, is_read_only: bool) -> Vec<u8> {
         let own = Body { id: Some(sender.into()), ..Body::default() };
         let (name, body) = match self.clone() {
             Query::Ping => ("ping", own),
@@ -133,7 +133,7 @@ impl Query {
 
 impl Body {
     /// The nodes of a response, without impossible addresses.
-    pub fn contacts(&self) -> impl Iterator<Item = Contact> {
+    pub(crate) fn contacts(&self) -> impl Iterator<Item = Contact> {
         let rows = self.nodes.iter().flat_map(|nodes| nodes.chunks_exact(26));
         let rows = rows.chain(self.nodes6.iter().flat_map(|nodes| nodes.chunks_exact(38)));
         rows.filter_map(|row| {
@@ -143,13 +143,13 @@ impl Body {
     }
 
     /// The announced addresses of a response, without impossible addresses.
-    pub fn peers(&self) -> impl Iterator<Item = SocketAddr> {
+    pub(crate) fn peers(&self) -> impl Iterator<Item = SocketAddr> {
         self.values.iter().flatten().filter_map(|value| read_address(value))
     }
 }
 
 impl Item {
-    pub fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> Item {
+    pub(crate) fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> Item {
         let signature = signer.sign_item(salt, sequence, value).0;
         let signer = *signer.public().as_bytes();
         let salt = salt.to_vec();
@@ -158,12 +158,12 @@ impl Item {
     }
 
     /// The key under which the item of a signer is stored.
-    pub fn key(signer: &[u8; 32], salt: &[u8]) -> Key {
+    pub(crate) fn key(signer: &[u8; 32], salt: &[u8]) -> Key {
         sha1_smol::Sha1::from([signer, salt].concat()).digest().bytes()
     }
 
     /// The item in a message. `None` if there is none, or its signature is wrong.
-    pub fn read(body: &Body, salt: &[u8]) -> Option<Item> {
+    pub(crate) fn read(body: &Body, salt: &[u8]) -> Option<Item> {
         let signer = *body.k?;
         let signature = *body.sig?;
         let sequence = body.seq?;
@@ -177,7 +177,7 @@ impl Item {
     }
 
     /// Adds the item to a message, without its salt.
-    pub fn write(&self, body: Body) -> Body {
+    pub(crate) fn write(&self, body: Body) -> Body {
         let k = Some(self.signer.into());
         let sig = Some(self.signature.into());
         Body { k, sig, seq: Some(self.sequence), v: Some(self.value.clone().into()), ..body }

@@ -40,16 +40,16 @@ enum State {
 pub(crate) type Responder = (Contact, Option<Vec<u8>>);
 
 impl Lookup {
-    pub fn new(key: Key) -> Lookup {
+    pub(crate) fn new(key: Key) -> Lookup {
         Lookup { key, candidates: Vec::new(), queries: 0 }
     }
 
-    pub fn key(&self) -> Key {
+    pub(crate) fn key(&self) -> Key {
         self.key
     }
 
     /// Adds a node that may be queried.
-    pub fn add(&mut self, id: Option<Key>, address: SocketAddr) {
+    pub(crate) fn add(&mut self, id: Option<Key>, address: SocketAddr) {
         let at_ip = self.candidates.iter().filter(|known| known.address.ip() == address.ip());
         let is_known = at_ip.clone().any(|known| known.address == address);
         if is_known || at_ip.count() >= DHT_NODES_PER_IP && !address.ip().is_loopback() {
@@ -65,7 +65,7 @@ impl Lookup {
     }
 
     /// The nodes to query now, as far as `may_send` permits. Their responses are overdue at `overdue_at`.
-    pub fn next(
+    pub(crate) fn next(
         &mut self,
         now: Tick,
         overdue_at: Tick,
@@ -87,7 +87,7 @@ impl Lookup {
     }
 
     /// Records a response.
-    pub fn responded(&mut self, contact: Contact, token: Option<Vec<u8>>) {
+    pub(crate) fn responded(&mut self, contact: Contact, token: Option<Vec<u8>>) {
         if let Some(known) = self.candidate(contact.address) {
             (known.id, known.state) = (Some(contact.id), State::Responded(token));
         }
@@ -95,12 +95,12 @@ impl Lookup {
     }
 
     /// Records a timeout or an error.
-    pub fn failed(&mut self, address: SocketAddr) {
+    pub(crate) fn failed(&mut self, address: SocketAddr) {
         self.candidate(address).into_iter().for_each(|known| known.state = State::Failed);
     }
 
     /// Whether the closest nodes have responded. Overdue responses are awaited only while few nodes have.
-    pub fn is_done(&self, now: Tick) -> bool {
+    pub(crate) fn is_done(&self, now: Tick) -> bool {
         let front = || self.candidates.iter().filter(|known| known.counts(now)).take(DHT_BUCKET);
         let has_responded = |known: &Candidate| matches!(known.state, State::Responded(_));
         let responded = front().filter(|known| has_responded(known)).count();
@@ -114,7 +114,7 @@ impl Lookup {
     }
 
     /// The closest nodes that have responded.
-    pub fn closest(&self) -> Vec<Responder> {
+    pub(crate) fn closest(&self) -> Vec<Responder> {
         let responder = |known: &Candidate| match &known.state {
             State::Responded(token) => {
                 Some((Contact { id: known.id?, address: known.address }, token.clone()))

@@ -47,16 +47,16 @@ pub(crate) fn id_for(ip: Ipv4Addr, mut id: Key) -> Key {
 }
 
 impl RoutingTable {
-    pub fn new(own: Key) -> RoutingTable {
+    pub(crate) fn new(own: Key) -> RoutingTable {
         RoutingTable { own, rows: Vec::new() }
     }
 
-    pub fn own_id(&self) -> Key {
+    pub(crate) fn own_id(&self) -> Key {
         self.own
     }
 
     /// Changes this node's id, and keeps the known nodes that fit the new buckets.
-    pub fn set_own_id(&mut self, own: Key) {
+    pub(crate) fn set_own_id(&mut self, own: Key) {
         self.own = own;
         for row in std::mem::take(&mut self.rows).into_iter().filter(|row| !row.has_failed) {
             self.responded(row.contact, row.checked_at);
@@ -64,7 +64,7 @@ impl RoutingTable {
     }
 
     /// Whether a node is unknown, and would be added if it responded.
-    pub fn wants(&self, contact: &Contact) -> bool {
+    pub(crate) fn wants(&self, contact: &Contact) -> bool {
         let bucket = self.bucket(&contact.id);
         // A node that has changed its id replaces its own row.
         let rest = || self.working().filter(|known| known.address != contact.address);
@@ -77,7 +77,7 @@ impl RoutingTable {
     }
 
     /// Records a response.
-    pub fn responded(&mut self, contact: Contact, now: Tick) {
+    pub(crate) fn responded(&mut self, contact: Contact, now: Tick) {
         self.rows.retain(|row| row.contact.address != contact.address);
         if !self.wants(&contact) {
             return;
@@ -93,18 +93,18 @@ impl RoutingTable {
     }
 
     /// Records a timeout.
-    pub fn failed(&mut self, address: SocketAddr) {
+    pub(crate) fn failed(&mut self, address: SocketAddr) {
         let rows = self.rows.iter_mut().filter(|row| row.contact.address == address);
         rows.for_each(|row| row.has_failed = true);
     }
 
     /// The nodes whose last query was answered, least recently heard first.
-    pub fn working(&self) -> impl DoubleEndedIterator<Item = &Contact> {
+    pub(crate) fn working(&self) -> impl DoubleEndedIterator<Item = &Contact> {
         self.rows.iter().filter(|row| !row.has_failed).map(|row| &row.contact)
     }
 
     /// The [`DHT_BUCKET`] nodes closest to a key. Failed nodes fill up the list if `with_failed` is set.
-    pub fn closest(&self, key: &Key, with_failed: bool) -> Vec<Contact> {
+    pub(crate) fn closest(&self, key: &Key, with_failed: bool) -> Vec<Contact> {
         let mut rows: Vec<&Row> =
             self.rows.iter().filter(|row| with_failed || !row.has_failed).collect();
         rows.order_by_key(|row| (row.has_failed, distance(&row.contact.id, key)));
@@ -112,7 +112,7 @@ impl RoutingTable {
     }
 
     /// A working node that was last checked before this time. It counts as checked now.
-    pub fn take_stale(&mut self, before: Tick, now: Tick) -> Option<SocketAddr> {
+    pub(crate) fn take_stale(&mut self, before: Tick, now: Tick) -> Option<SocketAddr> {
         let row = self.rows.iter_mut().find(|row| !row.has_failed && row.checked_at < before)?;
         row.checked_at = now;
         Some(row.contact.address)

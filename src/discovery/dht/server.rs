@@ -34,7 +34,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub fn new(secret: Id, now: Tick) -> Server {
+    pub(crate) fn new(secret: Id, now: Tick) -> Server {
         let capacity = |count| NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN);
         Server {
             secret,
@@ -45,7 +45,7 @@ impl Server {
     }
 
     /// The response to a query. `None` if the rate limit is exceeded.
-    pub fn answer(
+    pub(crate) fn answer(
         &mut self,
         (name, query): (&str, &Body),
         from: SocketAddr,
@@ -88,7 +88,7 @@ impl Server {
     }
 
     /// Adds what is stored under a key, and has not expired, to a response.
-    pub fn add_stored(&self, key: &Key, body: Body, now: Tick) -> Body {
+    pub(crate) fn add_stored(&self, key: &Key, body: Body, now: Tick) -> Body {
         if let Some(item) = self.item(key, now) {
             return item.write(body);
         }

@@ -54,7 +54,7 @@ pub(crate) fn item_key(from: Ipv4Addr, to: &PublicKey) -> SecretKey {
 }
 
 impl Note {
-    pub fn sign(&self, sender: &SecretKey, to: &PublicKey) -> Vec<u8> {
+    pub(crate) fn sign(&self, sender: &SecretKey, to: &PublicKey) -> Vec<u8> {
         let Place { address, is_symmetric } = self.place;
         let flags = u8::from(is_symmetric) * IS_SYMMETRIC + u8::from(self.is_open) * IS_OPEN;
         let body = [
@@ -74,7 +74,7 @@ impl Note {
 
 impl Signed {
     /// Reads the item of the nodes at `from`. `None` unless its note is signed for `own`, and names that IP address.
-    pub fn read(item: &[u8], from: Ipv4Addr, own: &PublicKey) -> Option<Signed> {
+    pub(crate) fn read(item: &[u8], from: Ipv4Addr, own: &PublicKey) -> Option<Signed> {
         let (body, signature) = item.split_last_chunk()?;
         let rest = &mut &*body;
         let sender = PublicKey::admit(RawKey(take(rest)?)).ok()?;
@@ -93,7 +93,7 @@ impl Signed {
         (ip == from && sender != *own).then_some(Signed { sender, note })
     }
 
-    pub fn sender(&self) -> PublicKey {
+    pub(crate) fn sender(&self) -> PublicKey {
         self.sender
     }
 }

@@ -56,7 +56,7 @@ pub(super) struct Recursion<'a> {
 }
 
 impl<'a> Recursion<'a> {
-    pub fn new(
+    pub(crate) fn new(
         resolver: &'a dyn Resolver,
         pages: Option<PageSource<'a>>,
         deadline: Instant,
@@ -72,12 +72,12 @@ impl<'a> Recursion<'a> {
     }
 
     /// The same limits, with the shorter deadline of a delegation that is followed from now on.
-    pub fn start_delegation(&self) -> Recursion<'a> {
+    pub(crate) fn start_delegation(&self) -> Recursion<'a> {
         Recursion { deadline: self.deadline.min(sleep(TIMEOUT).deadline()), ..self.clone() }
     }
 
     /// Follows a page's referral down to the zone that answers.
-    pub async fn resolve(
+    pub(crate) async fn resolve(
         &self,
         view: &View,
         wanted: Wanted,

@@ -19,17 +19,17 @@ pub(super) struct Bailiwick {
 }
 
 impl Bailiwick {
-    pub fn new(zone: Name) -> Bailiwick {
+    pub(crate) fn new(zone: Name) -> Bailiwick {
         Bailiwick { zone, foreign: Mutex::default() }
     }
 
-    pub fn foreign_name(&self) -> Option<Name> {
+    pub(crate) fn foreign_name(&self) -> Option<Name> {
         lock(&self.foreign).clone()
     }
 
     /// [`reply::read`] without records outside the zone. [`Fault::Referral`] is a referral that does not lead down to
     /// the name.
-    pub fn read(&self, message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
+    pub(crate) fn read(&self, message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
         let answer = match reply::read_with_referrals(message, asked) {
             Ok(Response::Whole(kept)) => Some(kept),
             Err(Fault::Referral) => None,
@@ -111,7 +111,7 @@ pub(crate) mod fuzz {
 
     const QUESTION: &[u8] = b"\x03www\x03sub\x03lab\0\0\x01\0\x01";
 
-    pub fn run(bytes: &[u8]) {
+    pub(crate) fn run(bytes: &[u8]) {
         let bailiwick = Bailiwick::new(Name::parse("lab").expect("a valid name"));
         let asked = Asked { id: 7, question: QUESTION.to_vec() };
 
@@ -123,7 +123,7 @@ pub(crate) mod fuzz {
 
     /// An answer, and a referral with glue.
     #[cfg(test)]
-    pub fn seeds() -> Vec<Vec<u8>> {
+    pub(crate) fn seeds() -> Vec<Vec<u8>> {
         let address = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 192, 0, 2, 1];
         let server = [0xc0, 16, 0, 2, 0, 1, 0, 0, 0, 60, 0, 2, 0xc0, 12];
         vec![

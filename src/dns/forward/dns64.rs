@@ -74,7 +74,7 @@ pub(crate) enum Dns64Use {
 impl Dns64 {
     /// Whether the answer to a query may be made here. A client that validates itself gets the true records.
     #[inline]
-    pub fn applies_to(&self, wanted: &Wanted) -> bool {
+    pub(crate) fn applies_to(&self, wanted: &Wanted) -> bool {
         [RecordType::AAAA, RecordType::PTR].contains(&wanted.qtype)
             && self.is_needed()
             && !wanted.checking_disabled

@@ -95,7 +95,7 @@ impl fmt::Debug for Validation {
 
 /// Why the records of a name and type are not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Bogus {
+pub(crate) struct Bogus {
     pub name: Name,
     pub rtype: RecordType,
     pub fault: Fault,
@@ -103,7 +103,7 @@ pub struct Bogus {
 
 /// What is wrong with a record set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub(crate) enum Fault {
     /// The zone is signed, and the records are not.
     Unsigned,
     Expired,
@@ -170,7 +170,7 @@ impl fmt::Display for Bogus {
 
 /// The chain of trust of a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Chain {
+pub(crate) struct Chain {
     /// The verified zones, from the trust anchor down.
     pub links: Vec<Link>,
     pub verdict: Verdict,
@@ -178,7 +178,7 @@ pub struct Chain {
 
 /// A zone in a chain of trust.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Link {
+pub(crate) struct Link {
     pub zone: Name,
     /// The tags of its keys. Without keys, it is proved to count as unsigned.
     pub keys: Vec<u16>,
@@ -186,7 +186,7 @@ pub struct Link {
 
 /// The result of validating an answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub(crate) enum Verdict {
     Secure,
     /// The answer is given without AD.
     Insecure,

@@ -15,7 +15,7 @@ use super::{
 use crate::util::mutex::lock;
 
 /// The running questions of one network.
-pub struct Flights {
+pub(crate) struct Flights {
     /// Each question with the clients that wait for its result, apart from the client that started it.
     running: Mutex<HashMap<Key, Vec<oneshot::Sender<FlightResult>>, RandomState>>,
     /// Dropped at the end, which all running questions notice.
@@ -24,11 +24,11 @@ pub struct Flights {
 }
 
 /// The result of a question.
-pub type FlightResult = Result<Arc<Kept>, NoAnswer>;
+pub(crate) type FlightResult = Result<Arc<Kept>, NoAnswer>;
 
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NoAnswer {
+pub(crate) enum NoAnswer {
     /// The upstreams have responded with errors, or there is none. Unlike the next three, this is cached.
     Upstreams,
     /// No response has come in time.
@@ -46,7 +46,7 @@ pub enum NoAnswer {
 }
 
 /// How a question gets its result.
-pub enum Joined {
+pub(crate) enum Joined {
     /// By asking upstreams.
     First(Flight),
     /// From an equal question.
@@ -54,7 +54,7 @@ pub enum Joined {
 }
 
 /// A running question. It ends when this is dropped.
-pub struct Flight {
+pub(crate) struct Flight {
     pub key: Key,
     flights: Arc<Flights>,
     is_finished: bool,
@@ -62,13 +62,13 @@ pub struct Flight {
 }
 
 impl Flights {
-    pub fn new() -> Flights {
+    pub(crate) fn new() -> Flights {
         let (end, ended) = watch::channel(());
         Flights { running: Mutex::default(), end: Mutex::new(Some(end)), ended }
     }
 
     /// Joins a question, or starts it if it is not running. Returns `None` after [`Flights::end`].
-    pub fn join(self: &Arc<Self>, key: &Key) -> Option<Joined> {
+    pub(crate) fn join(self: &Arc<Self>, key: &Key) -> Option<Joined> {
         if lock(&self.end).is_none() {
             return None;
         }
@@ -85,19 +85,19 @@ impl Flights {
     }
 
     /// Cancels all running questions.
-    pub fn end(&self) {
+    pub(crate) fn end(&self) {
         *lock(&self.end) = None;
     }
 }
 
 impl Flight {
     /// A receiver for the result. It gets none after [`Flights::end`].
-    pub fn subscribe(&self) -> oneshot::Receiver<FlightResult> {
+    pub(crate) fn subscribe(&self) -> oneshot::Receiver<FlightResult> {
         add_waiter(lock(&self.flights.running).entry(self.key.clone()).or_default())
     }
 
     /// Runs the query, and sends its result to all clients that have joined. Returns `None` after [`Flights::end`].
-    pub async fn run(&mut self, query: impl Future<Output = FlightResult>) -> Option<FlightResult> {
+    pub(crate) async fn run(&mut self, query: impl Future<Output = FlightResult>) -> Option<FlightResult> {
         let result = tokio::select! {
             biased;
             result = query => result,

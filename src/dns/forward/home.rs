@@ -29,7 +29,7 @@ static FIXED_ZONES: LazyLock<Vec<Name>> = LazyLock::new(|| {
 });
 
 impl HomeNetwork {
-    pub fn zones(&self) -> impl Iterator<Item = &Name> {
+    pub(crate) fn zones(&self) -> impl Iterator<Item = &Name> {
         self.domains.iter().chain(FIXED_ZONES.iter())
     }
 }
@@ -50,17 +50,17 @@ pub(crate) fn is_home_domain(domain: &Name) -> bool {
 pub(crate) struct HomeZones(HashSet<Box<[u8]>, RandomState>);
 
 impl HomeZones {
-    pub fn new(network: &HomeNetwork) -> HomeZones {
+    pub(crate) fn new(network: &HomeNetwork) -> HomeZones {
         HomeZones(network.zones().map(|zone| zone.wire().into()).collect())
     }
 
     /// Whether this name in wire form is the apex of a zone.
-    pub fn has_apex(&self, wire: &[u8]) -> bool {
+    pub(crate) fn has_apex(&self, wire: &[u8]) -> bool {
         self.0.contains(wire)
     }
 
     /// Whether a name is in one of the zones, or is a single label that the public DNS does not have.
-    pub fn contains(&self, name: &QueryName) -> bool {
+    pub(crate) fn contains(&self, name: &QueryName) -> bool {
         if name.labels() == 1 {
             return !icann::is_delegated(&name.owner(0, 1)[1..]);
         }
@@ -81,7 +81,7 @@ pub(super) struct HomeResolvers {
 
 impl HomeResolvers {
     /// Whether a resolver of this network may be asked.
-    pub fn exist(&self) -> bool {
+    pub(crate) fn exist(&self) -> bool {
         !self.nearby.is_empty() || !self.announced.is_empty()
     }
 }

@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// Answers from the overrides, or returns `None` if they do not decide about records of this type.
-pub fn answer(overrides: &Overrides, wanted: &Wanted) -> Option<Answer<'static>> {
+pub(crate) fn answer(overrides: &Overrides, wanted: &Wanted) -> Option<Answer<'static>> {
     let (rtype, rdata) = overrides.records(wanted.name.wire(), wanted.qtype)?;
     let answer = rdata.iter().map(|rdata| Part::made(None, rtype, OWN_NAME_TTL, rdata)).collect();
     Some(Answer { answer, source: Source::Override, ..Answer::default() })

@@ -57,7 +57,7 @@ pub(super) mod portal;
 pub(super) mod zones;
 
 /// Upstreams, cache and running questions for one set of rules.
-pub struct Network {
+pub(crate) struct Network {
     ambient: Ambient,
     upstreams: Upstreams,
     /// May change on their own.
@@ -83,7 +83,7 @@ pub struct Network {
 
 impl Network {
     /// Creates the state for these rules, with an empty cache.
-    pub fn new(rules: Rules, ambient: Ambient) -> Network {
+    pub(crate) fn new(rules: Rules, ambient: Ambient) -> Network {
         let all: Vec<Upstream> = rules.upstreams.all().into_iter().cloned().collect();
         let in_rules: HashSet<&Upstream> = rules.upstreams.of_rules().collect();
         let clock = Clock(ambient.now);
@@ -130,7 +130,7 @@ impl Network {
     /// Takes over the cached answers of the previous network as expired ones. Names for which either set of
     /// rules selects upstreams are left out, because they may be private to one network. Answers that were validated in another
     /// way, or that came in portal mode, are all left out.
-    pub fn inherit(&self, old: &Network) {
+    pub(crate) fn inherit(&self, old: &Network) {
         self.servers.inherit(&old.servers);
 
         let mut cache = old.take_cache();
@@ -147,7 +147,7 @@ impl Network {
     }
 
     /// Replaces the cache by an empty one, and returns it. Validated keys are dropped.
-    pub fn take_cache(&self) -> Cache {
+    pub(crate) fn take_cache(&self) -> Cache {
         if let Some(validator) = &self.validator {
             validator.flush();
         }
@@ -156,26 +156,26 @@ impl Network {
     }
 
     /// Whether the second name goes to other resolvers than the first, by a rule or as a name of the home.
-    pub fn has_other_servers(&self, name: &QueryName, target: &QueryName) -> bool {
+    pub(crate) fn has_other_servers(&self, name: &QueryName, target: &QueryName) -> bool {
         self.upstreams.for_name(name.wire()) != self.upstreams.for_name(target.wire())
             || self.is_home_name(name) != self.is_home_name(target)
     }
 
     /// Whether a rule names the upstreams for this name.
-    pub fn has_rule(&self, name: &QueryName) -> bool {
+    pub(crate) fn has_rule(&self, name: &QueryName) -> bool {
         self.upstreams.has_rule(name.wire())
     }
 
-    pub fn validator(&self) -> Option<&Validator> {
+    pub(crate) fn validator(&self) -> Option<&Validator> {
         self.validator.as_ref()
     }
 
-    pub fn is_time_server(&self, name: &QueryName) -> bool {
+    pub(crate) fn is_time_server(&self, name: &QueryName) -> bool {
         self.roots.is_time_server(name)
     }
 
     /// The indexes of the upstreams for names without a rule.
-    pub fn default_upstreams(&self) -> Vec<usize> {
+    pub(crate) fn default_upstreams(&self) -> Vec<usize> {
         let pool = lock(&self.servers.pool);
         let is_default =
             |server: &Server| !server.looped && self.upstreams.usual().contains(&server.upstream);
@@ -183,35 +183,35 @@ impl Network {
     }
 
     /// Asks one upstream for a short time, which does not count in its statistics.
-    pub async fn ask_one(&self, n: usize, question: Question) -> Option<Kept> {
+    pub(crate) async fn ask_one(&self, n: usize, question: Question) -> Option<Kept> {
         let exchange = self.servers.exchange(n, &question, Arc::new(Signals::without_driver()));
         let kept = timeout(FORWARD_ATTEMPT, Box::pin(exchange)).await.ok()?.ok()?;
         Some(kept).filter(Kept::is_answer)
     }
 
     /// Replaces the overrides.
-    pub fn set_overrides(&self, overrides: Overrides) {
+    pub(crate) fn set_overrides(&self, overrides: Overrides) {
         self.overrides.store(Arc::new(overrides));
     }
 
     /// Cancels all running questions. Their clients continue with the next network.
-    pub fn end(&self) {
+    pub(crate) fn end(&self) {
         self.flights.end();
     }
 
     /// The upstreams and their state.
-    pub fn upstreams(&self) -> Vec<Server> {
+    pub(crate) fn upstreams(&self) -> Vec<Server> {
         lock(&self.servers.pool).servers().to_vec()
     }
 
     /// Number of cached answers, and their approximate size in bytes.
-    pub fn cache_size(&self) -> (usize, usize) {
+    pub(crate) fn cache_size(&self) -> (usize, usize) {
         lock(&self.cache).size()
     }
 
     /// Sends each upstream its probe. A probe that arrives in [`Network::answer`] reveals a loop. The results
     /// also show how the upstreams perform. With validation, it then finds out whether they send signatures.
-    pub async fn find_loops(&self) {
+    pub(crate) async fn find_loops(&self) {
         let mut probes = JoinSet::new();
         for (n, name) in self.probes.names().enumerate() {
             let raw = [name, &RecordType::A.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
@@ -240,7 +240,7 @@ impl Network {
     }
 
     /// Returns the answer if it needs no upstream.
-    pub fn at_once(
+    pub(crate) fn at_once(
         self: &Arc<Self>,
         wanted: &Wanted,
         counters: &Counters,
@@ -249,7 +249,7 @@ impl Network {
     }
 
     /// Returns the answer within `time_left`, or `None` if the network was replaced meanwhile.
-    pub async fn answer(
+    pub(crate) async fn answer(
         self: &Arc<Self>,
         wanted: &Wanted,
         counters: &Counters,
@@ -527,7 +527,7 @@ impl Network {
     ///
     /// # Errors
     /// [`NoAnswer`], with the reason.
-    pub async fn ask(
+    pub(crate) async fn ask(
         &self,
         name: &[u8],
         question: &Question,

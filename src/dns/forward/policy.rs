@@ -60,12 +60,12 @@ pub(super) struct Transmit {
 }
 
 impl Transmit {
-    pub fn first(pause: Duration) -> Transmit {
+    pub(crate) fn first(pause: Duration) -> Transmit {
         Transmit { pause, is_small: false, may_omit_edns: false }
     }
 
     /// The send that follows `sends` others, `age` after the first.
-    pub fn next(pause: Duration, sends: u32, age: Duration) -> Transmit {
+    pub(crate) fn next(pause: Duration, sends: u32, age: Duration) -> Transmit {
         let is_small = sends % 2 == 1;
         Transmit { pause, is_small, may_omit_edns: !is_small && age >= EDNS_TIMEOUT }
     }
@@ -126,7 +126,7 @@ struct Exchange {
 }
 
 impl<'a> Retry<'a> {
-    pub fn new(
+    pub(crate) fn new(
         question: &'a Question,
         purpose: Purpose<'a>,
         order: &[usize],
@@ -151,7 +151,7 @@ impl<'a> Retry<'a> {
     }
 
     /// Returns the next step. Call it again after each step, and after each response.
-    pub fn poll(&mut self, pool: &mut Pool, now: Tick) -> Action {
+    pub(crate) fn poll(&mut self, pool: &mut Pool, now: Tick) -> Action {
         if let Some(server) = self.take_overdue(pool, now) {
             return Action::Overdue(server);
         }
@@ -186,7 +186,7 @@ impl<'a> Retry<'a> {
     }
 
     /// Records the answer that ends the query.
-    pub fn on_answer(&mut self, pool: &mut Pool, server: usize, now: Tick) {
+    pub(crate) fn on_answer(&mut self, pool: &mut Pool, server: usize, now: Tick) {
         let Some(place) = self.place(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
 
@@ -214,7 +214,7 @@ impl<'a> Retry<'a> {
     }
 
     /// Records the error that has ended an exchange.
-    pub fn on_error(&mut self, pool: &mut Pool, server: usize, error: &ServerError, now: Tick) {
+    pub(crate) fn on_error(&mut self, pool: &mut Pool, server: usize, error: &ServerError, now: Tick) {
         let Some(place) = self.place(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
         self.targets[place].errors += 1;
@@ -263,7 +263,7 @@ impl<'a> Retry<'a> {
     }
 
     /// Records that a server has left the query unanswered.
-    pub fn record_silence(&self, pool: &mut Pool, server: usize, cause: &ExchangeError, now: Tick) {
+    pub(crate) fn record_silence(&self, pool: &mut Pool, server: usize, cause: &ExchangeError, now: Tick) {
         // A lookup weighs as much as one that fails with errors.
         for _ in 0..self.tries_max() {
             self.record(pool, server, Failure::Silence, cause, now);

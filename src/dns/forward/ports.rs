@@ -24,12 +24,12 @@ use crate::{
 
 /// Size of a receive buffer. It exceeds what upstreams may send ([`UDP_ANSWER_BYTES_MAX`]). A datagram that fills it may be
 /// cut, and is requested again over TCP.
-pub const DATAGRAM_BYTES: usize = 4096;
+pub(crate) const DATAGRAM_BYTES: usize = 4096;
 const _: () = assert!(DATAGRAM_BYTES > UDP_ANSWER_BYTES_MAX as usize);
 
 /// The sockets that have no question now.
 #[derive(Debug, Default)]
-pub struct Ports {
+pub(crate) struct Ports {
     idle: Mutex<Vec<Port>>,
     /// Milliseconds. Without a clock each question has a socket of its own.
     clock: Option<Clock>,
@@ -37,7 +37,7 @@ pub struct Ports {
 
 /// A socket that is connected to the upstream, so that it gets datagrams of that one alone.
 #[derive(Debug)]
-pub struct Port {
+pub(crate) struct Port {
     pub socket: UdpSocket,
     /// For received datagrams.
     pub buffer: Vec<u8>,
@@ -50,7 +50,7 @@ pub struct Port {
 
 impl Ports {
     /// Keeps sockets for a short time of this clock.
-    pub fn new(clock: Clock) -> Ports {
+    pub(crate) fn new(clock: Clock) -> Ports {
         Ports { idle: Mutex::default(), clock: Some(clock) }
     }
 
@@ -63,7 +63,7 @@ impl Ports {
     ///
     /// # Errors
     /// When the system has no socket, port or route.
-    pub async fn open(&self, server: SocketAddr) -> io::Result<Port> {
+    pub(crate) async fn open(&self, server: SocketAddr) -> io::Result<Port> {
         let thread = thread::current().id();
         let now = self.now();
         {
@@ -89,7 +89,7 @@ impl Ports {
     }
 
     /// Takes back the socket of a question that was answered.
-    pub fn give_back(&self, mut port: Port) {
+    pub(crate) fn give_back(&self, mut port: Port) {
         port.questions += 1;
         let is_of_use = self.clock.is_some()
             && port.questions < FORWARD_PORT_QUESTIONS_MAX

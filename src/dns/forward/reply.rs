@@ -202,7 +202,7 @@ pub(super) struct Sections {
 
 impl Sections {
     /// Reads a message that [`read`] has matched with `asked`.
-    pub fn read(message: &[u8], asked: &Asked) -> Option<Sections> {
+    pub(crate) fn read(message: &[u8], asked: &Asked) -> Option<Sections> {
         let header = message.first_chunk::<HEADER>()?;
         let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
         let is_address = |rtype| [RecordType::A, RecordType::AAAA].contains(&rtype);

@@ -55,7 +55,7 @@ pub(super) enum Protocol {
 }
 
 impl Servers {
-    pub fn new(
+    pub(crate) fn new(
         all: &[Upstream],
         protocol: impl Fn(&Upstream) -> Protocol,
         ambient: Ambient,
@@ -70,13 +70,13 @@ impl Servers {
     }
 
     /// Applies the order and the roles that the settings give to the upstreams.
-    pub fn configured(self, upstreams: &Upstreams) -> Servers {
+    pub(crate) fn configured(self, upstreams: &Upstreams) -> Servers {
         lock(&self.pool).configure(upstreams);
         self
     }
 
     /// Takes over the addresses that were found for encrypted upstreams in the previous network.
-    pub fn inherit(&self, old: &Servers) {
+    pub(crate) fn inherit(&self, old: &Servers) {
         for (name, protocol) in self.names.iter().zip(&self.protocols) {
             let before = old.names.iter().position(|old_name| old_name == name).map(|n| &old.protocols[n]);
             if let (Protocol::Secure(line), Some(Protocol::Secure(before))) = (protocol, before) {
@@ -85,7 +85,7 @@ impl Servers {
         }
     }
 
-    pub fn for_zone(zone: &Name, addresses: &[SocketAddr], ambient: Ambient) -> Servers {
+    pub(crate) fn for_zone(zone: &Name, addresses: &[SocketAddr], ambient: Ambient) -> Servers {
         let plain = |&address: &SocketAddr| Upstream { address, transport: Transport::Plain };
         let all: Vec<Upstream> = addresses.iter().map(plain).collect();
         let protocol = |server: &Upstream| {
@@ -96,12 +96,12 @@ impl Servers {
     }
 
     /// Whether their zone is at or above a name.
-    pub fn serve(&self, name: &QueryName) -> bool {
+    pub(crate) fn serve(&self, name: &QueryName) -> bool {
         self.zone.as_ref().is_some_and(|zone| name.cut_at(zone.wire()).is_some())
     }
 
     /// A server that has answered for a name outside its zone, and that name.
-    pub fn foreign_answer(&self) -> Option<(Arc<str>, Name)> {
+    pub(crate) fn foreign_answer(&self) -> Option<(Arc<str>, Name)> {
         self.protocols.iter().zip(&self.names).find_map(|(protocol, name)| match protocol {
             Protocol::Plain(plain) => {
                 Some((name.clone(), plain.bailiwick.as_ref()?.foreign_name()?))
@@ -111,7 +111,7 @@ impl Servers {
     }
 
     /// The order in which to ask all of them.
-    pub fn order(&self) -> Vec<usize> {
+    pub(crate) fn order(&self) -> Vec<usize> {
         let mut pool = lock(&self.pool);
         let all: Vec<Upstream> =
             pool.servers().iter().map(|server| server.upstream.clone()).collect();
@@ -119,7 +119,7 @@ impl Servers {
     }
 
     /// The first servers that have failed, each with its last error.
-    pub fn errors(&self) -> String {
+    pub(crate) fn errors(&self) -> String {
         let pool = lock(&self.pool);
         let errors = pool.servers().iter().filter_map(|server| {
             Some(format!("{}: {}", server.upstream, server.last_error.as_ref()?))
@@ -128,7 +128,7 @@ impl Servers {
     }
 
     /// Looks up a name at its upstreams, apart from the skipped ones. Returns the answer and the index of its upstream.
-    pub async fn look_up(
+    pub(crate) async fn look_up(
         self: &Arc<Self>,
         candidates: &[Upstream],
         skipped: &[usize],
@@ -157,13 +157,13 @@ impl Servers {
     }
 
     /// Sends one query, whose only use is to show how an upstream does.
-    pub async fn probe(self: Arc<Self>, n: usize, question: Question, lifetime: Duration) {
+    pub(crate) async fn probe(self: Arc<Self>, n: usize, question: Question, lifetime: Duration) {
         // The pool has recorded the result.
         let _ = self.ask(&[n], &question, Purpose::Probe(lifetime)).await;
     }
 
     /// Asks these servers until one answers. Returns the answer and the index of its server.
-    pub async fn ask(
+    pub(crate) async fn ask(
         &self,
         order: &[usize],
         question: &Question,
@@ -216,7 +216,7 @@ impl Servers {
     /// Runs one exchange, outside the retry policy and the statistics if `signals` has no driver.
     ///
     /// Rare paths are boxed to keep the future small, because allocations of a kilobyte or more are much slower.
-    pub async fn exchange(
+    pub(crate) async fn exchange(
         &self,
         n: usize,
         question: &Question,

@@ -28,18 +28,18 @@ enum Source {
 }
 
 impl Signals {
-    pub fn new(first: Transmit) -> Signals {
+    pub(crate) fn new(first: Transmit) -> Signals {
         let source = Source::Driver(Notify::new());
         Signals { transmit: Mutex::new(first), source, has_response: AtomicBool::new(false) }
     }
 
     /// For an exchange that has no driver, and knows nothing about its server.
-    pub fn without_driver() -> Signals {
+    pub(crate) fn without_driver() -> Signals {
         let source = Source::Timer(AtomicU32::new(1));
         Signals { source, ..Signals::new(Transmit::first(RETRY_PAUSE_MAX)) }
     }
 
-    pub fn resend(&self, transmit: Transmit) {
+    pub(crate) fn resend(&self, transmit: Transmit) {
         *lock(&self.transmit) = transmit;
         if let Source::Driver(notify) = &self.source {
             notify.notify_one();
@@ -47,7 +47,7 @@ impl Signals {
     }
 
     /// Waits until the query has to be sent again.
-    pub async fn next_resend(&self) -> Transmit {
+    pub(crate) async fn next_resend(&self) -> Transmit {
         match &self.source {
             Source::Driver(notify) => {
                 notify.notified().await;
@@ -62,16 +62,16 @@ impl Signals {
     }
 
     /// The server's pause at the last send.
-    pub fn pause(&self) -> Duration {
+    pub(crate) fn pause(&self) -> Duration {
         lock(&self.transmit).pause
     }
 
     /// Reports a response that does not end the exchange. The driver polls the exchange itself, so it needs no wake-up.
-    pub fn report_response(&self) {
+    pub(crate) fn report_response(&self) {
         self.has_response.store(true, Ordering::Relaxed);
     }
 
-    pub fn take_response(&self) -> bool {
+    pub(crate) fn take_response(&self) -> bool {
         self.has_response.swap(false, Ordering::Relaxed)
     }
 }

@@ -12,7 +12,7 @@ const HEAP_BUCKETS: usize = 256;
 const HEAPS_FROM: usize = 4096;
 
 /// Names that become a [`Table`].
-pub struct Builder {
+pub(crate) struct Builder {
     hashing: Hashing,
     /// Buckets of the table.
     count: usize,
@@ -22,7 +22,7 @@ pub struct Builder {
 
 impl Builder {
     /// Starts a table of about this many names.
-    pub fn new(names: usize) -> Builder {
+    pub(crate) fn new(names: usize) -> Builder {
         let count = names.div_ceil(BUILT).max(1);
         let heap = |_| if names > HEAPS_FROM { Chunks::large() } else { Chunks::default() };
         let heaps = (0..count.div_ceil(HEAP_BUCKETS)).map(heap).collect();
@@ -30,7 +30,7 @@ impl Builder {
     }
 
     /// Adds the name that `write` appends to the octets. A later one replaces an earlier one with the same owner.
-    pub fn push(&mut self, owner: &[u8], write: impl FnOnce(&mut Vec<u8>)) {
+    pub(crate) fn push(&mut self, owner: &[u8], write: impl FnOnce(&mut Vec<u8>)) {
         let hash = self.hashing.hash(owner);
         let bucket = index(hash, self.count);
         self.heaps[bucket / HEAP_BUCKETS].push(|record| {
@@ -40,7 +40,7 @@ impl Builder {
     }
 
     /// The table of all names.
-    pub fn finish(self) -> Table {
+    pub(crate) fn finish(self) -> Table {
         let mut buckets = RadixVec::new();
         let mut len = 0;
         for heap in self.heaps {

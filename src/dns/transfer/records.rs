@@ -23,7 +23,7 @@ use crate::{
 
 /// A record relative to the zone's name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Item {
+pub(crate) struct Item {
     /// The labels before the zone's name, lower-case.
     pub owner: Box<[u8]>,
     pub rtype: RecordType,
@@ -33,7 +33,7 @@ pub struct Item {
 }
 
 /// A state of a page, read as a zone.
-pub struct Contents<'z> {
+pub(crate) struct Contents<'z> {
     page: &'z Name,
     state: &'z Trie,
     /// Those of the zone, and of its subpages.
@@ -53,12 +53,12 @@ fn is_key(rtype: RecordType, data: &[u8]) -> bool {
 }
 
 /// The SOA of a page with this serial (P8).
-pub fn soa(servers: &Nameservers, zone: &Name, serial: u32) -> Item {
+pub(crate) fn soa(servers: &Nameservers, zone: &Name, serial: u32) -> Item {
     made(&[], RecordType::SOA, &servers.soa_rdata(zone, serial))
 }
 
 /// The NS records of a page or of a subpage.
-pub fn nameservers(owner: &[u8], servers: &Nameservers) -> impl Iterator<Item = Item> {
+pub(crate) fn nameservers(owner: &[u8], servers: &Nameservers) -> impl Iterator<Item = Item> {
     servers.ns_rdata().into_iter().map(|server| made(owner, RecordType::NS, &server))
 }
 
@@ -73,7 +73,7 @@ fn entry(value: &[u8]) -> Option<Entry> {
 }
 
 impl<'z> Contents<'z> {
-    pub fn new(zone: &'z ZoneHistory, state: &'z Trie, servers: &'z Nameservers) -> Contents<'z> {
+    pub(crate) fn new(zone: &'z ZoneHistory, state: &'z Trie, servers: &'z Nameservers) -> Contents<'z> {
         let page = zone.name();
         let has_subpages = zone.has_subpages;
         let mut contents = Contents { page, state, servers, is_apex_alias: false, has_subpages };
@@ -82,7 +82,7 @@ impl<'z> Contents<'z> {
     }
 
     /// Whether the entry affects names below it, which a DNAME does.
-    pub fn reaches_down(&self, key: &Id) -> bool {
+    pub(crate) fn reaches_down(&self, key: &Id) -> bool {
         let entry = self.state.get(key).and_then(entry);
         entry.is_some_and(|entry| entry.sets.get(RecordType::DNAME).is_some())
     }
@@ -98,12 +98,12 @@ impl<'z> Contents<'z> {
     }
 
     /// The addresses of the synthetic name server, if it lies in the zone.
-    pub fn server(&self) -> Vec<Item> {
+    pub(crate) fn server(&self) -> Vec<Item> {
         self.server_key().map_or_else(Vec::new, |(_, key)| self.at(&key))
     }
 
     /// Records of the next `count` entries after a key, and the key of the last.
-    pub fn after(&self, key: Option<&Id>, count: usize) -> Option<(Vec<Item>, Id)> {
+    pub(crate) fn after(&self, key: Option<&Id>, count: usize) -> Option<(Vec<Item>, Id)> {
         let server = self.server_key();
         let mut items = Vec::new();
         let mut last = None;
@@ -119,7 +119,7 @@ impl<'z> Contents<'z> {
     }
 
     /// The records of the entry with this key.
-    pub fn at(&self, key: &Id) -> Vec<Item> {
+    pub(crate) fn at(&self, key: &Id) -> Vec<Item> {
         let mut items = Vec::new();
         let entry = self.state.get(key).and_then(entry);
         if let Some(entry) = &entry {

@@ -24,7 +24,7 @@ pub(crate) struct SearchDomains {
 }
 
 impl SearchDomains {
-    pub fn new(network: &HomeNetwork, is_portal_on: Arc<AtomicBool>) -> SearchDomains {
+    pub(crate) fn new(network: &HomeNetwork, is_portal_on: Arc<AtomicBool>) -> SearchDomains {
         let public = network.public_domains.clone();
         SearchDomains { home: HomeZones::new(network), public, is_portal_on }
     }

@@ -44,7 +44,7 @@ use crate::{
     util::plural::{agree, counted},
 };
 
-pub mod confine;
+pub(crate) mod confine;
 mod edit;
 mod json;
 mod permissions;
@@ -61,7 +61,7 @@ const WORDS_SHOWN: usize = 80;
 /// nodes that host its page store them.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns agent find cad.model")]
-pub struct Agent {
+pub(crate) struct Agent {
     #[command(subcommand)]
     what: Action,
 }
@@ -236,7 +236,7 @@ struct From {
 }
 
 impl Agent {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
             Action::New {
                 name,

@@ -37,7 +37,7 @@ use crate::{
     util::mutex::lock,
 };
 
-pub mod confine;
+pub(crate) mod confine;
 mod fetch;
 pub(crate) mod launch;
 pub(crate) mod secrets;

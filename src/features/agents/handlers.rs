@@ -75,7 +75,7 @@ impl From<AgentError> for Failure {
 ///
 /// # Errors
 /// A [`Failure`] with a sentence for the user.
-pub fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnswer, Failure> {
+pub(crate) fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnswer, Failure> {
     let user = User(user);
     Ok(match request {
         AgentRequest::New(new) => {

@@ -35,7 +35,7 @@ const ENCODINGS: Kind = Kind::OneOf(&["text", "base64"]);
 /// Interval at which a task is polled (choice).
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-pub const TOOLS: &[Tool] = &[
+pub(crate) const TOOLS: &[Tool] = &[
     Tool {
         name: "find_agents",
         description: "List the agents in the pages on this machine, with their capabilities. An agent with the capability \

@@ -117,7 +117,7 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
 
 /// The card of an agent of another node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct KnownCard {
+pub(crate) struct KnownCard {
     pub card: Card,
     /// Whether this node keeps messages for the agent. Else the card is here to write to it.
     pub is_kept: bool,
@@ -129,7 +129,7 @@ pub struct KnownCard {
 
 /// A message that waits for its receiver.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct HeldMessage {
+pub(crate) struct HeldMessage {
     pub message: SealedMessage,
     /// The node that delivered it.
     pub peer: RawKey,
@@ -180,7 +180,7 @@ pub(super) struct Sealed {
 
 /// The state of the exchange with a node that keeps messages for this node's agents.
 #[derive(Clone, Debug, Default)]
-pub struct Relay {
+pub(crate) struct Relay {
     /// When the card of each agent was issued that it got last, and whether it keeps it.
     pub(super) cards: BTreeMap<PublicKey, (Timestamp, bool)>,
     /// When messages were fetched last. The default makes that due.
@@ -199,7 +199,7 @@ pub struct Relay {
 
 /// The hosts of pages, and what they have accepted. It is not stored: after a restart the hosts get everything again.
 #[derive(Clone, Default)]
-pub struct Handover {
+pub(crate) struct Handover {
     /// The hosts of each agent's page, most power first.
     pub(super) hosts: Arc<BTreeMap<PublicKey, Vec<NodeContact>>>,
     /// The hosts that have accepted a card, each with the card's agent.

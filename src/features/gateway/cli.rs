@@ -26,7 +26,7 @@ use crate::{
     after_help = "EXAMPLE\n  djdns gateway\n  djdns gateway --caddyfile",
     args_conflicts_with_subcommands = true
 )]
-pub struct Gateway {
+pub(crate) struct Gateway {
     /// Print only the Caddyfile, and check nothing
     #[arg(long)]
     caddyfile: bool,
@@ -74,7 +74,7 @@ impl Step {
 }
 
 impl Gateway {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(Action::Pass(pass)) = self.action {
             return pass.run(context);
         }

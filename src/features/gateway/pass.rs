@@ -92,7 +92,7 @@ pub(crate) fn expiry(issued: Timestamp) -> Timestamp {
 }
 
 impl Pass {
-    pub fn sign(key: &SecretKey, domain: &Name, issued: Timestamp) -> Pass {
+    pub(crate) fn sign(key: &SecretKey, domain: &Name, issued: Timestamp) -> Pass {
         let public = key.public().raw();
         Pass {
             key: public,
@@ -102,7 +102,7 @@ impl Pass {
     }
 
     /// Reads the text of a pass in any case.
-    pub fn parse(text: &[u8]) -> Option<Pass> {
+    pub(crate) fn parse(text: &[u8]) -> Option<Pass> {
         if text.len() != BASE32_NOPAD.encode_len(PASS_BYTES) {
             return None;
         }
@@ -113,16 +113,16 @@ impl Pass {
     }
 
     /// The link that gives the pass to a browser. Browsers send a fragment to no server, and in no `Referer`.
-    pub fn link(&self, domain: &Name) -> String {
+    pub(crate) fn link(&self, domain: &Name) -> String {
         format!("{}#{self}", start_url(domain))
     }
 
     /// The header line with which an app sends the pass.
-    pub fn header(&self) -> String {
+    pub(crate) fn header(&self) -> String {
         format!("Cookie: {PASS_COOKIE}={self}")
     }
 
-    pub fn has_key_of(&self, other: &Pass) -> bool {
+    pub(crate) fn has_key_of(&self, other: &Pass) -> bool {
         self.key == other.key
     }
 
@@ -157,20 +157,20 @@ pub(crate) struct Register(BTreeMap<RawKey, Timestamp>);
 pub(crate) type PagesOf<'a> = &'a dyn Fn(&PublicKey) -> Vec<Id>;
 
 impl Register {
-    pub fn decode(bytes: &[u8]) -> Register {
+    pub(crate) fn decode(bytes: &[u8]) -> Register {
         Register(bytes.chunks(ROW_BYTES).filter_map(read_row).collect_tree())
     }
 
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         self.rows().flat_map(|(key, issued)| write_row(&key, issued)).collect()
     }
 
-    pub fn rows(&self) -> impl Iterator<Item = (RawKey, Timestamp)> {
+    pub(crate) fn rows(&self) -> impl Iterator<Item = (RawKey, Timestamp)> {
         self.0.iter().map(|(key, issued)| (*key, *issued))
     }
 
     /// Decides on the passes of one request. A site can put its own cookies before the member's pass, so each pass is tried.
-    pub fn admit(
+    pub(crate) fn admit(
         &self,
         passes: &[Pass],
         domain: &Name,
@@ -195,7 +195,7 @@ impl Register {
     }
 
     /// Decides on a pass whose signature is verified.
-    pub fn check(
+    pub(crate) fn check(
         &self,
         key: PublicKey,
         issued: Timestamp,
@@ -219,7 +219,7 @@ impl Register {
     }
 
     /// Notes the use of a pass, which ends the member's older passes. Returns whether the register has changed.
-    pub fn note(&mut self, bearer: &Bearer, now: Timestamp) -> Result<bool, PassRefusal> {
+    pub(crate) fn note(&mut self, bearer: &Bearer, now: Timestamp) -> Result<bool, PassRefusal> {
         match self.0.get(&bearer.key.raw()) {
             Some(newest) if *newest >= bearer.issued => return Ok(false),
             // Rows go only at the limit, so that a clock that has jumped ahead revives no pass.

@@ -39,7 +39,7 @@ pub(crate) enum PublicHost {
 
 impl PublicSettings {
     /// The meaning of a host in lower case. `None` for every foreign host.
-    pub fn read_host(&self, host: &str) -> Option<PublicHost> {
+    pub(crate) fn read_host(&self, host: &str) -> Option<PublicHost> {
         let before = host.strip_suffix(&self.domain.to_host())?;
         if before.is_empty() {
             return Some(PublicHost::Domain);
@@ -49,12 +49,12 @@ impl PublicSettings {
     }
 
     /// The host of a name at this gateway.
-    pub fn host(&self, name: &Name) -> String {
+    pub(crate) fn host(&self, name: &Name) -> String {
         format!("{}.{}", name.to_host(), self.domain.to_host())
     }
 
     /// The host of a name, if no public authority gives it a certificate.
-    pub fn uncertifiable_host(&self, name: &Name) -> Option<String> {
+    pub(crate) fn uncertifiable_host(&self, name: &Name) -> Option<String> {
         if is_certifiable(name) && is_certifiable(&self.domain) {
             return None;
         }
@@ -62,12 +62,12 @@ impl PublicSettings {
     }
 
     /// The URL of a site or a service.
-    pub fn url(&self, name: &Name) -> String {
+    pub(crate) fn url(&self, name: &Name) -> String {
         format!("https://{}/", self.host(name))
     }
 
     /// The URL of the club's start page.
-    pub fn start_url(&self) -> String {
+    pub(crate) fn start_url(&self) -> String {
         start_url(&self.domain)
     }
 }

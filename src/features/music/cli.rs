@@ -43,7 +43,7 @@ const AGAIN: &str =
 /// them, and each piece is verified. `djdns track player` shows how to connect a music player.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns track list music.ct")]
-pub struct Track {
+pub(crate) struct Track {
     #[command(subcommand)]
     what: Action,
 }
@@ -194,7 +194,7 @@ struct Which {
 }
 
 impl Track {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
             Action::Add { paths, page, no_propose, dry_run, yes, casting } => {
                 if no_propose && (page.is_some() || casting.is_given()) {

@@ -190,7 +190,7 @@ impl Host for NodeLibrary {
 ///
 /// # Errors
 /// If the default address fails. Whether that is a problem depends on the pages.
-pub fn bind(
+pub(crate) fn bind(
     listen: Option<HttpListen>,
     access: &Access,
     problems: &mut Vec<Problem>,
@@ -223,7 +223,7 @@ pub(crate) fn read_only(
 ///
 /// # Errors
 /// If the socket cannot be registered with the runtime.
-pub fn serve(
+pub(crate) fn serve(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     http: Http,

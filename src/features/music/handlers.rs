@@ -37,7 +37,7 @@ pub(crate) mod review;
 ///
 /// # Errors
 /// A [`Failure`] with a sentence for the user.
-pub fn handle(
+pub(crate) fn handle(
     api: Api<'_>,
     importing: &mut Importing,
     request: ContentRequest,

@@ -45,7 +45,7 @@ pub(crate) mod pipe;
     override_usage = "djdns share [OPTIONS] --at <NAME> <PORT|URL>\n       djdns share list",
     after_help = "EXAMPLE\n  djdns share 8096 --at films.ff.ct --public --as alice\n  djdns share http://127.0.0.1:8123 --at lamps.ff.ct --public --as alice\n  djdns share list"
 )]
-pub struct Share {
+pub(crate) struct Share {
     #[command(subcommand)]
     action: Option<Action>,
     /// The TCP port on which the service listens at 127.0.0.1 or ::1, or a URL such as https://192.168.1.20:8443
@@ -116,7 +116,7 @@ enum Action {
 /// Its open connections end immediately, without a vote. The command then proposes to delete the SERVICE record.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns unshare films.ff.ct --as alice")]
-pub struct Unshare {
+pub(crate) struct Unshare {
     /// The name, as `djdns share list` shows it
     #[arg(value_parser = args::name)]
     name: Name,
@@ -179,7 +179,7 @@ fn page_of(service: &SharedService) -> String {
 }
 
 impl Share {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let share = match (&self.action, &self.place, &self.at) {
             (Some(Action::List), None, None) => return list(context),
             (None, Some(place), Some(name)) => {
@@ -321,7 +321,7 @@ fn advise(context: &Context, service: &SharedService) {
 }
 
 impl Unshare {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let no_propose = self.no_propose;
         let propose = self.casting.options();
         let options = ShareOptions { public: false, no_propose, propose };

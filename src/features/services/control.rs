@@ -30,21 +30,21 @@ impl PipeEnd {
         Ok(PipeEnd(stream))
     }
 
-    pub fn try_clone(&self) -> io::Result<PipeEnd> {
+    pub(crate) fn try_clone(&self) -> io::Result<PipeEnd> {
         self.0.try_clone().map(PipeEnd)
     }
 
-    pub fn send(&mut self, message: &PipeMessage) -> io::Result<()> {
+    pub(crate) fn send(&mut self, message: &PipeMessage) -> io::Result<()> {
         write_message(&mut self.0, message)
     }
 
     /// `None` once the other end has closed the connection.
-    pub fn receive(&mut self) -> io::Result<Option<PipeMessage>> {
+    pub(crate) fn receive(&mut self) -> io::Result<Option<PipeMessage>> {
         read_message(&mut self.0)
     }
 
     /// Closes the connection for all clones, which wakes their threads.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.0.shut_down();
     }
 }

@@ -75,7 +75,7 @@ pub(crate) enum Visiting {
 }
 
 impl Visiting {
-    pub fn key(self) -> PublicKey {
+    pub(crate) fn key(self) -> PublicKey {
         let (Visiting::Own(key) | Visiting::Other(key)) = self;
         key
     }
@@ -91,7 +91,7 @@ pub(crate) struct Grant<'a> {
 
 impl Table {
     /// Decides on a stream. This node itself counts as a participant's node.
-    pub fn admit(&self, visitor: Visiting, request: &StreamRequest) -> Result<Grant<'_>, Refusal> {
+    pub(crate) fn admit(&self, visitor: Visiting, request: &StreamRequest) -> Result<Grant<'_>, Refusal> {
         let share = self.share_for(request).ok_or(Refusal::NotShared)?;
         let node = visitor.key();
         // A node of version 0.3 gives the same status, since it does not know the flag.
@@ -121,7 +121,7 @@ impl Table {
     }
 
     /// The names that a service allows as origins, if the visitor is admitted.
-    pub fn origins(
+    pub(crate) fn origins(
         &self,
         visitor: Visiting,
         request: &StreamRequest,
@@ -130,13 +130,13 @@ impl Table {
     }
 
     /// Whether a node belongs to a participant of any page with a share, or is the gateway of a share.
-    pub fn is_participant(&self, node: &PublicKey) -> bool {
+    pub(crate) fn is_participant(&self, node: &PublicKey) -> bool {
         self.pages.keys().any(|page| self.is_machine_of(page, node))
             || self.shares.values().any(|share| self.admits_gateway(share, node))
     }
 
     /// Who visits a share from a node. The visitors of a gateway are not its owner.
-    pub fn identify(&self, node: PublicKey, request: &StreamRequest) -> Identity {
+    pub(crate) fn identify(&self, node: PublicKey, request: &StreamRequest) -> Identity {
         let StreamRequest { is_guest, is_gateway, .. } = *request;
         let id = self.share_for(request).map_or(request.page, |share| share.page);
         let is_member = !is_guest && !is_gateway && self.is_machine_of(&id, &node);
@@ -280,31 +280,31 @@ impl SharedServices {
     }
 
     /// The table, with notification of its changes.
-    pub fn watch(&self) -> watch::Receiver<Table> {
+    pub(crate) fn watch(&self) -> watch::Receiver<Table> {
         self.table.subscribe()
     }
 
     /// The shares, ordered by name.
-    pub fn list(&self) -> Vec<Share> {
+    pub(crate) fn list(&self) -> Vec<Share> {
         self.table.borrow().shares.values().cloned().collect()
     }
 
-    pub fn get(&self, name: &Name) -> Option<Share> {
+    pub(crate) fn get(&self, name: &Name) -> Option<Share> {
         self.table.borrow().shares.get(name).cloned()
     }
 
     /// Whether a share admits a gateway now.
-    pub fn admits(&self, share: &Share, gateway: &PublicKey) -> bool {
+    pub(crate) fn admits(&self, share: &Share, gateway: &PublicKey) -> bool {
         self.table.borrow().admits_gateway(share, gateway)
     }
 
     /// The member whose machine a gateway was when the share admitted it.
-    pub fn gateway_owner(&self, share: &Share, gateway: &PublicKey) -> Option<PublicKey> {
+    pub(crate) fn gateway_owner(&self, share: &Share, gateway: &PublicKey) -> Option<PublicKey> {
         self.table.borrow().owners.get(&(share.name.clone(), *gateway)).copied()
     }
 
     /// Notes a visit, unless the share has changed meanwhile.
-    pub fn note_visit(&self, share: &Share, visit: Visit, now: Tick) {
+    pub(crate) fn note_visit(&self, share: &Share, visit: Visit, now: Tick) {
         let table = self.table.borrow();
         if table.shares.get(&share.name) == Some(share) {
             self.visits.note(share, visit, now);
@@ -336,7 +336,7 @@ impl SharedServices {
     }
 
     /// Replaces or removes the share of a name, durably. Returns the previous share. Access is closed also if the disk fails.
-    pub fn set(
+    pub(crate) fn set(
         &self,
         node: &Node,
         name: &Name,
@@ -384,7 +384,7 @@ impl SharedServices {
     }
 
     /// The shares of a page.
-    pub fn bindings(&self, page: &Id) -> Vec<Binding> {
+    pub(crate) fn bindings(&self, page: &Id) -> Vec<Binding> {
         let shares = self.list().into_iter().filter(|share| share.page == *page);
         shares.map(|share| Binding::Share { name: share.name }).collect()
     }
@@ -392,7 +392,7 @@ impl SharedServices {
     /// Moves the shares of a page to its successor. A share stays if its new name is in use or too long.
     ///
     /// A gateway keeps its owner, so the gateway of a member who was left out is refused.
-    pub fn carry_over(&self, node: &Node, pages: &Replacement) -> Result<(), Failure> {
+    pub(crate) fn carry_over(&self, node: &Node, pages: &Replacement) -> Result<(), Failure> {
         let _writing = lock(&self.writing);
         let mut shares = self.table.borrow().shares.clone();
         let mut owners = self.table.borrow().owners.clone();

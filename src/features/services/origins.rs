@@ -18,7 +18,7 @@ pub(crate) enum Purpose {
 
 impl Purpose {
     /// Removes the purpose from the flags of a request.
-    pub fn take(flags: &mut u8) -> Purpose {
+    pub(crate) fn take(flags: &mut u8) -> Purpose {
         let is_origins = *flags & Purpose::Origins as u8 != 0;
         *flags &= !(Purpose::Origins as u8);
         if is_origins { Purpose::Origins } else { Purpose::Connection }

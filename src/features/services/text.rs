@@ -198,7 +198,7 @@ impl From<ShareError> for Failure {
 
 impl ServiceError {
     /// The likely cause and the remedy.
-    pub fn advice(self) -> &'static str {
+    pub(crate) fn advice(self) -> &'static str {
         match self {
             ServiceError::NotShared => {
                 "The service was turned off, or was never shared there. `djdns share` on that machine turns it on"

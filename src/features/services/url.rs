@@ -47,7 +47,7 @@ pub enum InvalidUrl {
 
 impl Host {
     /// Reads `HOST` or `HOST:PORT`.
-    pub fn with_port(authority: &str) -> Result<(Host, Option<u16>), InvalidUrl> {
+    pub(crate) fn with_port(authority: &str) -> Result<(Host, Option<u16>), InvalidUrl> {
         let (host, port) = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
             Some((host, port)) => {
                 let is_decimal = port.bytes().all(|byte| byte.is_ascii_digit());
@@ -75,7 +75,7 @@ impl Host {
     }
 
     /// Whether this is `localhost` or a name below it.
-    pub fn is_localhost(&self) -> bool {
+    pub(crate) fn is_localhost(&self) -> bool {
         matches!(self, Host::Name(name) if name.labels().last() == Some(&b"localhost"[..]))
     }
 }

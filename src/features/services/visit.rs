@@ -131,7 +131,7 @@ pub(crate) enum Reception {
 }
 
 impl Reception {
-    pub fn of(status: u16) -> Reception {
+    pub(crate) fn of(status: u16) -> Reception {
         match status {
             ..=399 | 401 => Reception::Page,
             404..=406 | 415 | 426 | 429 => Reception::NoPage,

@@ -33,7 +33,7 @@ use crate::{
 /// page serves it to its own browser.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site list")]
-pub struct SiteCommand {
+pub(crate) struct SiteCommand {
     #[command(subcommand)]
     action: Action,
 }
@@ -108,7 +108,7 @@ struct LeftOutJson<'a> {
 }
 
 impl SiteCommand {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.action {
             Action::Publish { folder, name, dry_run, casting } => {
                 if !folder.exists() && Path::new(&bare(&name)).is_dir() {

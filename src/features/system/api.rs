@@ -204,16 +204,16 @@ pub(crate) enum NameserverProblem {
 
 impl NameserverProblem {
     /// Whether programs cannot use djdns now.
-    pub fn is_outage(&self) -> bool {
+    pub(crate) fn is_outage(&self) -> bool {
         use NameserverProblem::*;
         matches!(self, ServiceDown { .. } | GuardStopped | NotApplied { .. } | Silent { .. })
     }
 
-    pub fn is_service_down(&self) -> bool {
+    pub(crate) fn is_service_down(&self) -> bool {
         matches!(self, NameserverProblem::ServiceDown { .. })
     }
 
-    pub fn is_pause(&self) -> bool {
+    pub(crate) fn is_pause(&self) -> bool {
         matches!(self, NameserverProblem::Paused { .. })
     }
 }

@@ -41,7 +41,7 @@ pub(crate) mod runner;
 /// On Windows and macOS only the names in pages are sent to djdns.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system enable --dry-run\n  djdns system status")]
-pub struct System {
+pub(crate) struct System {
     #[command(subcommand)]
     what: Action,
     /// Work on a directory that looks like a machine, and run no commands
@@ -290,7 +290,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 }
 
 impl System {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.run_as_this_user(context) {
             Err(ClientError::RootRequired) => elevate::run_as_root(context),
             result => result,

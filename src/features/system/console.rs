@@ -28,7 +28,7 @@ struct Setup {
 }
 
 /// `None` without a daemon, or if the machine's resolver is unknown.
-pub fn machine(client: &mut Client) -> Option<Machine> {
+pub(crate) fn machine(client: &mut Client) -> Option<Machine> {
     let status = client.status_of_any_version().ok()?;
     let options = SystemOptions::default();
     let system = client.system_status(&options).ok()?;

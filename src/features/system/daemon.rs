@@ -67,7 +67,7 @@ pub(crate) struct SuffixList {
 
 impl SuffixList {
     /// Reads a file that is not trusted. Skips invalid suffixes. `None` without a loopback address.
-    pub fn parse(bytes: &[u8]) -> Option<SuffixList> {
+    pub(crate) fn parse(bytes: &[u8]) -> Option<SuffixList> {
         let mut lines = str::from_utf8(bytes).ok()?.lines();
         let written: SocketAddr = lines.next()?.parse().ok()?;
         // This drops the scope of an IPv6 address.
@@ -176,7 +176,7 @@ impl Publisher {
     ///
     /// # Errors
     /// If this machine cannot reach any of them by loopback.
-    pub fn start(node: Arc<Node>, bound: &[SocketAddr], file: PathBuf) -> io::Result<Publisher> {
+    pub(crate) fn start(node: Arc<Node>, bound: &[SocketAddr], file: PathBuf) -> io::Result<Publisher> {
         let address = local_address(bound).ok_or_else(|| {
             io::Error::other(
                 "the service needs a loopback address for DNS\n\

@@ -33,7 +33,7 @@ pub(crate) mod recipes;
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name secret nas.homelab --types A,AAAA\n  djdns name secret _acme-challenge.nas.homelab --types TXT"
 )]
-pub struct Secret {
+pub(crate) struct Secret {
     /// A name that this machine has claimed, or a name below it
     #[arg(value_name = "NAME", value_parser = args::name)]
     name: Name,
@@ -45,12 +45,12 @@ pub struct Secret {
 /// List the secrets for updates, and what each may change.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name secrets")]
-pub struct Secrets {}
+pub(crate) struct Secrets {}
 
 /// Revoke a secret. The records that were set with it stay.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name revoke nas-3f9a21")]
-pub struct Revoke {
+pub(crate) struct Revoke {
     /// The id that `djdns name secrets` shows
     #[arg(value_name = "ID")]
     id: String,
@@ -81,7 +81,7 @@ struct NewJson<'a> {
 }
 
 impl Secret {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         // The secret is shown only once, so nothing may fail after it is created.
         let config = context.config()?;
         let new = context.create_secret(&self.name, &self.types)?;
@@ -121,7 +121,7 @@ impl Secret {
 }
 
 impl Secrets {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let secrets = context.secrets()?;
         if context.json {
             return output::print_json(&secrets.iter().map(json).collect::<Vec<_>>());
@@ -140,7 +140,7 @@ impl Secrets {
 }
 
 impl Revoke {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let revoked = context.revoke_secret(&self.id)?;
         if context.json {
             return output::print_json(&json(&revoked));

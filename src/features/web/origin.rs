@@ -33,14 +33,14 @@ pub(crate) enum Usage {
 
 impl Tlsa {
     /// Reads record data. `None` when it is shorter than its three numbers.
-    pub fn read(rdata: &[u8]) -> Option<Tlsa> {
+    pub(crate) fn read(rdata: &[u8]) -> Option<Tlsa> {
         let (&[usage, selector, matching], data) = rdata.split_first_chunk()?;
         Some(Tlsa { usage, selector, matching, data: data.to_vec() })
     }
 
     /// `None` for a record that cannot be used: it has an unknown number or a hash of the wrong length, or it relies on
     /// public certificate authorities (usages 0 and 1), which do not sign names of pages.
-    pub fn usage(&self) -> Option<Usage> {
+    pub(crate) fn usage(&self) -> Option<Usage> {
         let is_whole = matches!((self.matching, self.data.len()), (0, 1..) | (1, 32) | (2, 64));
         match self.usage {
             _ if !is_whole || self.selector > 1 => None,
@@ -51,7 +51,7 @@ impl Tlsa {
     }
 
     /// Whether the record names this certificate, whose SubjectPublicKeyInfo is `key`. Both are in DER.
-    pub fn matches(&self, certificate: &[u8], key: &[u8]) -> bool {
+    pub(crate) fn matches(&self, certificate: &[u8], key: &[u8]) -> bool {
         let selected = match self.selector {
             0 => certificate,
             1 => key,
@@ -66,12 +66,12 @@ impl Tlsa {
     }
 
     /// The certificate, if the record holds it in full.
-    pub fn certificate(&self) -> Option<&[u8]> {
+    pub(crate) fn certificate(&self) -> Option<&[u8]> {
         (self.selector == 0 && self.matching == 0).then_some(&self.data)
     }
 
     /// The SubjectPublicKeyInfo, if the record holds it in full.
-    pub fn key(&self) -> Option<&[u8]> {
+    pub(crate) fn key(&self) -> Option<&[u8]> {
         (self.selector == 1 && self.matching == 0).then_some(&self.data)
     }
 }

@@ -56,13 +56,13 @@ pub(crate) type ProofHead = Compact<Id>;
 
 impl<E> Compact<E> {
     /// Its excerpts, each similar to the previous excerpt.
-    pub fn excerpts(&self) -> impl Iterator<Item = &E> {
+    pub(crate) fn excerpts(&self) -> impl Iterator<Item = &E> {
         let below = self.below.iter().map(|(_, excerpt)| excerpt);
         [&self.known].into_iter().chain(below).chain(&self.enclosed)
     }
 
     /// The seats under the seal that it is proved from.
-    pub fn known(&self) -> &E {
+    pub(crate) fn known(&self) -> &E {
         &self.known
     }
 
@@ -72,7 +72,7 @@ impl<E> Compact<E> {
     }
 
     /// The seats with the newest presences that the proof has.
-    pub fn newest_seats(&self) -> &E {
+    pub(crate) fn newest_seats(&self) -> &E {
         self.enclosed.first().unwrap_or(self.deciding())
     }
 
@@ -94,7 +94,7 @@ impl<E> Compact<E> {
 
 impl CompactProof {
     /// If `certificate` leaves out seats (S1), the deciding excerpt has to show all seats.
-    pub fn new(
+    pub(crate) fn new(
         seal: Seal,
         certificate: &Certificate,
         known: Excerpt,
@@ -125,7 +125,7 @@ impl CompactProof {
     }
 
     /// The proofs of a ladder.
-    pub fn all(proofs: &[ChainProof]) -> Vec<CompactProof> {
+    pub(crate) fn all(proofs: &[ChainProof]) -> Vec<CompactProof> {
         let mut ladder = Vec::new();
         for (position, proof) in proofs.iter().enumerate() {
             let ChainProof { seal, certificate, known, below } = proof;
@@ -164,7 +164,7 @@ impl CompactProof {
     }
 
     /// The proof with all seats and presences in its certificate.
-    pub fn expanded(&self) -> ChainProof {
+    pub(crate) fn expanded(&self) -> ChainProof {
         let mut certificate = self.certificate.clone();
         if certificate.is_short() {
             let mut found = self.seats_by_node();
@@ -182,7 +182,7 @@ impl CompactProof {
     }
 
     /// [`CompactProof::expanded`] whose excerpts show only the signers. All versions exchange this form.
-    pub fn plain(&self) -> ChainProof {
+    pub(crate) fn plain(&self) -> ChainProof {
         let mut proof = self.expanded();
         let signers = proof.certificate.checked_seats();
         let keys: Vec<Id> = signers.iter().map(participant_key).chain([parameters_key()]).collect();
@@ -195,18 +195,18 @@ impl CompactProof {
     }
 
     /// About the bytes of [`CompactProof::expanded`].
-    pub fn expanded_bytes(&self) -> usize {
+    pub(crate) fn expanded_bytes(&self) -> usize {
         let excerpts: usize = self.excerpts().map(Excerpt::bytes).sum();
         excerpts + self.head_bytes() + self.deciding().leaf_count() * LISTED_ID_BYTES
     }
 
     /// The bytes of the proof without its excerpts.
-    pub fn head_bytes(&self) -> usize {
+    pub(crate) fn head_bytes(&self) -> usize {
         codec::encode(&self.map(&|_| Some(Id::ZERO)).into_iter().collect::<Vec<_>>()).len()
     }
 
     /// The same proof from the seal at `height`, whose seats `roll` shows. That seal is below the proved seal.
-    pub fn rebased(&self, height: u64, roll: &Excerpt) -> CompactProof {
+    pub(crate) fn rebased(&self, height: u64, roll: &Excerpt) -> CompactProof {
         // The deciding excerpt stays, because the seats of the certificate follow from it.
         let mut proof = self.clone();
         match self.below.first() {
@@ -218,11 +218,11 @@ impl CompactProof {
     }
 
     /// The same proof, which shares its memory with `like`.
-    pub fn sharing(&self, like: &Excerpt) -> CompactProof {
+    pub(crate) fn sharing(&self, like: &Excerpt) -> CompactProof {
         self.map(&|excerpt| Some(excerpt.sharing(like))).unwrap_or_else(|| self.clone())
     }
 
-    pub fn head(&self) -> ProofHead {
+    pub(crate) fn head(&self) -> ProofHead {
         let below = self.below.iter().map(|(seal, excerpt)| (seal.clone(), excerpt.digest()));
         Compact {
             seal: self.seal.clone(),
@@ -238,21 +238,21 @@ impl CompactProof {
 pub(crate) struct Excerpts(BTreeMap<Id, Excerpt>);
 
 impl Excerpts {
-    pub fn new(excerpts: Vec<Excerpt>) -> Excerpts {
+    pub(crate) fn new(excerpts: Vec<Excerpt>) -> Excerpts {
         Excerpts(excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree())
     }
 
-    pub fn get(&self, digest: &Id) -> Option<&Excerpt> {
+    pub(crate) fn get(&self, digest: &Id) -> Option<&Excerpt> {
         self.0.get(digest)
     }
 
     /// The proof that a head describes. `None` if one of its excerpts is missing.
-    pub fn resolve(&self, head: &ProofHead) -> Option<CompactProof> {
+    pub(crate) fn resolve(&self, head: &ProofHead) -> Option<CompactProof> {
         head.map(&|digest| self.get(digest).cloned())
     }
 
     /// The expanded proofs of a ladder. `None` if an excerpt is missing, or if the proofs would be too large.
-    pub fn expand(&self, heads: &[ProofHead]) -> Option<Vec<ChainProof>> {
+    pub(crate) fn expand(&self, heads: &[ProofHead]) -> Option<Vec<ChainProof>> {
         let ladder: Vec<CompactProof> =
             heads.iter().map(|head| self.resolve(head)).collect::<Option<_>>()?;
 

@@ -18,7 +18,7 @@ pub(super) struct LackingQueue {
 
 impl LackingQueue {
     /// Notes that a seal could not be replayed. If nothing seems to be missing, the seals are searched again.
-    pub fn note_missing(&mut self) {
+    pub(crate) fn note_missing(&mut self) {
         if self.statements.is_empty() {
             self.seals.clear();
         }

@@ -158,16 +158,16 @@ fn rows_that_give_more_than_everything_are_none() {
 mod naive {
     use super::*;
 
-    pub type Graph = Vec<Option<Vec<(Option<usize>, u16)>>>;
+    pub(crate) type Graph = Vec<Option<Vec<(Option<usize>, u16)>>>;
 
     #[derive(Debug, Default, PartialEq, Eq)]
-    pub struct Outcome {
+    pub(crate) struct Outcome {
         pub kept: Vec<u128>,
         pub abstain: u128,
     }
 
     /// The power of each caster's ballot, and the power that abstains.
-    pub fn outcome(powers: &[u32], graph: &Graph, casts: &[Option<Choice>]) -> Outcome {
+    pub(crate) fn outcome(powers: &[u32], graph: &Graph, casts: &[Option<Choice>]) -> Outcome {
         let n = powers.len();
         let mut outcome = Outcome { kept: vec![0; n], abstain: 0 };
         let mut at: Vec<u128> = powers.iter().map(|p| u128::from(*p) * 1_000_000).collect();

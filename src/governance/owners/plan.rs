@@ -83,7 +83,7 @@ pub(crate) struct Plan {
 
 impl Verified {
     /// `None` without parts.
-    pub fn new(parts: Vec<(Petition, Edit)>) -> Option<Verified> {
+    pub(crate) fn new(parts: Vec<(Petition, Edit)>) -> Option<Verified> {
         let (first, _) = parts.first()?;
         let id = first.id();
         let author = first.author();
@@ -91,11 +91,11 @@ impl Verified {
         Some(Verified { id, author, date, parts })
     }
 
-    pub fn is_zone_file(&self) -> bool {
+    pub(crate) fn is_zone_file(&self) -> bool {
         self.parts.iter().all(|(part, _)| is_zone_file(&part.asking().words))
     }
 
-    pub fn names(&self) -> impl Iterator<Item = &Owner> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &Owner> {
         self.parts.iter().map(|(part, _)| &part.asking().owner)
     }
 }
@@ -151,7 +151,7 @@ pub(crate) struct LinkChange {
 
 impl LinkChange {
     /// `None` if the request asks for anything else.
-    pub fn requested_by(request: &Verified, registry: &Registry) -> Option<LinkChange> {
+    pub(crate) fn requested_by(request: &Verified, registry: &Registry) -> Option<LinkChange> {
         let [(petition, edit)] = &request.parts[..] else { return None };
         let asking = petition.asking();
         let standing = registry.standing(petition);

@@ -36,7 +36,7 @@ pub struct Registry {
 
 /// An operation on the present version of an entry that is not ratified.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct OpenChange {
+pub(crate) struct OpenChange {
     pub id: Id,
     pub author: PublicKey,
     pub name: Owner,

@@ -104,7 +104,7 @@ pub(crate) struct Rule<'a> {
 
 impl Rule<'_> {
     /// One decision for each request. Of the requests for one owned name, only the oldest that needs no person is approved.
-    pub fn decide(&self, requests: &[Verified], approvals: &Approvals) -> Vec<Decision> {
+    pub(crate) fn decide(&self, requests: &[Verified], approvals: &Approvals) -> Vec<Decision> {
         let mut approvals = approvals.clone();
         self.note_handovers(requests, &mut approvals);
         let approvals = &approvals;
@@ -153,7 +153,7 @@ impl Rule<'_> {
     }
 
     /// Notes that a request is approved now. It counts once, however often that happens.
-    pub fn remember(&self, request: &Verified, approvals: &mut Approvals) {
+    pub(crate) fn remember(&self, request: &Verified, approvals: &mut Approvals) {
         if !self.has_approved(request, approvals) {
             approvals
                 .0
@@ -165,7 +165,7 @@ impl Rule<'_> {
     /// Notes the names whose owners' keys ask to part with them, and returns whether any is new.
     ///
     /// A thief may have such a key, and could withdraw the request. So the note lasts until a person has approved a request.
-    pub fn note_handovers(&self, requests: &[Verified], approvals: &mut Approvals) -> bool {
+    pub(crate) fn note_handovers(&self, requests: &[Verified], approvals: &mut Approvals) -> bool {
         let mut is_changed = false;
 
         for request in requests {
@@ -193,7 +193,7 @@ impl Rule<'_> {
     /// Why a request on a successor needs a person because of what happened on the `earlier` page.
     ///
     /// A renewal resets all versions. That must not hide a moderator's change or a reported theft, until the owner's record changes.
-    pub fn inherited_reason(
+    pub(crate) fn inherited_reason(
         &self,
         earlier: &Registry,
         request: &Verified,
@@ -376,11 +376,11 @@ impl Approvals {
     }
 
     /// Reads one approval from each line. Damaged lines are skipped.
-    pub fn parse(text: &str) -> Approvals {
+    pub(crate) fn parse(text: &str) -> Approvals {
         Approvals(text.lines().filter_map(Approval::parse).collect())
     }
 
-    pub fn is_line(line: &str) -> bool {
+    pub(crate) fn is_line(line: &str) -> bool {
         Approval::parse(line).is_some()
     }
 }

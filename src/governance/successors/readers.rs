@@ -44,7 +44,7 @@ pub(crate) struct Signatures {
 
 /// How long this machine has looked for the page's nodes since it started or woke up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Search {
+pub(crate) enum Search {
     Begun,
     /// The first peers have responded.
     Settled,
@@ -94,7 +94,7 @@ struct Backing {
 
 /// How a successor is shown to a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Support {
+pub(crate) enum Support {
     /// Its endorsers hold Track 2's power.
     Quorum,
     /// The old page has lacked a quorum for a week, and the endorsers hold most of the power that is still heard.
@@ -107,7 +107,7 @@ pub enum Support {
 
 /// Why a successor is not offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Doubt {
+pub(crate) enum Doubt {
     /// The other participants who are still heard hold at least as much power.
     NoMajority,
     /// The old page has had a quorum in the last week.

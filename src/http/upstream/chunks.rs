@@ -15,7 +15,7 @@ pub(super) struct Chunks {
 
 impl Chunks {
     /// The next bytes of the body in mended form, or `None` if they need no change. No bytes mean the end of the connection.
-    pub fn mend(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn mend(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         if bytes.is_empty() {
             return std::mem::take(&mut self.lacks_end).then(|| b"\r\n".to_vec());
         }

@@ -17,7 +17,7 @@ pub(super) struct EarlyResponseStream<S> {
 }
 
 impl<S> EarlyResponseStream<S> {
-    pub fn new(stream: S) -> EarlyResponseStream<S> {
+    pub(crate) fn new(stream: S) -> EarlyResponseStream<S> {
         EarlyResponseStream { stream, is_read_to_end: false }
     }
 

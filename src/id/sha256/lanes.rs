@@ -41,7 +41,7 @@ enum InstructionSet {
 
 impl Vectors {
     /// The instruction sets of this processor, the fastest first.
-    pub fn detect() -> impl Iterator<Item = Vectors> {
+    pub(crate) fn detect() -> impl Iterator<Item = Vectors> {
         let sets = [
             #[cfg(target_arch = "x86_64")]
             (InstructionSet::Avx512, is_x86_feature_detected!("avx512f")),
@@ -53,7 +53,7 @@ impl Vectors {
     }
 
     /// The fewest messages that are faster in lanes than one by one. An unused lane takes as long as a used lane.
-    pub fn messages_min(self) -> usize {
+    pub(crate) fn messages_min(self) -> usize {
         match self.0 {
             #[cfg(target_arch = "x86_64")]
             InstructionSet::Avx512 => 3,
@@ -69,7 +69,7 @@ impl Vectors {
 pub(super) struct States([Words; 8]);
 
 impl States {
-    pub fn new() -> States {
+    pub(crate) fn new() -> States {
         States(Midstate::INITIAL.0.map(|word| [word; LANES]))
     }
 
@@ -78,7 +78,7 @@ impl States {
         target_arch = "x86_64",
         expect(unsafe_code, reason = "the instruction set is chosen at run time")
     )]
-    pub fn update(&mut self, vectors: Vectors, messages: &[&[Block]; LANES]) {
+    pub(crate) fn update(&mut self, vectors: Vectors, messages: &[&[Block]; LANES]) {
         match vectors.0 {
             #[cfg(target_arch = "x86_64")]
             // SAFETY: only `Vectors::detect` creates this value, and only if the processor has AVX-512F.
@@ -92,7 +92,7 @@ impl States {
 
     /// The state of one message.
     #[inline(always)]
-    pub fn lane(&self, lane: usize) -> Midstate {
+    pub(crate) fn lane(&self, lane: usize) -> Midstate {
         let mut state = [0; 8];
         for (n, words) in self.0.iter().enumerate() {
             state[n] = words[lane];

@@ -28,7 +28,7 @@ const NAME: Parameter = required("name", Kind::Text, "A domain name, such as www
 const PAGE: Parameter =
     required("page", Kind::Text, "The page's name, or the first digits of its id");
 
-pub const TOOLS: &[Tool] = &[
+pub(crate) const TOOLS: &[Tool] = &[
     Tool {
         name: "resolve_name",
         description: "Look up the DNS records of a name, in pages or on the internet. `status` says whether the answer \

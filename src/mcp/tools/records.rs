@@ -21,7 +21,7 @@ pub(super) struct Cursor {
 }
 
 impl Cursor {
-    pub fn parse(text: &str) -> Cursor {
+    pub(crate) fn parse(text: &str) -> Cursor {
         let (first, name) = text.split_once(' ').unwrap_or((text, ""));
         let rows = first.strip_prefix('+').and_then(|digits| digits.parse().ok());
         let name = if rows.is_some() { name } else { text };

@@ -119,12 +119,12 @@ impl StreamSocket {
     }
 
     /// Notes that a connection was accepted at this address. An address without a stream is ignored.
-    pub fn note_connected(&self, address: SocketAddr) {
+    pub(crate) fn note_connected(&self, address: SocketAddr) {
         lock(&self.streams).all.entry(address).and_modify(|stream| stream.is_connected = true);
     }
 
     /// The address of a connection as it is shown outside this module. An address of UDP stays.
-    pub fn shown(&self, address: SocketAddr) -> SocketAddr {
+    pub(crate) fn shown(&self, address: SocketAddr) -> SocketAddr {
         match lock(&self.streams).all.get(&address) {
             Some(stream) => SocketAddr::new(stream.ip.to_canonical(), STREAM_PORT),
             None => canonical(address),

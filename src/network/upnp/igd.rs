@@ -37,7 +37,7 @@ pub(super) fn search_options(from: IpAddr, routers: &Routers) -> SearchOptions {
 }
 
 impl Gateway {
-    pub async fn search(socket: SocketAddr, routers: &Routers) -> Result<Gateway, NoMapping> {
+    pub(crate) async fn search(socket: SocketAddr, routers: &Routers) -> Result<Gateway, NoMapping> {
         let from = if socket.is_ipv4() { socket.ip() } else { Ipv4Addr::UNSPECIFIED.into() };
         let found = Box::pin(search_gateway(search_options(from, routers))).await;
         found.map(Gateway).map_err(|_| NoMapping::NoRouter)
@@ -45,7 +45,7 @@ impl Gateway {
 
     /// Creates or renews a mapping, at the external port `preferred` if it is free. `step` is the timeout of each
     /// request. Returns the external address.
-    pub async fn map(
+    pub(crate) async fn map(
         &self,
         socket: SocketAddr,
         preferred: u16,
@@ -75,7 +75,7 @@ impl Gateway {
     }
 
     /// Deletes a mapping. After a failure it expires by its lease.
-    pub async fn delete(&self, port: u16) {
+    pub(crate) async fn delete(&self, port: u16) {
         let _ = self.0.remove_port(UDP, port).await;
     }
 

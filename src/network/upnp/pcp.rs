@@ -78,7 +78,7 @@ impl From<NoMapping> for Denial {
 impl Client {
     /// The nonce cannot be guessed, and differs for each server (RFC 6887 section 11.2). Many routers have the same
     /// address, so this machine's address is part of it too.
-    pub fn new(inside: SocketAddr, server: SocketAddr, secret: &[u8; 32]) -> Client {
+    pub(crate) fn new(inside: SocketAddr, server: SocketAddr, secret: &[u8; 32]) -> Client {
         let parties = format!("{} {}", inside.ip(), server.ip());
         let mut nonce = [0; 12];
         nonce.copy_from_slice(&Id::hash(&[secret, parties.as_bytes()]).as_bytes()[..12]);
@@ -87,7 +87,7 @@ impl Client {
 
     /// Creates or renews the mapping. The router grants `port` if it is free. A renewal suggests the external address
     /// that it has (RFC 6887 section 11.2.1).
-    pub async fn map(
+    pub(crate) async fn map(
         &self,
         protocol: Protocol,
         ip: Option<IpAddr>,
@@ -117,7 +117,7 @@ impl Client {
     }
 
     /// Deletes the mapping. After a failure it expires by its lifetime.
-    pub async fn delete(&self, protocol: Protocol) {
+    pub(crate) async fn delete(&self, protocol: Protocol) {
         let request = match protocol {
             Protocol::Pcp => self.pcp_request(None, 0, 0),
             Protocol::NatPmp => self.nat_pmp_request(0, 0),

@@ -41,7 +41,7 @@ pub(super) struct Firewall {
 
 impl Firewall {
     /// Searches on the link of the router at this address.
-    pub async fn search(
+    pub(crate) async fn search(
         inside: SocketAddrV6,
         router: SocketAddrV6,
         routers: &Routers,
@@ -67,7 +67,7 @@ impl Firewall {
     }
 
     /// Opens the pinhole, or extends its lease. Returns its id.
-    pub async fn open(&self, routers: &Routers) -> Result<u16, NoMapping> {
+    pub(crate) async fn open(&self, routers: &Routers) -> Result<u16, NoMapping> {
         let request = self.gateway.add_pinhole(UDP, self.inside, lease());
         match within(routers.step_time, SOURCE.scope(self.source(), request)).await? {
             Ok(id) => Ok(id),
@@ -78,7 +78,7 @@ impl Firewall {
     }
 
     /// Closes a pinhole. After a failure it expires by its lease.
-    pub async fn close(&self, id: u16) {
+    pub(crate) async fn close(&self, id: u16) {
         let _ = SOURCE.scope(self.source(), self.gateway.remove_pinhole(id)).await;
     }
 

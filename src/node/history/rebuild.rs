@@ -54,7 +54,7 @@ pub(super) struct Rebuild {
 }
 
 impl Rebuild {
-    pub fn new(Start { page, snapshot }: Start, segments: Vec<Segment>) -> Rebuild {
+    pub(crate) fn new(Start { page, snapshot }: Start, segments: Vec<Segment>) -> Rebuild {
         let proofs = snapshot.as_ref().map_or(&[][..], |snapshot| &snapshot.proofs);
         let ladder = CertificateChain::of_snapshot(page.page().genesis(), proofs, page.page());
 
@@ -69,7 +69,7 @@ impl Rebuild {
     }
 
     /// Takes the next records of the old log.
-    pub fn extend(&mut self, records: Vec<Record>) -> Result<(), RebuildError> {
+    pub(crate) fn extend(&mut self, records: Vec<Record>) -> Result<(), RebuildError> {
         for seal in records.iter().filter_map(seal_of) {
             self.listed.extend(seal.contents.ids());
         }
@@ -156,7 +156,7 @@ impl Rebuild {
     }
 
     /// Checks the certificates of a segment, and counts its votes.
-    pub fn replay(&mut self, segment: &Segment) -> Result<(), RebuildError> {
+    pub(crate) fn replay(&mut self, segment: &Segment) -> Result<(), RebuildError> {
         for record in &segment.seals {
             for statement in record.contents.ids().filter_map(|id| segment.statements.get(id)) {
                 if !self.written.contains_key(&statement.id()) {

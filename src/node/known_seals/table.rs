@@ -21,7 +21,7 @@ pub(crate) struct Row {
 
 impl Row {
     /// The seal below which a repair must not go.
-    pub fn for_repair(self) -> Option<KnownSeal> {
+    pub(crate) fn for_repair(self) -> Option<KnownSeal> {
         self.required.into_iter().chain(self.floor).max_by_key(|known| known.height)
     }
 }
@@ -34,7 +34,7 @@ pub(crate) struct KnownSeals {
 }
 
 impl KnownSeals {
-    pub fn open(store: &Store) -> KnownSeals {
+    pub(crate) fn open(store: &Store) -> KnownSeals {
         let mut rows = BTreeMap::new();
         for line in String::from_utf8_lossy(&store.load(files::KNOWN_SEALS)).lines() {
             let mut words = line.split(' ');
@@ -47,7 +47,7 @@ impl KnownSeals {
         KnownSeals { rows, compared: BTreeMap::new() }
     }
 
-    pub fn row(&self, page: &Id) -> Row {
+    pub(crate) fn row(&self, page: &Id) -> Row {
         self.rows.get(page).copied().unwrap_or_default()
     }
 }

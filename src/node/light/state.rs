@@ -23,7 +23,7 @@ pub(crate) struct LightState {
 }
 
 impl LightState {
-    pub fn policy(&self, page: &Id) -> CopyPolicy {
+    pub(crate) fn policy(&self, page: &Id) -> CopyPolicy {
         match self.choices.get(page) {
             _ if self.is_forbidden => CopyPolicy::Whole,
             Some(true) => CopyPolicy::Light,

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// A page with new statements and seals, and the records that have to be written for them.
-pub struct PendingAppend {
+pub(crate) struct PendingAppend {
     pub page: Governance,
     /// The certificates that lead to its newest seal (T1).
     pub certificates: CertificateChain,
@@ -33,7 +33,7 @@ pub struct PendingAppend {
 
 impl PendingAppend {
     /// Starts with nothing added.
-    pub fn new(page: Governance, certificates: CertificateChain) -> PendingAppend {
+    pub(crate) fn new(page: Governance, certificates: CertificateChain) -> PendingAppend {
         let changed = Default::default();
         let records = Default::default();
         PendingAppend { page, certificates, changed, records, newest: None, seals: 0 }
@@ -43,7 +43,7 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`Refusal`] when it does not count. A listed statement is written all the same.
-    pub fn statement(&mut self, statement: &Statement, is_listed: bool) -> Result<(), Refusal> {
+    pub(crate) fn statement(&mut self, statement: &Statement, is_listed: bool) -> Result<(), Refusal> {
         let admitted = self.page.admit(statement);
         // An earlier statement that is evidence together with this one (G11). It was refused then,
         // and is not in the log.
@@ -59,7 +59,7 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`SealRefusal`], with nothing changed.
-    pub fn seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
+    pub(crate) fn seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
         let sealed = self.page.admit_seal(seal, find)?;
         let unpadded = self.page.without_padding(seal);
         self.push_seal(unpadded.as_ref().unwrap_or(seal), sealed);
@@ -67,7 +67,7 @@ impl PendingAppend {
     }
 
     /// [`PendingAppend::seal`] for a seal that this node has judged and decided itself.
-    pub fn decided_seal(&mut self, seal: &SealRecord, proposal: &SealProposal, find: Lookup) {
+    pub(crate) fn decided_seal(&mut self, seal: &SealRecord, proposal: &SealProposal, find: Lookup) {
         self.push_seal(seal, self.page.sealed(proposal, find));
     }
 

@@ -46,7 +46,7 @@ pub(crate) struct Checkpoint {
 
 impl Checkpoint {
     /// Whether it is worth writing after a replay of so many statements and seals.
-    pub fn is_due(&self, replayed: usize) -> bool {
+    pub(crate) fn is_due(&self, replayed: usize) -> bool {
         let page = &self.replayed.reopened.page;
         let window = self.replayed.reopened.window.iter().flat_map(|window| &window.seals);
         let listed: usize = window.map(|(_, contents)| contents.ids().count()).sum();
@@ -58,7 +58,7 @@ impl Checkpoint {
 
     /// The content of its file, for a state that needs this much memory. None at height 0, if it exceeds `bytes_max`, or if it
     /// could not be read back exactly.
-    pub fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
+    pub(crate) fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
         let Replayed { reopened: Reopened { page, ladder, window }, unsealed } = &self.replayed;
         let state = page.page().state();
         let seal = ladder.newest_seal().filter(|seal| seal.head() == page.page().head())?;
@@ -92,7 +92,7 @@ impl Checkpoint {
 
     /// Reads what [`Checkpoint::encode`] wrote, and takes the memory of its state from `free`. None if that is too little, or
     /// if the content is not valid for this version.
-    pub fn decode(bytes: &[u8], free: &mut u64) -> Option<Checkpoint> {
+    pub(crate) fn decode(bytes: &[u8], free: &mut u64) -> Option<Checkpoint> {
         let from = &mut Reader(bytes);
         from.bytes().filter(|format| *format == FORMAT.as_bytes())?;
         *free = free.checked_sub(from.number()?)?;

@@ -24,7 +24,7 @@ pub(crate) struct ReadAhead(JoinHandle<Checkpoints>);
 impl ReadAhead {
     /// Begins to read the checkpoints, if there are any. With `skips_images` it leaves out pages with an image, because they are
     /// served before their logs are read. A checkpoint that is not read here is read when it is needed.
-    pub fn begin(disk: Arc<dyn Disk>, dir: &Path, skips_images: bool) -> Option<ReadAhead> {
+    pub(crate) fn begin(disk: Arc<dyn Disk>, dir: &Path, skips_images: bool) -> Option<ReadAhead> {
         let store = Store::open_read_only(disk, dir).ok()?;
         let mut pages = store.pages().ok()?;
         pages.retain(|page| {
@@ -44,7 +44,7 @@ impl ReadAhead {
     }
 
     /// Waits for the checkpoints.
-    pub fn finish(self) -> Checkpoints {
+    pub(crate) fn finish(self) -> Checkpoints {
         self.0.join().unwrap_or_default()
     }
 }

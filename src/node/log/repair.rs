@@ -43,7 +43,7 @@ pub(crate) struct Repair {
 
 impl Repair {
     /// Applies a [`REPAIR`] record to the repair that a log describes so far.
-    pub fn read(repair: &mut Option<Repair>, record: &[u8]) {
+    pub(crate) fn read(repair: &mut Option<Repair>, record: &[u8]) {
         match record {
             [BEGIN, rest @ ..] => {
                 let Some((height, fault)) = rest.split_first_chunk() else { return };
@@ -58,7 +58,7 @@ impl Repair {
     }
 
     /// Keeps a record of the damaged log, if it is a statement, a seal or evidence of a fork.
-    pub fn keep(&mut self, kind: u8, bytes: &[u8]) {
+    pub(crate) fn keep(&mut self, kind: u8, bytes: &[u8]) {
         match Kind::from_tag(kind) {
             Some(Kind::Seal) => {
                 let record = SealRecord::decode(bytes).ok();
@@ -74,7 +74,7 @@ impl Repair {
     }
 
     /// Keeps a statement until a seal lists it or the repair ends.
-    pub fn keep_statement(&mut self, statement: Statement) {
+    pub(crate) fn keep_statement(&mut self, statement: Statement) {
         self.positions.entry(statement.id()).or_insert_with(|| {
             self.statements.push(statement);
             self.statements.len() - 1
@@ -82,7 +82,7 @@ impl Repair {
     }
 
     /// Adds an earlier repair of the same page that was not complete.
-    pub fn merge(&mut self, earlier: Repair) {
+    pub(crate) fn merge(&mut self, earlier: Repair) {
         self.height = self.height.max(earlier.height);
         self.is_incomplete |= earlier.is_incomplete;
         self.seals.extend(earlier.seals);
@@ -91,17 +91,17 @@ impl Repair {
     }
 
     /// A kept statement.
-    pub fn statement(&self, id: &Id) -> Option<&Statement> {
+    pub(crate) fn statement(&self, id: &Id) -> Option<&Statement> {
         self.statements.get(*self.positions.get(id)?)
     }
 
     /// All kept statements, in the order of the damaged log.
-    pub fn statements(&self) -> &[Statement] {
+    pub(crate) fn statements(&self) -> &[Statement] {
         &self.statements
     }
 
     /// The records from which [`Repair::read`] restores this repair.
-    pub fn records(&self) -> impl Iterator<Item = Record> {
+    pub(crate) fn records(&self) -> impl Iterator<Item = Record> {
         let record = |parts: &[&[u8]]| Record::unnamed(REPAIR, parts.concat());
         let salvaged = move |kind: u8, bytes: &[u8]| record(&[&[SALVAGED, kind], bytes]);
         let begin = record(&[&[BEGIN], &self.height.to_be_bytes(), self.fault.as_bytes()]);

@@ -572,7 +572,7 @@ impl Replayed {
     ///
     /// # Errors
     /// The first [`WholeRefusal`].
-    pub fn resume(self, rest: &PageLog, progress: Progress) -> Result<Replayed, WholeRefusal> {
+    pub(crate) fn resume(self, rest: &PageLog, progress: Progress) -> Result<Replayed, WholeRefusal> {
         self.continued(rest, 0, Check::Trusted, progress, &mut |_| Ok(()))
     }
 

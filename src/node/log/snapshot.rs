@@ -173,7 +173,7 @@ fn with_leaves(before: &Trie, leaves: &[StateLeaf]) -> Trie {
 }
 
 /// Leaves in records of moderate size.
-pub fn leaves_records<'l>(
+pub(crate) fn leaves_records<'l>(
     leaves: impl Iterator<Item = (&'l Id, &'l [u8])>,
 ) -> impl Iterator<Item = Record> {
     let mut leaves = leaves.peekable();
@@ -192,7 +192,7 @@ pub fn leaves_records<'l>(
 }
 
 /// The leaves in a record of a log: none if it has another kind, or is damaged.
-pub fn leaves_of(kind: u8, bytes: &[u8]) -> Vec<StateLeaf> {
+pub(crate) fn leaves_of(kind: u8, bytes: &[u8]) -> Vec<StateLeaf> {
     match kind {
         bundle::LEAVES => bundle::read_leaves(bytes).unwrap_or_default(),
         bundle::PART => trie_codec::read_leaves(bytes, PIECE_SHOWN_BYTES_MAX).unwrap_or_default(),
@@ -201,12 +201,12 @@ pub fn leaves_of(kind: u8, bytes: &[u8]) -> Vec<StateLeaf> {
 }
 
 /// The record with a part of the state that a peer sent.
-pub fn part_record(Rdata(part): Rdata) -> Record {
+pub(crate) fn part_record(Rdata(part): Rdata) -> Record {
     Record::unnamed(bundle::PART, part.into())
 }
 
 /// A record of a log as a bundle has it.
-pub fn bundled(record: Record) -> Record {
+pub(crate) fn bundled(record: Record) -> Record {
     match record.kind {
         bundle::PART => {
             let leaves = leaves_of(record.kind, &record.bytes);
@@ -217,7 +217,7 @@ pub fn bundled(record: Record) -> Record {
 }
 
 /// A passage in records of moderate size.
-pub fn passage_records(passage: &[u8]) -> Vec<Record> {
+pub(crate) fn passage_records(passage: &[u8]) -> Vec<Record> {
     let part = |(n, part): (usize, &[u8])| {
         let at = (n * LOG_ENTRIES_CHUNK_BYTES) as u64;
         Record::unnamed(bundle::PASSAGE, [&at.to_be_bytes(), part].concat())
@@ -237,7 +237,7 @@ pub(crate) fn landing(snapshot: &Snapshot, passage: &[u8], gone: Vec<Id>) -> Lan
 }
 
 /// The record that ends a jump.
-pub fn landing_record(landing: &Landing) -> Record {
+pub(crate) fn landing_record(landing: &Landing) -> Record {
     Record::unnamed(bundle::JUMP, bundle::write_landing(landing))
 }
 

@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// The operations and batches in a page's log, with the entries that they replaced.
-pub struct Versions {
+pub(crate) struct Versions {
     page: Id,
     name: Name,
     statements: HashMap<Id, Statement>,
@@ -113,7 +113,7 @@ impl Versions {
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub fn read(node: &Node, page: &Page) -> Result<Versions, Failure> {
+    pub(crate) fn read(node: &Node, page: &Page) -> Result<Versions, Failure> {
         let mut versions = Versions::new(page);
         let read = node.store.read(&page.id(), Cursor::START, &mut |record| {
             versions.take_statement(record.kind, &record.bytes);
@@ -266,7 +266,7 @@ impl Versions {
     }
 
     /// The ids of operations and batches that start with these hexadecimal digits.
-    pub fn with_prefix(&self, prefix: &str) -> Vec<Id> {
+    pub(crate) fn with_prefix(&self, prefix: &str) -> Vec<Id> {
         let ids = self.statements.keys().filter(|id| id.has_hex_prefix(prefix));
         let mut ids: Vec<Id> = ids.copied().collect();
         ids.sort_unstable();
@@ -274,22 +274,22 @@ impl Versions {
     }
 
     /// An operation or a batch.
-    pub fn statement(&self, id: &Id) -> Option<&Statement> {
+    pub(crate) fn statement(&self, id: &Id) -> Option<&Statement> {
         self.statements.get(id)
     }
 
     /// An operation.
-    pub fn operation(&self, id: &Id) -> Option<&Operation> {
+    pub(crate) fn operation(&self, id: &Id) -> Option<&Operation> {
         self.statement(id)?.as_operation()
     }
 
     /// The height of the seal that applied an operation.
-    pub fn sealed_at(&self, id: &Id) -> Option<u64> {
+    pub(crate) fn sealed_at(&self, id: &Id) -> Option<u64> {
         self.sealed.get(id).copied()
     }
 
     /// The change that an operation makes to an entry; `None` for other operations.
-    pub fn changed(&self, id: &Id) -> Option<EntryChange> {
+    pub(crate) fn changed(&self, id: &Id) -> Option<EntryChange> {
         let change = &self.operation(id)?.change;
         let Register::Entry(owner) = change.register() else { return None };
         let before = self.entry(&owner, change.parent());

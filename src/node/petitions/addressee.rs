@@ -23,13 +23,13 @@ pub(crate) enum Addressee {
 }
 
 impl Addressee {
-    pub fn of(node: &Node, page: &Id) -> Option<Addressee> {
+    pub(crate) fn of(node: &Node, page: &Id) -> Option<Addressee> {
         let whole = node.page(page).map(|page| Addressee::Whole(Box::new(page)));
         whole.or_else(|| node.light_copy(page).map(Addressee::Light))
     }
 
     /// The whole pages that have sent or received petitions, and the light copies that can have an outbox.
-    pub fn with_petitions(node: &Node) -> Vec<Addressee> {
+    pub(crate) fn with_petitions(node: &Node) -> Vec<Addressee> {
         let _one_at_a_time = lock(&node.outboxes.listing);
         let watchlist = &node.watchlists.petitions;
         let watched = watchlist.take(&node.state());
@@ -40,7 +40,7 @@ impl Addressee {
         whole.chain(petitioned_copies(node).into_iter().map(Addressee::Light)).collect()
     }
 
-    pub fn id(&self) -> Id {
+    pub(crate) fn id(&self) -> Id {
         match self {
             Addressee::Whole(page) => page.page().id(),
             Addressee::Light(copy) => copy.id(),
@@ -48,7 +48,7 @@ impl Addressee {
     }
 
     /// A light copy knows the nodes that signed its seal, and the nodes of the founders and of earlier signers.
-    pub fn other_hosts(&self, node: &Node) -> Vec<PublicKey> {
+    pub(crate) fn other_hosts(&self, node: &Node) -> Vec<PublicKey> {
         let copy = match self {
             Addressee::Whole(page) => return other_hosts(node, page),
             Addressee::Light(copy) => copy,
@@ -61,7 +61,7 @@ impl Addressee {
         hosts
     }
 
-    pub fn beacons(&self, node: &Node) -> Vec<Beacon> {
+    pub(crate) fn beacons(&self, node: &Node) -> Vec<Beacon> {
         match self {
             Addressee::Whole(page) => beacons_of(page, &mut node.verified()),
             Addressee::Light(copy) => {
@@ -72,7 +72,7 @@ impl Addressee {
     }
 
     /// Whether a refusal is a participant's. A light copy believes the host, unless it has the bucket of that seat.
-    pub fn may_refuse(&self, refusal: &Refusal) -> bool {
+    pub(crate) fn may_refuse(&self, refusal: &Refusal) -> bool {
         match self {
             Addressee::Whole(page) => refusal.judge(page.page()).is_ok(),
             Addressee::Light(copy) => {

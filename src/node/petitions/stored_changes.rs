@@ -51,7 +51,7 @@ impl StoredChange {
 
 impl StoredChanges {
     /// The change that has a statement. `None` unless the index finds it.
-    pub fn get(&self, store: &Store, page: &Id, statement: &Id) -> Option<Arc<StoredChange>> {
+    pub(crate) fn get(&self, store: &Store, page: &Id, statement: &Id) -> Option<Arc<StoredChange>> {
         if let Some(change) = lock(&self.0).get(statement) {
             return Some(change.clone());
         }
@@ -70,7 +70,7 @@ impl StoredChanges {
         Some(change)
     }
 
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         *lock(&self.0) = HashMap::new();
     }
 }

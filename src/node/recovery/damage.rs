@@ -10,7 +10,7 @@ mod page;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-pub use self::page::{Damage, is_prefix};
+pub(crate) use self::page::{Damage, is_prefix};
 use super::Recovery;
 use crate::{
     api::{

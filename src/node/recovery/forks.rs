@@ -27,7 +27,7 @@ use crate::{
 
 /// Keeps a seal as evidence of a fork. Returns whether it is new. The page is neither sealed nor followed any further,
 /// unless the operator has decided on that height, or keys without power have signed a rival of an old seal.
-pub fn keep_evidence(
+pub(crate) fn keep_evidence(
     node: &Node,
     state: &mut State,
     id: &Id,
@@ -114,7 +114,7 @@ pub(crate) fn dismiss_other_histories(
 }
 
 /// The message about a forked page, with the commands that resolve the fork.
-pub fn fork_message(name: &Name, id: &Id, forks: &Forks) -> Option<String> {
+pub(crate) fn fork_message(name: &Name, id: &Id, forks: &Forks) -> Option<String> {
     fork_problem(name, *id, forks).map(|problem| problem.to_string())
 }
 
@@ -129,12 +129,12 @@ fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
 
 impl State {
     /// Evidence and decisions about forks of a page.
-    pub fn forks_of(&self, id: &Id) -> Arc<Forks> {
+    pub(crate) fn forks_of(&self, id: &Id) -> Arc<Forks> {
         self.recovery(id).and_then(|recovery| recovery.forks.clone()).unwrap_or_default()
     }
 
     /// Whether two seals of a page contradict each other and the operator has not decided.
-    pub fn is_forked(&self, id: &Id) -> bool {
+    pub(crate) fn is_forked(&self, id: &Id) -> bool {
         let forks = self.recovery(id).and_then(|recovery| recovery.forks.as_ref());
         forks.is_some_and(|forks| forks.is_open())
     }

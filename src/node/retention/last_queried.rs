@@ -19,7 +19,7 @@ use crate::{
 
 /// The time of the last query of each page.
 #[derive(Debug, Default)]
-pub struct LastQueried {
+pub(crate) struct LastQueried {
     rows: BTreeMap<Id, u64>,
     /// When the times were written last.
     saved: Tick,
@@ -30,7 +30,7 @@ pub struct LastQueried {
 impl LastQueried {
     /// Reads the stored times. If they are damaged, every page counts as queried just now, and a
     /// message is returned.
-    pub fn open(store: &Store, now: Tick) -> (LastQueried, Option<StorageProblem>) {
+    pub(crate) fn open(store: &Store, now: Tick) -> (LastQueried, Option<StorageProblem>) {
         let read = read(&store.load(files::ASKED));
         let warning = read.as_ref().err().map(|&line| StorageProblem::QueryTimesDamaged { line });
         (LastQueried { rows: read.unwrap_or_default(), saved: now, is_changed: false }, warning)
@@ -39,7 +39,7 @@ impl LastQueried {
     /// Notes that the pages in `queried` were queried now. Pages in `here` without a time start with
     /// this one, and all others are forgotten. A time in the future was written while the clock was
     /// wrong, and becomes now.
-    pub fn note(&mut self, queried: &BTreeSet<Id>, here: &BTreeSet<Id>, now: u64) {
+    pub(crate) fn note(&mut self, queried: &BTreeSet<Id>, here: &BTreeSet<Id>, now: u64) {
         let before = self.rows.len();
         self.rows.retain(|page, _| here.contains(page));
         self.is_changed |= before != self.rows.len();
@@ -53,12 +53,12 @@ impl LastQueried {
     }
 
     /// Forgets a removed page.
-    pub fn forget(&mut self, page: &Id) {
+    pub(crate) fn forget(&mut self, page: &Id) {
         self.is_changed |= self.rows.remove(page).is_some();
     }
 
     /// When a page was queried last, in milliseconds since 1970 (UTC).
-    pub fn of(&self, page: &Id) -> Option<u64> {
+    pub(crate) fn of(&self, page: &Id) -> Option<u64> {
         self.rows.get(page).copied()
     }
 
@@ -66,7 +66,7 @@ impl LastQueried {
     ///
     /// # Errors
     /// [`StoreError`]; the next call tries again.
-    pub fn save(&mut self, store: &Store, now: Tick, at_once: bool) -> Result<(), StoreError> {
+    pub(crate) fn save(&mut self, store: &Store, now: Tick, at_once: bool) -> Result<(), StoreError> {
         let is_due = now.since(self.saved) >= EVICTION_SAVED_EVERY;
         if !self.is_changed || !is_due && !at_once {
             return Ok(());

@@ -22,7 +22,7 @@ pub struct Bounds {
 
 /// A page, possibly unfinished.
 #[derive(Clone, Debug)]
-pub struct Row {
+pub(crate) struct Row {
     pub page: Id,
     /// Its bytes on disk.
     pub bytes: u64,
@@ -40,13 +40,13 @@ pub struct Row {
 }
 
 /// The parents of the pages for which `stays` holds.
-pub fn parents_of(rows: &[Row], stays: impl Fn(&Row) -> bool) -> BTreeSet<Id> {
+pub(crate) fn parents_of(rows: &[Row], stays: impl Fn(&Row) -> bool) -> BTreeSet<Id> {
     let stays = rows.iter().filter(|row| stays(row));
     stays.flat_map(|row| &row.parents).copied().collect_tree()
 }
 
 /// The pages to remove, in this order.
-pub fn to_remove(rows: &[Row], bounds: Bounds) -> Vec<Id> {
+pub(crate) fn to_remove(rows: &[Row], bounds: Bounds) -> Vec<Id> {
     let kept_parents = parents_of(rows, |row| row.stays);
     let may_go = |row: &&Row| !row.stays && !kept_parents.contains(&row.page);
     let pinned = rows.iter().filter(|row| row.is_fetched);

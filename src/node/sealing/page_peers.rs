@@ -31,7 +31,7 @@ pub(super) struct PagePeers {
 
 impl PagePeers {
     /// Takes the present peers. `has_seat` decides whose arrival is a meeting while other peers are connected.
-    pub fn update(
+    pub(crate) fn update(
         &mut self,
         nodes: &[PublicKey],
         has_seat: impl Fn(&PublicKey) -> bool,
@@ -54,22 +54,22 @@ impl PagePeers {
     }
 
     /// Whether a node is connected.
-    pub fn has(&self, node: &PublicKey) -> bool {
+    pub(crate) fn has(&self, node: &PublicKey) -> bool {
         self.nodes.contains(node)
     }
 
     /// Whether any peer of the page was connected since the start.
-    pub fn has_met(&self) -> bool {
+    pub(crate) fn has_met(&self) -> bool {
         self.met_at.is_some()
     }
 
     /// For how long there has been a peer without a break.
-    pub fn connected_for(&self, now: Timestamp) -> Duration {
+    pub(crate) fn connected_for(&self, now: Timestamp) -> Duration {
         if self.nodes.is_empty() { Duration::ZERO } else { now.since(self.connected_since) }
     }
 
     /// The nodes that are online: peers, and nodes that have signed something while this node had peers.
-    pub fn online(&self, attestations: &Attestations, now: Clocks) -> Online {
+    pub(crate) fn online(&self, attestations: &Attestations, now: Clocks) -> Online {
         if self.nodes.is_empty() {
             let is_by_file = self.has_file;
             return Online { is_settled: is_by_file, is_by_file, ..Online::default() };
@@ -81,7 +81,7 @@ impl PagePeers {
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.
-    pub fn take_signal(&mut self, is_stalled: bool, now: Tick) -> bool {
+    pub(crate) fn take_signal(&mut self, is_stalled: bool, now: Tick) -> bool {
         if !is_stalled || self.nodes.is_empty() {
             self.stalled = None;
             return false;
@@ -95,7 +95,7 @@ impl PagePeers {
     }
 
     /// When the meeting settles or a signal is due, if that is after `now`.
-    pub fn wake_at(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn wake_at(&self, now: Tick) -> Option<Tick> {
         let times = self.settles_at().into_iter().chain(self.stalled.map(|(_, next)| next));
         times.filter(|at| *at > now).min()
     }

@@ -38,7 +38,7 @@ pub(super) struct SyncWait {
 
 impl SyncWait {
     /// Takes the connected peers, each with whether its open statements are here.
-    pub fn update(&mut self, reported: &[(PublicKey, bool)]) {
+    pub(crate) fn update(&mut self, reported: &[(PublicKey, bool)]) {
         let before = self.peers.take().unwrap_or_default();
 
         let mut peers = BTreeMap::new();
@@ -57,7 +57,7 @@ impl SyncWait {
     }
 
     /// Notes a peer that has brought round messages. It is awaited even if it has no seat.
-    pub fn note_sender(&mut self, page: &Governance, peer: PublicKey) {
+    pub(crate) fn note_sender(&mut self, page: &Governance, peer: PublicKey) {
         self.follow(page.page().seal());
         if self.peers.is_some() {
             self.senders.insert(peer);
@@ -65,13 +65,13 @@ impl SyncWait {
     }
 
     /// Whether a new proposal, or a prevote for one, has to wait now.
-    pub fn applies(&mut self, page: &Governance, now: Tick) -> bool {
+    pub(crate) fn applies(&mut self, page: &Governance, now: Tick) -> bool {
         self.follow(page.page().seal());
         self.applies_with(|peer| page.is_named(peer), now)
     }
 
     /// Notes that a proposal or a prevote waits. Returns whether that begins a wait.
-    pub fn begin(&mut self, now: Tick) -> bool {
+    pub(crate) fn begin(&mut self, now: Tick) -> bool {
         if self.began.is_none_or(|began| began + SYNC_WAIT_INTERVAL <= now) {
             self.began = Some(now);
         }
@@ -79,7 +79,7 @@ impl SyncWait {
     }
 
     /// When the current wait times out, if that is after `now`.
-    pub fn ends_at(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn ends_at(&self, now: Tick) -> Option<Tick> {
         let end = self.began? + SYNC_WAIT_TIME;
         (self.is_waiting && end > now).then_some(end)
     }

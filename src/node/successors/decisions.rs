@@ -36,7 +36,7 @@ pub(super) struct Decision {
 }
 
 impl Decision {
-    pub fn decline(&mut self, successor: Id, power: u64) {
+    pub(crate) fn decline(&mut self, successor: Id, power: u64) {
         self.declined.retain(|(page, _)| *page != successor);
         if self.declined.len() >= DECLINED_MAX {
             self.declined.remove(0);
@@ -44,7 +44,7 @@ impl Decision {
         self.declined.push((successor, power));
     }
 
-    pub fn note_oversized(&mut self, successor: Id) {
+    pub(crate) fn note_oversized(&mut self, successor: Id) {
         self.oversized.retain(|page| *page != successor);
         if self.oversized.len() >= DECLINED_MAX {
             self.oversized.remove(0);
@@ -53,7 +53,7 @@ impl Decision {
     }
 
     /// A successor that was declined as a minority's is offered again once most of the power endorses it.
-    pub fn is_declined(&self, successor: &Id, power: u64, total: u64) -> bool {
+    pub(crate) fn is_declined(&self, successor: &Id, power: u64, total: u64) -> bool {
         let is_majority = |power: u64| power > total / 2;
         let mut declined = self.declined.iter();
 

@@ -50,7 +50,7 @@ impl ChangeNotices {
     ///
     /// # Errors
     /// If a limit of the user is reached, or if a sandbox forbids it.
-    pub fn subscribe() -> io::Result<ChangeNotices> {
+    pub(crate) fn subscribe() -> io::Result<ChangeNotices> {
         let flags = TimerFlags::TFD_CLOEXEC | TimerFlags::TFD_NONBLOCK;
         let clock = TimerFd::new(ClockId::CLOCK_REALTIME, flags)?;
         // Changes of the clock are still reported after the timer expires in 2038.
@@ -71,7 +71,7 @@ impl ChangeNotices {
     ///
     /// # Errors
     /// If a limit of the user is reached.
-    pub fn add(&self, root: &Path, path: &Path) -> io::Result<()> {
+    pub(crate) fn add(&self, root: &Path, path: &Path) -> io::Result<()> {
         let entries = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
         let content = entries | WatchFlags::MODIFY | WatchFlags::ATTRIB;
         let above: Vec<&Path> =
@@ -91,7 +91,7 @@ impl ChangeNotices {
     }
 
     /// Waits for a notice.
-    pub async fn next(&self) {
+    pub(crate) async fn next(&self) {
         tokio::select! {
             () = self.files.ready() => {}
             () = self.mounts.ready() => {}
@@ -100,7 +100,7 @@ impl ChangeNotices {
     }
 
     /// Discards the notices so far.
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         /// Reads that empty the kernel's default queue of 16,384 events. New events must not keep the caller here.
         const READS_MAX: usize = 1024;
         [&self.files, &self.mounts, &self.clock].into_iter().for_each(Source::clear_ready);

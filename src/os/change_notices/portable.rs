@@ -6,19 +6,19 @@ use std::{io, path::Path};
 pub(crate) enum ChangeNotices {}
 
 impl ChangeNotices {
-    pub fn subscribe() -> io::Result<ChangeNotices> {
+    pub(crate) fn subscribe() -> io::Result<ChangeNotices> {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    pub fn add(&self, _root: &Path, _path: &Path) -> io::Result<()> {
+    pub(crate) fn add(&self, _root: &Path, _path: &Path) -> io::Result<()> {
         match *self {}
     }
 
-    pub async fn next(&self) {
+    pub(crate) async fn next(&self) {
         match *self {}
     }
 
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         match *self {}
     }
 }

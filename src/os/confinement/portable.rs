@@ -32,12 +32,12 @@ pub(crate) fn controls_processes(_: &Path) -> bool {
 pub(crate) struct Support;
 
 impl Support {
-    pub fn get() -> Support {
+    pub(crate) fn get() -> Support {
         Support
     }
 
     /// For a node whose agents got their programs on Linux.
-    pub fn gaps(&self) -> Vec<Gap> {
+    pub(crate) fn gaps(&self) -> Vec<Gap> {
         vec![Gap::System]
     }
 }
@@ -46,7 +46,7 @@ impl Support {
 pub(crate) struct FileAccess;
 
 impl FileAccess {
-    pub fn new(_: &Paths<'_>) -> FileAccess {
+    pub(crate) fn new(_: &Paths<'_>) -> FileAccess {
         FileAccess
     }
 }
@@ -55,15 +55,15 @@ impl FileAccess {
 pub(crate) struct Processes(std::convert::Infallible);
 
 impl Processes {
-    pub fn ending(&mut self) -> Option<Ending> {
+    pub(crate) fn ending(&mut self) -> Option<Ending> {
         match self.0 {}
     }
 
-    pub fn count(&self) -> Usage {
+    pub(crate) fn count(&self) -> Usage {
         match self.0 {}
     }
 
-    pub fn measure(&self, _exact_above: u64) -> Usage {
+    pub(crate) fn measure(&self, _exact_above: u64) -> Usage {
         match self.0 {}
     }
 }

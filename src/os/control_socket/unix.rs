@@ -42,7 +42,7 @@ pub(crate) struct Stream(UnixStream);
 
 impl Stream {
     /// Whether the daemon accepts requests from this client. The kernel has checked the clients of a socket file.
-    pub fn is_permitted(&self) -> bool {
+    pub(crate) fn is_permitted(&self) -> bool {
         let is_file = self.0.local_addr().is_ok_and(|address| {
             address.as_pathname().is_some_and(|path| !addresses::is_public(path))
         });
@@ -50,17 +50,17 @@ impl Stream {
     }
 
     /// The id of the user at the other end.
-    pub fn peer_user(&self) -> io::Result<u32> {
+    pub(crate) fn peer_user(&self) -> io::Result<u32> {
         peer(&self.0).map(|(user, _)| user)
     }
 
     /// Limits the time of each read and write.
-    pub fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
+    pub(crate) fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
         self.limit_time(Some(timeout))
     }
 
     /// Lets reads and writes wait without a limit.
-    pub fn clear_timeout(&self) -> io::Result<()> {
+    pub(crate) fn clear_timeout(&self) -> io::Result<()> {
         self.limit_time(None)
     }
 
@@ -73,13 +73,13 @@ impl Stream {
     }
 
     /// Ends the connection for all its handles.
-    pub fn shut_down(&self) {
+    pub(crate) fn shut_down(&self) {
         // This fails if the other end has closed it already.
         let _ = self.0.shutdown(std::net::Shutdown::Both);
     }
 
     /// A second handle to the same connection.
-    pub fn try_clone(&self) -> io::Result<Stream> {
+    pub(crate) fn try_clone(&self) -> io::Result<Stream> {
         self.0.try_clone().map(Stream)
     }
 }
@@ -110,13 +110,13 @@ pub(crate) struct AsyncListener(tokio::net::UnixListener);
 
 impl AsyncListener {
     /// Registers the socket with the current runtime.
-    pub fn new(listener: Listener) -> io::Result<AsyncListener> {
+    pub(crate) fn new(listener: Listener) -> io::Result<AsyncListener> {
         listener.set_nonblocking(true)?;
         tokio::net::UnixListener::from_std(listener).map(AsyncListener)
     }
 
     /// Waits for the next client. Its stream blocks.
-    pub async fn accept(&mut self) -> io::Result<Stream> {
+    pub(crate) async fn accept(&mut self) -> io::Result<Stream> {
         let stream = self.0.accept().await?.0.into_std()?;
         stream.set_nonblocking(false)?;
         Ok(Stream(stream))

@@ -64,7 +64,7 @@ pub(crate) const OTHER_USER: &str =
     "the daemon accepts commands only from users who may write its data directory";
 
 /// The pipe of a daemon.
-pub struct Listener {
+pub(crate) struct Listener {
     name: Vec<u16>,
     security: SecurityDescriptor,
     /// The instance for the next client. There always is one, so that the name never becomes free.
@@ -76,13 +76,13 @@ pub(crate) struct Stream(Arc<Pipe>);
 
 impl Stream {
     /// Whether the daemon accepts requests from this client. Windows has checked it against the pipe's access list.
-    pub fn is_permitted(&self) -> bool {
+    pub(crate) fn is_permitted(&self) -> bool {
         true
     }
 
     /// The [`user_number`] of the client. It is 0 for another user with administrator rights, as after sudo. Windows reports it only
     /// after data was read.
-    pub fn peer_user(&self) -> io::Result<u32> {
+    pub(crate) fn peer_user(&self) -> io::Result<u32> {
         let token = self.0.with_handle(client_token)?;
         let user = Sid::of_token(token.as_handle())?;
         let group = Sid::ADMINISTRATORS;
@@ -95,24 +95,24 @@ impl Stream {
     }
 
     /// Limits the time of each read and write.
-    pub fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
+    pub(crate) fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
         self.0.set_timeout(Some(timeout));
         Ok(())
     }
 
     /// Lets reads and writes wait without a limit.
-    pub fn clear_timeout(&self) -> io::Result<()> {
+    pub(crate) fn clear_timeout(&self) -> io::Result<()> {
         self.0.set_timeout(None);
         Ok(())
     }
 
     /// Ends the connection for all its handles.
-    pub fn shut_down(&self) {
+    pub(crate) fn shut_down(&self) {
         self.0.close();
     }
 
     /// A second handle to the same connection.
-    pub fn try_clone(&self) -> io::Result<Stream> {
+    pub(crate) fn try_clone(&self) -> io::Result<Stream> {
         Ok(Stream(self.0.clone()))
     }
 }
@@ -159,12 +159,12 @@ pub(crate) fn accept(listener: &Listener) -> io::Result<Stream> {
 pub(crate) struct AsyncListener(Option<Listener>);
 
 impl AsyncListener {
-    pub fn new(listener: Listener) -> io::Result<AsyncListener> {
+    pub(crate) fn new(listener: Listener) -> io::Result<AsyncListener> {
         Ok(AsyncListener(Some(listener)))
     }
 
     /// Waits for the next client. Its stream blocks.
-    pub async fn accept(&mut self) -> io::Result<Stream> {
+    pub(crate) async fn accept(&mut self) -> io::Result<Stream> {
         let listener = self.0.take().ok_or(io::ErrorKind::NotConnected)?;
         let waiting = tokio::task::spawn_blocking(move || (accept(&listener), listener));
         let (accepted, listener) = waiting.await?;

@@ -90,7 +90,7 @@ pub(crate) struct Version {
 }
 
 impl Version {
-    pub fn of(file: &Metadata) -> Version {
+    pub(crate) fn of(file: &Metadata) -> Version {
         let modified = (file.mtime(), file.mtime_nsec());
         Version { device: file.dev(), inode: file.ino(), length: file.len(), modified }
     }

@@ -120,7 +120,7 @@ pub(super) struct ChangeSource(Option<UdpSocket>);
 
 impl ChangeSource {
     /// Subscribes, in the current tokio runtime. Where netlink is forbidden there are no notifications.
-    pub fn subscribe() -> ChangeSource {
+    pub(crate) fn subscribe() -> ChangeSource {
         let groups = libc::RTMGRP_LINK
             | libc::RTMGRP_IPV4_IFADDR
             | libc::RTMGRP_IPV4_ROUTE
@@ -135,7 +135,7 @@ impl ChangeSource {
     }
 
     /// Waits until something may have changed. No notification is lost if this is cancelled.
-    pub async fn next(&self) {
+    pub(crate) async fn next(&self) {
         let Some(socket) = &self.0 else { return std::future::pending().await };
         // The content does not matter, and so neither does an overflow of the queue.
         let _ = socket.peek(&mut [0; 1]).await;

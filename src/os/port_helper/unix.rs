@@ -63,7 +63,7 @@ pub(crate) struct Reservation {
 }
 
 impl Reservation {
-    pub fn new(address: SocketAddr) -> io::Result<Reservation> {
+    pub(crate) fn new(address: SocketAddr) -> io::Result<Reservation> {
         let socket = local_socket(address)?;
         socket.set_reuse_port(true)?;
         socket.bind(&address.into())?;
@@ -71,7 +71,7 @@ impl Reservation {
     }
 
     /// [`listen_locally`] on the reserved port.
-    pub fn listen(&self) -> io::Result<TcpListener> {
+    pub(crate) fn listen(&self) -> io::Result<TcpListener> {
         let socket = local_socket(self.address)?;
         socket.set_reuse_port(true)?;
         listen(socket, self.address)
@@ -83,7 +83,7 @@ pub(crate) struct Helper(UnixListener);
 
 impl Helper {
     /// Binds the socket, in place of the socket of a helper that died.
-    pub fn bind(path: &Path) -> io::Result<Helper> {
+    pub(crate) fn bind(path: &Path) -> io::Result<Helper> {
         if let Some(dir) = path.parent() {
             fs::create_dir_all(dir)?;
             fs::set_permissions(dir, fs::Permissions::from_mode(0o755))?;
@@ -96,7 +96,7 @@ impl Helper {
     }
 
     /// Sends the sockets that `open` returns to `user` and to root, until root calls [`stop`].
-    pub fn serve(
+    pub(crate) fn serve(
         &self,
         user: u32,
         open: &dyn Fn() -> Result<[TcpListener; 2], String>,

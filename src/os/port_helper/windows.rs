@@ -65,11 +65,11 @@ fn explain(address: SocketAddr, error: &io::Error) -> String {
 pub(crate) struct Reservation(Infallible);
 
 impl Reservation {
-    pub fn new(_: SocketAddr) -> io::Result<Reservation> {
+    pub(crate) fn new(_: SocketAddr) -> io::Result<Reservation> {
         refused()
     }
 
-    pub fn listen(&self) -> io::Result<TcpListener> {
+    pub(crate) fn listen(&self) -> io::Result<TcpListener> {
         match self.0 {}
     }
 }
@@ -78,11 +78,11 @@ impl Reservation {
 pub(crate) struct Helper(Infallible);
 
 impl Helper {
-    pub fn bind(_: &Path) -> io::Result<Helper> {
+    pub(crate) fn bind(_: &Path) -> io::Result<Helper> {
         refused()
     }
 
-    pub fn serve(
+    pub(crate) fn serve(
         &self,
         _user: u32,
         _open: &dyn Fn() -> Result<[TcpListener; 2], String>,

@@ -18,15 +18,15 @@ pub(crate) struct ReadWatch {
 }
 
 impl ReadWatch {
-    pub fn new(socket: &Arc<UdpSocket>) -> io::Result<ReadWatch> {
+    pub(crate) fn new(socket: &Arc<UdpSocket>) -> io::Result<ReadWatch> {
         Ok(ReadWatch { socket: socket.clone(), registered: None, spare: Some(socket.try_clone()?) })
     }
 
-    pub fn is_started(&self) -> bool {
+    pub(crate) fn is_started(&self) -> bool {
         self.registered.is_some()
     }
 
-    pub fn start(&mut self) -> io::Result<()> {
+    pub(crate) fn start(&mut self) -> io::Result<()> {
         if self.registered.is_none() {
             let socket = self.spare.take().map_or_else(|| self.socket.try_clone(), Ok)?;
             self.registered = Some(tokio::net::UdpSocket::from_std(socket)?);
@@ -34,18 +34,18 @@ impl ReadWatch {
         Ok(())
     }
 
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         if let Some(registered) = self.registered.take() {
             self.spare = registered.into_std().ok();
         }
     }
 
-    pub fn poll_ready(&self, context: &mut Context<'_>) -> Poll<()> {
+    pub(crate) fn poll_ready(&self, context: &mut Context<'_>) -> Poll<()> {
         let registered = self.registered.as_ref();
         registered.map_or(Poll::Ready(()), |socket| socket.poll_recv_ready(context).map(drop))
     }
 
-    pub fn try_read(&self, read: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(crate) fn try_read(&self, read: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         match &self.registered {
             Some(socket) => socket.try_io(Interest::READABLE, read),
             None => read(),

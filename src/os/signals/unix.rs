@@ -38,7 +38,7 @@ impl Hangup {
     ///
     /// # Errors
     /// If the system cannot register a signal handler.
-    pub fn listen() -> io::Result<Hangup> {
+    pub(crate) fn listen() -> io::Result<Hangup> {
         // This must be read before the handler is installed.
         let ends_with_terminal = terminal::is_attached() && !ignores_hangup();
         let event = Event::new()?;
@@ -60,7 +60,7 @@ impl Signals {
     /// # Errors
     /// If the system cannot register a signal handler.
     #[expect(unsafe_code, reason = "tokio has no safe way to register a descriptor")]
-    pub fn listen(hangup: Hangup) -> io::Result<Signals> {
+    pub(crate) fn listen(hangup: Hangup) -> io::Result<Signals> {
         let event: &'static Event = hangup.arrived;
         // SAFETY: the descriptor is in a static, so it stays open and the same.
         let arrived =
@@ -71,14 +71,14 @@ impl Signals {
     }
 
     /// Waits for a request to stop. A request to reload stays pending.
-    pub async fn stop(&mut self) {
+    pub(crate) async fn stop(&mut self) {
         while !STOP.swap(false, SeqCst) {
             self.wait().await;
         }
     }
 
     /// Waits for the next request.
-    pub async fn next(&mut self) -> Request {
+    pub(crate) async fn next(&mut self) -> Request {
         while !STOP.swap(false, SeqCst) {
             if HANGUP.swap(false, SeqCst) {
                 let has_lost_terminal = self.hangup.ends_with_terminal && !terminal::is_attached();

@@ -90,7 +90,7 @@ fn event_name(daemon: &str, request: Request) -> io::Result<Vec<u16>> {
 pub(crate) struct Hangup;
 
 impl Hangup {
-    pub fn listen() -> io::Result<Hangup> {
+    pub(crate) fn listen() -> io::Result<Hangup> {
         Ok(Hangup)
     }
 }
@@ -103,7 +103,7 @@ impl Signals {
     ///
     /// # Errors
     /// If the system cannot register a handler or start a thread.
-    pub fn listen(_: Hangup) -> io::Result<Signals> {
+    pub(crate) fn listen(_: Hangup) -> io::Result<Signals> {
         // SAFETY: the handler is a function, so it lives as long as the process.
         check(unsafe { SetConsoleCtrlHandler(Some(on_console_event), 1) })?;
         thread::Builder::new().name("session".to_owned()).spawn(watch_session)?;
@@ -111,12 +111,12 @@ impl Signals {
     }
 
     /// Waits for a request to stop. A request to reload stays pending.
-    pub async fn stop(&mut self) {
+    pub(crate) async fn stop(&mut self) {
         STOP.notified().await;
     }
 
     /// Waits for the next request.
-    pub async fn next(&mut self) -> Request {
+    pub(crate) async fn next(&mut self) -> Request {
         tokio::select! {
             () = STOP.notified() => Request::Stop,
             () = RELOAD.notified() => Request::Reload,

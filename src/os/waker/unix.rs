@@ -39,7 +39,7 @@ pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
 
 impl Waker {
     /// Ends the current or the next wait. Does not block.
-    pub fn wake(&self) {
+    pub(crate) fn wake(&self) {
         self.0.event.set();
     }
 }
@@ -53,7 +53,7 @@ impl Drop for Waker {
 
 impl Waiter {
     /// Waits for a datagram, a wake-up or the timeout, and may return earlier. Returns false once the [`Waker`] is dropped.
-    pub fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
+    pub(crate) fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
         let timeout = timeout.and_then(|span| Timespec::try_from(span).ok());
         let Signal { event, is_stopped } = &*self.0;
         let mut ready = [PollFd::new(socket, PollFlags::IN), PollFd::new(event, PollFlags::IN)];
@@ -66,7 +66,7 @@ impl Waiter {
     }
 
     /// Prepares for waiting for several sockets.
-    pub fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
+    pub(crate) fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
         let mut polled = vec![PollFd::new(&self.0.event, PollFlags::IN)];
         polled.extend(sockets.map(|socket| PollFd::new(socket, PollFlags::IN)));
         SocketSet(polled)
@@ -77,14 +77,14 @@ impl SocketSet<'_> {
     /// Waits for a datagram, and may return earlier. Returns false after a wake-up, after the [`Waker`] is dropped, and if the
     /// system cannot wait.
     #[inline]
-    pub fn wait(&mut self) -> bool {
+    pub(crate) fn wait(&mut self) -> bool {
         matches!(poll(&mut self.0, None), Ok(_) | Err(Errno::INTR))
             && self.0[0].revents().is_empty()
     }
 
     /// Whether the last wait found a datagram or an error at the socket with this index.
     #[inline]
-    pub fn is_ready(&self, index: usize) -> bool {
+    pub(crate) fn is_ready(&self, index: usize) -> bool {
         !self.0[index + 1].revents().is_empty()
     }
 }

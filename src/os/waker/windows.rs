@@ -39,7 +39,7 @@ pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
 
 impl Waker {
     /// Ends the current or the next wait. Does not block.
-    pub fn wake(&self) {
+    pub(crate) fn wake(&self) {
         // If the buffer is full, the thread wakes anyway.
         let _ = self.0.socket.send(&[0]);
     }
@@ -55,7 +55,7 @@ impl Drop for Waker {
 impl Waiter {
     /// Waits for a datagram, a wake-up or the timeout, and may return earlier. Returns false once the [`Waker`] is dropped.
     #[expect(unsafe_code, reason = "std cannot wait for two sockets")]
-    pub fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
+    pub(crate) fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
         let milliseconds =
             |span: Duration| span.as_micros().div_ceil(1000).try_into().unwrap_or(i32::MAX);
         let mut ready = [socket, &self.0.socket].map(entry);
@@ -66,7 +66,7 @@ impl Waiter {
     }
 
     /// Prepares for waiting for several sockets.
-    pub fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
+    pub(crate) fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
         let mut polled = vec![entry(&self.0.socket)];
         polled.extend(sockets.map(entry));
         SocketSet(polled, PhantomData)
@@ -77,14 +77,14 @@ impl SocketSet<'_> {
     /// Waits for a datagram, and may return earlier. Returns false after a wake-up, after the [`Waker`] is dropped, and if the
     /// system cannot wait.
     #[expect(unsafe_code, reason = "std cannot wait for several sockets")]
-    pub fn wait(&mut self) -> bool {
+    pub(crate) fn wait(&mut self) -> bool {
         // SAFETY: the list has this many entries, and their sockets are borrowed.
         let ready = unsafe { WSAPoll(self.0.as_mut_ptr(), self.0.len() as u32, -1) };
         ready >= 0 && self.0[0].revents == 0
     }
 
     /// Whether the last wait found a datagram or an error at the socket with this index.
-    pub fn is_ready(&self, index: usize) -> bool {
+    pub(crate) fn is_ready(&self, index: usize) -> bool {
         self.0[index + 1].revents != 0
     }
 }

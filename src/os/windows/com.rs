@@ -49,7 +49,7 @@ pub(crate) fn check(result: HRESULT) -> io::Result<()> {
 
 impl Object {
     /// Passes another interface of this object to `work`.
-    pub fn with_interface<T>(
+    pub(crate) fn with_interface<T>(
         &self,
         interface: u128,
         work: impl FnOnce(&Object) -> io::Result<T>,
@@ -70,7 +70,7 @@ impl Object {
 
     /// # Safety
     /// The method at this place takes this argument, and returns an `HRESULT`.
-    pub unsafe fn call1<A>(&self, place: usize, a: A) -> io::Result<()> {
+    pub(crate) unsafe fn call1<A>(&self, place: usize, a: A) -> io::Result<()> {
         type Method<A> = unsafe extern "system" fn(*mut c_void, A) -> HRESULT;
         // SAFETY: the caller guarantees it.
         check(unsafe { self.method::<Method<A>>(place)(self.0, a) })
@@ -78,7 +78,7 @@ impl Object {
 
     /// # Safety
     /// The method at this place takes these arguments, and returns an `HRESULT`.
-    pub unsafe fn call2<A, B>(&self, place: usize, a: A, b: B) -> io::Result<()> {
+    pub(crate) unsafe fn call2<A, B>(&self, place: usize, a: A, b: B) -> io::Result<()> {
         type Method<A, B> = unsafe extern "system" fn(*mut c_void, A, B) -> HRESULT;
         // SAFETY: the caller guarantees it.
         check(unsafe { self.method::<Method<A, B>>(place)(self.0, a, b) })
@@ -86,7 +86,7 @@ impl Object {
 
     /// # Safety
     /// The method at this place takes these arguments, and returns an `HRESULT`.
-    pub unsafe fn call4<A, B, C, D>(
+    pub(crate) unsafe fn call4<A, B, C, D>(
         &self,
         place: usize,
         arguments: (A, B, C, D),

@@ -28,7 +28,7 @@ pub struct ReadError(String);
 ///
 /// # Errors
 /// If they are not the encoding of such a value. What follows the value is ignored.
-pub fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
+pub(crate) fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
     T::deserialize(&mut Reader::<false> { rest: bytes, depth: 0 })
 }
 

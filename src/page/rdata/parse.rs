@@ -18,7 +18,7 @@ use crate::{
 
 impl Words<'_> {
     /// Reads one field and appends its wire form; relative names end in `origin`.
-    pub fn field(&mut self, kind: &Kind, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
+    pub(crate) fn field(&mut self, kind: &Kind, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
         match kind {
             Kind::U8 => out.push(number(self.plain()?, 0xff)? as u8),
             Kind::U16 => out.extend((number(self.plain()?, 0xffff)? as u16).to_be_bytes()),

@@ -16,18 +16,18 @@ pub(super) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub fn new(rdata: &'a [u8]) -> Reader<'a> {
+    pub(crate) fn new(rdata: &'a [u8]) -> Reader<'a> {
         Reader { rdata, at: 0 }
     }
 
     /// The number of remaining octets.
-    pub fn rest(&self) -> usize {
+    pub(crate) fn rest(&self) -> usize {
         self.rdata.len() - self.at
     }
 
     /// Reads and checks one field.
     #[inline]
-    pub fn take(&mut self, kind: &Kind) -> Result<&'a [u8], Fault> {
+    pub(crate) fn take(&mut self, kind: &Kind) -> Result<&'a [u8], Fault> {
         match kind {
             Kind::U8 => self.octets(1),
             Kind::U16 | Kind::Type => self.octets(2),

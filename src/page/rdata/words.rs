@@ -16,25 +16,25 @@ pub(super) struct Words<'a> {
 }
 
 impl<'a> Words<'a> {
-    pub fn new(tokens: &'a [Token<'a>]) -> Words<'a> {
+    pub(crate) fn new(tokens: &'a [Token<'a>]) -> Words<'a> {
         Words { tokens, next: 0, missed: false }
     }
 
-    pub fn peek(&self) -> Option<Token<'a>> {
+    pub(crate) fn peek(&self) -> Option<Token<'a>> {
         self.tokens.get(self.next).copied()
     }
 
     /// How many tokens were taken.
-    pub fn consumed(&self) -> usize {
+    pub(crate) fn consumed(&self) -> usize {
         self.next
     }
 
     /// The token that an error is about: the last one taken, or the one after if it is missing.
-    pub fn index(&self) -> usize {
+    pub(crate) fn index(&self) -> usize {
         if self.missed { self.next } else { self.next.saturating_sub(1) }
     }
 
-    pub fn take(&mut self) -> Result<Token<'a>, Fault> {
+    pub(crate) fn take(&mut self) -> Result<Token<'a>, Fault> {
         let token = self.peek();
         self.missed = token.is_none();
         self.next += usize::from(token.is_some());
@@ -42,12 +42,12 @@ impl<'a> Words<'a> {
     }
 
     /// A token that is plain text without escapes.
-    pub fn plain(&mut self) -> Result<&'a str, Fault> {
+    pub(crate) fn plain(&mut self) -> Result<&'a str, Fault> {
         plain(self.take()?)
     }
 
     /// All remaining tokens, joined, as hexadecimal digits.
-    pub fn hex(&mut self, out: &mut Vec<u8>) -> Result<(), Fault> {
+    pub(crate) fn hex(&mut self, out: &mut Vec<u8>) -> Result<(), Fault> {
         let text = self.joined()?;
         let octets = HEXLOWER_PERMISSIVE.decode(&text);
         out.extend(octets.map_err(|_| Fault::NotHex(lossy(&text)))?);
@@ -55,7 +55,7 @@ impl<'a> Words<'a> {
     }
 
     /// The octets of all remaining tokens, of which there must be one.
-    pub fn joined(&mut self) -> Result<Vec<u8>, Fault> {
+    pub(crate) fn joined(&mut self) -> Result<Vec<u8>, Fault> {
         let mut text = self.take()?.raw.to_vec();
         while self.peek().is_some() {
             text.extend_from_slice(self.take()?.raw);

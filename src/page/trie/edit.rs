@@ -11,7 +11,7 @@ use super::{
 use crate::id::Id;
 
 /// The subtree at `depth` with these children, at least one.
-pub fn join(mask: u16, children: Vec<Arc<Node>>, depth: usize) -> Arc<Node> {
+pub(crate) fn join(mask: u16, children: Vec<Arc<Node>>, depth: usize) -> Arc<Node> {
     if children.iter().map(|child| child.size()).sum::<Size>().fits() {
         let rows: Vec<Row> =
             children.iter().flat_map(|child| Subtree::Node(child).rows()).collect();
@@ -21,7 +21,7 @@ pub fn join(mask: u16, children: Vec<Arc<Node>>, depth: usize) -> Arc<Node> {
 }
 
 /// Inserts a leaf below `node` at `depth`; returns whether the key is new.
-pub fn insert(node: &mut Arc<Node>, row: Row, depth: usize) -> bool {
+pub(crate) fn insert(node: &mut Arc<Node>, row: Row, depth: usize) -> bool {
     debug_assert!(depth <= DEPTH_MAX);
     if let Node::Bucket(bucket) = &**node {
         let place = bucket.search(row.0);
@@ -46,7 +46,7 @@ pub fn insert(node: &mut Arc<Node>, row: Row, depth: usize) -> bool {
 }
 
 /// Removes a key that exists; returns the rest of the subtree.
-pub fn remove(mut node: Arc<Node>, key: &Id, depth: usize) -> Option<Arc<Node>> {
+pub(crate) fn remove(mut node: Arc<Node>, key: &Id, depth: usize) -> Option<Arc<Node>> {
     if let Node::Bucket(bucket) = &*node {
         let rows: Vec<Row> =
             bucket.rows(0, bucket.len()).filter(|(other, _)| *other != key).collect();
@@ -75,7 +75,7 @@ fn settle(node: &mut Arc<Node>, depth: usize) {
 
 /// Adds the subtree `new`, which belongs at depth `at` or below it, to `node` at `depth`. Of equal keys the new one
 /// counts.
-pub fn graft(node: Option<&Arc<Node>>, new: &Arc<Node>, at: usize, depth: usize) -> Arc<Node> {
+pub(crate) fn graft(node: Option<&Arc<Node>>, new: &Arc<Node>, at: usize, depth: usize) -> Arc<Node> {
     let Some(node) = node else {
         return match depth == at || new.size().leaves == 1 {
             true => new.clone(),

@@ -28,16 +28,16 @@ static CHILDLESS: LazyLock<Childless> = LazyLock::new(|| {
     Childless { blocks, states: array::from_fn(|n| Midstate::INITIAL.after(&blocks[..n])) }
 });
 
-pub fn leaf_hash(key: &Id, value_hash: &Id) -> Id {
+pub(crate) fn leaf_hash(key: &Id, value_hash: &Id) -> Id {
     Engine::fastest().hash(&[&[0], key.as_bytes(), value_hash.as_bytes()])
 }
 
-pub fn empty_hash() -> Id {
+pub(crate) fn empty_hash() -> Id {
     Id::hash(&[&[2]])
 }
 
 /// H(0x01, 16 children), where `children` are those of the set bits in `mask`.
-pub fn node_hash(mask: u16, children: impl IntoIterator<Item = Id>) -> Id {
+pub(crate) fn node_hash(mask: u16, children: impl IntoIterator<Item = Id>) -> Id {
     let mut message = NodeMessage::childless();
     let mut left = mask;
     for child in children.into_iter().take(mask.count_ones() as usize) {
@@ -50,21 +50,21 @@ pub fn node_hash(mask: u16, children: impl IntoIterator<Item = Id>) -> Id {
 }
 
 /// The octets that are hashed for a node, followed by their padding.
-pub struct NodeMessage([Block; BLOCKS]);
+pub(crate) struct NodeMessage([Block; BLOCKS]);
 
 impl NodeMessage {
     #[inline(always)]
-    pub fn childless() -> NodeMessage {
+    pub(crate) fn childless() -> NodeMessage {
         NodeMessage(CHILDLESS.blocks)
     }
 
     #[inline(always)]
-    pub fn set_child(&mut self, nibble: usize, hash: &Id) {
+    pub(crate) fn set_child(&mut self, nibble: usize, hash: &Id) {
         octets::copy(&mut self.0.as_flattened_mut()[first_octet(nibble)..][..32], hash.as_bytes());
     }
 
     /// The octets without padding.
-    pub fn as_bytes(&self) -> &[u8] {
+    pub(crate) fn as_bytes(&self) -> &[u8] {
         &self.0.as_flattened()[..NODE_BYTES]
     }
 }

@@ -16,10 +16,10 @@ use crate::id::{
 const LEAVES_MIN: usize = 4;
 
 /// The leaves of a subtree, at least one, and its depth. They are sorted and distinct, and agree before that depth.
-pub type Leaves<'r> = (&'r [Row<'r>], usize);
+pub(crate) type Leaves<'r> = (&'r [Row<'r>], usize);
 
 /// The hash of each subtree.
-pub fn subtree_hashes(subtrees: &[Leaves]) -> Vec<Id> {
+pub(crate) fn subtree_hashes(subtrees: &[Leaves]) -> Vec<Id> {
     let engine = Engine::fastest();
     if engine.has_lanes()
         && subtrees.iter().map(|(rows, _)| rows.len()).sum::<usize>() >= LEAVES_MIN

@@ -10,22 +10,22 @@ use super::{leaf_hash, nibble, node_hash};
 use crate::id::Id;
 
 /// Most leaves in a bucket (choice: a change hashes all of them, and a page of a million names has 15 in each).
-pub const BUCKET_LEAVES: usize = 32;
+pub(crate) const BUCKET_LEAVES: usize = 32;
 /// Bytes of values in a bucket with several leaves (choice: a change copies them).
-pub const BUCKET_BYTES: usize = 8 * 1024;
+pub(crate) const BUCKET_BYTES: usize = 8 * 1024;
 
 /// A leaf: its key and value.
-pub type Row<'t> = (&'t Id, &'t [u8]);
+pub(crate) type Row<'t> = (&'t Id, &'t [u8]);
 
 #[derive(Clone)]
-pub enum Node {
+pub(crate) enum Node {
     Bucket(Bucket),
     Branch(Branch),
 }
 
 /// All leaves of a small subtree, in the order of their keys.
 #[derive(Clone)]
-pub struct Bucket {
+pub(crate) struct Bucket {
     hash: Id,
     places: Box<[KeyOffset]>,
     values: Box<[u8]>,
@@ -33,14 +33,14 @@ pub struct Bucket {
 
 /// A key, and the end of its value.
 #[derive(Clone, Copy)]
-pub struct KeyOffset {
+pub(crate) struct KeyOffset {
     pub key: Id,
     pub end: u32,
 }
 
 /// A subtree that is too large for a bucket.
 #[derive(Clone)]
-pub struct Branch {
+pub(crate) struct Branch {
     hash: Id,
     /// The leaves below it, and the bytes of their values.
     pub size: Size,
@@ -52,14 +52,14 @@ pub struct Branch {
 
 /// The size of a subtree.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Size {
+pub(crate) struct Size {
     pub leaves: usize,
     pub bytes: usize,
 }
 
 impl Size {
     /// Whether a bucket can hold this much. A single leaf always has a bucket.
-    pub fn fits(self) -> bool {
+    pub(crate) fn fits(self) -> bool {
         self.leaves <= 1 || self.leaves <= BUCKET_LEAVES && self.bytes <= BUCKET_BYTES
     }
 }
@@ -74,14 +74,14 @@ impl std::iter::Sum for Size {
 }
 
 impl Node {
-    pub fn hash(&self) -> Id {
+    pub(crate) fn hash(&self) -> Id {
         match self {
             Node::Bucket(bucket) => bucket.hash,
             Node::Branch(branch) => branch.hash,
         }
     }
 
-    pub fn size(&self) -> Size {
+    pub(crate) fn size(&self) -> Size {
         match self {
             Node::Bucket(bucket) => bucket.size(0, bucket.len()),
             Node::Branch(branch) => branch.size,
@@ -89,7 +89,7 @@ impl Node {
     }
 
     /// The key of the leftmost leaf: it shares its first nibbles with all other leaves below.
-    pub fn first_key(&self) -> &Id {
+    pub(crate) fn first_key(&self) -> &Id {
         let mut node = self;
         loop {
             match node {
@@ -102,7 +102,7 @@ impl Node {
 
 impl Bucket {
     /// A bucket of these leaves, at least one, whose hash is known.
-    pub fn hashed(hash: Id, rows: &[Row]) -> Bucket {
+    pub(crate) fn hashed(hash: Id, rows: &[Row]) -> Bucket {
         let mut values = Vec::with_capacity(rows.iter().map(|(_, value)| value.len()).sum());
         let place = |(key, value): &Row| {
             values.extend_from_slice(value);
@@ -114,7 +114,7 @@ impl Bucket {
 
     /// A bucket of these leaves, at least one, whose hash is known. Each is a key and the end of its value in `values`; the
     /// first value begins at `start`.
-    pub fn placed(hash: Id, leaves: &[(Id, usize)], start: usize, values: &[u8]) -> Bucket {
+    pub(crate) fn placed(hash: Id, leaves: &[(Id, usize)], start: usize, values: &[u8]) -> Bucket {
         let place = |(key, end): &(Id, usize)| KeyOffset { key: *key, end: (end - start) as u32 };
         let end = leaves.last().map_or(start, |(_, end)| *end);
         Bucket {
@@ -125,30 +125,30 @@ impl Bucket {
     }
 
     /// The number of leaves.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.places.len()
     }
 
-    pub fn row(&self, at: usize) -> Row<'_> {
+    pub(crate) fn row(&self, at: usize) -> Row<'_> {
         (&self.places[at].key, &self.values[self.start(at)..self.places[at].end as usize])
     }
 
-    pub fn rows(&self, from: usize, to: usize) -> impl DoubleEndedIterator<Item = Row<'_>> {
+    pub(crate) fn rows(&self, from: usize, to: usize) -> impl DoubleEndedIterator<Item = Row<'_>> {
         (from..to).map(|at| self.row(at))
     }
 
     /// The size of some of its leaves.
-    pub fn size(&self, from: usize, to: usize) -> Size {
+    pub(crate) fn size(&self, from: usize, to: usize) -> Size {
         Size { leaves: to - from, bytes: self.start(to) - self.start(from) }
     }
 
     /// The place of a key, or the one that it would have.
-    pub fn search(&self, key: &Id) -> Result<usize, usize> {
+    pub(crate) fn search(&self, key: &Id) -> Result<usize, usize> {
         self.places.binary_search_by(|place| place.key.cmp(key))
     }
 
     /// The first place whose key has at least this nibble, among neighbours that agree before it.
-    pub fn first_with(&self, from: usize, to: usize, depth: usize, n: usize) -> usize {
+    pub(crate) fn first_with(&self, from: usize, to: usize, depth: usize, n: usize) -> usize {
         from + self.places[from..to].partition_point(|place| nibble(&place.key, depth) < n)
     }
 
@@ -158,46 +158,46 @@ impl Bucket {
 }
 
 impl Branch {
-    pub fn new(mask: u16, children: Vec<Arc<Node>>) -> Branch {
+    pub(crate) fn new(mask: u16, children: Vec<Arc<Node>>) -> Branch {
         let hash = node_hash(mask, children.iter().map(|child| child.hash()));
         Branch::hashed(hash, mask, children)
     }
 
     /// A branch whose hash is known.
-    pub fn hashed(hash: Id, mask: u16, children: Vec<Arc<Node>>) -> Branch {
+    pub(crate) fn hashed(hash: Id, mask: u16, children: Vec<Arc<Node>>) -> Branch {
         let size = children.iter().map(|child| child.size()).sum();
         Branch { hash, size, mask, children }
     }
 
-    pub fn refresh(&mut self) {
+    pub(crate) fn refresh(&mut self) {
         self.hash = node_hash(self.mask, self.children.iter().map(|child| child.hash()));
         self.size = self.children.iter().map(|child| child.size()).sum();
     }
 
-    pub fn mask(&self) -> u16 {
+    pub(crate) fn mask(&self) -> u16 {
         self.mask
     }
 
-    pub fn children(&self) -> &[Arc<Node>] {
+    pub(crate) fn children(&self) -> &[Arc<Node>] {
         &self.children
     }
 
-    pub fn child(&self, nibble: usize) -> Option<&Arc<Node>> {
+    pub(crate) fn child(&self, nibble: usize) -> Option<&Arc<Node>> {
         self.has(nibble).then(|| &self.children[self.place(nibble)])
     }
 
-    pub fn has(&self, nibble: usize) -> bool {
+    pub(crate) fn has(&self, nibble: usize) -> bool {
         self.mask & 1 << nibble != 0
     }
 
     /// The index of the child for `nibble`, or the one that it would have.
-    pub fn place(&self, nibble: usize) -> usize {
+    pub(crate) fn place(&self, nibble: usize) -> usize {
         (self.mask & ((1 << nibble) - 1)).count_ones() as usize
     }
 }
 
 /// The hash at `depth` of sorted, distinct leaves, at least one, that agree before it.
-pub fn rows_hash(rows: &[Row], depth: usize) -> Id {
+pub(crate) fn rows_hash(rows: &[Row], depth: usize) -> Id {
     let mut hashes = [Id::ZERO; BUCKET_LEAVES];
     let hash = |(key, value): &Row| leaf_hash(key, &Id::hash(&[value]));
     match hashes.get_mut(..rows.len()) {

@@ -9,7 +9,7 @@ use super::{
 };
 
 /// The subtree at `depth` of sorted, distinct leaves, at least one, that agree before it.
-pub fn build(rows: &[Row], depth: usize) -> Arc<Node> {
+pub(crate) fn build(rows: &[Row], depth: usize) -> Arc<Node> {
     let mut shape = Shape::default();
     shape.add(rows, depth);
     let hashes = subtree_hashes(&shape.buckets);

@@ -11,7 +11,7 @@ use crate::id::Id;
 
 /// All leaves below one place of a trie, at least one. Its depth is known to the caller.
 #[derive(Clone, Copy)]
-pub enum Subtree<'t> {
+pub(crate) enum Subtree<'t> {
     Node(&'t Arc<Node>),
     /// The leaves of a bucket from the first place to before the second.
     Part(&'t Bucket, usize, usize),
@@ -29,14 +29,14 @@ impl<'t> Subtree<'t> {
         }
     }
 
-    pub fn size(self) -> Size {
+    pub(crate) fn size(self) -> Size {
         match self {
             Subtree::Node(node) => node.size(),
             Subtree::Part(bucket, from, to) => bucket.size(from, to),
         }
     }
 
-    pub fn hash(self, depth: usize) -> Id {
+    pub(crate) fn hash(self, depth: usize) -> Id {
         match self {
             Subtree::Node(node) => node.hash(),
             Subtree::Part(bucket, from, to) => {
@@ -46,13 +46,13 @@ impl<'t> Subtree<'t> {
     }
 
     /// Its only leaf; `None` if there are several.
-    pub fn leaf(self) -> Option<Row<'t>> {
+    pub(crate) fn leaf(self) -> Option<Row<'t>> {
         let (bucket, from, to) = self.bucket()?;
         (to - from == 1).then(|| bucket.row(from))
     }
 
     /// The part with this nibble at `depth`. A single leaf is below itself.
-    pub fn child(self, n: usize, depth: usize) -> Option<Subtree<'t>> {
+    pub(crate) fn child(self, n: usize, depth: usize) -> Option<Subtree<'t>> {
         let Some((bucket, from, to)) = self.bucket() else {
             let Subtree::Node(node) = self else { return None };
             let Node::Branch(branch) = &**node else { return None };
@@ -64,12 +64,12 @@ impl<'t> Subtree<'t> {
     }
 
     /// The parts that exist, with their nibbles at `depth`.
-    pub fn children(self, depth: usize) -> Children<'t> {
+    pub(crate) fn children(self, depth: usize) -> Children<'t> {
         Children { tree: self, depth, next: 0 }
     }
 
     /// Bit n is set when there is a part for nibble n at `depth`.
-    pub fn mask(self, depth: usize) -> u16 {
+    pub(crate) fn mask(self, depth: usize) -> u16 {
         if let Subtree::Node(node) = self
             && let Node::Branch(branch) = &**node
         {
@@ -79,7 +79,7 @@ impl<'t> Subtree<'t> {
     }
 
     /// Its own node.
-    pub fn to_node(self, depth: usize) -> Arc<Node> {
+    pub(crate) fn to_node(self, depth: usize) -> Arc<Node> {
         match self {
             Subtree::Node(node) => node.clone(),
             Subtree::Part(bucket, from, to) => {
@@ -89,7 +89,7 @@ impl<'t> Subtree<'t> {
     }
 
     /// The hash of a branch at `depth` without its child for `nibble`: the set bits and hashes of the others.
-    pub fn others(self, nibble: usize, depth: usize) -> (u16, Vec<Id>) {
+    pub(crate) fn others(self, nibble: usize, depth: usize) -> (u16, Vec<Id>) {
         let others = self.children(depth).filter(|(n, _)| *n != nibble);
         others.fold((0, Vec::new()), |(mask, mut hashes), (n, child)| {
             hashes.push(child.hash(depth + 1));
@@ -98,13 +98,13 @@ impl<'t> Subtree<'t> {
     }
 
     /// All leaves, in the order of their keys.
-    pub fn rows(self) -> Rows<'t> {
+    pub(crate) fn rows(self) -> Rows<'t> {
         Rows::of(vec![self])
     }
 }
 
 /// The parts of a subtree by the next nibble.
-pub struct Children<'t> {
+pub(crate) struct Children<'t> {
     tree: Subtree<'t>,
     depth: usize,
     /// The next nibble of a branch, or the next place in a bucket.
@@ -132,7 +132,7 @@ impl<'t> Iterator for Children<'t> {
 }
 
 /// The leaves of some subtrees.
-pub struct Rows<'t> {
+pub(crate) struct Rows<'t> {
     /// Subtrees that follow, the next one last.
     later: Vec<Subtree<'t>>,
     bucket: Option<(&'t Bucket, usize, usize)>,
@@ -140,7 +140,7 @@ pub struct Rows<'t> {
 
 impl<'t> Rows<'t> {
     /// The leaves of these subtrees, starting with the last.
-    pub fn of(later: Vec<Subtree<'t>>) -> Rows<'t> {
+    pub(crate) fn of(later: Vec<Subtree<'t>>) -> Rows<'t> {
         Rows { later, bucket: None }
     }
 }

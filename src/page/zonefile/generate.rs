@@ -11,7 +11,7 @@ pub(super) struct Range {
 
 impl Range {
     /// Reads `start-stop` or `start-stop/step`.
-    pub fn read(text: &str) -> Result<Range, ZoneFault> {
+    pub(crate) fn read(text: &str) -> Result<Range, ZoneFault> {
         let wrong = || ZoneFault::Range(text.to_owned());
         let (range, step) = text.split_once('/').unwrap_or((text, "1"));
         let (start, stop) = range.split_once('-').ok_or_else(wrong)?;
@@ -24,11 +24,11 @@ impl Range {
     }
 
     /// How many lines it stands for.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         (self.stop - self.start) as usize / self.step as usize + 1
     }
 
-    pub fn numbers(&self) -> impl Iterator<Item = u32> + use<> {
+    pub(crate) fn numbers(&self) -> impl Iterator<Item = u32> + use<> {
         (self.start..=self.stop).step_by(self.step as usize)
     }
 }

@@ -70,7 +70,7 @@ struct Head {
 }
 
 impl<'a> Reader<'a> {
-    pub fn new(page: &'a Name, text: &[u8]) -> Reader<'a> {
+    pub(crate) fn new(page: &'a Name, text: &[u8]) -> Reader<'a> {
         Reader {
             marked: false,
             page,
@@ -96,7 +96,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads one line of at least one token; `blank` when it starts with white space.
-    pub fn line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), Located> {
+    pub(crate) fn line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), Located> {
         let first = line[0];
         let is_comment = !first.quoted && first.raw.starts_with(b"#");
         self.read_line(line, blank).map_err(|fault| match is_comment {
@@ -150,7 +150,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Checks all records, passes the entries to `each`, and returns the rest of the contents.
-    pub fn finish(mut self, text: &[u8], each: Each) -> Result<ZoneContents, Located> {
+    pub(crate) fn finish(mut self, text: &[u8], each: Each) -> Result<ZoneContents, Located> {
         if let Some(at) = self.alone {
             return Err((at, ZoneFault::NoType));
         }

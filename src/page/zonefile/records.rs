@@ -42,7 +42,7 @@ struct Record {
 impl Records {
     /// Reserves memory for a text, so that buffers do not move while it is read.
     /// Returns `None` if there is not enough memory.
-    pub fn for_text(text: &[u8]) -> Option<Records> {
+    pub(crate) fn for_text(text: &[u8]) -> Option<Records> {
         let mut all = Records::default();
         // Estimates: each line is a record, unless lines are shorter than most records can be.
         let lines = (memchr::memchr_iter(b'\n', text).count() + 1).min(text.len() / 16);
@@ -55,7 +55,7 @@ impl Records {
     }
 
     /// Starts a run of records at this owner, given as labels in lower-case wire form.
-    pub fn start_run(&mut self, owner: &[u8]) {
+    pub(crate) fn start_run(&mut self, owner: &[u8]) {
         self.drop_empty_run();
         self.owners.extend_from_slice(owner);
         order::push_key(owner, &mut self.keys);
@@ -64,27 +64,27 @@ impl Records {
     }
 
     /// Whether no record is stored.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
 
     /// Whether an owner has records. Looks through all of them.
-    pub fn has(&self, owner: &[u8]) -> bool {
+    pub(crate) fn has(&self, owner: &[u8]) -> bool {
         (0..self.runs.len()).any(|run| self.owner_of(run) == owner)
     }
 
     /// The owner of the current run.
-    pub fn owner(&self) -> Option<&[u8]> {
+    pub(crate) fn owner(&self) -> Option<&[u8]> {
         self.runs.len().checked_sub(1).map(|run| self.owner_of(run))
     }
 
     /// Adds a record whose data was appended to `rdata` already.
-    pub fn push(&mut self, rtype: RecordType, ttl: u32, at: usize) {
+    pub(crate) fn push(&mut self, rtype: RecordType, ttl: u32, at: usize) {
         self.records.push(Record { rtype, ttl, rdata_end: self.rdata.len(), at });
     }
 
     /// Removes data that was appended but is not stored.
-    pub fn drop_data(&mut self) {
+    pub(crate) fn drop_data(&mut self) {
         self.rdata.truncate(self.records.last().map_or(0, |record| record.rdata_end));
     }
 
@@ -101,7 +101,7 @@ impl Records {
     ///
     /// # Errors
     /// The fault that comes first in the file, over all owners.
-    pub fn gather(
+    pub(crate) fn gather(
         mut self,
         page: &Name,
         text: &[u8],

@@ -66,7 +66,7 @@ pub(super) struct Work {
 }
 
 impl Work {
-    pub fn of(node: &Node, page: &Id) -> Option<Work> {
+    pub(crate) fn of(node: &Node, page: &Id) -> Option<Work> {
         let unproved = known_seals::unproved(&node.state(), page).map(|(_, known)| known);
         let unproved = unproved.filter(|_| node.light_choice(page) != Some(true));
 
@@ -169,7 +169,7 @@ impl Peers {
 
 impl PagePeers<'_> {
     /// Compares the stored copy with a known seal, and remembers the result.
-    pub fn compare(&self, known: KnownSeal) -> Agreement {
+    pub(crate) fn compare(&self, known: KnownSeal) -> Agreement {
         let node = &*self.shared.node;
         let before = known_seals::agreement(node, &self.page, known);
         if before == Some(Agreement::Agrees) {
@@ -196,7 +196,7 @@ impl PagePeers<'_> {
     }
 
     /// Whether a peer proves these seals of a stored page in one ladder.
-    pub fn prove(&self, seals: &[KnownSeal]) -> bool {
+    pub(crate) fn prove(&self, seals: &[KnownSeal]) -> bool {
         let node = &self.shared.node;
         let (genesis, seats) =
             match (Replica::held(&**node, &self.page), node.light_copy(&self.page)) {
@@ -212,7 +212,7 @@ impl PagePeers<'_> {
         })
     }
 
-    pub fn fill_holes(&self) {
+    pub(crate) fn fill_holes(&self) {
         let node = &self.shared.node;
         let Some(page) = node.page(&self.page) else { return };
         let mut backfill = match Backfill::new(node, page) {

@@ -30,14 +30,14 @@ pub(crate) struct Demand {
 }
 
 impl Demand {
-    pub fn within(mut self, bytes_max: u64) -> Demand {
+    pub(crate) fn within(mut self, bytes_max: u64) -> Demand {
         self.terms.bytes_max = Some(bytes_max);
         self
     }
 }
 
 impl Reason {
-    pub fn demand(self, Lacking { page, name }: Lacking) -> Demand {
+    pub(crate) fn demand(self, Lacking { page, name }: Lacking) -> Demand {
         let is_queried = matches!(self, Reason::Query | Reason::Parent);
         let bytes_max = match self {
             Reason::Comparison | Reason::Chosen => None,

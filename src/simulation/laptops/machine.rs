@@ -14,14 +14,14 @@ use crate::{
 
 /// A message, with the node that signed it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Message {
+pub(crate) enum Message {
     Proposal { node: RawKey, round: u32, valid_round: Option<u32>, seal: Id },
     Vote(Vote, RawKey),
 }
 
 impl Message {
     /// A prevote and a precommit.
-    pub fn votes(node: RawKey, round: u32, seal: Option<Id>) -> [Message; 2] {
+    pub(crate) fn votes(node: RawKey, round: u32, seal: Option<Id>) -> [Message; 2] {
         [Step::Prevote, Step::Precommit].map(|step| Message::Vote(Vote { round, step, seal }, node))
     }
 
@@ -31,7 +31,7 @@ impl Message {
     }
 }
 
-pub struct Machine {
+pub(crate) struct Machine {
     rule: Rule,
     rounds: Rounds,
     messages: BTreeSet<Message>,
@@ -43,22 +43,22 @@ pub struct Machine {
 }
 
 impl Machine {
-    pub fn new(key: RawKey, rule: Rule, has_change: bool) -> Machine {
+    pub(crate) fn new(key: RawKey, rule: Rule, has_change: bool) -> Machine {
         let rounds = Rounds::new(key);
         let messages = BTreeSet::new();
         Machine { rule, rounds, messages, was_off: false, has_change, has_seal: false }
     }
 
-    pub fn messages(&self) -> impl Iterator<Item = Message> {
+    pub(crate) fn messages(&self) -> impl Iterator<Item = Message> {
         self.messages.iter().copied()
     }
 
-    pub fn wake_at(&self) -> Option<u64> {
+    pub(crate) fn wake_at(&self) -> Option<u64> {
         self.rounds.wake_at()
     }
 
     /// Its round, and the seal that was proposed to it there.
-    pub fn round_and_proposal(&self) -> (u32, Option<Id>) {
+    pub(crate) fn round_and_proposal(&self) -> (u32, Option<Id>) {
         let present = self.rounds.round();
         let proposed = self.messages.iter().find_map(|message| match message {
             Message::Proposal { round, seal, .. } if *round == present => Some(*seal),
@@ -68,7 +68,7 @@ impl Machine {
     }
 
     /// Forgets what is not stored. The released rule stores only the journal.
-    pub fn shut_down(&mut self) {
+    pub(crate) fn shut_down(&mut self) {
         let me = self.rounds.me();
         let valid = self.rounds.memory().valid;
         let is_in_journal = |message: &Message| match message {
@@ -86,7 +86,7 @@ impl Machine {
     }
 
     /// Takes the change and the seal from its peers, and continues from what it has stored.
-    pub fn start(&mut self, has_change: bool, has_seal: bool, electorate: &Electorate) {
+    pub(crate) fn start(&mut self, has_change: bool, has_seal: bool, electorate: &Electorate) {
         self.has_change |= has_change;
         self.has_seal |= has_seal;
         if !std::mem::take(&mut self.was_off) || self.has_seal {
@@ -103,7 +103,7 @@ impl Machine {
     }
 
     /// Takes messages and applies the rules. Returns whether anything changed, and the seal if it was decided.
-    pub fn step<'m>(
+    pub(crate) fn step<'m>(
         &mut self,
         messages: impl Iterator<Item = &'m Message>,
         online: &Online,

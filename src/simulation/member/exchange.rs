@@ -12,7 +12,7 @@ use crate::{
 
 impl Member {
     /// Passes input to the sync engine.
-    pub fn handle(&mut self, ticks: u64, mut input: Input) -> Vec<Output> {
+    pub(crate) fn handle(&mut self, ticks: u64, mut input: Input) -> Vec<Output> {
         let Some(node) = self.node.clone() else { return Vec::new() };
         let response = self.take_rounds_response(&mut input);
         let arrival = response.as_ref().map(|(messages, source)| (messages, *source));
@@ -30,7 +30,7 @@ impl Member {
     }
 
     /// Answers a request of another node.
-    pub fn answer(&self, from: &Member, request: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn answer(&self, from: &Member, request: &[u8]) -> Option<Vec<u8>> {
         let node = self.node.as_ref()?;
         let lying = LyingReplica { node: &**node, deception: &self.deception, to: Some(&from.key) };
         let replica: &dyn Replica = if self.is_honest { &**node } else { &lying };
@@ -57,7 +57,7 @@ impl Member {
     }
 
     /// Reads an incremental bundle. Returns whether the node has accepted it.
-    pub fn import(&self, file: &[u8]) -> bool {
+    pub(crate) fn import(&self, file: &[u8]) -> bool {
         let (Some(node), Ok(increment)) = (&self.node, Increment::read(file)) else { return false };
         self.watch_before(node, Some((&increment.messages, Source::File)));
 
@@ -71,7 +71,7 @@ impl Member {
     }
 
     /// Writes an incremental bundle with everything after the first seal.
-    pub fn export(&self, page: Id) -> Option<Vec<u8>> {
+    pub(crate) fn export(&self, page: Id) -> Option<Vec<u8>> {
         let node = self.node.as_ref()?;
         self.watch_before(node, None);
 

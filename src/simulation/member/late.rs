@@ -11,7 +11,7 @@ use crate::{
 
 /// A message of one round.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LateMessage {
+pub(crate) enum LateMessage {
     /// The proposal, with the contents of its seal.
     Proposal,
     /// The vote of a node in one step.
@@ -20,31 +20,31 @@ pub enum LateMessage {
 
 /// The messages of one height that do not reach a node yet.
 #[derive(Default)]
-pub struct LateMessages {
+pub(crate) struct LateMessages {
     height: u64,
     /// Each with its round.
     messages: BTreeSet<(u32, LateMessage)>,
 }
 
 impl LateMessages {
-    pub fn new(height: u64) -> LateMessages {
+    pub(crate) fn new(height: u64) -> LateMessages {
         LateMessages { height, messages: BTreeSet::new() }
     }
 
-    pub fn delay(&mut self, round: u32, message: LateMessage) {
+    pub(crate) fn delay(&mut self, round: u32, message: LateMessage) {
         self.messages.insert((round, message));
     }
 
-    pub fn release_round(&mut self, released: u32) {
+    pub(crate) fn release_round(&mut self, released: u32) {
         self.messages.retain(|(round, _)| *round != released);
     }
 
-    pub fn release_all(&mut self) {
+    pub(crate) fn release_all(&mut self) {
         self.messages.clear();
     }
 
     /// Removes the messages that are late.
-    pub fn remove_from(&self, messages: &mut RoundMessages) {
+    pub(crate) fn remove_from(&self, messages: &mut RoundMessages) {
         if messages.place.height != self.height {
             return;
         }

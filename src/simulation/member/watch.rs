@@ -5,7 +5,7 @@
 //! `record` has the rules for one height.
 
 mod record;
-pub mod states;
+pub(crate) mod states;
 mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +28,7 @@ use crate::{
 
 /// How messages have reached a node.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Source {
+pub(crate) enum Source {
     Request,
     Response(PublicKey),
     File,
@@ -46,7 +46,7 @@ enum Awaited {
 }
 
 /// The watch on one node, over all of its starts.
-pub struct VoteWatch {
+pub(crate) struct VoteWatch {
     me: PublicKey,
     /// By the seal below the height, as are the responders.
     heights: BTreeMap<Id, HeightRecord>,
@@ -64,7 +64,7 @@ pub struct VoteWatch {
 }
 
 impl VoteWatch {
-    pub fn new(me: PublicKey) -> VoteWatch {
+    pub(crate) fn new(me: PublicKey) -> VoteWatch {
         VoteWatch {
             me,
             heights: BTreeMap::new(),
@@ -79,18 +79,18 @@ impl VoteWatch {
     }
 
     /// The first rule that the node has broken.
-    pub fn violation(&self) -> Option<&str> {
+    pub(crate) fn violation(&self) -> Option<&str> {
         self.violation.as_deref()
     }
 
     /// The rare states that the node has reached, each with the seal below its height.
-    pub fn reached(&self) -> impl Iterator<Item = (RareState, Id)> {
+    pub(crate) fn reached(&self) -> impl Iterator<Item = (RareState, Id)> {
         let heights = self.heights.iter();
         heights.flat_map(|(below, record)| record.reached.iter().map(|state| (*state, *below)))
     }
 
     /// Notes that the node will start from another disk. `restored_at`: the time of `djdns restore --same-node`.
-    pub fn note_other_disk(&mut self, restored_at: Option<u64>) {
+    pub(crate) fn note_other_disk(&mut self, restored_at: Option<u64>) {
         self.heights.values_mut().for_each(HeightRecord::forget);
         self.responders.clear();
         self.has_other_disk = true;
@@ -98,7 +98,7 @@ impl VoteWatch {
             restored_at.map_or(Awaited::Nothing, |restored_at| Awaited::Quorum { restored_at });
     }
 
-    pub fn note_start(&mut self, node: &Node, disk: &FakeDisk) {
+    pub(crate) fn note_start(&mut self, node: &Node, disk: &FakeDisk) {
         self.revisions.clear();
         self.heights.values_mut().for_each(HeightRecord::note_restart);
         if !self.has_other_disk {
@@ -113,7 +113,7 @@ impl VoteWatch {
     }
 
     /// Call this before the node acts on messages.
-    pub fn note_arrival(&mut self, messages: &RoundMessages, source: Source) {
+    pub(crate) fn note_arrival(&mut self, messages: &RoundMessages, source: Source) {
         self.record(&messages.place).note_arrival(messages);
 
         if let Source::Response(peer) = source {
@@ -125,7 +125,7 @@ impl VoteWatch {
     }
 
     /// Notes that a peer has responded, or that a file stands in for one (S10).
-    pub fn note_meeting(&mut self) {
+    pub(crate) fn note_meeting(&mut self) {
         if std::mem::take(&mut self.has_failed_write) {
             self.heights.values_mut().for_each(HeightRecord::note_restart);
         }
@@ -135,7 +135,7 @@ impl VoteWatch {
     }
 
     /// Checks what the node has done since the last look. `taken`: the messages on which it has just acted.
-    pub fn look(&mut self, node: &Node, taken: Option<(&RoundMessages, Source)>) {
+    pub(crate) fn look(&mut self, node: &Node, taken: Option<(&RoundMessages, Source)>) {
         self.has_failed_write |= node.store.is_full();
 
         let is_file = taken.is_some_and(|(_, source)| source == Source::File);
@@ -215,7 +215,7 @@ impl VoteWatch {
     }
 
     /// Checks messages that leave the node, after a look.
-    pub fn check_sent(&mut self, node: &Node, disk: &FakeDisk, messages: &RoundMessages) {
+    pub(crate) fn check_sent(&mut self, node: &Node, disk: &FakeDisk, messages: &RoundMessages) {
         let place = messages.place;
         if !self.record(&place).has_unsent(messages) || !is_open_at(node, &place) {
             return;
@@ -228,7 +228,7 @@ impl VoteWatch {
     }
 
     /// S9: a response has the votes and the wanted seals that the requester lacks. A restored node relies on that (S5).
-    pub fn check_response(
+    pub(crate) fn check_response(
         &mut self,
         node: &Node,
         request: &RoundMessages,
@@ -267,7 +267,7 @@ impl VoteWatch {
 const VOTES_CHECKED_MAX: usize = 200;
 
 /// Reads from the open height of a page, without opening it.
-pub fn open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) -> T) -> Option<T> {
+pub(crate) fn open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) -> T) -> Option<T> {
     node.state().open_height(page).map(read)
 }
 

@@ -38,7 +38,7 @@ pub struct Flood {
 }
 
 /// The traffic of all nodes.
-pub fn total(network: &Network) -> Traffic {
+pub(crate) fn total(network: &Network) -> Traffic {
     let mut total = Traffic::default();
     for node in &network.nodes {
         total.messages += node.all.messages;
@@ -49,13 +49,13 @@ pub fn total(network: &Network) -> Traffic {
 }
 
 /// Whether all honest nodes have the change that spreads.
-pub fn is_everywhere(network: &Network) -> bool {
+pub(crate) fn is_everywhere(network: &Network) -> bool {
     let mut honest = network.nodes.iter().filter(|node| node.engine.is_some());
     honest.all(|node| node.replica.stage() >= network.spreading)
 }
 
 /// The figures of a change that began at `begin`, in ms, at one node.
-pub fn of_change(network: &Network, from: usize, begin: u64) -> Spread {
+pub(crate) fn of_change(network: &Network, from: usize, begin: u64) -> Spread {
     let honest = network.nodes.iter().filter(|node| node.engine.is_some());
     let count = honest.clone().count().max(1) as f64;
     let arrivals: Vec<Arrival> = honest.clone().filter_map(|node| node.arrival).collect();
@@ -82,7 +82,7 @@ pub fn of_change(network: &Network, from: usize, begin: u64) -> Spread {
 }
 
 /// The element below which this percentage of a sorted list lies.
-pub fn part<T: Copy + Default>(sorted: &[T], percent: usize) -> T {
+pub(crate) fn part<T: Copy + Default>(sorted: &[T], percent: usize) -> T {
     let at = (sorted.len() * percent).div_ceil(100).saturating_sub(1);
     sorted.get(at).copied().unwrap_or_default()
 }

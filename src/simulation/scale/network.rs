@@ -29,7 +29,7 @@ const LATENCY: (u64, u64) = (5, 150);
 /// Time after which a connection attempt to a wrong address fails, in ms (choice, as in the other simulations).
 const CONNECT_FAILS: u64 = 3_000;
 /// Time within which all nodes start, in ms (choice).
-pub const STARTS: u64 = 60_000;
+pub(crate) const STARTS: u64 = 60_000;
 /// Random nodes that each one knows at first, as from the DHT (choice: one answer of it).
 const KNOWN_AT_FIRST: usize = 8;
 /// Different lists of beacons that withholding nodes hand out (choice).
@@ -43,7 +43,7 @@ const READERS_PER_REACHABLE: usize = 10;
 
 /// Messages of a node, and their bytes with packet headers.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Traffic {
+pub(crate) struct Traffic {
     pub messages: u64,
     pub sent: u64,
     pub received: u64,
@@ -51,14 +51,14 @@ pub struct Traffic {
 
 /// How the newest change reached a node.
 #[derive(Clone, Copy, Debug)]
-pub struct Arrival {
+pub(crate) struct Arrival {
     pub hops: u32,
     /// In ms of virtual time.
     pub at: u64,
 }
 
 /// One node.
-pub struct Node {
+pub(crate) struct Node {
     pub key: PublicKey,
     pub address: SocketAddr,
     pub beacon: Beacon,
@@ -80,7 +80,7 @@ pub struct Node {
 }
 
 impl Node {
-    pub fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         self.engine.as_ref().is_some_and(SyncEngine::is_settled)
     }
 
@@ -110,7 +110,7 @@ enum Happening {
 type Scheduled = Reverse<(u64, u64, usize)>;
 
 /// The nodes, with all messages under way.
-pub struct Network {
+pub(crate) struct Network {
     pub page: Rc<SharedPage>,
     pub nodes: Vec<Node>,
     pub chance: Chance,
@@ -151,7 +151,7 @@ fn signed(key: &SecretKey, ip: [u8; 4]) -> Result<(SocketAddr, Beacon), String> 
 }
 
 /// Bytes on the wire.
-pub fn wire(bytes: usize) -> u64 {
+pub(crate) fn wire(bytes: usize) -> u64 {
     let bytes = bytes as u64;
     bytes + bytes.div_ceil(PACKET_BYTES).max(1) * PACKET_BESIDE_BYTES
 }
@@ -170,7 +170,7 @@ impl Network {
     ///
     /// # Errors
     /// Why the page could not be made, as a sentence.
-    pub fn new(count: usize, seed: u64) -> Result<Network, String> {
+    pub(crate) fn new(count: usize, seed: u64) -> Result<Network, String> {
         if count <= HOSTS {
             return Err(format!("{count} nodes are too few: {HOSTS} of them host the page"));
         }
@@ -205,7 +205,7 @@ impl Network {
     ///
     /// # Errors
     /// Why its beacon is invalid, as a sentence.
-    pub fn add(&mut self, ip: [u8; 4], is_honest: bool) -> Result<usize, String> {
+    pub(crate) fn add(&mut self, ip: [u8; 4], is_honest: bool) -> Result<usize, String> {
         let n = self.nodes.len();
         let secret = secret(n);
         let (address, beacon) = signed(&secret, ip)?;
@@ -233,7 +233,7 @@ impl Network {
     }
 
     /// Puts most readers behind routers.
-    pub fn add_routers(&mut self) {
+    pub(crate) fn add_routers(&mut self) {
         for (n, node) in self.nodes.iter_mut().enumerate().skip(HOSTS) {
             node.is_reachable = n.is_multiple_of(READERS_PER_REACHABLE);
             node.drive();
@@ -241,7 +241,7 @@ impl Network {
     }
 
     /// Starts all honest nodes one after the other. Each knows some random nodes.
-    pub fn start(&mut self) {
+    pub(crate) fn start(&mut self) {
         for n in 0..self.nodes.len() {
             if self.nodes[n].engine.is_some() {
                 let wait = self.chance.below(STARTS);
@@ -251,7 +251,7 @@ impl Network {
     }
 
     /// Gives a node some random peers after a while.
-    pub fn introduce(&mut self, n: usize, wait: u64) {
+    pub(crate) fn introduce(&mut self, n: usize, wait: u64) {
         for _ in 0..KNOWN_AT_FIRST {
             let other = self.chance.below(self.nodes.len() as u64) as usize;
             let beacon = self.nodes[other].beacon.clone();
@@ -260,13 +260,13 @@ impl Network {
     }
 
     /// Lets a node find the beacon of another one.
-    pub fn announce(&mut self, n: usize, to: usize, how: How) {
+    pub(crate) fn announce(&mut self, n: usize, to: usize, how: How) {
         let beacon = self.nodes[n].beacon.clone();
         self.input(to, Input::Found { beacon, how });
     }
 
     /// Makes the lists of beacons that attackers hand out, from nodes `first` on.
-    pub fn make_decoys(&mut self, first: usize) {
+    pub(crate) fn make_decoys(&mut self, first: usize) {
         let count = self.nodes.len().saturating_sub(first) as u64;
         for _ in 0..DECOYS {
             let some = (0..PEERS_ANSWER_MAX).map(|_| first + self.chance.below(count) as usize);
@@ -278,7 +278,7 @@ impl Network {
     }
 
     /// Ends a node's connections. It restarts with its address book.
-    pub fn restart(&mut self, n: usize, downtime: u64) {
+    pub(crate) fn restart(&mut self, n: usize, downtime: u64) {
         for other in self.nodes[n].links.keys().copied().collect::<Vec<_>>() {
             self.part(n, other);
         }
@@ -294,7 +294,7 @@ impl Network {
     }
 
     /// Lets a node have a change, as from a local user.
-    pub fn change(&mut self, n: usize, stage: Stage) {
+    pub(crate) fn change(&mut self, n: usize, stage: Stage) {
         self.spreading = stage;
         for node in &mut self.nodes {
             (node.arrival, node.repeated) = (None, 0);
@@ -306,7 +306,7 @@ impl Network {
     }
 
     /// Runs until `end`, in ms of virtual time.
-    pub fn run(&mut self, end: u64) {
+    pub(crate) fn run(&mut self, end: u64) {
         while let Some(Reverse((at, _, slot))) = self.queue.peek().copied()
             && at <= end
         {
@@ -331,7 +331,7 @@ impl Network {
     }
 
     /// One-way latency between two nodes, in ms. It is always the same, so messages stay in order.
-    pub fn latency(&self, a: usize, b: usize) -> u64 {
+    pub(crate) fn latency(&self, a: usize, b: usize) -> u64 {
         let pair = (a.min(b) as u64) << 32 | a.max(b) as u64;
         Chance::new(pair).between(LATENCY.0, LATENCY.1)
     }
@@ -406,7 +406,7 @@ impl Network {
     }
 
     /// Connects two nodes.
-    pub fn join(&mut self, from: usize, to: usize) {
+    pub(crate) fn join(&mut self, from: usize, to: usize) {
         if from == to || self.is_linked(from, to) {
             return;
         }

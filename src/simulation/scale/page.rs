@@ -41,13 +41,13 @@ use crate::{
 };
 
 /// Participants of the page, each with a node of their own that the page names (choice: a small community).
-pub const HOSTS: usize = 5;
+pub(crate) const HOSTS: usize = 5;
 /// Power of the first participant, whose node seals alone. The others have 1 each.
 const FOUNDER_POWER: u32 = 20;
 
 /// A state of the page. A higher one includes the lower ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Stage {
+pub(crate) enum Stage {
     /// A change is proposed, with one vote.
     Proposed,
     /// A ballot has ratified it.
@@ -57,7 +57,7 @@ pub enum Stage {
 }
 
 /// The page in all its states.
-pub struct SharedPage {
+pub(crate) struct SharedPage {
     pub id: Id,
     states: [LocalPage; 3],
     /// Statements and seals, with the state in which a node has them.
@@ -72,7 +72,7 @@ pub struct SharedPage {
 }
 
 /// The storage of one node, which holds only this page.
-pub struct LightReplica {
+pub(crate) struct LightReplica {
     me: PublicKey,
     page: Rc<SharedPage>,
     stage: Cell<Stage>,
@@ -88,7 +88,7 @@ impl SharedPage {
     ///
     /// # Errors
     /// Why it failed, as a sentence.
-    pub fn new(hosts: &[(SecretKey, Beacon)]) -> Result<SharedPage, String> {
+    pub(crate) fn new(hosts: &[(SecretKey, Beacon)]) -> Result<SharedPage, String> {
         let participant = |n: usize| people::key(&format!("participant {n}"));
         let power = |n: usize| if n == 0 { FOUNDER_POWER } else { 1 };
         let roster = (0..hosts.len()).map(|n| (participant(n).public(), power(n)));
@@ -148,7 +148,7 @@ impl SharedPage {
     }
 
     /// Bytes of the statement or seal that leads to a state.
-    pub fn change_bytes(&self, stage: Stage) -> u64 {
+    pub(crate) fn change_bytes(&self, stage: Stage) -> u64 {
         let id = if stage == Stage::Sealed { &self.seal } else { &self.ballot };
         self.stored.get(id).map_or(0, |(_, bytes)| bytes.len() as u64)
     }
@@ -177,7 +177,7 @@ fn seal(
 }
 
 impl LightReplica {
-    pub fn new(me: PublicKey, page: Rc<SharedPage>) -> LightReplica {
+    pub(crate) fn new(me: PublicKey, page: Rc<SharedPage>) -> LightReplica {
         let giver = Default::default();
         let repeated = Default::default();
         LightReplica {
@@ -190,12 +190,12 @@ impl LightReplica {
         }
     }
 
-    pub fn stage(&self) -> Stage {
+    pub(crate) fn stage(&self) -> Stage {
         self.stage.get()
     }
 
     /// Casts the ballot, or proposes the seal.
-    pub fn begin(&self, stage: Stage) {
+    pub(crate) fn begin(&self, stage: Stage) {
         self.giver.set(None);
         match stage {
             Stage::Sealed => self.votes.borrow_mut().cast(&self.me, &self.page.round),
@@ -204,12 +204,12 @@ impl LightReplica {
     }
 
     /// The peer that gave the newest state. None: a local user.
-    pub fn giver(&self) -> Option<PublicKey> {
+    pub(crate) fn giver(&self) -> Option<PublicKey> {
         self.giver.get()
     }
 
     /// Statements and seals that arrived again.
-    pub fn repeated(&self) -> u64 {
+    pub(crate) fn repeated(&self) -> u64 {
         self.repeated.get()
     }
 

@@ -16,7 +16,7 @@ const ADDRESS_CHECK_BYTES: u64 = 190;
 const DHT_QUERIES_PER_SLOT: u64 = 3 * 2 * DHT_BUCKET as u64;
 
 /// Adds the traffic of a span, in which connections and needs stay as they are now.
-pub fn count(network: &mut Network, span: Duration) {
+pub(crate) fn count(network: &mut Network, span: Duration) {
     let every = |interval: Duration, bytes: u64| bytes * span.as_secs() / interval.as_secs();
     let relaxed: Vec<_> = network
         .nodes

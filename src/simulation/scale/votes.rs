@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// All messages of the round. The first host proposes.
-pub fn whole_round(record: &SealRecord, hosts: &[&SecretKey]) -> RoundMessages {
+pub(crate) fn whole_round(record: &SealRecord, hosts: &[&SecretKey]) -> RoundMessages {
     let seal = &record.seal;
     let place = PageHeight { page: seal.page, height: seal.height, previous: seal.previous };
     let proposed = Proposed { round: 0, valid_round: None, seal: seal.id() };
@@ -33,14 +33,14 @@ pub fn whole_round(record: &SealRecord, hosts: &[&SecretKey]) -> RoundMessages {
 
 /// The marks of the votes that one node has, and that its peers are known to have.
 #[derive(Default)]
-pub struct Votes {
+pub(crate) struct Votes {
     own: BTreeSet<u64>,
     of_peers: BTreeMap<PublicKey, BTreeSet<u64>>,
 }
 
 impl Votes {
     /// Casts the votes that are due, if this node is a host.
-    pub fn cast(&mut self, me: &PublicKey, round: &RoundMessages) {
+    pub(crate) fn cast(&mut self, me: &PublicKey, round: &RoundMessages) {
         for vote in round.votes.iter().filter(|vote| vote.node == me.raw()) {
             let mut earlier = round.votes.iter().filter(|other| other.step < vote.step);
             if earlier.all(|other| self.own.contains(&other.mark())) {
@@ -49,11 +49,11 @@ impl Votes {
         }
     }
 
-    pub fn is_complete(&self, round: &RoundMessages) -> bool {
+    pub(crate) fn is_complete(&self, round: &RoundMessages) -> bool {
         self.own.len() == round.votes.len()
     }
 
-    pub fn open_rounds(&self, round: &RoundMessages) -> Option<OpenRounds> {
+    pub(crate) fn open_rounds(&self, round: &RoundMessages) -> Option<OpenRounds> {
         let version = self.own.len() as u64;
         (version > 0).then_some(OpenRounds {
             wake_at: u64::MAX,
@@ -72,7 +72,7 @@ impl Votes {
         held.filter(move |vote| known.is_none_or(|known| !known.contains(&vote.mark())))
     }
 
-    pub fn news_for(&self, me: &PublicKey, peer: &PublicKey, round: &RoundMessages) -> News {
+    pub(crate) fn news_for(&self, me: &PublicKey, peer: &PublicKey, round: &RoundMessages) -> News {
         let has_seat = round.votes.iter().any(|vote| vote.node == peer.raw());
         let news = |vote: &SignedVote| {
             if has_seat && vote.node == me.raw() { News::Own } else { News::OfOthers }
@@ -81,7 +81,7 @@ impl Votes {
     }
 
     /// The messages that a peer lacks, which count as sent from now on.
-    pub fn send(&mut self, peer: &PublicKey, round: &RoundMessages) -> RoundMessages {
+    pub(crate) fn send(&mut self, peer: &PublicKey, round: &RoundMessages) -> RoundMessages {
         let is_first = !self.of_peers.contains_key(peer);
         let mut messages = if is_first { round.clone() } else { RoundMessages::new(round.place) };
         messages.votes = self.missing_at(peer, round).cloned().collect();
@@ -91,7 +91,7 @@ impl Votes {
         messages
     }
 
-    pub fn receive(&mut self, peer: &PublicKey, messages: &RoundMessages) {
+    pub(crate) fn receive(&mut self, peer: &PublicKey, messages: &RoundMessages) {
         self.own.extend(messages.votes.iter().map(SignedVote::mark));
         self.of_peers.entry(*peer).or_default().extend(messages.marks());
     }

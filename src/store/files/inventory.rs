@@ -33,7 +33,7 @@ pub(in crate::store) struct Inventory {
 
 impl Inventory {
     /// `None` if the file is missing, damaged or unreadable. Lines about files of a later version are skipped.
-    pub fn read(disk: &dyn Disk, dir: &Path) -> Option<Inventory> {
+    pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Option<Inventory> {
         let text = atomic_file::read(disk, &dir.join(INVENTORY.name), &MAGIC).ok()??;
         let mut inventory = Inventory::default();
         for line in String::from_utf8_lossy(&text).lines() {
@@ -54,7 +54,7 @@ impl Inventory {
         Some(inventory)
     }
 
-    pub fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+    pub(crate) fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
         let hash = |hash: &Option<Id>| hash.map_or_else(|| "-".to_owned(), |id| id.to_string());
         let has = self.has.iter().map(|(name, id)| format!("has {name} {}\n", hash(id)));
         let lost = self.lost.iter().map(|(name, lost)| {
@@ -67,13 +67,13 @@ impl Inventory {
     }
 
     /// Records a loss. An earlier loss of the file stays, since it has the fingerprint of the right key.
-    pub fn note_lost(&mut self, file: &'static Declared, loss: Loss) {
+    pub(crate) fn note_lost(&mut self, file: &'static Declared, loss: Loss) {
         let fingerprint = self.has.remove(file.name).flatten();
         self.lost.entry(file.name).or_insert(LostFile { file, loss, fingerprint });
     }
 
     /// The loss of a file that is not recorded yet.
-    pub fn loss(&self, file: &'static Declared, loss: Loss) -> LostFile {
+    pub(crate) fn loss(&self, file: &'static Declared, loss: Loss) -> LostFile {
         let recorded = self.lost.get(file.name).and_then(|lost| lost.fingerprint);
         LostFile {
             file,
@@ -83,7 +83,7 @@ impl Inventory {
     }
 
     /// Whether a sound file has another key than before.
-    pub fn is_changed(&self, file: &Declared, bytes: &[u8]) -> bool {
+    pub(crate) fn is_changed(&self, file: &Declared, bytes: &[u8]) -> bool {
         let known = self.has.get(file.name).copied().flatten();
         known.is_some_and(|known| Some(known) != file.fingerprint(bytes))
     }

@@ -53,7 +53,7 @@ pub(crate) enum Found {
 }
 
 impl Found {
-    pub fn at(disk: &dyn Disk, path: &Path, file: &Declared) -> Found {
+    pub(crate) fn at(disk: &dyn Disk, path: &Path, file: &Declared) -> Found {
         let read = || -> io::Result<Found> {
             if !disk.exists(path)? {
                 return Ok(Found::Lost(Loss::Missing));

@@ -9,7 +9,7 @@ use std::{
 use crate::util::mutex::lock;
 
 /// Schedules flushes. Dropping it cancels a pending flush, and waits for a running one.
-pub struct Flusher {
+pub(crate) struct Flusher {
     shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -32,7 +32,7 @@ enum State {
 
 impl Flusher {
     /// `flush` is called when `delay` has passed since the first write after the previous call.
-    pub fn new(delay: Duration, flush: Box<dyn Fn() + Send + Sync>) -> Flusher {
+    pub(crate) fn new(delay: Duration, flush: Box<dyn Fn() + Send + Sync>) -> Flusher {
         let state = Mutex::new(State::Flushed);
         let stopped = Condvar::new();
         Flusher {
@@ -42,7 +42,7 @@ impl Flusher {
     }
 
     /// Schedules a flush. Call it after the write.
-    pub fn written(&self) {
+    pub(crate) fn written(&self) {
         let mut state = lock(&self.shared.state);
         if *state == State::Flushed {
             let shared = self.shared.clone();

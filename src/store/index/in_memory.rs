@@ -9,7 +9,7 @@ use crate::store::log::Spot;
 use crate::util::mutex::lock;
 
 #[derive(Default)]
-pub struct InMemory(Mutex<Tables>);
+pub(crate) struct InMemory(Mutex<Tables>);
 
 #[derive(Default)]
 struct Tables {
@@ -20,24 +20,24 @@ struct Tables {
 }
 
 impl InMemory {
-    pub fn places(&self) -> BTreeMap<Id, LogPosition> {
+    pub(crate) fn places(&self) -> BTreeMap<Id, LogPosition> {
         self.tables().places.clone()
     }
 
-    pub fn add(&self, page: &Id, spots: &[(Id, Spot)], end: &LogPosition) {
+    pub(crate) fn add(&self, page: &Id, spots: &[(Id, Spot)], end: &LogPosition) {
         let mut tables = self.tables();
         tables.spots.extend(spots.iter().map(|(id, spot)| ((*id, *page), *spot)));
         tables.places.insert(*page, *end);
     }
 
-    pub fn find(&self, id: &Id) -> Vec<(Id, Spot)> {
+    pub(crate) fn find(&self, id: &Id) -> Vec<(Id, Spot)> {
         let tables = self.tables();
         let from_here = tables.spots.range((*id, Id::ZERO)..);
         let rows = from_here.take_while(|((found, _), _)| found == id);
         rows.map(|((_, page), spot)| (*page, *spot)).collect()
     }
 
-    pub fn ids_with_prefix(&self, prefix: &str) -> Vec<Id> {
+    pub(crate) fn ids_with_prefix(&self, prefix: &str) -> Vec<Id> {
         let tables = self.tables();
         let ids = tables.spots.keys().map(|(id, _)| *id);
         let mut ids: Vec<Id> = ids.filter(|id| id.has_hex_prefix(prefix)).collect();
@@ -45,7 +45,7 @@ impl InMemory {
         ids
     }
 
-    pub fn forget(&self, page: &Id) {
+    pub(crate) fn forget(&self, page: &Id) {
         let mut tables = self.tables();
         tables.spots.retain(|(_, of), _| of != page);
         tables.places.remove(page);

@@ -23,7 +23,7 @@ use crate::store::log::Spot;
 use crate::{id::Id, runtime::panic_message};
 
 /// An open database.
-pub struct OnDisk {
+pub(crate) struct OnDisk {
     flusher: Flusher,
     /// Keeps the database open as long as its trees.
     db: sled::Db,
@@ -92,7 +92,7 @@ impl OnDisk {
     ///
     /// # Errors
     /// [`IndexFault`] if it is unusable. Call [`OnDisk::delete`] and open it again.
-    pub fn open(dir: &Path) -> Result<(OnDisk, Age), IndexFault> {
+    pub(crate) fn open(dir: &Path) -> Result<(OnDisk, Age), IndexFault> {
         guarded(|| {
             let config =
                 sled::Config::default().path(dir).cache_capacity(CACHE_BYTES).flush_every_ms(None);
@@ -124,7 +124,7 @@ impl OnDisk {
     }
 
     /// Deletes the index, if there is one.
-    pub fn delete(dir: &Path) -> io::Result<()> {
+    pub(crate) fn delete(dir: &Path) -> io::Result<()> {
         match file_system::retry_while_busy(dir, || fs::remove_dir_all(dir)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             result => result,
@@ -132,12 +132,12 @@ impl OnDisk {
     }
 
     /// The size of its files.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.db.size_on_disk().unwrap_or(0)
     }
 
     /// The position up to which each page is indexed.
-    pub fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
+    pub(crate) fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
         guarded(|| {
             let rows = self.short_places.iter().chain(&self.places).map(|row| {
                 let (page, place) = row?;
@@ -150,7 +150,7 @@ impl OnDisk {
     }
 
     /// The pages that have only a position here.
-    pub fn short_logs(&self) -> Result<BTreeSet<Id>, IndexFault> {
+    pub(crate) fn short_logs(&self) -> Result<BTreeSet<Id>, IndexFault> {
         guarded(|| {
             let mut pages = BTreeSet::new();
             for page in self.short_places.iter().keys() {
@@ -166,7 +166,7 @@ impl OnDisk {
     }
 
     /// Sets or removes the position of a shortened log.
-    pub fn set_short_place(&self, page: &Id, end: Option<&LogPosition>) -> Result<(), IndexFault> {
+    pub(crate) fn set_short_place(&self, page: &Id, end: Option<&LogPosition>) -> Result<(), IndexFault> {
         self.write(&|| match end {
             Some(end) => {
                 self.short_places.insert(page.as_bytes(), &encode_place(end)[..]).map(drop)
@@ -176,7 +176,7 @@ impl OnDisk {
     }
 
     /// Adds records of `page`, whose log is then indexed up to `end`.
-    pub fn add(
+    pub(crate) fn add(
         &self,
         page: &Id,
         spots: &[(Id, Spot)],
@@ -201,7 +201,7 @@ impl OnDisk {
     }
 
     /// Possible locations of a record, sorted by page id.
-    pub fn find(&self, id: &Id) -> Result<Vec<(Id, Spot)>, IndexFault> {
+    pub(crate) fn find(&self, id: &Id) -> Result<Vec<(Id, Spot)>, IndexFault> {
         guarded(|| {
             let rows = self.spots.scan_prefix(id.as_bytes()).map(|row| {
                 let (key, spot) = row?;
@@ -214,7 +214,7 @@ impl OnDisk {
     }
 
     /// The ids that start with these hexadecimal digits, sorted and unique.
-    pub fn ids_with_prefix(&self, prefix: &str) -> Result<Vec<Id>, IndexFault> {
+    pub(crate) fn ids_with_prefix(&self, prefix: &str) -> Result<Vec<Id>, IndexFault> {
         let whole_bytes = prefix.to_ascii_lowercase();
         let whole_bytes = whole_bytes.get(..prefix.len() / 2 * 2).unwrap_or_default();
         let Ok(bytes) = data_encoding::HEXLOWER.decode(whole_bytes.as_bytes()) else {
@@ -234,7 +234,7 @@ impl OnDisk {
     }
 
     /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
-    pub fn forget(&self, page: &Id) -> Result<(), IndexFault> {
+    pub(crate) fn forget(&self, page: &Id) -> Result<(), IndexFault> {
         self.write(&|| {
             // Removed first: after a crash in between, the page is indexed again from its start.
             self.places.remove(page.as_bytes())?;

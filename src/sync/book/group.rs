@@ -4,14 +4,14 @@ use std::net::{IpAddr, SocketAddr};
 
 /// A network: an IPv4 /16 or an IPv6 /32, the typical allocation of a provider (like Bitcoin Core's netgroups).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Group {
+pub(crate) enum Group {
     V4([u8; 2]),
     V6([u8; 4]),
 }
 
 impl Group {
     /// The network of an address.
-    pub fn of(address: &SocketAddr) -> Group {
+    pub(crate) fn of(address: &SocketAddr) -> Group {
         match address.ip().to_canonical() {
             IpAddr::V4(ip) => {
                 let [a, b, ..] = ip.octets();

@@ -59,22 +59,22 @@ pub(crate) struct WebEntries {
 }
 
 impl WebEntry {
-    pub fn may_have(&self, page: &Id, now: Tick) -> bool {
+    pub(crate) fn may_have(&self, page: &Id, now: Tick) -> bool {
         self.pages
             .as_ref()
             .is_none_or(|(pages, at)| pages.contains(page) || now.since(*at) >= PAGES_KNOWN_FOR)
     }
 
-    pub fn failures(&self) -> u32 {
+    pub(crate) fn failures(&self) -> u32 {
         self.tries.failures
     }
 
-    pub fn retry_at(&self) -> Tick {
+    pub(crate) fn retry_at(&self) -> Tick {
         self.tries.next
     }
 
     /// Notes that the node is connected. Only a connection that has lasted ends the backoff.
-    pub fn on_connected(&mut self, pages: BTreeSet<Id>, has_lasted: bool, now: Tick) {
+    pub(crate) fn on_connected(&mut self, pages: BTreeSet<Id>, has_lasted: bool, now: Tick) {
         self.pages = Some((pages, now));
         self.error = None;
         if has_lasted {
@@ -104,7 +104,7 @@ impl Book {
 
 impl WebEntries {
     /// A damaged file has no entries. The settings name the user's addresses again.
-    pub fn decode(bytes: &[u8]) -> WebEntries {
+    pub(crate) fn decode(bytes: &[u8]) -> WebEntries {
         let mut all: Vec<WebEntry> = codec::reader::from_slice(bytes).unwrap_or_default();
         for entry in &mut all {
             entry.source = entry.source.min(WebSource::Club);
@@ -112,15 +112,15 @@ impl WebEntries {
         WebEntries { all }
     }
 
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         if self.all.is_empty() { Vec::new() } else { codec::encode(&self.all) }
     }
 
-    pub fn get(&mut self, address: &WebAddress) -> Option<&mut WebEntry> {
+    pub(crate) fn get(&mut self, address: &WebAddress) -> Option<&mut WebEntry> {
         self.all.iter_mut().find(|entry| entry.address == *address)
     }
 
-    pub fn add(&mut self, address: WebAddress, source: WebSource) {
+    pub(crate) fn add(&mut self, address: WebAddress, source: WebSource) {
         if let Some(entry) = self.get(&address) {
             entry.source = entry.source.max(source);
         } else {
@@ -144,7 +144,7 @@ impl WebEntries {
     }
 
     /// Replaces the address that a node has named as its own.
-    pub fn set_own_address(
+    pub(crate) fn set_own_address(
         &mut self,
         node: PublicKey,
         address: Option<WebAddress>,
@@ -167,13 +167,13 @@ impl WebEntries {
     }
 
     /// The addresses that this node knows at first hand, and passes on.
-    pub fn vouched(&self) -> Vec<(WebAddress, PublicKey)> {
+    pub(crate) fn vouched(&self) -> Vec<(WebAddress, PublicKey)> {
         let trusted = self.all.iter().filter(|known| known.source > WebSource::Stranger);
         trusted.filter_map(|known| Some((known.address.clone(), known.node?))).collect()
     }
 
     /// Ends the pauses of the nodes that have a page and were merely full.
-    pub fn hurry(&mut self, page: &Id, now: Tick) {
+    pub(crate) fn hurry(&mut self, page: &Id, now: Tick) {
         for entry in
             self.all.iter_mut().filter(|entry| entry.has_worked && entry.may_have(page, now))
         {
@@ -182,7 +182,7 @@ impl WebEntries {
     }
 
     /// Ends all pauses, and forgets which pages the nodes lacked.
-    pub fn retry_now(&mut self) {
+    pub(crate) fn retry_now(&mut self) {
         for entry in &mut self.all {
             entry.tries.reset();
             entry.error = None;

@@ -11,7 +11,7 @@ use crate::{
 
 /// The checks of one page.
 #[derive(Default)]
-pub struct HostCheck {
+pub(crate) struct HostCheck {
     /// When the next step is due. `None` before the first pause has begun.
     due_at: Option<Tick>,
     running: Option<Running>,
@@ -32,11 +32,11 @@ struct Running {
 }
 
 /// The pause that follows a check, given the span that it should have on average.
-pub type Pause<'a> = &'a mut dyn FnMut(std::time::Duration) -> Tick;
+pub(crate) type Pause<'a> = &'a mut dyn FnMut(std::time::Duration) -> Tick;
 
 impl HostCheck {
     /// Notes a query. Returns whether that changes what is due.
-    pub fn on_queried(&mut self, is_stale: bool, now: Tick) -> bool {
+    pub(crate) fn on_queried(&mut self, is_stale: bool, now: Tick) -> bool {
         let has_turned_stale = is_stale && !self.is_stale;
         let is_first = !self.is_queried;
         self.is_queried = true;
@@ -52,14 +52,14 @@ impl HostCheck {
     }
 
     /// When the next step is due. `is_followed`: the page is checked even without queries.
-    pub fn due_at(&mut self, is_followed: bool, after: Pause) -> Tick {
+    pub(crate) fn due_at(&mut self, is_followed: bool, after: Pause) -> Tick {
         let due_at = *self.due_at.get_or_insert_with(|| after(OTHER_HOST_EVERY));
         let is_in_use = is_followed || self.is_queried || self.running.is_some();
         if is_in_use { due_at } else { Tick::NEVER }
     }
 
     /// Begins a step, and with it a check if none is running. Returns whether it is the first step.
-    pub fn begin_step(&mut self, now: Tick) -> bool {
+    pub(crate) fn begin_step(&mut self, now: Tick) -> bool {
         if self.running.is_some() {
             return false;
         }
@@ -74,7 +74,7 @@ impl HostCheck {
     }
 
     /// Takes the host that the step has called, if it found one. Returns whether peers are asked for further hosts.
-    pub fn end_step(&mut self, called: Option<PublicKey>, now: Tick, after: Pause) -> bool {
+    pub(crate) fn end_step(&mut self, called: Option<PublicKey>, now: Tick, after: Pause) -> bool {
         let Some(running) = &mut self.running else { return false };
 
         // The known hosts may have moved or changed.
@@ -93,7 +93,7 @@ impl HostCheck {
     }
 
     /// Ends the check if it has called this node, whose standing now follows by itself.
-    pub fn on_connected(&mut self, key: &PublicKey, after: Pause) {
+    pub(crate) fn on_connected(&mut self, key: &PublicKey, after: Pause) {
         if self.has_called(key) {
             self.finish(after);
         }
@@ -111,21 +111,21 @@ impl HostCheck {
     }
 
     /// Whether the running check has called a node.
-    pub fn has_called(&self, key: &PublicKey) -> bool {
+    pub(crate) fn has_called(&self, key: &PublicKey) -> bool {
         self.running.as_ref().is_some_and(|running| running.called.contains(key))
     }
 
-    pub fn is_stale(&self) -> bool {
+    pub(crate) fn is_stale(&self) -> bool {
         self.is_stale
     }
 
     /// Whether the connected hosts do not count, because a check of the stale page is running.
-    pub fn lacks_host(&self) -> bool {
+    pub(crate) fn lacks_host(&self) -> bool {
         self.is_stale && self.running.is_some()
     }
 
     /// Whether the page was stale beside a host that is connected since this time.
-    pub fn doubts(&self, since: Tick) -> bool {
+    pub(crate) fn doubts(&self, since: Tick) -> bool {
         self.doubted_at.is_some_and(|at| since < at)
     }
 }

@@ -17,7 +17,7 @@ use crate::{
 
 const FULL: &str = "this node is full, and needs the place for another peer";
 
-pub enum Admission {
+pub(crate) enum Admission {
     Place,
     /// With the pause until the next visit.
     Visit(Duration),

@@ -10,7 +10,7 @@ use crate::{
 
 /// What this node is on a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Role {
+pub(crate) enum Role {
     /// The page names this node, which needs the other members.
     Member,
     /// The user follows the page.
@@ -22,7 +22,7 @@ pub enum Role {
 
 /// A responding peer that has the page, and whose connection is more than a visit.
 #[derive(Clone, Copy, Debug)]
-pub struct Source {
+pub(crate) struct Source {
     pub key: PublicKey,
     pub way: Way,
     /// Whether it shows that packets leave this network.
@@ -47,7 +47,7 @@ pub struct Source {
 
 /// What the sources of a page amount to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Supply {
+pub(crate) struct Supply {
     pub role: Role,
     pub sources: usize,
     pub remote_sources: usize,
@@ -77,7 +77,7 @@ impl Source {
 }
 
 impl Supply {
-    pub fn of(role: Role, sources: &[Source]) -> Supply {
+    pub(crate) fn of(role: Role, sources: &[Source]) -> Supply {
         let host = preferred_host(sources);
         let nearest = sources.iter().filter_map(|source| source.distance).min();
         let wanted = match role {
@@ -103,23 +103,23 @@ impl Supply {
     }
 
     /// Whether news of the hosts reaches this node without any further call.
-    pub fn is_served(&self) -> bool {
+    pub(crate) fn is_served(&self) -> bool {
         self.role != Role::Member && self.has_enough && self.distance.is_some()
     }
 
     /// Whether a reader calls the nodes that its peers refer it to.
-    pub fn wants_referrals(&self) -> bool {
+    pub(crate) fn wants_referrals(&self) -> bool {
         self.role == Role::Reader
             && (self.good_sources < PAGE_SOURCES_WANTED || self.distance.is_none())
     }
 
     /// Whether an unknown node that has announced the page is worth a meeting through two routers (D8).
-    pub fn wants_meetings(&self) -> bool {
+    pub(crate) fn wants_meetings(&self) -> bool {
         self.role == Role::Member || !self.has_enough && self.distance.is_none()
     }
 
     /// Whether a node of the page is dialled at its web address if UDP does not reach it (N17).
-    pub fn wants_stream(&self, is_of_club: bool) -> bool {
+    pub(crate) fn wants_stream(&self, is_of_club: bool) -> bool {
         let lacks_sources = self.remote_sources < PAGE_SOURCES_WANTED;
         match self.role {
             Role::Member => is_of_club || lacks_sources || !self.has_enough,
@@ -131,7 +131,7 @@ impl Supply {
 
 /// Whether this machine looks for further peers. What a connection costs depends only on its own pages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Demand {
+pub(crate) enum Demand {
     /// A page lacks sources, or there is no page yet. Any node is called, over every way.
     #[default]
     Seeking,
@@ -146,7 +146,7 @@ pub enum Demand {
 }
 
 impl Demand {
-    pub fn of(pages: impl Iterator<Item = Supply>) -> Demand {
+    pub(crate) fn of(pages: impl Iterator<Item = Supply>) -> Demand {
         let pages: Vec<Supply> = pages.filter(|page| page.role != Role::Guest).collect();
         let is_club = |page: &Supply| page.role == Role::Member && !page.has_enough;
         let has_club = pages.iter().any(is_club);
@@ -170,13 +170,13 @@ impl Demand {
     }
 
     /// Whether this node keeps only the peers that a page needs.
-    pub fn is_light(self) -> bool {
+    pub(crate) fn is_light(self) -> bool {
         matches!(self, Demand::Adrift | Demand::InClub | Demand::Settled)
     }
 }
 
 /// The sources that a page keeps.
-pub fn kept_sources(role: Role, sources: &[Source]) -> Vec<PublicKey> {
+pub(crate) fn kept_sources(role: Role, sources: &[Source]) -> Vec<PublicKey> {
     let wanted = match role {
         Role::Member => {
             let is_small = sources.len() <= OUTBOUND_WANTED;

@@ -14,9 +14,9 @@ use crate::{
 
 /// Oldest first.
 #[derive(Default)]
-pub struct RecentReaders(VecDeque<RecentReader>);
+pub(crate) struct RecentReaders(VecDeque<RecentReader>);
 
-pub struct RecentReader {
+pub(crate) struct RecentReader {
     pub beacon: Beacon,
     pub network: Group,
     pub pages: Vec<Id>,
@@ -25,7 +25,7 @@ pub struct RecentReader {
 
 impl RecentReaders {
     /// Keys cost nothing, so each network gets one entry.
-    pub fn add(&mut self, reader: RecentReader, now: Tick) {
+    pub(crate) fn add(&mut self, reader: RecentReader, now: Tick) {
         if now.since(reader.connected_at) >= RECENT_READER_TIME {
             return;
         }
@@ -39,7 +39,7 @@ impl RecentReaders {
         }
     }
 
-    pub fn of(&self, page: &Id, now: Tick) -> Vec<Beacon> {
+    pub(crate) fn of(&self, page: &Id, now: Tick) -> Vec<Beacon> {
         let recent =
             self.0.iter().filter(|reader| now.since(reader.connected_at) < RECENT_READER_TIME);
         recent

@@ -14,10 +14,10 @@ use crate::{
 };
 
 /// The distance of a node that knows no way to a host.
-pub const NO_DISTANCE: u8 = u8::MAX;
+pub(crate) const NO_DISTANCE: u8 = u8::MAX;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Report {
+pub(crate) struct Report {
     /// Requests may overtake each other, so the highest number counts.
     pub sequence: u64,
     pub status: Status,
@@ -27,7 +27,7 @@ pub struct Report {
 
 /// The part of a report that holds until the next report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Status {
+pub(crate) struct Status {
     /// Whether other nodes can call the sender without help.
     pub is_reachable: bool,
     pub is_crowded: bool,
@@ -41,7 +41,7 @@ pub struct Status {
 
 /// The signed beacons of other nodes with a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Referral {
+pub(crate) struct Referral {
     pub page: Id,
     pub hosts: Vec<Rdata>,
     /// Readers that can be called without help.
@@ -55,12 +55,12 @@ tagged! {
 }
 
 impl Report {
-    pub fn encode(self) -> Vec<u8> {
+    pub(crate) fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Report(self))
     }
 
     /// `None` if the report is malformed or breaks a limit.
-    pub fn decode(bytes: &[u8]) -> Option<Report> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Report> {
         let RawRequest::Report(report) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let pages = report.status.distances.len().max(report.referrals.len());
         let is_sorted = report.status.distances.is_sorted_by(|a, b| a.0 < b.0);
@@ -72,7 +72,7 @@ impl Report {
 }
 
 impl Status {
-    pub fn distance(&self, page: &Id) -> Option<u8> {
+    pub(crate) fn distance(&self, page: &Id) -> Option<u8> {
         let (_, distance) = self.distances.iter().find(|(id, _)| id == page)?;
         (*distance != NO_DISTANCE).then_some(*distance)
     }

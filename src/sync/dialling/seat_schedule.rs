@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The calls of one page. Times are ticks.
-pub struct SeatCalls {
+pub(crate) struct SeatCalls {
     /// Whether the user chose the page (N2).
     pub is_chosen: bool,
     /// When the engine looks at these calls next.
@@ -54,7 +54,7 @@ pub struct SeatCalls {
 }
 
 impl SeatCalls {
-    pub fn new() -> SeatCalls {
+    pub(crate) fn new() -> SeatCalls {
         SeatCalls {
             at: Tick::NEVER,
             standing: None,
@@ -83,12 +83,12 @@ impl SeatCalls {
     }
 
     /// Whether the hosts may have moved.
-    pub fn has_lost_hosts(&self) -> bool {
+    pub(crate) fn has_lost_hosts(&self) -> bool {
         self.failed_visits >= VISITS_FAILED_MAX
     }
 
     /// Allows a visit now, because a local change has to reach the nodes with seats.
-    pub fn hurry(&mut self, now: Tick) {
+    pub(crate) fn hurry(&mut self, now: Tick) {
         self.paused_until = now;
         (self.visit_at, self.visits, self.at) = (now, 0, self.at.min(now.next()));
     }

@@ -52,7 +52,7 @@ pub(crate) struct NetworkFacts {
     pub web_address: Option<WebAddress>,
 }
 
-pub struct Dialler {
+pub(crate) struct Dialler {
     pub(super) demand: Demand,
     pub(super) facts: NetworkFacts,
     /// `None` with a driver that knows only the released outputs.
@@ -80,14 +80,14 @@ pub struct Dialler {
 }
 
 /// An outbound peer that leaves its place once the new peer is connected.
-pub struct Replacement {
+pub(crate) struct Replacement {
     pub new: PublicKey,
     pub old: PublicKey,
 }
 
 /// What this node and a peer want of their connection.
 #[derive(Default)]
-pub struct PeerTies {
+pub(crate) struct PeerTies {
     /// Whether the engine has called the peer. Through two routers, either side's handshake may win.
     pub(super) is_called: bool,
     /// Whether this node relies on the connection.
@@ -111,7 +111,7 @@ pub struct PeerTies {
 
 /// This node's request for a peer's referrals.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub enum ReferralRequest {
+pub(crate) enum ReferralRequest {
     #[default]
     Never,
     Due,
@@ -120,7 +120,7 @@ pub enum ReferralRequest {
 }
 
 /// The last attempt to reach a peer by UDP.
-pub struct UpgradeRetry {
+pub(crate) struct UpgradeRetry {
     /// The addresses of both nodes at that time.
     pub addresses: BTreeSet<SocketAddr>,
     pub tried_at: Tick,
@@ -139,7 +139,7 @@ impl PeerTies {
 }
 
 impl Dialler {
-    pub fn new() -> Dialler {
+    pub(crate) fn new() -> Dialler {
         Dialler {
             demand: Demand::default(),
             facts: NetworkFacts::default(),

@@ -32,18 +32,18 @@ const REPLACED: &str = "this node connected to another peer instead";
 
 impl PeerManager {
     /// The number of peers that this node connected to.
-    pub fn outbound(&self) -> usize {
+    pub(crate) fn outbound(&self) -> usize {
         self.peers.values().filter(|peer| peer.outbound).count()
     }
 
     /// Notes that a peer was the first to give this node something new.
-    pub fn gave_news(&mut self, key: &PublicKey) {
+    pub(crate) fn gave_news(&mut self, key: &PublicKey) {
         let now = self.now.tick();
         self.peers.get_mut(key).into_iter().for_each(|peer| peer.gave_news_at = Some(now));
     }
 
     /// Updates who names the connected peers, after the nodes of a page have changed.
-    pub fn update_names(&mut self, page: &Id) {
+    pub(crate) fn update_names(&mut self, page: &Id) {
         for (key, peer) in &mut self.peers {
             let is_outdated = match peer.named_by {
                 Some(by) => by == NamedBy::Page(*page) && !self.named.page_names(page, key),
@@ -56,13 +56,13 @@ impl PeerManager {
     }
 
     /// Forgets the nodes of a page that is neither held nor wanted any more.
-    pub fn forget_names(&mut self, page: &Id) {
+    pub(crate) fn forget_names(&mut self, page: &Id) {
         self.named.remove_page(page);
         self.update_names(page);
     }
 
     /// Adds a node that the user named. It may be connected already.
-    pub fn name_by_user(&mut self, key: Option<PublicKey>, addresses: &[SocketAddr]) {
+    pub(crate) fn name_by_user(&mut self, key: Option<PublicKey>, addresses: &[SocketAddr]) {
         self.named.add_user_node(key, addresses);
         for (key, peer) in &mut self.peers {
             if self.named.is_named_by_user(Some(key), &peer.address) {

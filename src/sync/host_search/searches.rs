@@ -26,7 +26,7 @@ pub(super) struct Search {
 
 impl HostSearches {
     /// When the next round is due.
-    pub fn wake_at(&self) -> Option<Tick> {
+    pub(crate) fn wake_at(&self) -> Option<Tick> {
         self.pages.values().map(|search| search.next_round).min()
     }
 }

@@ -65,7 +65,7 @@ pub(crate) fn seats_of(held: &LocalPage) -> Vec<Excerpt> {
 
 impl LadderFetch {
     /// Reads the response to a request for heads. `sources` are the seats that this node has.
-    pub fn begin(page: Id, response: &[u8], sources: Vec<Excerpt>) -> Result<Begun, LadderFailure> {
+    pub(crate) fn begin(page: Id, response: &[u8], sources: Vec<Excerpt>) -> Result<Begun, LadderFailure> {
         let (heads, parts) = match HeadsResponse::decode(response)? {
             HeadsResponse::Whole(proofs) => return Ok(Begun::Whole(proofs)),
             HeadsResponse::Heads(heads, parts) => (heads, parts),
@@ -119,7 +119,7 @@ impl LadderFetch {
     }
 
     /// The next request. `None` if nothing is missing.
-    pub fn request(&self) -> Option<Vec<u8>> {
+    pub(crate) fn request(&self) -> Option<Vec<u8>> {
         self.current.as_ref()?;
         Some(
             LadderRequest::Parts(PartsRequest { page: self.page, excerpts: self.wanted() })
@@ -128,7 +128,7 @@ impl LadderFetch {
     }
 
     /// Takes the response to [`LadderFetch::request`].
-    pub fn take(&mut self, response: &[u8]) -> Result<(), LadderFailure> {
+    pub(crate) fn take(&mut self, response: &[u8]) -> Result<(), LadderFailure> {
         let parts: Vec<Rdata> = codec::decode(response, ANSWER_BYTES_MAX)?;
         if parts.is_empty() {
             return Err(LadderFailure::Gone);
@@ -158,22 +158,22 @@ impl LadderFetch {
         Ok(())
     }
 
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.current.is_none()
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.memory
     }
 
     /// The proofs of a complete fetch.
-    pub fn proofs(&self) -> Result<Vec<ChainProof>, LadderFailure> {
+    pub(crate) fn proofs(&self) -> Result<Vec<ChainProof>, LadderFailure> {
         let excerpts = Excerpts::new(self.sources[self.earlier..].to_vec());
         excerpts.expand(&self.heads).ok_or(LadderFailure::TooLarge)
     }
 
     /// What has arrived, as sources for a later fetch.
-    pub fn arrived(&self) -> Vec<Excerpt> {
+    pub(crate) fn arrived(&self) -> Vec<Excerpt> {
         let partial = self.current.iter().map(ExcerptFetch::to_excerpt);
         let complete = self.sources[self.earlier..].iter().cloned();
         complete.chain(partial).filter(|excerpt| excerpt.leaf_count() > 0).collect()

@@ -36,7 +36,7 @@ tagged! {
 
 /// A request for the ladder above a height.
 #[derive(Serialize, Deserialize)]
-pub struct HeadsRequest {
+pub(crate) struct HeadsRequest {
     pub page: Id,
     pub above: u64,
     /// The heights of seals that the ladder has to pass through.
@@ -47,7 +47,7 @@ pub struct HeadsRequest {
 
 /// A request for parts. The response has the first parts in order, as many as fit and are there.
 #[derive(Serialize, Deserialize)]
-pub struct PartsRequest {
+pub(crate) struct PartsRequest {
     pub page: Id,
     pub excerpts: Vec<WantedExcerpt>,
 }

@@ -14,7 +14,7 @@ use crate::{
 impl Page {
     /// Whether the page is being fetched, or has just arrived and a peer has more. If nodes with seats are connected, one of
     /// them is enough, so that a silent stranger delays no answer.
-    pub fn is_arriving(&self, manager: &PeerManager) -> bool {
+    pub(crate) fn is_arriving(&self, manager: &PeerManager) -> bool {
         let page = &self.context;
         if page.lookup.is_some() {
             return true;
@@ -55,7 +55,7 @@ impl Page {
     /// Withholds a fetched page from peers until it has its open statements (N2).
     ///
     /// A peer that fetched it earlier would be in step with this node, and would deny the names that are not final yet.
-    pub fn offer_when_complete(&self, handed: &Handed, manager: &mut PeerManager) {
+    pub(crate) fn offer_when_complete(&self, handed: &Handed, manager: &mut PeerManager) {
         let id = self.context.id;
         if self.context.lookup.is_some() {
             handed.withheld().insert(id);

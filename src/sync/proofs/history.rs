@@ -59,7 +59,7 @@ pub(crate) fn founding_entry(leaf: &[u8]) -> Option<&[u8]> {
 
 impl Collector<'_> {
     /// The history above a height, up to the seal `top`.
-    pub fn segment(&mut self, above: u64, top: KnownSeal) -> Result<Segment, CollectError> {
+    pub(crate) fn segment(&mut self, above: u64, top: KnownSeal) -> Result<Segment, CollectError> {
         let seals = self.seals(above, top)?;
         let statements = self.statements(&seals)?;
 
@@ -204,7 +204,7 @@ impl Collector<'_> {
     }
 
     /// The page as it was founded. Nothing is requested if a later `state` still has all founding entries.
-    pub fn founding(&mut self, state: &Trie) -> Result<RawPage, CollectError> {
+    pub(crate) fn founding(&mut self, state: &Trie) -> Result<RawPage, CollectError> {
         let mut entries: BTreeMap<Id, Box<[u8]>> = BTreeMap::new();
         for (key, value) in state.iter() {
             entries.extend(founding_entry(value).map(|entry| (*key, entry.into())));

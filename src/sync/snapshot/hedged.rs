@@ -18,7 +18,7 @@ pub(super) struct Hedged {
 
 impl Hedged {
     /// Whether a request may be sent now. If not, the page wakes when the last request becomes late.
-    pub fn may_send(self, page: &mut PageContext, manager: &PeerManager) -> bool {
+    pub(crate) fn may_send(self, page: &mut PageContext, manager: &PeerManager) -> bool {
         let now = manager.now.tick();
         let may_send = self.asked == 0 || self.hedge_at <= now;
         if !may_send {
@@ -27,14 +27,14 @@ impl Hedged {
         may_send
     }
 
-    pub fn on_sent(&mut self, late_at: Tick, page: &mut PageContext) {
+    pub(crate) fn on_sent(&mut self, late_at: Tick, page: &mut PageContext) {
         // Two late peers suggest that the fault is here, so a third one is asked much later.
         self.hedge_at = if self.asked == 0 { late_at } else { late_at + ASK_PATIENCE };
         self.asked = self.asked.saturating_add(1);
         page.wake(self.hedge_at);
     }
 
-    pub fn on_response(&mut self) {
+    pub(crate) fn on_response(&mut self) {
         self.asked = self.asked.saturating_sub(1);
         // Of several requests, all but the last were late.
         if self.asked == 1 {
@@ -43,7 +43,7 @@ impl Hedged {
     }
 
     /// Leaves out peers that owe a late answer, unless this is the first request.
-    pub fn without_late(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
+    pub(crate) fn without_late(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
         if self.asked > 0 {
             let late = manager.late();
             peers.retain(|peer| !late.contains_key(peer));

@@ -15,7 +15,7 @@ use crate::{
 
 impl SnapshotSync {
     /// Returns the source if the page was installed. Otherwise the transfer continues at the step that is missing.
-    pub fn on_small_page(
+    pub(crate) fn on_small_page(
         &mut self,
         peer: &PublicKey,
         small: SmallPage,

@@ -21,7 +21,7 @@ fn common(request: &Request) -> Option<Common> {
         .then(|| Common::page(&request.page().unwrap()))
 }
 
-pub fn items(request: &Request, answer: &[u8]) -> Vec<Vec<u8>> {
+pub(crate) fn items(request: &Request, answer: &[u8]) -> Vec<Vec<u8>> {
     let items = match common(request) {
         Some(common) => request.read_packed(answer, |bits| match request {
             Request::Seals(next) if bits != 0 => {

@@ -22,19 +22,19 @@ use crate::{
 
 use super::town::{BEGIN, node_key};
 
-pub fn person(n: u8) -> SecretKey {
+pub(crate) fn person(n: u8) -> SecretKey {
     SecretKey::from_seed(&[n + 1; 32])
 }
 
-pub fn name() -> Name {
+pub(crate) fn name() -> Name {
     Name::parse("ff.ct").unwrap()
 }
 
-pub fn owner(text: &str) -> Owner {
+pub(crate) fn owner(text: &str) -> Owner {
     Owner::parse(text, &name()).unwrap()
 }
 
-pub fn a(last: u8) -> RecordSets {
+pub(crate) fn a(last: u8) -> RecordSets {
     let record = (RecordType::A, 60, vec![192, 0, 2, last]);
     RecordSets::gather([record], &owner("x"), &name()).unwrap()
 }
@@ -47,29 +47,29 @@ fn raw(demonstration: bool) -> RawGenesis {
 }
 
 /// A page with five participants, and this number of entries.
-pub fn page(entries: usize) -> Governance {
+pub(crate) fn page(entries: usize) -> Governance {
     let contents = (0..entries).map(|n| (owner(&format!("e{n}")), a(n as u8)));
     Governance::new(Page::found(raw(false), contents).unwrap().0)
 }
 
-pub fn demonstration() -> Governance {
+pub(crate) fn demonstration() -> Governance {
     Governance::new(Page::found(raw(true), [(owner("x"), a(1))]).unwrap().0)
 }
 
 /// Presences that name the first house's node for all seats.
-pub fn hosting(page: &Governance) -> Vec<Statement> {
+pub(crate) fn hosting(page: &Governance) -> Vec<Statement> {
     (0..5).map(|n| host(page, n, 1)).collect()
 }
 
 /// A presence that names the first house's node for a seat.
-pub fn host(page: &Governance, who: u8, sequence: u64) -> Statement {
+pub(crate) fn host(page: &Governance, who: u8, sequence: u64) -> Statement {
     let mut presence = Presence::new(person(who).public().raw(), sequence);
     presence.node = vec![node_key(0).public().raw()];
     Statement::sign(&page.page().id(), Body::Presence(presence), &person(who)).unwrap()
 }
 
 /// A proposal to give an owner this address.
-pub fn proposal(page: &Governance, author: u8, slot: u32, at: &str, to: u8) -> Statement {
+pub(crate) fn proposal(page: &Governance, author: u8, slot: u32, at: &str, to: u8) -> Statement {
     let parent = page.page().version(&owner(at));
     let change = SetEntry { owner: owner(at), parent, sets: a(to).into_vec() };
     let author = person(author);
@@ -79,11 +79,11 @@ pub fn proposal(page: &Governance, author: u8, slot: u32, at: &str, to: u8) -> S
     Statement::sign(&page.page().id(), Body::Operation(operation), &author).unwrap()
 }
 
-pub fn approval(page: &Governance, voter: u8, sequence: u64, of: &[Id]) -> Statement {
+pub(crate) fn approval(page: &Governance, voter: u8, sequence: u64, of: &[Id]) -> Statement {
     ballot(page, voter, sequence, of, "")
 }
 
-pub fn ballot(page: &Governance, voter: u8, sequence: u64, of: &[Id], reason: &str) -> Statement {
+pub(crate) fn ballot(page: &Governance, voter: u8, sequence: u64, of: &[Id], reason: &str) -> Statement {
     let mut rows: Vec<_> = of.iter().map(|id| (*id, Choice::Approve)).collect();
     rows.sort_unstable();
     let voter = person(voter);
@@ -93,7 +93,7 @@ pub fn ballot(page: &Governance, voter: u8, sequence: u64, of: &[Id], reason: &s
 }
 
 /// Proposals, each with two approvals.
-pub fn talk(page: &Governance, count: u32) -> Vec<Statement> {
+pub(crate) fn talk(page: &Governance, count: u32) -> Vec<Statement> {
     let mut said = Vec::new();
     for n in 0..count {
         let author = (n % 5) as u8;
@@ -109,7 +109,7 @@ pub fn talk(page: &Governance, count: u32) -> Vec<Statement> {
 }
 
 /// The presence of a participant who is away until this time.
-pub fn away(page: &Governance, who: u8, sequence: u64, until: u64) -> Statement {
+pub(crate) fn away(page: &Governance, who: u8, sequence: u64, until: u64) -> Statement {
     let who = person(who);
     let mut presence = Presence::new(who.public().raw(), sequence);
     (presence.away, presence.until) = (vec![(person(0).public().raw(), 10_000)], until);

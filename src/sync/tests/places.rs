@@ -22,16 +22,16 @@ use crate::{
     },
 };
 
-pub const MINUTE: u64 = 60_000;
+pub(crate) const MINUTE: u64 = 60_000;
 
 /// A node on the internet, in a network of its own.
-pub fn remote(n: usize) -> Beacon {
+pub(crate) fn remote(n: usize) -> Beacon {
     let key = SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes());
     let address = SocketAddr::from(([20 + (n / 256) as u8, n as u8, 0, 1], PEERS_PORT));
     Beacon::sign(&key, &[address], BEGIN + 86_400).unwrap()
 }
 
-pub fn called(output: &Output) -> Option<PublicKey> {
+pub(crate) fn called(output: &Output) -> Option<PublicKey> {
     match output {
         Output::Connect { key, .. } => *key,
         _ => None,
@@ -43,12 +43,12 @@ fn calls(node: &Beacon) -> impl Fn(&Output) -> Option<()> {
 }
 
 impl Lone {
-    pub fn page(&self) -> Id {
+    pub(crate) fn page(&self) -> Id {
         self.house.shelf.pages()[0]
     }
 
     /// Gives a node the seat of a participant.
-    pub fn seat(&mut self, participant: u8, node: &Beacon) {
+    pub(crate) fn seat(&mut self, participant: u8, node: &Beacon) {
         let page = self.page();
         let author = person(participant);
         let mut presence = Presence::new(author.public().raw(), 1);
@@ -58,13 +58,13 @@ impl Lone {
     }
 
     /// Connects a node. Returns the peer that is disconnected for it, or the node itself if it is refused.
-    pub fn connect(&mut self, node: &Beacon, outbound: bool) -> Option<PublicKey> {
+    pub(crate) fn connect(&mut self, node: &Beacon, outbound: bool) -> Option<PublicKey> {
         let peer = node.key();
         let address = node.addresses()[0];
         self.input(Input::Joined { peer, address, outbound }).iter().find_map(closed)
     }
 
-    pub fn follow(&mut self, node: &Beacon) {
+    pub(crate) fn follow(&mut self, node: &Beacon) {
         let standings = vec![Standing::of(&self.house.shelf.held(&self.page()).unwrap())];
         let notice = Notice::Follow(Follow { live: true, standings }).encode();
         self.input(Input::Told { peer: node.key(), notice });
@@ -79,7 +79,7 @@ impl Lone {
         }
     }
 
-    pub fn has_peer(&self, node: &Beacon) -> bool {
+    pub(crate) fn has_peer(&self, node: &Beacon) -> bool {
         self.house.sync.manager.peers.contains_key(&node.key())
     }
 

@@ -29,7 +29,7 @@ use crate::{
     sync::Replica,
 };
 
-pub struct Shelf {
+pub(crate) struct Shelf {
     me: PublicKey,
     books: RefCell<BTreeMap<Id, Volume>>,
     /// Cached open sets.
@@ -44,7 +44,7 @@ pub struct Shelf {
 type Stash = (Option<Vec<u8>>, BTreeMap<Id, Vec<u8>>);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
+pub(crate) struct Counts {
     pub leaves: usize,
     pub seals: usize,
     pub snapshots: usize,
@@ -105,7 +105,7 @@ impl Volume {
 }
 
 impl Shelf {
-    pub fn new(me: PublicKey) -> Shelf {
+    pub(crate) fn new(me: PublicKey) -> Shelf {
         let books = Default::default();
         let opens = Default::default();
         let stash = Default::default();
@@ -119,48 +119,48 @@ impl Shelf {
         self.books.borrow_mut()
     }
 
-    pub fn put(&self, governance: &Governance) {
+    pub(crate) fn put(&self, governance: &Governance) {
         let ladder = CertificateChain::new(governance.page());
         let volume = Volume::new(governance.clone(), ladder);
         self.change().insert(governance.page().id(), volume);
     }
 
     /// Copies a page with all its data.
-    pub fn copy(&self, from: &Shelf, page: &Id) {
+    pub(crate) fn copy(&self, from: &Shelf, page: &Id) {
         let volume = from.books.borrow()[page].clone();
         self.change().insert(*page, volume);
     }
 
-    pub fn page(&self, page: &Id) -> Governance {
+    pub(crate) fn page(&self, page: &Id) -> Governance {
         self.books.borrow()[page].governance.clone()
     }
 
-    pub fn has(&self, page: &Id) -> bool {
+    pub(crate) fn has(&self, page: &Id) -> bool {
         self.books.borrow().contains_key(page)
     }
 
-    pub fn forks_of(&self, page: &Id) -> usize {
+    pub(crate) fn forks_of(&self, page: &Id) -> usize {
         self.books.borrow()[page].forks.evidence().count()
     }
 
     /// Admits a local statement, which must be new.
-    pub fn say(&self, statement: &Statement) {
+    pub(crate) fn say(&self, statement: &Statement) {
         let verdicts = self.admit(&statement.page(), &self.me, vec![statement.bytes().to_vec()]);
         assert_eq!(verdicts, [Verdict::New]);
     }
 
     /// Admits a local statement that may be outdated.
-    pub fn hear(&self, statement: &Statement) {
+    pub(crate) fn hear(&self, statement: &Statement) {
         self.admit(&statement.page(), &self.me, vec![statement.bytes().to_vec()]);
     }
 
-    pub fn attest(&self, page: &Id, node: &SecretKey, now: u64) {
+    pub(crate) fn attest(&self, page: &Id, node: &SecretKey, now: u64) {
         let said = self.books.borrow()[page].field.attest(&self.page(page), node, now);
         assert_eq!(self.admit(page, &self.me, vec![said.bytes().to_vec()]), [Verdict::New]);
     }
 
     /// Seals the open set.
-    pub fn seal(&self, page: &Id, node: &SecretKey, clock: u64) -> SealRecord {
+    pub(crate) fn seal(&self, page: &Id, node: &SecretKey, clock: u64) -> SealRecord {
         let mut books = self.change();
         let volume = books.get_mut(page).unwrap();
         let (record, _) = volume.governance.seal_alone(node, clock).unwrap();

@@ -253,7 +253,7 @@ fn a_node_slightly_behind_replays_seals() {
 }
 
 /// The first house seals several times, with one change each.
-pub fn seal_often(town: &mut Town, page: &Governance, times: u64) -> u64 {
+pub(crate) fn seal_often(town: &mut Town, page: &Governance, times: u64) -> u64 {
     let id = page.page().id();
     let shelf = &town.houses[0].shelf;
     hosting(page).iter().for_each(|presence| shelf.say(presence));
@@ -262,7 +262,7 @@ pub fn seal_often(town: &mut Town, page: &Governance, times: u64) -> u64 {
 }
 
 /// The first house seals once more, with one change.
-pub fn seal_again(town: &mut Town, page: &Governance) {
+pub(crate) fn seal_again(town: &mut Town, page: &Governance) {
     let shelf = &town.houses[0].shelf;
     let now = shelf.page(&page.page().id());
     let n = now.page().height();

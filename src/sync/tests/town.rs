@@ -25,11 +25,11 @@ use crate::{
 };
 
 /// Replaces the answer of a liar; `None`: it does not answer.
-pub type Lie = Box<dyn Fn(&Request, Vec<u8>) -> Option<Vec<u8>>>;
+pub(crate) type Lie = Box<dyn Fn(&Request, Vec<u8>) -> Option<Vec<u8>>>;
 /// Replaces the response to a request for a ladder in parts (N20).
-pub type LadderLie = fn(&LadderRequest, Vec<u8>) -> Vec<u8>;
+pub(crate) type LadderLie = fn(&LadderRequest, Vec<u8>) -> Vec<u8>;
 
-pub struct House {
+pub(crate) struct House {
     pub key: SecretKey,
     pub sync: SyncEngine,
     pub shelf: Shelf,
@@ -50,7 +50,7 @@ pub struct House {
     pub clock_off: i64,
 }
 
-pub struct Town {
+pub(crate) struct Town {
     pub houses: Vec<House>,
     pub ticks: u64,
     pub links: BTreeSet<(usize, usize)>,
@@ -73,22 +73,22 @@ enum Delivery {
 }
 
 /// The start time, in seconds since 1970.
-pub const BEGIN: u64 = 1_000_000;
+pub(crate) const BEGIN: u64 = 1_000_000;
 
-pub fn node_key(n: usize) -> SecretKey {
+pub(crate) fn node_key(n: usize) -> SecretKey {
     SecretKey::from_seed(&[100 + n as u8; 32])
 }
 
-pub fn address(n: usize) -> SocketAddr {
+pub(crate) fn address(n: usize) -> SocketAddr {
     SocketAddr::from(([10, 0, n as u8, 1], 31_415))
 }
 
-pub fn beacon(n: usize) -> Beacon {
+pub(crate) fn beacon(n: usize) -> Beacon {
     Beacon::sign(&node_key(n), &[address(n)], BEGIN + 86_400).unwrap()
 }
 
 impl Town {
-    pub fn new(count: usize, seed: u64) -> Town {
+    pub(crate) fn new(count: usize, seed: u64) -> Town {
         let house = |n: usize| {
             let key = node_key(n);
             let sync = SyncEngine::new(key.public(), seed * 1000 + n as u64, Some(beacon(n)));
@@ -123,7 +123,7 @@ impl Town {
         }
     }
 
-    pub fn unix(&self) -> u64 {
+    pub(crate) fn unix(&self) -> u64 {
         BEGIN + self.ticks / 1000
     }
 
@@ -142,12 +142,12 @@ impl Town {
         self.houses.iter().position(|house| house.key.public() == *key).unwrap()
     }
 
-    pub fn is_linked(&self, a: usize, b: usize) -> bool {
+    pub(crate) fn is_linked(&self, a: usize, b: usize) -> bool {
         self.links.contains(&(a.min(b), a.max(b)))
     }
 
     /// Connects `a` to `b`.
-    pub fn join(&mut self, a: usize, b: usize) {
+    pub(crate) fn join(&mut self, a: usize, b: usize) {
         if a == b || !self.links.insert((a.min(b), a.max(b))) {
             return;
         }
@@ -157,7 +157,7 @@ impl Town {
         self.input(b, Input::Joined { peer: key_a, address: address(a), outbound: false });
     }
 
-    pub fn part(&mut self, a: usize, b: usize) {
+    pub(crate) fn part(&mut self, a: usize, b: usize) {
         if !self.links.remove(&(a.min(b), a.max(b))) {
             return;
         }
@@ -167,18 +167,18 @@ impl Town {
         self.input(b, Input::Left { peer: key_a });
     }
 
-    pub fn mesh(&mut self) {
+    pub(crate) fn mesh(&mut self) {
         for a in 0..self.houses.len() {
             (a + 1..self.houses.len()).for_each(|b| self.join(a, b));
         }
     }
 
-    pub fn line(&mut self) {
+    pub(crate) fn line(&mut self) {
         (1..self.houses.len()).for_each(|b| self.join(b - 1, b));
     }
 
     /// Passes an input to a house.
-    pub fn input(&mut self, at: usize, input: Input) {
+    pub(crate) fn input(&mut self, at: usize, input: Input) {
         let unix = self.unix();
         let ticks = self.ticks;
         let house = &mut self.houses[at];
@@ -295,7 +295,7 @@ impl Town {
     }
 
     /// Runs for this number of milliseconds.
-    pub fn run(&mut self, span: u64) {
+    pub(crate) fn run(&mut self, span: u64) {
         let end = self.ticks + span;
         loop {
             let wakes = self.houses.iter().enumerate();
@@ -322,7 +322,7 @@ impl Town {
     }
 
     /// Runs until `done`, for at most this number of milliseconds. Returns the time that it took.
-    pub fn until(&mut self, most: u64, done: impl Fn(&Town) -> bool) -> u64 {
+    pub(crate) fn until(&mut self, most: u64, done: impl Fn(&Town) -> bool) -> u64 {
         let begin = self.ticks;
         while self.ticks < begin + most {
             if done(self) {
@@ -334,12 +334,12 @@ impl Town {
         most
     }
 
-    pub fn said(&self, at: usize, event: &Event) -> bool {
+    pub(crate) fn said(&self, at: usize, event: &Event) -> bool {
         self.houses[at].events.contains(event)
     }
 
     /// The liars that this house has reported, with the reasons.
-    pub fn named(&self, at: usize) -> Vec<(usize, String)> {
+    pub(crate) fn named(&self, at: usize) -> Vec<(usize, String)> {
         let lied = self.houses[at].events.iter().filter_map(|event| match event {
             Event::Lied { peer, what } => Some((self.who(peer), what.clone())),
             _ => None,

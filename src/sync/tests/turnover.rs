@@ -13,29 +13,29 @@ use crate::{
 };
 
 /// A node whose peers are not simulated.
-pub struct Lone {
+pub(crate) struct Lone {
     pub house: House,
     pub ticks: u64,
 }
 
 impl Lone {
-    pub fn new() -> Lone {
+    pub(crate) fn new() -> Lone {
         let house = Town::new(1, 47).houses.remove(0);
         house.shelf.put(&page(3));
         Lone { house, ticks: 0 }
     }
 
-    pub fn input(&mut self, input: Input) -> Vec<Output> {
+    pub(crate) fn input(&mut self, input: Input) -> Vec<Output> {
         let now = Moment { unix: BEGIN + self.ticks / 1000, ticks: self.ticks };
         self.house.sync.handle(now, input, &self.house.shelf)
     }
 
-    pub fn join(&mut self, n: usize, address: SocketAddr, outbound: bool) -> Vec<Output> {
+    pub(crate) fn join(&mut self, n: usize, address: SocketAddr, outbound: bool) -> Vec<Output> {
         self.input(Input::Joined { peer: node_key(n).public(), address, outbound })
     }
 
     /// Wakes the node at its own times until it wants something, for at most `span` ms.
-    pub fn until<T>(&mut self, span: u64, wanted: impl Fn(&Output) -> Option<T>) -> Option<T> {
+    pub(crate) fn until<T>(&mut self, span: u64, wanted: impl Fn(&Output) -> Option<T>) -> Option<T> {
         let end = self.ticks + span;
         while let Some(at) = self.house.sync.wake_at().filter(|at| *at <= end) {
             self.ticks = self.ticks.max(at);
@@ -47,7 +47,7 @@ impl Lone {
     }
 }
 
-pub fn closed(output: &Output) -> Option<PublicKey> {
+pub(crate) fn closed(output: &Output) -> Option<PublicKey> {
     match output {
         Output::Close { peer, .. } => Some(*peer),
         _ => None,

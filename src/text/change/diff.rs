@@ -59,12 +59,12 @@ impl fmt::Display for Line {
 }
 
 /// Lines as reports have them.
-pub fn strings(lines: Vec<Line>) -> Vec<String> {
+pub(crate) fn strings(lines: Vec<Line>) -> Vec<String> {
     lines.iter().map(Line::to_string).collect()
 }
 
 /// Every line of a diff.
-pub fn full(diff: &Diff) -> Vec<Line> {
+pub(crate) fn full(diff: &Diff) -> Vec<Line> {
     let mut lines = records(&diff.entry, diff.lists_unchanged, true);
     lines.extend(grant_notes(diff).into_iter().flatten());
     lines.extend(diff.site.iter().flat_map(site));
@@ -72,7 +72,7 @@ pub fn full(diff: &Diff) -> Vec<Line> {
 }
 
 /// The lines that add something to the sentence about the change. Music records are hashes, and `--json` has them.
-pub fn below_sentence(diff: &Diff) -> Vec<Line> {
+pub(crate) fn below_sentence(diff: &Diff) -> Vec<Line> {
     let mut lines = records(&diff.entry, diff.lists_unchanged, false);
     lines.extend(grant_notes(diff).map(|[_, _, how_to_undo]| how_to_undo));
     lines.extend(diff.site.iter().flat_map(site));
@@ -80,7 +80,7 @@ pub fn below_sentence(diff: &Diff) -> Vec<Line> {
 }
 
 /// The records that a change removes and adds, and optionally the records that it keeps.
-pub fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<Line> {
+pub(crate) fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<Line> {
     let Some(before) = &entry.before else {
         return vec![Line::remark("the previous records are not stored here")];
     };
@@ -114,7 +114,7 @@ pub fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> V
 }
 
 /// Each record with its type, as a line of a zone file.
-pub fn record_texts(owner: &Owner, sets: &[RecordSet]) -> Vec<(RecordType, String)> {
+pub(crate) fn record_texts(owner: &Owner, sets: &[RecordSet]) -> Vec<(RecordType, String)> {
     let records = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &data.0)));
     records
         .map(|(RecordSet { rtype, ttl, .. }, data)| {
@@ -124,7 +124,7 @@ pub fn record_texts(owner: &Owner, sets: &[RecordSet]) -> Vec<(RecordType, Strin
 }
 
 /// A record's data in presentation format.
-pub fn data_text(rtype: RecordType, rdata: &[u8]) -> String {
+pub(crate) fn data_text(rtype: RecordType, rdata: &[u8]) -> String {
     let mut text = String::new();
     rdata::write_text(rtype, rdata, Style::Mnemonic, &mut text);
     text
@@ -149,7 +149,7 @@ fn grant_notes(diff: &Diff) -> Option<[Line; 3]> {
 }
 
 /// The size of a proposed site, its changed files and its preview.
-pub fn site(site: &SiteChange) -> Vec<Line> {
+pub(crate) fn site(site: &SiteChange) -> Vec<Line> {
     let SiteChange::Published { files, bytes, .. } = site else {
         return vec![Line::remark("the site and all its files are removed")];
     };
@@ -158,7 +158,7 @@ pub fn site(site: &SiteChange) -> Vec<Line> {
 }
 
 /// The other hosts and the changed files of a proposed site, and its preview.
-pub fn site_files(site: &SiteChange) -> Vec<Line> {
+pub(crate) fn site_files(site: &SiteChange) -> Vec<Line> {
     let SiteChange::Published { changes, hosts, preview, .. } = site else { return Vec::new() };
     let mut lines = Vec::from_iter(file_warning(changes).map(Line::remark));
     lines.extend(other_hosts(hosts).into_iter().map(Line::remark));
@@ -169,7 +169,7 @@ pub fn site_files(site: &SiteChange) -> Vec<Line> {
 }
 
 /// The warning for voters about other hosts. Empty if the files mention none.
-pub fn other_hosts(hosts: &SiteHosts) -> Vec<String> {
+pub(crate) fn other_hosts(hosts: &SiteHosts) -> Vec<String> {
     match hosts {
         SiteHosts::NotSearched => Vec::new(),
         SiteHosts::Pending => {
@@ -180,7 +180,7 @@ pub fn other_hosts(hosts: &SiteHosts) -> Vec<String> {
 }
 
 /// The hosts that a site loads from or mentions, and what that means.
-pub fn host_sentences(hosts: &Hosts) -> Vec<String> {
+pub(crate) fn host_sentences(hosts: &Hosts) -> Vec<String> {
     let mut lines = Vec::new();
     if hosts.loaded.count() > 0 {
         lines.push(format!("the site loads from other hosts: {}", host_list(&hosts.loaded)));
@@ -201,13 +201,13 @@ pub fn host_sentences(hosts: &Hosts) -> Vec<String> {
 }
 
 /// "a.example, b.example, and 3 more".
-pub fn host_list(hosts: &Excerpt<String>) -> String {
+pub(crate) fn host_list(hosts: &Excerpt<String>) -> String {
     let more = if hosts.more > 0 { format!(", and {} more", hosts.more) } else { String::new() };
     hosts.first.join(", ") + &more
 }
 
 /// Why the changed files are missing or inexact.
-pub fn file_warning(changes: &FileChanges) -> Option<String> {
+pub(crate) fn file_warning(changes: &FileChanges) -> Option<String> {
     Some(match changes {
         FileChanges::Known { is_old_unreadable: false, .. } => return None,
         FileChanges::Known { .. } => {
@@ -225,14 +225,14 @@ pub fn file_warning(changes: &FileChanges) -> Option<String> {
 }
 
 /// "2 added, 1 changed, 0 removed".
-pub fn file_totals(changes: &FileChanges) -> Option<String> {
+pub(crate) fn file_totals(changes: &FileChanges) -> Option<String> {
     let FileChanges::Known { totals, .. } = changes else { return None };
     let Totals { added, changed, removed } = totals;
     Some(format!("{added} added, {changed} changed, {removed} removed"))
 }
 
 /// A line for each of the first changed files.
-pub fn file_lines(changes: &FileChanges) -> Vec<Line> {
+pub(crate) fn file_lines(changes: &FileChanges) -> Vec<Line> {
     let FileChanges::Known { totals, first, .. } = changes else { return Vec::new() };
     let lines = first.iter().map(|(kind, path, bytes)| Line {
         kind: Some(*kind),

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The sentences about a setback: first what happened, then why. Who has voted is left to the [`card`].
-pub fn setback(own: &OwnProposal) -> Vec<Text> {
+pub(crate) fn setback(own: &OwnProposal) -> Vec<Text> {
     let cause = match &own.cause {
         Some(cause) => {
             words![Word::Possessive(key_text(cause.author)), " proposal ", describe(cause).aim()]
@@ -75,7 +75,7 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
 }
 
 /// The changes and the votes of a proposal with a setback.
-pub fn card(own: &OwnProposal) -> Review {
+pub(crate) fn card(own: &OwnProposal) -> Review {
     let mut review = Review::of(own.change.clone());
 
     // Unless votes would help, the missing votes and the consequences of passing do not matter.
@@ -87,7 +87,7 @@ pub fn card(own: &OwnProposal) -> Review {
 }
 
 /// The heading above the card of an open proposal that a member has rejected, for its author.
-pub const OBJECTION: &str = "Your proposal has an objection. It can still pass.";
+pub(crate) const OBJECTION: &str = "Your proposal has an objection. It can still pass.";
 
 /// How much of a batch has taken effect, if any has.
 fn progress(own: &OwnProposal) -> Option<Text> {
@@ -99,7 +99,7 @@ fn progress(own: &OwnProposal) -> Option<Text> {
 }
 
 /// The command that takes a proposal further, if there is one.
-pub fn remedy(own: &OwnProposal) -> Option<String> {
+pub(crate) fn remedy(own: &OwnProposal) -> Option<String> {
     let id = own.change.id.short();
     if own.reason() == Setback::PartlyInEffect {
         let page = own.change.page.name.to_string();
@@ -113,7 +113,7 @@ pub fn remedy(own: &OwnProposal) -> Option<String> {
 }
 
 /// What a retry does, as the label of a button.
-pub fn retry_action(own: &OwnProposal) -> &'static str {
+pub(crate) fn retry_action(own: &OwnProposal) -> &'static str {
     match own.setback {
         Setback::Blocked => "Propose it on its own",
         _ if own.parts.in_effect > 0 => "Complete it",

@@ -128,7 +128,7 @@ pub(super) fn of_join(
 }
 
 /// The warning about a request to join under the name of a member.
-pub fn second_member(name: &str) -> String {
+pub(crate) fn second_member(name: &str) -> String {
     format!(
         "The club already has a member called {name}. Admit only another person. \
          A member who has lost a key should join again, and answer yes to “Is this you?”."

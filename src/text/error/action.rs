@@ -20,8 +20,8 @@ use crate::{
 };
 
 /// How other processes name the holder of a lock.
-pub const WATCHER: &str = "djdns watch";
-pub const UNINSTALLER: &str = "djdns uninstall";
+pub(crate) const WATCHER: &str = "djdns watch";
+pub(crate) const UNINSTALLER: &str = "djdns uninstall";
 
 const JOIN_AGAIN: &str = "Run `djdns join` again to send a new request";
 const OVERWRITES: &str = "nothing was proposed, because later changes touched the same records";
@@ -354,12 +354,12 @@ fn claim_page(name: &Name) -> String {
 }
 
 /// How to copy a page before it is deleted.
-pub fn keep_a_copy(page: &str) -> String {
+pub(crate) fn keep_a_copy(page: &str) -> String {
     format!("Keep a copy with `djdns page export {} --format bundle -o FILE`", typed(page))
 }
 
 /// The command with which a participant chooses a node: here with the key `own`, or else on the participant's machine.
-pub fn host_command(page: &str, own: Option<&str>, node: &str) -> String {
+pub(crate) fn host_command(page: &str, own: Option<&str>, node: &str) -> String {
     let option = own.map_or_else(|| format!("--node {node}"), |own| format!("--as {own}"));
     format!("djdns host {} {option}", typed(page))
 }

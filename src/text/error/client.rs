@@ -11,11 +11,11 @@ use crate::{
     text::problem::RESTART,
 };
 
-pub const OLDER_DAEMON: &str = concat!(
+pub(crate) const OLDER_DAEMON: &str = concat!(
     "the daemon runs an older version of djdns than this command, which is ",
     env!("CARGO_PKG_VERSION")
 );
-pub const WRONG_PASSPHRASE: &str = "the passphrase is wrong, or the file was changed";
+pub(crate) const WRONG_PASSPHRASE: &str = "the passphrase is wrong, or the file was changed";
 
 impl Display for ClientError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

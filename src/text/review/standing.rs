@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// The state of a proposal, as the words after its id.
-pub fn state(state: ProposalState, expires_in: Option<Duration>) -> String {
+pub(crate) fn state(state: ProposalState, expires_in: Option<Duration>) -> String {
     use ProposalState::*;
     let words = match (state, expires_in) {
         (Open, Some(time)) => return format!("is open for {}", left(time.as_secs())),
@@ -53,13 +53,13 @@ pub fn state(state: ProposalState, expires_in: Option<Duration>) -> String {
 }
 
 /// The state of a batch that is no longer offered, after its id.
-pub const INCOMPLETE: &str =
+pub(crate) const INCOMPLETE: &str =
     "is no longer offered, because one of its changes was withdrawn or has failed";
 /// The state of an operation that is no longer offered, after its id.
-pub const WOULD_SPLIT: &str = "is no longer offered, because a batch has changed the same name";
+pub(crate) const WOULD_SPLIT: &str = "is no longer offered, because a batch has changed the same name";
 
 /// The warning about a target of a vote.
-pub fn caution(caution: Caution, page: &str) -> String {
+pub(crate) fn caution(caution: Caution, page: &str) -> String {
     let target = caution.target().short();
     let page = typed_page(page);
     match caution {
@@ -90,7 +90,7 @@ pub fn caution(caution: Caution, page: &str) -> String {
 }
 
 /// The warning about an approval that covers only the rest of a batch.
-pub fn partial_vote(batch: Id, changes: usize) -> String {
+pub(crate) fn partial_vote(batch: Id, changes: usize) -> String {
     format!(
         "your vote covers only {} of {}, because its other changes were withdrawn or have failed\n\
          Its author can propose the missing changes again",
@@ -111,7 +111,7 @@ pub(crate) fn replacement_withdrawn(batch: Id, later: Id) -> String {
 }
 
 /// The warning for an author whose vote on a batch that she has corrected is not cast.
-pub fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
+pub(crate) fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
     format!(
         "nothing has changed, because your correction {0} has replaced {1}\n\
          To take the correction back: `djdns vote {2} {0} --withdraw`",
@@ -122,7 +122,7 @@ pub fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
 }
 
 /// The warning about an approval of a proposal that its author has taken back.
-pub fn taken_back(id: Id, author: &str, review: Option<&Review>, reader: Reader<'_>) -> String {
+pub(crate) fn taken_back(id: Id, author: &str, review: Option<&Review>, reader: Reader<'_>) -> String {
     let mut lines = vec![format!("{author} has taken the proposal {} back", id.short())];
     if let Some(review) = review {
         lines.push(words!["It is ", review.description.aim(), "."].line(reader));
@@ -203,7 +203,7 @@ pub(crate) fn next_step(review: &Review, state: Option<ProposalState>) -> Option
 }
 
 /// Whose machine the accepted changes of a page wait for. `None` before signing begins.
-pub fn signatures(
+pub(crate) fn signatures(
     page: &str,
     seal: &NextSeal,
     now: Timestamp,
@@ -260,11 +260,11 @@ impl NextSeal {
     }
 }
 
-pub fn obstacle(obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
+pub(crate) fn obstacle(obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
     advice("", obstacle, reader)
 }
 
-pub fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
+pub(crate) fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
     match warning {
         QuorumWarning::Obstacle(obstacle) => advice("after this change, ", obstacle, reader),
         QuorumWarning::AllNeeded { page, participants } => Advice::new(

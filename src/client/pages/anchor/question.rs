@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Both pages, and which participants of the page in use have signed the new page.
-pub fn describe(
+pub(crate) fn describe(
     anchor: &NewAnchor,
     comparison: &Comparison,
     is_participant: bool,

@@ -10,7 +10,7 @@ const BREAKS: [char; 4] = [';', '\t', '\n', '\r'];
 const FORMULA: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 /// Formats one line. An apostrophe goes in front of every possible cell that would begin a formula.
-pub fn line(fields: &[String]) -> String {
+pub(crate) fn line(fields: &[String]) -> String {
     let field = |text: &String| {
         let text: String = text.split_inclusive(BREAKS).flat_map(guard).collect();
         match text.contains(['"', ',']) || text.contains(BREAKS) {
@@ -23,7 +23,7 @@ pub fn line(fields: &[String]) -> String {
 
 /// Formats a line as versions 0.1 and 0.2 did, which guarded only the start of a field. Their exports can still be
 /// checked.
-pub fn legacy_line(fields: &[String]) -> String {
+pub(crate) fn legacy_line(fields: &[String]) -> String {
     let field = |text: &String| {
         let guard = if text.starts_with(['=', '+', '-', '@']) { "'" } else { "" };
         let text = format!("{guard}{text}");

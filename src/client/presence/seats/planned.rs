@@ -32,7 +32,7 @@ pub(crate) struct LoanChoice {
 impl LoanChoice {
     /// # Errors
     /// If `delegate` can be neither a name nor a key.
-    pub fn new(delegate: &str, allow_concentration: bool) -> Result<LoanChoice> {
+    pub(crate) fn new(delegate: &str, allow_concentration: bool) -> Result<LoanChoice> {
         let delegate = delegate.trim();
         let is_valid = (1..=DELEGATE_CHARS_MAX).contains(&delegate.chars().count())
             && !delegate.contains(char::is_control);
@@ -81,7 +81,7 @@ pub(in crate::client::presence) struct FirstLoan {
 
 impl FirstLoan {
     /// Lends the vote. Returns whether the seat is lent too, so that the presence has its node.
-    pub fn apply(&self, draft: &Draft, presence: &mut Presence) -> Result<bool> {
+    pub(crate) fn apply(&self, draft: &Draft, presence: &mut Presence) -> Result<bool> {
         presence.away = vec![(self.delegate.raw(), BASIS_POINTS)];
 
         let Some(seat) = &self.seat else { return Ok(false) };

@@ -25,7 +25,7 @@ pub(super) struct Endings<'a> {
 
 impl Endings<'_> {
     /// `None` for a name outside of the page.
-    pub fn owner(&self, name: &Name) -> Option<Owner> {
+    pub(crate) fn owner(&self, name: &Name) -> Option<Owner> {
         if let Ok(owner) = name.relative_to(self.page) {
             return Some(owner);
         }

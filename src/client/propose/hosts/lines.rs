@@ -98,7 +98,7 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    pub fn read(text: &str, format: ListFormat) -> Result<Lines, LineError> {
+    pub(crate) fn read(text: &str, format: ListFormat) -> Result<Lines, LineError> {
         let mut lines = Lines::default();
         let result = match format {
             ListFormat::Pihole => lines.read_pihole(text),

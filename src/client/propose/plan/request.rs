@@ -60,7 +60,7 @@ pub(super) struct Requesting<'a> {
 
 impl<'a> Requesting<'a> {
     /// Reads the served records of these names, and the author's undecided requests for them.
-    pub fn load(
+    pub(crate) fn load(
         client: &mut Client,
         plan: &'a Plan,
         key: &'a SecretKey,
@@ -95,7 +95,7 @@ impl<'a> Requesting<'a> {
     }
 
     /// Requests changes of records. If they only take earlier changes back, returns a withdrawn request.
-    pub fn change(
+    pub(crate) fn change(
         mut self,
         client: &mut Client,
         edits: &[RequestEdit<'_>],
@@ -147,7 +147,7 @@ impl<'a> Requesting<'a> {
     }
 
     /// Requests to replace or to remove a link, in place of the author's earlier requests to do so.
-    pub fn change_link(
+    pub(crate) fn change_link(
         mut self,
         client: &mut Client,
         wanted: Wanted,

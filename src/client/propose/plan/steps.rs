@@ -34,12 +34,12 @@ pub(crate) struct NameEdit<'e> {
 }
 
 impl<'e> NameEdit<'e> {
-    pub fn new(owner: Owner, edit: impl Fn(&mut Sets) -> Result<()> + 'e) -> NameEdit<'e> {
+    pub(crate) fn new(owner: Owner, edit: impl Fn(&mut Sets) -> Result<()> + 'e) -> NameEdit<'e> {
         NameEdit { owner, edit: Box::new(edit), group: None, is_whole: false, after: None }
     }
 
     /// Makes the same difference, also if the name has changed in the meantime.
-    pub fn of(Differing { owner, before, after }: Differing) -> NameEdit<'e> {
+    pub(crate) fn of(Differing { owner, before, after }: Differing) -> NameEdit<'e> {
         let delta = Delta { before, after };
         NameEdit::new(owner, move |sets| {
             delta.apply(sets);
@@ -65,7 +65,7 @@ pub(super) struct Step {
 }
 
 impl Step {
-    pub fn new(owner: &Owner, draft: EntryDraft, after: Sets) -> Step {
+    pub(crate) fn new(owner: &Owner, draft: EntryDraft, after: Sets) -> Step {
         let kept = draft.complete.filter(|_| draft.records() == after && after != draft.ratified);
         let mut replaces = draft.included.clone();
         replaces.retain(|id| Some(*id) != kept);
@@ -82,7 +82,7 @@ impl Step {
         }
     }
 
-    pub fn changes_records(&self) -> bool {
+    pub(crate) fn changes_records(&self) -> bool {
         self.change.before != self.change.after
     }
 }

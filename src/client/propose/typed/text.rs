@@ -34,7 +34,7 @@ pub(super) struct TypedText {
 
 impl TypedText {
     /// Each argument gives one string, or in quotes any number.
-    pub fn read(arguments: &[String]) -> Result<TypedText, RdataRefusal> {
+    pub(crate) fn read(arguments: &[String]) -> Result<TypedText, RdataRefusal> {
         let mut text = TypedText::default();
         for argument in arguments {
             if !is_quoted(argument) {
@@ -71,14 +71,14 @@ impl TypedText {
         self.strings.push(string);
     }
 
-    pub fn data(&self) -> Result<Rdata, RdataRefusal> {
+    pub(crate) fn data(&self) -> Result<Rdata, RdataRefusal> {
         let data: Vec<u8> = self.strings.iter().flat_map(text_data).collect();
         rdata::check(RecordType::TXT, &data)?;
         Ok(Rdata(data.into()))
     }
 
     /// Says so if readers get another text than the typed one.
-    pub fn warning(&self) -> Option<Advice> {
+    pub(crate) fn warning(&self) -> Option<Advice> {
         let stored = clean(&String::from_utf8_lossy(&self.strings.concat()));
         let stored = shortened(stored, SHOWN_CHARS_MAX);
 
@@ -97,7 +97,7 @@ impl TypedText {
     }
 
     /// Says so if words have become strings of their own.
-    pub fn hint(&self) -> Option<String> {
+    pub(crate) fn hint(&self) -> Option<String> {
         (self.strings.len() > 1 && self.has_bare_word).then(|| rdata::joining_hint(&self.strings))
     }
 }

@@ -8,7 +8,7 @@ use crate::{
     text::plain_text::one_line,
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {
         "notices" => {
             let url = form.optional("url");
@@ -48,7 +48,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Starts the daemon and the notices, now and at each login.
-pub fn start_at_login(client: &mut Client) -> Result<(), Refusal> {
+pub(crate) fn start_at_login(client: &mut Client) -> Result<(), Refusal> {
     client.start_at_login(&program()?)?;
     client.note(
         "djdns now starts each time you log in, and shows a notice when something waits for you",
@@ -56,7 +56,7 @@ pub fn start_at_login(client: &mut Client) -> Result<(), Refusal> {
     Ok(())
 }
 
-pub fn program() -> Result<PathBuf, Refusal> {
+pub(crate) fn program() -> Result<PathBuf, Refusal> {
     env::current_exe()
         .map_err(|error| Refusal::new(format!("cannot find the djdns program: {error}")))
 }

@@ -27,7 +27,7 @@ struct Row {
     share: u16,
 }
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     if form.get("act") != "lend" {
         return Ok(None);
     }

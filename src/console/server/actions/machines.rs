@@ -9,7 +9,7 @@ use crate::{
     text::{capitalized, machines as text, page_title},
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let fields = form.fields;
     let short_page = form.short("page");
     if matches!(form.get("act"), "add-machine" | "remove-machine" | "host-on" | "merge-machines") {

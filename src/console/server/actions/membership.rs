@@ -11,7 +11,7 @@ use crate::{
     },
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let page_word = form.short("page");
     let id_word = form.short("id");
     match form.get("act") {

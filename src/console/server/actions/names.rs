@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let short_page = form.short("page");
     match form.get("act") {
         act @ ("set" | "ask") => {

@@ -9,7 +9,7 @@ use crate::{
     text::bare,
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let fields = form.fields;
     let short_page = form.short("page");
     if matches!(form.get("act"), "take-back" | "name-key") {

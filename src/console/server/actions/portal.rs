@@ -6,7 +6,7 @@ use crate::{
     limits::PORTAL_DEFAULT,
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let request = match form.get("act") {
         "portal-on" => PortalRequest::Start(PORTAL_DEFAULT),
         "portal-off" => PortalRequest::End,

@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// The name in the field `owner`, with the service of an SRV record. An empty field means the page itself.
-pub fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal> {
+pub(crate) fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal> {
     let text = form.get("owner");
     let owner = match text {
         "" => Owner::apex(),
@@ -49,7 +49,7 @@ pub fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal> {
 }
 
 /// The type and data of the record that a form describes, and the field that holds its main value.
-pub fn record(
+pub(crate) fn record(
     client: &Client,
     form: &Submission<'_>,
     kind: Kind,
@@ -110,7 +110,7 @@ pub fn record(
 }
 
 /// A field with a number of 16 bits.
-pub fn number(form: &Submission<'_>, field: &'static str, least: u16) -> Result<u16, Refusal> {
+pub(crate) fn number(form: &Submission<'_>, field: &'static str, least: u16) -> Result<u16, Refusal> {
     let number = form.get(field).parse::<u16>().ok().filter(|number| *number >= least);
     number.ok_or_else(|| Refusal::at(field, format!("enter a number from {least} to 65535")))
 }
@@ -129,7 +129,7 @@ fn address(text: &str) -> Result<IpAddr, &'static str> {
 }
 
 /// Checks that the records of a name allow a record of this type.
-pub fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) -> Result<(), String> {
+pub(crate) fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) -> Result<(), String> {
     let has = |wanted| sets.iter().any(|set| set.rtype == wanted);
     let problem = match rtype {
         _ if has(RecordType::PAGE) => "is a subpage",

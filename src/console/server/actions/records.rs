@@ -28,7 +28,7 @@ use crate::{
     util::plural::counted,
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let run = match form.get("act") {
         // A feature shares the app.
         "add-record" if form.get("kind") == Kind::Service.word() => return Ok(None),

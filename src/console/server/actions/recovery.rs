@@ -23,7 +23,7 @@ use crate::{
     text::{advice::Advice, bare, old_key::OTHER_PAGES, recovery::restored},
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {
         "show-code" => {
             "key".clone_into(&mut form.back);
@@ -171,7 +171,7 @@ fn request_new_key(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// The download of a recovery code. The code comes in the body of the request, so that it is in no address.
-pub fn code_file(fields: &Fields) -> Response<Full<Bytes>> {
+pub(crate) fn code_file(fields: &Fields) -> Response<Full<Bytes>> {
     let Ok(key) = code::read(fields.get("code")) else {
         return plain(StatusCode::BAD_REQUEST, "The form has no recovery code.\n".to_owned());
     };

@@ -15,7 +15,7 @@ use crate::{
 /// The requests that are left out and listed with their cause (choice: a few lines).
 const FAILURES_SHOWN: usize = 5;
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let is_approval = match form.get("act") {
         "approve-requests" => true,
         "refuse-requests" => false,

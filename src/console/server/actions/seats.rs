@@ -18,7 +18,7 @@ use crate::{
     util::plural::joined,
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     if form.get("act") != "remove-vanished" {
         return Ok(None);
     }

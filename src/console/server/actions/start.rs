@@ -36,7 +36,7 @@ const FIRST_STEPS: [&str; 7] =
 /// The reason that a refused person reads.
 const DECLINED: &str = "no reason was given";
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let Some(perform) = parse_fields(form)? else { return Ok(None) };
     let is_first_step = FIRST_STEPS.contains(&form.get("act"));
     action(move |client, form| {
@@ -196,7 +196,7 @@ fn invitation_view(page: &str) -> String {
 }
 
 /// Starts the daemon and its notices now and at each login, unless the daemon runs.
-pub fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
+pub(crate) fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
     if client.daemon_runs()? {
         return Ok(());
     }
@@ -407,7 +407,7 @@ fn admit_all(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Admits a person with a key, and says what follows.
-pub fn admit_applicant(
+pub(crate) fn admit_applicant(
     client: &mut Client,
     page: &str,
     applicant: Applicant,
@@ -421,7 +421,7 @@ pub fn admit_applicant(
 }
 
 /// The field `line`, as one line and as an invitation.
-pub fn invitation(form: &Submission<'_>) -> Result<(String, Invitation), Refusal> {
+pub(crate) fn invitation(form: &Submission<'_>) -> Result<(String, Invitation), Refusal> {
     let line = form.get("line").split_whitespace().collect::<Vec<_>>().join(" ");
     if line.is_empty() {
         return Err(Refusal::at("line", "the invitation is missing. It begins with DJDNS:"));
@@ -488,7 +488,7 @@ fn join(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Points an error about a missing consent to the form's checkbox.
-pub fn consent_refusal(error: ClientError) -> Refusal {
+pub(crate) fn consent_refusal(error: ClientError) -> Refusal {
     match error {
         ClientError::WouldReplacePage { .. } | ClientError::WouldReplacePublicNames { .. } => {
             Refusal::at("replace", error.to_string())

@@ -13,7 +13,7 @@ use crate::{
     text::bare,
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {
         "renew" => renew(form),
         "carry-over" => {

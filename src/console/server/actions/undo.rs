@@ -9,7 +9,7 @@ use crate::{
     },
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {
         "undo" => {
             let page = form.page()?;

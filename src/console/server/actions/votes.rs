@@ -17,7 +17,7 @@ use crate::{
     util::plural::counted,
 };
 
-pub fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let page_word = form.short("page");
     let id_word = form.short("id");
     match form.get("act") {

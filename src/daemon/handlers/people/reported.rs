@@ -21,7 +21,7 @@ const MARK_INTERVAL: Duration = Duration::from_hours(1);
 pub(super) struct Reported(Vec<(Timestamp, u64)>);
 
 impl Reported {
-    pub fn read(node: &Node, page: &Id) -> Reported {
+    pub(crate) fn read(node: &Node, page: &Id) -> Reported {
         let stored = node.store.page_file(page, PageFile::Reported);
         Reported(
             stored.and_then(|bytes| codec::reader::from_slice(&bytes).ok()).unwrap_or_default(),
@@ -29,7 +29,7 @@ impl Reported {
     }
 
     /// The height up to which failed proposals have been reported for long enough.
-    pub fn old_height(&self, now: Timestamp) -> Option<u64> {
+    pub(crate) fn old_height(&self, now: Timestamp) -> Option<u64> {
         let old = self.0.iter().filter(|(time, _)| *time + SUPERSEDED_TOLD < now);
         old.map(|(_, height)| *height).max()
     }
@@ -49,7 +49,7 @@ impl Reported {
     }
 
     /// [`Reported::mark`], and stores the result.
-    pub fn save(mut self, node: &Node, page: &Id, height: u64) {
+    pub(crate) fn save(mut self, node: &Node, page: &Id, height: u64) {
         if self.mark(height, node.timestamp())
             && let Err(error) =
                 node.store.set_page_file(page, PageFile::Reported, Some(&codec::encode(&self.0)))

@@ -25,32 +25,32 @@ impl FromIterator<u32> for Powers {
 }
 
 impl Powers {
-    pub fn add(&mut self, power: u32) {
+    pub(crate) fn add(&mut self, power: u32) {
         *self.0.entry(power).or_default() += 1;
     }
 
-    pub fn remove(&mut self, power: u32) {
+    pub(crate) fn remove(&mut self, power: u32) {
         match self.0.get_mut(&power) {
             Some(count) if *count > 1 => *count -= 1,
             _ => _ = self.0.remove(&power),
         }
     }
 
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.0.values().sum()
     }
 
-    pub fn total(&self) -> u128 {
+    pub(crate) fn total(&self) -> u128 {
         self.0.iter().map(|(power, count)| u128::from(*power) * *count as u128).sum()
     }
 
-    pub fn is_equal(&self) -> bool {
+    pub(crate) fn is_equal(&self) -> bool {
         self.0.len() <= 1
     }
 
     /// The approvals that make a tally eligible if the strongest of these participants vote, and if the weakest do.
     /// `None` if all their approvals are not enough.
-    pub fn needed(
+    pub(crate) fn needed(
         &self,
         tally: Tally,
         is_enough: &dyn Fn(&Tally) -> bool,
@@ -60,7 +60,7 @@ impl Powers {
     }
 
     /// [`Powers::needed`] for a new proposal among these participants.
-    pub fn threshold(&self, track: Track, parameters: &Parameters) -> Option<(usize, usize)> {
+    pub(crate) fn threshold(&self, track: Track, parameters: &Parameters) -> Option<(usize, usize)> {
         let tally =
             Tally { approve: 0, reject: 0, total: self.total() * POWER_UNITS, approvers: 0 };
         let count = self.count();

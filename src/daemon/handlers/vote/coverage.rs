@@ -38,7 +38,7 @@ pub(super) struct Coverage {
 }
 
 impl Coverage {
-    pub fn of(node: &Node, page: &Governance, voter: RawKey, targets: &[Id]) -> Coverage {
+    pub(crate) fn of(node: &Node, page: &Governance, voter: RawKey, targets: &[Id]) -> Coverage {
         let mut coverage = Coverage::default();
         let mut approved = Approved::default();
 
@@ -101,7 +101,7 @@ impl Coverage {
     }
 
     /// Notes each batch of which the vote names some operations, and leaves other operations without a vote.
-    pub fn note_parts(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
+    pub(crate) fn note_parts(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
         let all = BTreeSet::from_iter(covered.iter().copied());
         let mut seen = BTreeSet::new();
 
@@ -122,7 +122,7 @@ impl Coverage {
     }
 
     /// Notes the marks that an approval would overwrite. Without her mark, a co-author is not told of a failure.
-    pub fn note_marks(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
+    pub(crate) fn note_marks(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
         let mut operations = BTreeSet::new();
         for target in covered {
             match self.remainders.iter().find(|(id, _)| id == target) {

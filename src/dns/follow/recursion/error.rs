@@ -37,7 +37,7 @@ pub(super) enum DelegationError {
 
 impl DelegationError {
     /// Keeps the error that says more. Each server of a zone may fail in another way.
-    pub fn merge(&mut self, other: DelegationError) {
+    pub(crate) fn merge(&mut self, other: DelegationError) {
         if other.rank() > self.rank() {
             *self = other;
         }
@@ -59,7 +59,7 @@ impl DelegationError {
     }
 
     /// SERVFAIL. Its last extended error is the root cause.
-    pub fn into_answer(self, zone: &Zone) -> Answer<'static> {
+    pub(crate) fn into_answer(self, zone: &Zone) -> Answer<'static> {
         if let DelegationError::Zone(ZoneError::Bogus(error)) = self {
             let answer = Answer::failed(Rcode::SERVFAIL, error.code, error.text);
             return Answer { source: Source::Failed, ..answer };

@@ -16,7 +16,7 @@ const TYPES_WITHOUT_DATA: [RecordType; 3] =
 
 /// What the records prove about a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Presence {
+pub(crate) enum Presence {
     /// The name exists, or a wildcard stands for it.
     Exists,
     /// The name has NS records.
@@ -28,7 +28,7 @@ pub enum Presence {
 }
 
 /// The NSEC records, and the NSEC3 records with the hashes of their owners.
-pub struct Proofs<'r> {
+pub(crate) struct Proofs<'r> {
     zone: Name,
     plain: Vec<(&'r Name, &'r NSEC)>,
     /// They all have the same parameters.
@@ -36,7 +36,7 @@ pub struct Proofs<'r> {
 }
 
 impl<'r> Proofs<'r> {
-    pub fn new(records: &'r [Record], zone: Name) -> Proofs<'r> {
+    pub(crate) fn new(records: &'r [Record], zone: Name) -> Proofs<'r> {
         let mut proofs = Proofs { zone, plain: Vec::new(), hashed: Vec::new() };
         for record in records {
             match &record.data {
@@ -58,7 +58,7 @@ impl<'r> Proofs<'r> {
     }
 
     /// The most rounds of hashing that the denial of a name with so many labels takes.
-    pub fn hashes_for_denial(&self, labels: usize) -> usize {
+    pub(crate) fn hashes_for_denial(&self, labels: usize) -> usize {
         let Some((_, data)) = self.hashed.first().filter(|_| !self.is_too_costly()) else {
             return 0;
         };
@@ -69,7 +69,7 @@ impl<'r> Proofs<'r> {
     }
 
     /// Why a name has no records of a type. The unsigned `rcode` counts only in an opt-out range.
-    pub fn of_denial(&self, name: &Name, qtype: RecordType, rcode: Rcode) -> Presence {
+    pub(crate) fn of_denial(&self, name: &Name, qtype: RecordType, rcode: Rcode) -> Presence {
         match self.plain_denial(name, qtype) {
             Presence::Unproven => self.hashed_denial(name, qtype, rcode),
             presence => presence,
@@ -77,7 +77,7 @@ impl<'r> Proofs<'r> {
     }
 
     /// What the records say about a name whose parent is known to exist (RFC 4035 section 5.3.4, RFC 5155 section 8.8).
-    pub fn of_next_closer(&self, name: &Name) -> Presence {
+    pub(crate) fn of_next_closer(&self, name: &Name) -> Presence {
         if self.covering(name).is_some_and(|(_, next)| !name.zone_of(next)) {
             return Presence::Absent;
         }

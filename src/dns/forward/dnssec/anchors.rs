@@ -18,7 +18,7 @@ mod bind;
 mod tests;
 
 /// The data of DS records, by zone.
-pub type Anchors = BTreeMap<Name, Vec<Vec<u8>>>;
+pub(crate) type Anchors = BTreeMap<Name, Vec<Vec<u8>>>;
 
 /// Why a text cannot be used as trust anchors.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -44,7 +44,7 @@ struct Entry {
 type Located = (usize, String);
 
 /// The keys 20326 and 38696 of the public root.
-pub fn built_in() -> Vec<Vec<u8>> {
+pub(crate) fn built_in() -> Vec<Vec<u8>> {
     let keys = TrustAnchors::default();
     let digest = |index| {
         let key = keys.get(index)?;
@@ -56,7 +56,7 @@ pub fn built_in() -> Vec<Vec<u8>> {
 }
 
 /// Reads the anchors of a file. Each zone that it names needs one that can be used.
-pub fn read(text: &str) -> Result<Anchors, AnchorError> {
+pub(crate) fn read(text: &str) -> Result<Anchors, AnchorError> {
     let entries = if bind::is_statement(text) { bind::read(text) } else { read_records(text) };
     let entries = entries.map_err(|(at, cause)| {
         let line = 1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count();

@@ -43,7 +43,7 @@ enum Invalid {
 
 impl Validator {
     /// Finds the upstreams that remove signatures, and verifies the root's keys.
-    pub async fn probe(&self, network: &Network) {
+    pub(crate) async fn probe(&self, network: &Network) {
         for upstream in network.default_upstreams() {
             self.probe_upstream(network, upstream).await;
         }
@@ -58,14 +58,14 @@ impl Validator {
     }
 
     /// The validated answer of the upstreams.
-    pub async fn resolve(&self, network: &Network, key: &Key) -> Result<Kept, NoAnswer> {
+    pub(crate) async fn resolve(&self, network: &Network, key: &Key) -> Result<Kept, NoAnswer> {
         self.resolve_by(Route::upstreams(network, &WorkBudget::default()), key).await
     }
 
     /// Asks servers until an answer is secure, or proves to be unsigned.
     ///
     /// On a slow link this takes longer than a client waits, so that the client's next query finds the answer.
-    pub async fn resolve_by(&self, route: Route<'_>, key: &Key) -> Result<Kept, NoAnswer> {
+    pub(crate) async fn resolve_by(&self, route: Route<'_>, key: &Key) -> Result<Kept, NoAnswer> {
         let name = QueryName::read(&key.name).ok_or(NoAnswer::Upstreams)?;
         let qtype = RecordType(key.qtype);
 
@@ -96,7 +96,7 @@ impl Validator {
     }
 
     /// Whether a rule keeps a name from being validated. A trust anchor within the rule's domain overrides that.
-    pub fn is_ruled(&self, network: &Network, name: &[u8]) -> bool {
+    pub(crate) fn is_ruled(&self, network: &Network, name: &[u8]) -> bool {
         let Some(name) = QueryName::read(name).filter(|name| network.has_rule(name)) else {
             return false;
         };
@@ -107,12 +107,12 @@ impl Validator {
     }
 
     /// Whether a name is validated from a trust anchor below the root.
-    pub fn has_own_anchor(&self, name: &QueryName) -> bool {
+    pub(crate) fn has_own_anchor(&self, name: &QueryName) -> bool {
         matches!(self.settings.closest(name), (label, Trust::Anchor(_)) if label < name.labels())
     }
 
     /// Validates the address of a name again, and returns the zones that lead to the name.
-    pub async fn explain(&self, network: &Network, name: &QueryName) -> Chain {
+    pub(crate) async fn explain(&self, network: &Network, name: &QueryName) -> Chain {
         let work = WorkBudget::default();
         let route = Route::upstreams(network, &work);
         let mut links = Vec::new();

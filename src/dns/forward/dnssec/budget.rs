@@ -7,23 +7,23 @@ use crate::{limits::DNSSEC_WORK_MAX, time::Timestamp};
 
 /// The work that a question has taken, counted in checks of a signature.
 #[derive(Default)]
-pub struct WorkBudget(AtomicUsize);
+pub(crate) struct WorkBudget(AtomicUsize);
 
 impl WorkBudget {
     /// Counts work before it is done.
-    pub fn spend(&self, checks: usize) -> Result<(), Fault> {
+    pub(crate) fn spend(&self, checks: usize) -> Result<(), Fault> {
         self.0.fetch_add(checks, Ordering::Relaxed);
         if self.is_spent() { Err(Fault::TooLarge) } else { Ok(()) }
     }
 
-    pub fn is_spent(&self) -> bool {
+    pub(crate) fn is_spent(&self) -> bool {
         self.0.load(Ordering::Relaxed) > DNSSEC_WORK_MAX
     }
 }
 
 /// The time and the budget with which records are verified.
 #[derive(Clone, Copy)]
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     pub now: Timestamp,
     pub work: &'a WorkBudget,
 }

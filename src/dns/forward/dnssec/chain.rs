@@ -26,7 +26,7 @@ use crate::{
 
 /// What is expected of the name that a walk leads to.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Goal {
+pub(crate) enum Goal {
     /// Signatures name it as their zone, so every zone on the way should have keys.
     Signer,
     /// It may be in an unsigned zone.

@@ -32,7 +32,7 @@ struct Suspect {
 
 impl Forgeries {
     /// Records that the answer of an upstream was refused.
-    pub fn note_bogus(&mut self, upstream: usize, qtype: RecordType, bogus: &Bogus, now: Tick) {
+    pub(crate) fn note_bogus(&mut self, upstream: usize, qtype: RecordType, bogus: &Bogus, now: Tick) {
         use Fault::*;
         let suspect = self.suspects.entry(upstream).or_default();
         if bogus.fault == Unanswered && bogus.name.is_root() {
@@ -55,7 +55,7 @@ impl Forgeries {
     }
 
     /// Records that the answer of an upstream was accepted.
-    pub fn note_valid(
+    pub(crate) fn note_valid(
         &mut self,
         upstream: usize,
         name: &QueryName,
@@ -74,20 +74,20 @@ impl Forgeries {
     }
 
     /// Whether an upstream forges addresses.
-    pub fn is_forging(&self, upstream: usize, now: Tick) -> bool {
+    pub(crate) fn is_forging(&self, upstream: usize, now: Tick) -> bool {
         let suspect = self.suspects.get(&upstream);
         let oldest = suspect.and_then(|suspect| suspect.domains.get(FORGED_DOMAINS_MIN - 1));
         oldest.is_some_and(|(_, at)| now.since(*at) < FORGERY_LIFETIME)
     }
 
     /// Whether an upstream answers queries for names, while the root's keys do not arrive.
-    pub fn withholds_keys(&self, upstream: usize, now: Tick) -> bool {
+    pub(crate) fn withholds_keys(&self, upstream: usize, now: Tick) -> bool {
         let at = self.suspects.get(&upstream).and_then(|suspect| suspect.keyless_at);
         at.is_some_and(|at| now.since(at) < FORGERY_LIFETIME)
     }
 
     /// The number of responses with wrong or missing signatures, and the age of the last one.
-    pub fn refused(&self, now: Tick) -> Option<(u64, Duration)> {
+    pub(crate) fn refused(&self, now: Tick) -> Option<(u64, Duration)> {
         (self.refused > 0).then(|| (self.refused, now.since(self.last_refused)))
     }
 }

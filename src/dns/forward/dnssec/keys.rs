@@ -24,14 +24,14 @@ const RSA_ALGORITHMS: [u8; 4] = [5, 7, 8, 10];
 
 /// A key that may sign records.
 #[derive(Clone)]
-pub struct ZoneKey {
+pub(crate) struct ZoneKey {
     pub tag: u16,
     data: DNSKEY,
 }
 
 impl ZoneKey {
     /// Reads the data of a DNSKEY record. `None` if the key is malformed, revoked or no zone key.
-    pub fn read(rdata: &[u8]) -> Option<ZoneKey> {
+    pub(crate) fn read(rdata: &[u8]) -> Option<ZoneKey> {
         match convert(RecordType::DNSKEY, rdata.to_vec()) {
             RData::DNSSEC(DNSSECRData::DNSKEY(data)) if data.zone_key() && !data.revoke() => {
                 Some(ZoneKey { tag: DNSKEY::calculate_key_tag_internal(rdata), data })
@@ -41,26 +41,26 @@ impl ZoneKey {
     }
 
     /// The data of a DS record for this key, with SHA-256.
-    pub fn digest(&self, zone: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn digest(&self, zone: &[u8]) -> Option<Vec<u8>> {
         let hash = self.data.to_digest(&hickory_name(zone), DigestType::SHA256).ok()?;
         let head = [self.algorithm(), u8::from(DigestType::SHA256)];
         Some([&self.tag.to_be_bytes()[..], &head[..], hash.as_ref()].concat())
     }
 
     /// Whether a DS record of `zone` stands for this key.
-    pub fn matches(&self, digest: &DS, zone: &rr::Name) -> bool {
+    pub(crate) fn matches(&self, digest: &DS, zone: &rr::Name) -> bool {
         digest.key_tag() == self.tag
             && u8::from(digest.algorithm()) == self.algorithm()
             && digest.covers(zone, &self.data).unwrap_or(false)
     }
 
     /// Whether its flags say that it signs keys rather than other records.
-    pub fn is_entry_point(&self) -> bool {
+    pub(crate) fn is_entry_point(&self) -> bool {
         self.data.secure_entry_point()
     }
 
     /// Whether it is an RSA key that is too short to be trusted (RFC 3110 section 2).
-    pub fn is_short(&self) -> bool {
+    pub(crate) fn is_short(&self) -> bool {
         self.short_parts().is_some()
     }
 
@@ -108,7 +108,7 @@ impl ZoneKey {
 }
 
 /// Reads the data of DS records, and skips unknown algorithms and digest types (RFC 4035 section 5.2).
-pub fn supported_digests(digests: &[Vec<u8>]) -> Vec<DS> {
+pub(crate) fn supported_digests(digests: &[Vec<u8>]) -> Vec<DS> {
     let read = |rdata: &Vec<u8>| match convert(RecordType::DS, rdata.clone()) {
         RData::DNSSEC(DNSSECRData::DS(digest)) => Some(digest),
         _ => None,
@@ -129,7 +129,7 @@ pub fn supported_digests(digests: &[Vec<u8>]) -> Vec<DS> {
 /// Verifies that one of the keys of `zone` has signed a set, and returns its TTL (RFC 4035 section 5.3).
 ///
 /// `unknown` is the fault if no signature names one of the keys.
-pub fn verify(
+pub(crate) fn verify(
     set: &RecordSet<'_>,
     zone: &[u8],
     keys: &[ZoneKey],

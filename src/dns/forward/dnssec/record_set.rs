@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The records of one owner and type. There is at least one.
-pub struct RecordSet<'r> {
+pub(crate) struct RecordSet<'r> {
     pub owner: QueryName,
     pub rtype: RecordType,
     pub records: Vec<&'r Record>,
@@ -27,7 +27,7 @@ pub struct RecordSet<'r> {
 }
 
 /// An RRSIG record (RFC 4034 section 3.1).
-pub struct Signature<'r> {
+pub(crate) struct Signature<'r> {
     pub record: &'r Record,
     covered: RecordType,
     pub algorithm: u8,
@@ -60,7 +60,7 @@ impl<'r> Signature<'r> {
     }
 
     /// For how many seconds it may be cached. The clocks of signer and validator may differ by a tenth of its lifetime.
-    pub fn seconds_left(&self, now: Timestamp) -> Result<u32, Fault> {
+    pub(crate) fn seconds_left(&self, now: Timestamp) -> Result<u32, Fault> {
         // Serial number arithmetic (RFC 4034 section 3.1.5).
         let between = |from: u32, to: u32| i64::from(to.wrapping_sub(from).cast_signed());
         let lifetime = between(self.begins, self.expires);
@@ -81,7 +81,7 @@ impl<'r> Signature<'r> {
 
 impl<'r> RecordSet<'r> {
     /// Finds a set in a section of a response.
-    pub fn find(section: &'r [Record], owner: &[u8], rtype: RecordType) -> Option<RecordSet<'r>> {
+    pub(crate) fn find(section: &'r [Record], owner: &[u8], rtype: RecordType) -> Option<RecordSet<'r>> {
         let of_type =
             |rtype| section.iter().filter(move |record| record.rtype == rtype && *record.owner == *owner);
         let records: Vec<&Record> = of_type(rtype).collect();
@@ -104,7 +104,7 @@ impl<'r> RecordSet<'r> {
     }
 
     /// The first `most` sets of a section for whose records `is_wanted` holds.
-    pub fn all(
+    pub(crate) fn all(
         section: &'r [Record],
         most: usize,
         is_wanted: impl Fn(&Record) -> bool,
@@ -122,35 +122,35 @@ impl<'r> RecordSet<'r> {
     }
 
     /// The zone that the signatures name.
-    pub fn signer(&self) -> Option<&[u8]> {
+    pub(crate) fn signer(&self) -> Option<&[u8]> {
         let wire = self.owner.wire();
         Some(&wire[wire.len() - self.signatures.first()?.signer.len()..])
     }
 
     /// If the records were made from a wildcard, the label of the owner at which the wildcard's parent begins.
-    pub fn encloser(&self) -> Option<usize> {
+    pub(crate) fn encloser(&self) -> Option<usize> {
         let label = self.owner.labels().checked_sub(self.signatures.first()?.labels)?;
         (label > usize::from(self.owner.wire().starts_with(b"\x01*"))).then_some(label)
     }
 
     /// The smallest TTL, in seconds.
-    pub fn ttl(&self) -> u32 {
+    pub(crate) fn ttl(&self) -> u32 {
         self.records.iter().map(|record| record.ttl).min().unwrap_or_default()
     }
 
     /// Copies the records and signatures, with at most this TTL.
-    pub fn copy(&self, ttl: u32) -> impl Iterator<Item = Record> {
+    pub(crate) fn copy(&self, ttl: u32) -> impl Iterator<Item = Record> {
         let signatures = self.signatures.iter().map(|signature| signature.record);
         let all = self.records.iter().copied().chain(signatures);
         all.map(move |record| Record { ttl: ttl.min(record.ttl), ..record.clone() })
     }
 
-    pub fn bogus(&self, fault: Fault) -> Bogus {
+    pub(crate) fn bogus(&self, fault: Fault) -> Bogus {
         Bogus::new(self.owner.wire(), self.rtype, fault)
     }
 
     /// The records for hickory, in canonical form and without their signatures.
-    pub fn converted(&self) -> Vec<rr::Record> {
+    pub(crate) fn converted(&self) -> Vec<rr::Record> {
         let mut data: Vec<Vec<u8>> =
             self.records.iter().map(|record| canonical(record.rtype, &record.rdata)).collect();
         data.sort();
@@ -165,12 +165,12 @@ impl<'r> RecordSet<'r> {
 }
 
 /// Converts a name that is known to be valid.
-pub fn hickory_name(wire: &[u8]) -> rr::Name {
+pub(crate) fn hickory_name(wire: &[u8]) -> rr::Name {
     read_name(wire).unwrap_or_else(rr::Name::root)
 }
 
 /// Parses the types that the validator reads. Other data stays as it was signed, whatever hickory thinks of it.
-pub fn convert(rtype: RecordType, data: Vec<u8>) -> RData {
+pub(crate) fn convert(rtype: RecordType, data: Vec<u8>) -> RData {
     use rr::RecordType::{DNSKEY, DS, NSEC, NSEC3, RRSIG};
     let code = rr::RecordType::from(rtype.0);
     if data.is_empty() {

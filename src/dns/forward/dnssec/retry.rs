@@ -16,7 +16,7 @@ use crate::{
 
 /// The bogus responses to one query.
 #[derive(Default)]
-pub struct Rejected {
+pub(crate) struct Rejected {
     /// The servers that are not asked again.
     pub servers: Vec<usize>,
     pub reason: Option<Bogus>,

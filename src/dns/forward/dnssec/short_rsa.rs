@@ -16,7 +16,7 @@ const PADDING_MIN: usize = 8;
 /// The longest exponent (choice: keys have 3 octets, and the time grows with the length).
 const EXPONENT_BYTES_MAX: usize = 8;
 
-pub fn verify(
+pub(crate) fn verify(
     algorithm: u8,
     exponent: &[u8],
     modulus: &[u8],

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// A part of an answer.
-pub enum Step<'r> {
+pub(crate) enum Step<'r> {
     /// A CNAME, or records of the queried type.
     Records(RecordSet<'r>),
     /// A DNAME and the CNAME that follows from it, unless the target is too long.
@@ -23,7 +23,7 @@ pub enum Step<'r> {
 
 impl Step<'_> {
     /// The name and type that the step is about, and the zone that its signatures name.
-    pub fn subject(&self) -> (&QueryName, RecordType, Option<&[u8]>) {
+    pub(crate) fn subject(&self) -> (&QueryName, RecordType, Option<&[u8]>) {
         match self {
             Step::Records(set) | Step::Dname(set, _) => (&set.owner, set.rtype, set.signer()),
             Step::Denial { name, qtype, signer } => {
@@ -37,7 +37,7 @@ impl Step<'_> {
 ///
 /// They end early at a loop, and at an alias for whose owner and target `is_followed` does not hold. `anchor_label` gives
 /// the label of a name at which its trust anchor begins.
-pub fn split<'r>(
+pub(crate) fn split<'r>(
     kept: &'r Kept,
     asked: &QueryName,
     qtype: RecordType,
@@ -133,7 +133,7 @@ fn denying_zone(kept: &Kept, name: &QueryName, qtype: RecordType) -> Option<usiz
 }
 
 /// The name whose zone has the records of a name and type. A DS belongs to the zone above its owner.
-pub fn holder(name: &QueryName, rtype: RecordType) -> QueryName {
+pub(crate) fn holder(name: &QueryName, rtype: RecordType) -> QueryName {
     if rtype != RecordType::DS || name.labels() == 0 {
         return *name;
     }

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The state of validation in one network.
-pub struct Validator {
+pub(crate) struct Validator {
     pub(super) settings: Validation,
     /// Returns milliseconds on a monotonic clock.
     pub(super) ticks: Clock,
@@ -59,7 +59,7 @@ pub(super) enum Cut {
 }
 
 impl Validator {
-    pub fn new(settings: Validation, upstreams: usize, ticks: Clock) -> Validator {
+    pub(crate) fn new(settings: Validation, upstreams: usize, ticks: Clock) -> Validator {
         let most = NonZeroUsize::new(DNSSEC_ZONES_MAX).unwrap_or(NonZeroUsize::MIN);
         Validator {
             settings,
@@ -102,17 +102,17 @@ impl Validator {
     }
 
     /// Forgets all keys and delegations.
-    pub fn flush(&self) {
+    pub(crate) fn flush(&self) {
         lock(&self.slots).clear();
     }
 
     /// Whether the upstream with this index removes signatures.
-    pub fn strips(&self, upstream: usize) -> bool {
+    pub(crate) fn strips(&self, upstream: usize) -> bool {
         self.strips[upstream].load(Ordering::Relaxed)
     }
 
     /// Why the root's signed keys are rejected, so that no public name resolves.
-    pub fn root_failure(&self) -> Option<Bogus> {
+    pub(crate) fn root_failure(&self) -> Option<Bogus> {
         lock(&self.root_failure).clone()
     }
 }

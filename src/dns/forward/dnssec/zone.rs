@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// A zone whose keys are verified.
-pub struct Zone {
+pub(crate) struct Zone {
     pub name: Name,
     keys: Vec<ZoneKey>,
     /// The keys for data, if all of them are short. The zone may sign its data with them, or with its entry keys.
@@ -28,7 +28,7 @@ pub struct Zone {
 }
 
 /// A verified part of an answer.
-pub struct Verified {
+pub(crate) struct Verified {
     /// Seconds for which the records and their signatures last.
     pub ttl: u32,
     /// What the proofs say about the name. Records of the name itself need none.
@@ -38,7 +38,7 @@ pub struct Verified {
 }
 
 /// What a zone says about a name right below one of its names.
-pub enum Below {
+pub(crate) enum Below {
     /// The name is no zone cut.
     Inside,
     /// An unsigned zone begins there, or may begin there.
@@ -51,7 +51,7 @@ impl Zone {
     /// Verifies the response to a DNSKEY query by the data of the zone's DS records. Returns the zone and its TTL.
     ///
     /// The zone is `None` if it counts as unsigned, because its algorithms or key sizes are not supported.
-    pub fn from_keys(
+    pub(crate) fn from_keys(
         name: &QueryName,
         digests: &[Vec<u8>],
         kept: &Kept,
@@ -95,12 +95,12 @@ impl Zone {
     }
 
     /// Whether only [`Zone::signs_weakly`] can tell if the zone counts as signed.
-    pub fn may_sign_weakly(&self) -> bool {
+    pub(crate) fn may_sign_weakly(&self) -> bool {
         !self.short_keys.is_empty()
     }
 
     /// Reads the response to a SOA query for the zone. Returns whether only a short key has signed the SOA.
-    pub fn signs_weakly(&self, kept: &Kept, context: Context<'_>) -> Result<bool, Bogus> {
+    pub(crate) fn signs_weakly(&self, kept: &Kept, context: Context<'_>) -> Result<bool, Bogus> {
         let soa = RecordSet::find(&kept.answer, self.name.wire(), RecordType::SOA);
         let soa =
             soa.ok_or_else(|| Bogus::new(self.name.wire(), RecordType::SOA, Fault::Unsigned))?;
@@ -111,12 +111,12 @@ impl Zone {
     }
 
     /// The tags of its keys.
-    pub fn tags(&self) -> Vec<u16> {
+    pub(crate) fn tags(&self) -> Vec<u16> {
         self.keys.iter().map(|key| key.tag).collect()
     }
 
     /// Reads the response to a DS query for a name. Returns the result and its TTL.
-    pub fn below(
+    pub(crate) fn below(
         &self,
         name: &QueryName,
         kept: &Kept,
@@ -146,7 +146,7 @@ impl Zone {
     }
 
     /// Verifies a record set. If it comes from a wildcard, `authority` has to prove that no closer name exists.
-    pub fn verify(
+    pub(crate) fn verify(
         &self,
         set: &RecordSet<'_>,
         authority: &[Record],
@@ -169,7 +169,7 @@ impl Zone {
     }
 
     /// Verifies that a name, or its records of a type, do not exist. The result says which of the two is proved.
-    pub fn deny(
+    pub(crate) fn deny(
         &self,
         name: &QueryName,
         qtype: RecordType,

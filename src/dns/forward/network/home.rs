@@ -49,7 +49,7 @@ struct Group {
 }
 
 impl Home {
-    pub fn new(
+    pub(crate) fn new(
         upstreams: &Upstreams,
         protocol: impl Fn(&Upstream) -> Protocol,
         ambient: Ambient,
@@ -170,7 +170,7 @@ impl Network {
     }
 
     /// The resolvers that get a name instead of the default upstreams, in order. Empty for all other names.
-    pub fn home_resolvers(&self, name: &QueryName) -> Vec<Upstream> {
+    pub(crate) fn home_resolvers(&self, name: &QueryName) -> Vec<Upstream> {
         if !self.is_home_name(name) {
             return Vec::new();
         }
@@ -178,12 +178,12 @@ impl Network {
     }
 
     /// The network's resolvers that are not asked until the user agrees.
-    pub fn awaiting_consent(&self) -> Vec<Upstream> {
+    pub(crate) fn awaiting_consent(&self) -> Vec<Upstream> {
         self.upstreams.resolvers_awaiting_consent()
     }
 
     /// The resolvers that would get this name with the user's consent.
-    pub fn awaiting_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
+    pub(crate) fn awaiting_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
         if !self.is_in_home_zone(name) {
             return Vec::new();
         }
@@ -194,19 +194,19 @@ impl Network {
     }
 
     /// The network's resolvers, if they do not respond to queries for the home's names.
-    pub fn silent_home_resolvers(&self) -> Vec<Upstream> {
+    pub(crate) fn silent_home_resolvers(&self) -> Vec<Upstream> {
         let group = &self.home.announced;
         let is_silent = group.failures.load(Ordering::Relaxed) >= HOME_FAILURES_REPORTED;
         if is_silent { group.resolvers.clone() } else { Vec::new() }
     }
 
     /// Asks the network's resolvers that are no upstreams. `None` if there is none to ask, or no response.
-    pub async fn ask_for_dns64(&self, question: &Question) -> Option<Kept> {
+    pub(crate) async fn ask_for_dns64(&self, question: &Question) -> Option<Kept> {
         self.home.for_dns64.ask(question).await
     }
 
     /// Whether [`Network::ask_for_dns64`] has a resolver to ask.
-    pub fn has_resolver_for_dns64(&self) -> bool {
+    pub(crate) fn has_resolver_for_dns64(&self) -> bool {
         !self.home.for_dns64.resolvers.is_empty()
     }
 }

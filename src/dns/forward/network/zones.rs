@@ -27,7 +27,7 @@ use crate::{
 
 impl Network {
     /// The cached answer of a zone, or its referral to a zone that has the name. The newest wins, unless it is stale.
-    pub fn cached_in_zone(&self, wanted: &Wanted, zone: &Zone) -> Option<Hit> {
+    pub(crate) fn cached_in_zone(&self, wanted: &Wanted, zone: &Zone) -> Option<Hit> {
         let name = &wanted.name;
         let lowest = usize::from(wanted.qtype == RecordType::DS);
         let cuts = lowest..name.cut_at(zone.name.wire())?;
@@ -43,7 +43,7 @@ impl Network {
 
     /// Queries some servers of a zone. `None` means that the caller has to try again: the network was replaced, or the
     /// query that sent an equal question has given up.
-    pub async fn ask_zone(
+    pub(crate) async fn ask_zone(
         self: &Arc<Self>,
         wanted: &Wanted,
         zone: &Zone,
@@ -168,7 +168,7 @@ impl Network {
     }
 
     /// A server of a zone above `name` that has answered for a name outside that zone, and that name.
-    pub fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+    pub(crate) fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
         let sets = lock(&self.zone_servers);
         // The last used servers come first. Others may belong to an earlier delegation.
         let (_, servers) = sets.iter().find(|(_, servers)| servers.serve(name))?;
@@ -177,7 +177,7 @@ impl Network {
 }
 
 /// Identifies some servers of a zone.
-pub fn server_set_id(scope: &Id, addresses: &[SocketAddr]) -> Id {
+pub(crate) fn server_set_id(scope: &Id, addresses: &[SocketAddr]) -> Id {
     Id::hash(&[scope.as_bytes(), format!("{addresses:?}").as_bytes()])
 }
 

@@ -10,23 +10,23 @@ use crate::{limits::*, time::Tick};
 
 /// When a connection was last heard from.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Silence {
+pub(crate) struct Silence {
     /// The first send after the last response.
     since: Option<Tick>,
     has_responded: bool,
 }
 
 impl Silence {
-    pub fn on_send(&mut self, now: Tick) {
+    pub(crate) fn on_send(&mut self, now: Tick) {
         self.since.get_or_insert(now);
     }
 
-    pub fn on_response(&mut self) {
+    pub(crate) fn on_response(&mut self) {
         *self = Silence { since: None, has_responded: true };
     }
 
     /// Whether every query that began the silence has ended, so that the connection is of no use.
-    pub fn is_final(&self, now: Tick) -> bool {
+    pub(crate) fn is_final(&self, now: Tick) -> bool {
         self.exceeds(QUERY_LIFETIME, now)
     }
 
@@ -43,7 +43,7 @@ impl Silence {
 
 /// A connection that is open or being opened, as one query sees it.
 #[derive(Clone, Copy, Debug)]
-pub struct Candidate {
+pub(crate) struct Candidate {
     pub silence: Silence,
     /// The queries that wait on it.
     pub queries: usize,
@@ -53,7 +53,7 @@ pub struct Candidate {
 
 /// Where a query goes. Connections are indexes into the candidates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Choice {
+pub(crate) enum Choice {
     /// The query is on its way on this connection.
     Keep(usize),
     /// Send it on this connection, as soon as that has a free stream.
@@ -65,7 +65,7 @@ pub enum Choice {
 }
 
 /// Chooses among the connections, which are ordered by age. `may_open` is false if the query has just failed to open one.
-pub fn choose(candidates: &[Candidate], pause: Duration, may_open: bool, now: Tick) -> Choice {
+pub(crate) fn choose(candidates: &[Candidate], pause: Duration, may_open: bool, now: Tick) -> Choice {
     let is_usable =
         |(_, candidate): &(usize, &Candidate)| !candidate.silence.is_too_long(pause, now);
     let usable = || candidates.iter().enumerate().filter(is_usable);

@@ -6,7 +6,7 @@ use crate::{limits::*, page::record::RecordType, time::Tick};
 
 /// The recent sends to a server, and its responses.
 #[derive(Clone, Debug, Default)]
-pub struct Health {
+pub(crate) struct Health {
     /// The delay of the slowest recent answer. Each faster answer lowers it by a 64th. If it fell sooner, slow names would
     /// be sent twice, which counts against the rate limit of a Pi-hole.
     slowest: Option<Duration>,
@@ -24,27 +24,27 @@ pub struct Health {
 
 impl Health {
     /// The time from the first send of a query to the second.
-    pub fn pause(&self) -> Duration {
+    pub(crate) fn pause(&self) -> Duration {
         let Some(slowest) = self.slowest else { return FORWARD_HEDGE_MAX };
         (slowest * 2).clamp(FORWARD_HEDGE_MIN, RETRY_PAUSE_MAX)
     }
 
     /// The number of its responses of any kind.
-    pub fn responses(&self) -> u64 {
+    pub(crate) fn responses(&self) -> u64 {
         self.responses
     }
 
     /// For how long it has sent nothing.
-    pub fn quiet_for(&self, now: Tick) -> Duration {
+    pub(crate) fn quiet_for(&self, now: Tick) -> Duration {
         self.quiet_since.map_or(Duration::ZERO, |since| now.since(since))
     }
 
-    pub fn has_answered_since(&self, time: Tick) -> bool {
+    pub(crate) fn has_answered_since(&self, time: Tick) -> bool {
         self.answered_at.is_some_and(|answered_at| answered_at >= time)
     }
 
     /// Whether it may be a router that drops all queries of this type: it has answered, but never for the type.
-    pub fn may_drop(&self, qtype: RecordType) -> bool {
+    pub(crate) fn may_drop(&self, qtype: RecordType) -> bool {
         qtype != RecordType::A && self.answered_types != 0 && self.answered_types & bit(qtype) == 0
     }
 
@@ -74,7 +74,7 @@ impl Health {
     }
 
     /// Records a response of any kind, however late.
-    pub fn on_response(&mut self, now: Tick) {
+    pub(crate) fn on_response(&mut self, now: Tick) {
         self.responses += 1;
         self.quiet_since = Some(now);
         self.unanswered_since = None;
@@ -87,7 +87,7 @@ impl Health {
     }
 
     /// Records how long an answer took.
-    pub fn add_delay(&mut self, delay: Duration) {
+    pub(crate) fn add_delay(&mut self, delay: Duration) {
         let decayed = self.slowest.unwrap_or_default() * 63 / 64;
         self.slowest = Some(delay.max(decayed).min(RETRY_PAUSE_MAX));
     }

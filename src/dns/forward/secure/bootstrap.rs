@@ -68,7 +68,7 @@ struct Errors {
 
 impl Bootstrap {
     /// Returns `None` for an upstream with an address.
-    pub fn new(upstream: &Upstream, upstreams: &Upstreams, ambient: Ambient) -> Option<Bootstrap> {
+    pub(crate) fn new(upstream: &Upstream, upstreams: &Upstreams, ambient: Ambient) -> Option<Bootstrap> {
         let host = upstream.host_to_look_up()?;
         let fixed = upstreams.host_addresses.iter().filter(|(name, _)| *name == host);
         let fixed = fixed.map(|(_, ip)| *ip).collect();
@@ -90,14 +90,14 @@ impl Bootstrap {
     }
 
     /// Takes over the address that worked in the previous network, since the new network's resolver may not tell it.
-    pub fn inherit(&self, old: &Bootstrap) {
+    pub(crate) fn inherit(&self, old: &Bootstrap) {
         let address = *lock(&old.last_good);
         *lock(&self.last_good) =
             address.filter(|ip| self.fixed.is_empty() || self.fixed.contains(ip));
     }
 
     /// Opens a TLS connection to the first address that passes the handshake.
-    pub async fn connect(&self, meeting: &Meeting) -> Result<TlsStream<TcpStream>, Trouble> {
+    pub(crate) async fn connect(&self, meeting: &Meeting) -> Result<TlsStream<TcpStream>, Trouble> {
         let mut errors = Errors::default();
         let stream = timeout(BOOTSTRAP_TIMEOUT, self.race(meeting, &mut errors)).await;
         stream.ok().flatten().ok_or_else(|| self.trouble(errors))

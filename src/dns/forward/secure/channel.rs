@@ -46,7 +46,7 @@ pub(super) struct Channel {
 type Sends = Vec<(u64, Tick)>;
 
 impl Channel {
-    pub fn new(connector: Connector) -> Channel {
+    pub(crate) fn new(connector: Connector) -> Channel {
         let connector = Arc::new(connector);
         Channel {
             connector,
@@ -60,7 +60,7 @@ impl Channel {
     ///
     /// Servers end connections after some time or some queries, whatever else is waiting. So the end counts only
     /// against the first query of a connection, which fails the second time.
-    pub async fn ask(&self, question: &Question, signals: &Signals) -> Result<Kept, Trouble> {
+    pub(crate) async fn ask(&self, question: &Question, signals: &Signals) -> Result<Kept, Trouble> {
         let mut responses = FuturesUnordered::new();
         let mut sends = Sends::new();
         let mut failed_open: Option<(u64, Trouble)> = None;
@@ -155,7 +155,7 @@ impl Channel {
     }
 
     /// Why queries are unanswered, as far as that is known.
-    pub fn cause_of_silence(&self) -> Trouble {
+    pub(crate) fn cause_of_silence(&self) -> Trouble {
         if lock(&self.connections).iter().any(|connection| connection.is_established()) {
             return Trouble::Silence;
         }

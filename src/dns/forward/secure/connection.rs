@@ -50,7 +50,7 @@ struct Session {
 
 impl Connection {
     /// Starts the handshake in a task of its own, because it may take longer than the first query waits.
-    pub fn open(connector: Arc<Connector>, number: u64) -> Connection {
+    pub(crate) fn open(connector: Arc<Connector>, number: u64) -> Connection {
         let activity = Arc::new(Activity::new(connector.ambient));
         let (sender, session) = watch::channel(None);
 
@@ -76,7 +76,7 @@ impl Connection {
     }
 
     /// Whether it is open, or may still be opened.
-    pub fn is_alive(&self) -> bool {
+    pub(crate) fn is_alive(&self) -> bool {
         match &*self.session.borrow() {
             None => self.session.has_changed().is_ok(),
             Some(Ok(session)) => {
@@ -86,12 +86,12 @@ impl Connection {
         }
     }
 
-    pub fn is_established(&self) -> bool {
+    pub(crate) fn is_established(&self) -> bool {
         matches!(*self.session.borrow(), Some(Ok(_)))
     }
 
     /// Sends a query, as soon as the handshake is done and a stream is free.
-    pub async fn ask(&self, question: &Question) -> Outcome {
+    pub(crate) async fn ask(&self, question: &Question) -> Outcome {
         let (session, _stream) = match self.wait_for_stream().await {
             Ok(ready) => ready,
             Err(trouble) => return Outcome { is_first: false, result: Err(trouble) },

@@ -24,7 +24,7 @@ const MESSAGE: &str = "application/dns-message";
 ///
 /// # Errors
 /// A sentence, if the parts form no valid URL.
-pub fn url(host: &str, port: u16, path: &str) -> Result<Uri, String> {
+pub(crate) fn url(host: &str, port: u16, path: &str) -> Result<Uri, String> {
     let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
     let authority = if port == 443 { host } else { format!("{host}:{port}") };
     let url = Uri::builder().scheme("https").authority(authority).path_and_query(path).build();
@@ -35,7 +35,7 @@ pub fn url(host: &str, port: u16, path: &str) -> Result<Uri, String> {
 ///
 /// # Errors
 /// [`Trouble::Http`].
-pub async fn begin<S: AsyncRead + AsyncWrite + Unpin>(
+pub(crate) async fn begin<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
 ) -> Result<(SendRequest<Bytes>, Connection<S, Bytes>), Trouble> {
     let mut builder = client::Builder::new();
@@ -48,7 +48,7 @@ pub async fn begin<S: AsyncRead + AsyncWrite + Unpin>(
 ///
 /// # Errors
 /// [`Trouble`].
-pub async fn ask(
+pub(crate) async fn ask(
     send: SendRequest<Bytes>,
     url: &Uri,
     question: &Question,
@@ -71,7 +71,7 @@ pub async fn ask(
 }
 
 /// Builds the head of a request for a message of this length.
-pub fn request(url: &Uri, length: usize) -> Result<Request<()>, Trouble> {
+pub(crate) fn request(url: &Uri, length: usize) -> Result<Request<()>, Trouble> {
     let request = Request::post(url.clone())
         .header(header::ACCEPT, MESSAGE)
         .header(header::CONTENT_TYPE, MESSAGE)
@@ -82,7 +82,7 @@ pub fn request(url: &Uri, length: usize) -> Result<Request<()>, Trouble> {
 
 /// Checks that the response contains a DNS message. A DNS error comes with status 200 too (RFC 8484 section
 /// 4.2.1). Other statuses have no message, and redirects are not followed.
-pub fn check<B>(response: &Response<B>) -> Result<(), Trouble> {
+pub(crate) fn check<B>(response: &Response<B>) -> Result<(), Trouble> {
     if response.status() != http::StatusCode::OK {
         return Err(Trouble::Status(response.status().as_u16()));
     }
@@ -99,7 +99,7 @@ pub fn check<B>(response: &Response<B>) -> Result<(), Trouble> {
 const CONTENT_TYPE_SHOWN: usize = 40;
 
 /// Seconds that an HTTP cache has kept the answer (RFC 8484 section 5.1, RFC 9111 section 5.1).
-pub fn age(headers: &HeaderMap) -> u32 {
+pub(crate) fn age(headers: &HeaderMap) -> u32 {
     let age = headers.get(header::AGE).and_then(|value| value.to_str().ok());
     age.map_or(0, |text| text.trim().parse().unwrap_or(0))
 }

@@ -26,7 +26,7 @@ use crate::{
 type Sender = SendRequest<Full<Bytes>>;
 
 /// The connections to one server.
-pub struct Connections {
+pub(crate) struct Connections {
     url: Uri,
     idle: Mutex<Vec<Sender>>,
     permits: Semaphore,
@@ -37,13 +37,13 @@ impl Connections {
     ///
     /// # Errors
     /// [`Trouble::Closed`].
-    pub async fn new(url: Uri, first: TlsStream<TcpStream>) -> Result<Connections, Trouble> {
+    pub(crate) async fn new(url: Uri, first: TlsStream<TcpStream>) -> Result<Connections, Trouble> {
         let idle = Mutex::new(vec![begin(first).await?]);
         Ok(Connections { url, idle, permits: Semaphore::new(SECURE_HTTP1_CONNECTIONS_MAX) })
     }
 
     /// Closes the connections that have no query.
-    pub fn close_idle(&self) {
+    pub(crate) fn close_idle(&self) {
         lock(&self.idle).clear();
     }
 
@@ -51,7 +51,7 @@ impl Connections {
     ///
     /// # Errors
     /// [`Trouble`].
-    pub async fn ask(
+    pub(crate) async fn ask(
         &self,
         question: &Question,
         activity: &Activity,

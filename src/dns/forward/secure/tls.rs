@@ -76,13 +76,13 @@ impl Roots {
 
 /// Whether the validity of certificates is compared with the clock.
 #[derive(Clone, Copy)]
-pub enum Dates {
+pub(crate) enum Dates {
     Checked,
     Ignored,
 }
 
 /// The TLS settings for one server. Remembered sessions shorten later handshakes (RFC 8446 section 2.2).
-pub struct Meeting {
+pub(crate) struct Meeting {
     name: Result<ServerName<'static>, String>,
     config: Result<Arc<ClientConfig>, String>,
     /// Whether the last handshake failed because of the certificate's dates.
@@ -91,7 +91,7 @@ pub struct Meeting {
 
 impl Meeting {
     /// Expects a certificate for `name`. `alpn` has the protocols, best first (RFC 7301).
-    pub fn new(name: &str, alpn: &[&[u8]], roots: &Roots, dates: Dates) -> Meeting {
+    pub(crate) fn new(name: &str, alpn: &[&[u8]], roots: &Roots, dates: Dates) -> Meeting {
         Meeting {
             name: ServerName::try_from(name.to_owned())
                 .map_err(|_| format!("{name} is not a valid server name for a TLS certificate")),
@@ -104,7 +104,7 @@ impl Meeting {
     ///
     /// # Errors
     /// [`Trouble::Connect`] and [`Trouble::Machine`].
-    pub async fn connect(&self, address: SocketAddr) -> Result<TlsStream<TcpStream>, Trouble> {
+    pub(crate) async fn connect(&self, address: SocketAddr) -> Result<TlsStream<TcpStream>, Trouble> {
         let name = self.name.clone().map_err(Trouble::Connect)?;
         let config = self.config.clone().map_err(Trouble::Connect)?;
         let no_stream = |error: io::Error| match exchange::is_own(&error) {
@@ -122,7 +122,7 @@ impl Meeting {
     }
 
     /// Whether the last handshake failed because of the certificate's dates.
-    pub fn has_wrong_dates(&self) -> bool {
+    pub(crate) fn has_wrong_dates(&self) -> bool {
         self.has_wrong_dates.load(Ordering::Relaxed)
     }
 }

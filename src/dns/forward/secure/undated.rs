@@ -40,13 +40,13 @@ static WELL_KNOWN: LazyLock<Vec<Name>> = LazyLock::new(|| {
 });
 
 /// Whether a name is a well-known time server, or a time server that this machine is `configured` to use.
-pub fn is_time_server(name: &QueryName, configured: &[Name]) -> bool {
+pub(crate) fn is_time_server(name: &QueryName, configured: &[Name]) -> bool {
     WELL_KNOWN.iter().any(|known| name.cut_at(known.wire()).is_some())
         || configured.iter().any(|server| server.wire() == name.wire())
 }
 
 /// The valid date that is closest to the rejected one, if a certificate was rejected for its dates.
-pub fn valid_date(error: &Error) -> Option<UnixTime> {
+pub(crate) fn valid_date(error: &Error) -> Option<UnixTime> {
     match error {
         Error::InvalidCertificate(
             CertificateError::NotValidYetContext { not_before: date, .. }
@@ -58,7 +58,7 @@ pub fn valid_date(error: &Error) -> Option<UnixTime> {
 
 /// Verifies a chain at a date at which all of its certificates are valid.
 #[derive(Debug)]
-pub struct AtValidDate(pub Arc<WebPkiServerVerifier>);
+pub(crate) struct AtValidDate(pub Arc<WebPkiServerVerifier>);
 
 /// Certificates of a chain that may each move the date (choice: public chains have three).
 const MOVES_MAX: usize = 6;

@@ -23,7 +23,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns confine --time 600 --memory 1073741824 --files 67108864 --capability cad.model /srv/model.sh"
 )]
-pub struct Confine {
+pub(crate) struct Confine {
     /// Time limit in seconds
     #[arg(long, value_name = "S")]
     time: u64,
@@ -57,7 +57,7 @@ pub struct Confine {
 }
 
 impl Confine {
-    pub fn run(self, _: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, _: &mut Context) -> Result<()> {
         if let Some(refusal) = confinement::refusal() {
             return Err(ClientError::refused(refusal));
         }

@@ -37,7 +37,7 @@ impl From<Permissions> for AgentPermissions {
     }
 }
 
-pub fn print(context: &mut Context, permissions: &AgentPermissions) -> Result<()> {
+pub(crate) fn print(context: &mut Context, permissions: &AgentPermissions) -> Result<()> {
     let AgentPermissions { allow_read, allow_write, no_network, only_from } = permissions;
     if context.json {
         return output::print_json(&serde_json::json!({

@@ -25,13 +25,13 @@ use crate::{
 };
 
 /// Files in the folder of a task.
-pub const INPUT: &str = "input";
-pub const OUTPUT: &str = ".djdns-output";
-pub const ERRORS: &str = ".djdns-errors";
+pub(crate) const INPUT: &str = "input";
+pub(crate) const OUTPUT: &str = ".djdns-output";
+pub(crate) const ERRORS: &str = ".djdns-errors";
 
 /// The resources that one task may use.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     pub time: Duration,
     /// Bytes of memory of all processes.
     pub memory: u64,
@@ -41,7 +41,7 @@ pub struct Limits {
 
 /// The access of one task, besides the system and its own folder.
 #[derive(Clone, Debug)]
-pub struct Reach {
+pub(crate) struct Reach {
     pub read: Vec<PathBuf>,
     pub write: Vec<PathBuf>,
     /// Paths that it can never reach.
@@ -53,7 +53,7 @@ pub struct Reach {
 
 /// Why a program has no exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Stop {
+pub(crate) enum Stop {
     #[error("the agent's program took longer than {} s", .0.as_secs())]
     Time(Duration),
     #[error("the agent's program used more than {} MiB of memory", .0 >> 20)]
@@ -85,7 +85,7 @@ pub enum Stop {
 ///
 /// # Errors
 /// When it cannot be started.
-pub fn run(
+pub(crate) fn run(
     program: &Path,
     limits: Limits,
     reach: Reach,

@@ -44,7 +44,7 @@ impl TryRng for Once {
 impl TryCryptoRng for Once {}
 
 /// Seals `plain` to an X25519 key, and authenticates `associated`. `None` if the key is invalid.
-pub fn seal(
+pub(crate) fn seal(
     mail_key: &[u8; 32],
     associated: &[u8],
     plain: &[u8],

@@ -109,7 +109,7 @@ impl PublicReport {
 }
 
 impl Finding {
-    pub fn verdict(&self) -> Verdict {
+    pub(crate) fn verdict(&self) -> Verdict {
         use Finding::*;
         match self {
             ProxyOnlyHere(_) | Uncertifiable(_) => Verdict::Warning,

@@ -26,7 +26,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns gateway pass club.example --as alice\n  djdns gateway pass club.example --header --as alice"
 )]
-pub struct Pass {
+pub(crate) struct Pass {
     /// The domain of the club's gateway
     domain: String,
     /// Also draw the QR code if the output is no terminal
@@ -48,7 +48,7 @@ struct PassJson<'a> {
 }
 
 impl Pass {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let domain = parse_domain(&self.domain)?;
         let pass = context.issue_pass(&domain, self.author.key.as_deref())?;
         let link = pass.link.as_str();

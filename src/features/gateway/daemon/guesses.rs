@@ -47,7 +47,7 @@ impl Default for Guesses {
 }
 
 impl Guesses {
-    pub fn attempt(&mut self, client: IpAddr, search: Search<'_>, now: Tick) -> SignIn {
+    pub(crate) fn attempt(&mut self, client: IpAddr, search: Search<'_>, now: Tick) -> SignIn {
         let new =
             || Attempts { failures: RateLimiter::new(WRONG_PASSWORDS, now), members: Vec::new() };
         let Attempts { failures, members } = self.0.get_or_insert_mut(client, new);

@@ -79,7 +79,7 @@ struct State {
 
 impl Https {
     /// Starts to serve, if https is set up for this node's data directory.
-    pub fn start(node: &Node, gateway: Gateway) -> Https {
+    pub(crate) fn start(node: &Node, gateway: Gateway) -> Https {
         let certificates = Certificates { view: node.view().clone(), signers: ArcSwap::default() };
         let https = Https {
             gateway,
@@ -92,7 +92,7 @@ impl Https {
     }
 
     /// Answers a request of the control socket.
-    pub fn handle(&self, node: &Node, request: HttpsRequest) -> HttpsReport {
+    pub(crate) fn handle(&self, node: &Node, request: HttpsRequest) -> HttpsReport {
         if matches!(request, HttpsRequest::Reload) {
             self.reload(node);
         }
@@ -145,7 +145,7 @@ impl Https {
     }
 
     /// The address, the labels, and what needs attention.
-    pub fn report(&self) -> HttpsReport {
+    pub(crate) fn report(&self) -> HttpsReport {
         let address = self.endpoint().map(|endpoint| endpoint.address);
         let signers = self.certificates.signers.load();
         HttpsReport {
@@ -156,7 +156,7 @@ impl Https {
     }
 
     /// Whether the daemon has the ports, and a label to serve on them.
-    pub fn is_serving(&self) -> bool {
+    pub(crate) fn is_serving(&self) -> bool {
         !self.certificates.signers.load().is_empty()
     }
 
@@ -164,7 +164,7 @@ impl Https {
         lock(&self.state).listening.as_ref().map(|(endpoint, _)| *endpoint)
     }
 
-    pub fn problems(&self) -> Vec<HttpsProblem> {
+    pub(crate) fn problems(&self) -> Vec<HttpsProblem> {
         let mut problems = lock(&self.state).problems.clone();
         let signers = self.certificates.signers.load();
         let authorities = signers.iter().map(|signer| &signer.authority);

@@ -33,7 +33,7 @@ pub(crate) struct Passes {
 }
 
 impl Passes {
-    pub fn new(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) -> Passes {
+    pub(crate) fn new(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) -> Passes {
         let gateway = node.clone();
         let pages = move || gateway.gateway_scope().map(|scope| scope.pages).unwrap_or_default();
         let music = music::daemon::read_only(node, daemon, Box::new(pages));
@@ -41,7 +41,7 @@ impl Passes {
     }
 
     /// The member of this page whose pass a request has. The request has a cookie with the name of a pass.
-    pub async fn holder(
+    pub(crate) async fn holder(
         &self,
         settings: &PublicSettings,
         headers: &HeaderMap,

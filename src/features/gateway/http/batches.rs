@@ -22,7 +22,7 @@ pub(super) struct Batches {
 }
 
 impl Batches {
-    pub fn new(stream: Box<dyn Stream>) -> Batches {
+    pub(crate) fn new(stream: Box<dyn Stream>) -> Batches {
         Batches { stream: BufWriter::with_capacity(HTTP2_BATCH_BYTES, stream), is_written: false }
     }
 }

@@ -43,13 +43,13 @@ struct Blocks {
 pub(super) struct Cache(Mutex<Blocks>);
 
 impl Cache {
-    pub fn new() -> Cache {
+    pub(crate) fn new() -> Cache {
         let recent = LruCache::unbounded_with_hasher(Default::default());
         Cache(Mutex::new(Blocks { recent, bytes: 0 }))
     }
 
     /// The bytes of a file from `from` to before `end`, or to the end of the part that has `from`.
-    pub async fn read(
+    pub(crate) async fn read(
         &self,
         site: &dyn SiteFiles,
         file: &File,

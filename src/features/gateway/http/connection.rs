@@ -70,17 +70,17 @@ const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncon
     The request is malformed or too large.\n";
 
 impl Connection {
-    pub fn new(io: Socket, slot: Slot) -> Connection {
+    pub(crate) fn new(io: Socket, slot: Slot) -> Connection {
         Connection { io, slot, stall: None, stalled: Duration::ZERO, linger: None, ticket: None }
     }
 
     /// A connection of the public gateway's reverse proxy.
-    pub fn public(io: Socket, slot: Slot) -> Connection {
+    pub(crate) fn public(io: Socket, slot: Slot) -> Connection {
         Connection { ticket: Some(HeldTicket::default()), ..Connection::new(io, slot) }
     }
 
     /// The queue by which this connection sends files directly, if it can.
-    pub fn file_queue(&self) -> Option<FileQueue> {
+    pub(crate) fn file_queue(&self) -> Option<FileQueue> {
         match &self.io {
             Socket::Tcp(_, files) => Some(files.clone()),
             Socket::Other(_) | Socket::Http2(_) => None,
@@ -220,7 +220,7 @@ pub(super) struct TrackedBody {
 }
 
 impl TrackedBody {
-    pub fn wrap(response: Response<Body>, activity: Arc<Activity>) -> Response<TrackedBody> {
+    pub(crate) fn wrap(response: Response<Body>, activity: Arc<Activity>) -> Response<TrackedBody> {
         let activity = (response.status() != StatusCode::SWITCHING_PROTOCOLS).then_some(activity);
         response.map(|body| TrackedBody { body, activity })
     }

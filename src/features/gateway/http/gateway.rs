@@ -64,7 +64,7 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     /// Creates a gateway without listeners.
-    pub fn new(runtime: &Spawner, backend: Arc<dyn Backend>, owners: Owners) -> Gateway {
+    pub(crate) fn new(runtime: &Spawner, backend: Arc<dyn Backend>, owners: Owners) -> Gateway {
         Gateway {
             runtime: runtime.clone(),
             router: Arc::new(Router::new(backend, owners)),
@@ -74,12 +74,12 @@ impl Gateway {
     }
 
     /// The runtime on which connections are served.
-    pub fn runtime(&self) -> &Spawner {
+    pub(crate) fn runtime(&self) -> &Spawner {
         &self.runtime
     }
 
     /// Serves `NAME.localhost` on a socket, to the clients that `admits` accepts.
-    pub fn listen(&self, listener: TcpListener, admits: Admits) -> io::Result<Serving> {
+    pub(crate) fn listen(&self, listener: TcpListener, admits: Admits) -> io::Result<Serving> {
         let router = self.router.clone();
         let server = Server {
             name: "the gateway",
@@ -97,7 +97,7 @@ impl Gateway {
     }
 
     /// Serves the public gateway on a socket, to the reverse proxies that `admits` accepts. It has connections of its own.
-    pub fn listen_public(
+    pub(crate) fn listen_public(
         &self,
         listener: TcpListener,
         admits: Admits,
@@ -122,7 +122,7 @@ impl Gateway {
     }
 
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
-    pub async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor, is_http2: bool) {
+    pub(crate) async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor, is_http2: bool) {
         let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.admit()).await else { return };
         let activity = slot.activity.clone();
         let router = self.router.clone();

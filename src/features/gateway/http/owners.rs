@@ -44,12 +44,12 @@ pub(super) fn browser(scheme: &str, user_agent: &[u8]) -> String {
 }
 
 impl Owners {
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
     /// Malformed bytes count as empty.
-    pub fn decode(bytes: &[u8]) -> Owners {
+    pub(crate) fn decode(bytes: &[u8]) -> Owners {
         codec::reader::from_slice(bytes).unwrap_or_default()
     }
 

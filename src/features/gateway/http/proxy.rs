@@ -91,12 +91,12 @@ impl Default for Pool {
 
 impl Upstreams {
     /// Returns once a request has been passed to a server.
-    pub async fn until_used(&self) {
+    pub(crate) async fn until_used(&self) {
         self.0.used.notified().await;
     }
 
     /// Ends the kept connections.
-    pub fn close_idle(&self) {
+    pub(crate) fn close_idle(&self) {
         lock(&self.0.idle).clear();
     }
 

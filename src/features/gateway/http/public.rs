@@ -89,7 +89,7 @@ pub(super) struct PublicRouter {
 }
 
 impl PublicRouter {
-    pub fn new(
+    pub(crate) fn new(
         router: Arc<Router>,
         backend: Arc<dyn PublicBackend>,
         connections: usize,
@@ -97,7 +97,7 @@ impl PublicRouter {
         PublicRouter { router, backend, queue: Queue::new(connections) }
     }
 
-    pub async fn answer(&self, request: Request<Incoming>, proxy: &Visitor) -> Response<Body> {
+    pub(crate) async fn answer(&self, request: Request<Incoming>, proxy: &Visitor) -> Response<Body> {
         let (Some(settings), Some(host)) = (self.backend.settings(), router::host(&request)) else {
             return misdirected();
         };

@@ -33,12 +33,12 @@ pub(super) struct ReadAhead {
 }
 
 impl ReadAhead {
-    pub fn new(site: &dyn SiteFiles) -> ReadAhead {
+    pub(crate) fn new(site: &dyn SiteFiles) -> ReadAhead {
         ReadAhead { fetched_before: site.fetched_parts(), fetches: VecDeque::new() }
     }
 
     /// Fetches the first parts of `rest`, which is the range that the visitor still wants.
-    pub fn advance(&mut self, site: &Arc<dyn SiteFiles>, file: File, rest: Range<u64>) {
+    pub(crate) fn advance(&mut self, site: &Arc<dyn SiteFiles>, file: File, rest: Range<u64>) {
         let is_local = site.fetched_parts() == self.fetched_before;
         if is_local {
             return;

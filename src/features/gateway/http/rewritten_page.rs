@@ -44,7 +44,7 @@ pub(super) struct RewrittenPage {
 
 impl RewrittenPage {
     /// Reads the file at `path` if it is a page. `None` if no link changes, or if the page is too large to be read twice.
-    pub async fn measure(
+    pub(crate) async fn measure(
         site: &dyn SiteFiles,
         cache: &Cache,
         rules: &Rules,
@@ -81,14 +81,14 @@ impl RewrittenPage {
     }
 
     /// The hash for the entity tag, given that of the file. It changes when a linked name begins or ceases to be served.
-    pub fn tag(&self, of_file: Id) -> Id {
+    pub(crate) fn tag(&self, of_file: Id) -> Id {
         let hosts: Vec<&str> = self.linked.values().map(String::as_str).collect();
         let changes = format!("{} {}", self.size, hosts.join(" "));
         Id::hash(&[of_file.as_bytes(), changes.as_bytes()])
     }
 
     /// Rewrites the file's bytes as they were measured, also if a vote has changed the names since.
-    pub fn rewrite(self, body: Body) -> Body {
+    pub(crate) fn rewrite(self, body: Body) -> Body {
         let linked = self.linked;
         let hosts: Hosts = Arc::new(move |name: &Name| linked.get(&name.to_host()).cloned());
         Document::new(hosts, None).rewrite(body)

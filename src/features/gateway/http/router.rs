@@ -61,7 +61,7 @@ pub(super) struct Router {
 }
 
 impl Router {
-    pub fn new(backend: Arc<dyn Backend>, owners: Owners) -> Router {
+    pub(crate) fn new(backend: Arc<dyn Backend>, owners: Owners) -> Router {
         let cache = Arc::new(Cache::new());
         let owners = Mutex::new(owners);
         Router {
@@ -73,7 +73,7 @@ impl Router {
         }
     }
 
-    pub async fn answer(
+    pub(crate) async fn answer(
         self: &Arc<Self>,
         request: Request<Incoming>,
         visitor: &Visitor,
@@ -129,7 +129,7 @@ impl Router {
     }
 
     /// Serves a site, a service or an origin. The visitor has asked for `name`, under `host`.
-    pub async fn serve(
+    pub(crate) async fn serve(
         self: &Arc<Self>,
         request: Request<Incoming>,
         host: &str,

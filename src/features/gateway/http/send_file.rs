@@ -44,13 +44,13 @@ fn is_placeholder(slice: &IoSlice<'_>) -> bool {
 
 impl FileQueue {
     /// Queues a range of a part's file. hyper has to get the result as the next frame, before it writes again.
-    pub fn push(&self, file: File, range: Range<usize>) -> Bytes {
+    pub(crate) fn push(&self, file: File, range: Range<usize>) -> Bytes {
         lock(&self.0).push_back((file, range.clone()));
         Bytes::from_static(&PLACEHOLDER[range])
     }
 
     /// Writes the slices before the first placeholder, or else the range for which that placeholder stands.
-    pub fn poll_write(
+    pub(crate) fn poll_write(
         &self,
         socket: &mut TcpStream,
         cx: &mut Context<'_>,

@@ -22,7 +22,7 @@ pub(crate) enum Scheme {
 }
 
 impl Scheme {
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Scheme::Http => "http",
             Scheme::Https => "https",
@@ -69,7 +69,7 @@ pub(crate) struct Visitor {
 
 impl Visitor {
     /// The holder of the current request's pass.
-    pub fn holder(&self) -> Option<&Holder> {
+    pub(crate) fn holder(&self) -> Option<&Holder> {
         match &self.via {
             Via::Internet { holder, .. } => holder.as_ref().ok(),
             Via::Direct | Via::Proxy => None,
@@ -77,17 +77,17 @@ impl Visitor {
     }
 
     /// The member who has sent the current request, if its passes leave no doubt.
-    pub fn member(&self) -> Option<PublicKey> {
+    pub(crate) fn member(&self) -> Option<PublicKey> {
         self.holder().filter(|holder| holder.is_sole).map(|holder| holder.key)
     }
 
     /// Whether the current request comes from the internet, without a valid pass.
-    pub fn lacks_pass(&self) -> bool {
+    pub(crate) fn lacks_pass(&self) -> bool {
         matches!(self.via, Via::Internet { holder: Err(_), .. })
     }
 
     /// Returns soon after a program of this machine has closed the connection, also if its data is still unread.
-    pub async fn until_gone(&self) {
+    pub(crate) async fn until_gone(&self) {
         departure::until_closed(self.peer, self.local, WEB_VISITOR_CHECK).await;
     }
 }

@@ -34,7 +34,7 @@ enum Destination {
 }
 
 /// Fetches a track or album, and writes it to `output` if that is given. `yes` replaces a named file without a question.
-pub fn run(context: &mut Context, name: &str, output: Option<PathBuf>, yes: bool) -> Result<()> {
+pub(crate) fn run(context: &mut Context, name: &str, output: Option<PathBuf>, yes: bool) -> Result<()> {
     let Selection { tracks, is_album, .. } = context.find_music(name)?;
     let is_stdout = output.as_deref().is_some_and(means_stdout);
     if is_album && is_stdout {

@@ -16,7 +16,7 @@ const BYTES_MAX: usize = 200;
 
 /// `03 Title.flac`, for the track at index `n` of an album. The names of an album sort in its order, and are valid on FAT
 /// and NTFS too. Titles come from strangers: no part of them is a path.
-pub fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String {
+pub(crate) fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String {
     let is_safe = |c: char| !c.is_control() && !"/\\:*?\"<>|".contains(c);
     let title: String =
         clean(&track.title).chars().map(|c| if is_safe(c) { c } else { '_' }).collect();

@@ -12,13 +12,13 @@ use crate::{
 };
 
 /// A file with its tags.
-pub struct TaggedFile {
+pub(crate) struct TaggedFile {
     pub path: PathBuf,
     pub tags: Tags,
 }
 
 /// Finds the music at these paths, and reads its tags. Every file comes once. Notes name the music that is left out.
-pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
+pub(crate) fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
     let Walk { files, mut left_out, .. } = Walk::of(paths)?;
     let mut progress = client.progress();
     let count = files.len() as u64;
@@ -62,7 +62,7 @@ pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
 }
 
 /// Reads a file as [`find`] would in its folder, without notes. `None` if it would not be taken.
-pub fn read_quietly(path: &Path) -> Option<TaggedFile> {
+pub(crate) fn read_quietly(path: &Path) -> Option<TaggedFile> {
     let tags = walk::is_called_music(path).then(|| tags::read(path))?.ok()?;
     Some(TaggedFile { path: path.to_owned(), tags })
 }

@@ -24,7 +24,7 @@ use crate::{
 
 /// The files that are being added, and the other files of their albums.
 #[derive(Default)]
-pub struct Found {
+pub(crate) struct Found {
     /// Indexed by [`File::source`].
     pub sources: Vec<Source>,
     /// The files of each album. Their content hashes are provisional until the files have been read.
@@ -32,7 +32,7 @@ pub struct Found {
 }
 
 /// A file on disk.
-pub struct Source {
+pub(crate) struct Source {
     pub path: PathBuf,
     pub location: Location,
     pub has_picture: bool,
@@ -40,7 +40,7 @@ pub struct Source {
 
 /// The facts about a file that follow from the folders around it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Location {
+pub(crate) struct Location {
     /// The folder of the album. For `Box CD1` and `Box CD2` it is `Box`, which does not exist.
     pub album: PathBuf,
     disc: u32,
@@ -96,7 +96,7 @@ struct Folder {
 }
 
 /// Sorts the files that were found at `paths` into albums. `listed` has the [`title_key`] of each album of the page.
-pub fn group(
+pub(crate) fn group(
     client: &Client,
     paths: &[PathBuf],
     files: Vec<TaggedFile>,

@@ -16,7 +16,7 @@ use crate::{
 const PART_BYTES: u64 = 4 * CONTENT_PIECE_BYTES as u64;
 
 /// Stores many files, over one connection. They are on disk when [`Import::finish`] returns.
-pub struct Import {
+pub(crate) struct Import {
     dry_run: bool,
     /// The files that have been sent.
     files: u64,
@@ -24,12 +24,12 @@ pub struct Import {
 
 impl Import {
     /// With `dry_run`, files are only hashed.
-    pub fn new(dry_run: bool) -> Import {
+    pub(crate) fn new(dry_run: bool) -> Import {
         Import { dry_run, files: 0 }
     }
 
     /// Stores a file, and reports the progress of a large file.
-    pub fn file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
+    pub(crate) fn file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
         let failed = |error: std::io::Error| ClientError::file("read", path, &error);
         let mut file = file_system::open_without_blocking(path).map_err(failed)?;
         let size = file.metadata().map_err(failed)?.len();
@@ -44,13 +44,13 @@ impl Import {
     }
 
     /// Stores bytes, such as a picture.
-    pub fn bytes(&mut self, client: &mut Client, mut bytes: &[u8]) -> Result<Stored> {
+    pub(crate) fn bytes(&mut self, client: &mut Client, mut bytes: &[u8]) -> Result<Stored> {
         let size = bytes.len() as u64;
         self.send(client, &mut bytes, size, Path::new("a picture"))
     }
 
     /// Waits until all files are on disk.
-    pub fn finish(self, client: &mut Client) -> Result<()> {
+    pub(crate) fn finish(self, client: &mut Client) -> Result<()> {
         match self.files {
             0 => Ok(()),
             files => client.call(crate::features::music::calls::commit_import(files)),

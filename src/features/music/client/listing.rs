@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// A page as it will be when its open proposals of music are accepted.
-pub struct Listing {
+pub(crate) struct Listing {
     pub name: Name,
     pub entries: Entries,
     /// The entries that depend on open proposals, with their ratified records.
@@ -38,7 +38,7 @@ pub struct Listing {
 
 /// The changes to propose.
 #[derive(Default)]
-pub struct Changes {
+pub(crate) struct Changes {
     /// The changed entries of each album. Albums with fewer entries come first, so that a box does not hold up the rest.
     pub albums: Vec<Vec<Differing>>,
     /// Entries that open proposals change in exactly this way. The user's vote goes to these proposals.
@@ -51,7 +51,7 @@ pub struct Changes {
 
 impl Listing {
     /// Reads a page. Proposals that `user` has rejected are left out.
-    pub fn read(client: &mut Client, page: &str, user: &PublicKey) -> Result<Listing> {
+    pub(crate) fn read(client: &mut Client, page: &str, user: &PublicKey) -> Result<Listing> {
         let contents = export::contents(client, page)?;
         let entries = contents.entries.into_iter().collect();
         let mut listing =
@@ -73,7 +73,7 @@ impl Listing {
     }
 
     /// The entries without the open proposals.
-    pub fn served(&self) -> Entries {
+    pub(crate) fn served(&self) -> Entries {
         let mut entries = self.entries.clone();
         for (owner, (_, ratified)) in &self.open {
             entries.insert(owner.clone(), ratified.clone());
@@ -82,7 +82,7 @@ impl Listing {
     }
 
     /// Merges groups of files into the listed albums, whose songs keep their ids.
-    pub fn merge(&self, groups: &[Vec<File>]) -> Vec<Merged> {
+    pub(crate) fn merge(&self, groups: &[Vec<File>]) -> Vec<Merged> {
         let listed = entries::albums(&self.entries);
         let mut albums = merge(listed.clone(), groups);
 
@@ -99,7 +99,7 @@ impl Listing {
 
     /// Compares the page with the albums that `groups` of files were merged into. `own` has the contents of the user's
     /// files and pictures.
-    pub fn changes(&self, albums: &[Merged], groups: &[Vec<File>], own: &BTreeSet<Id>) -> Changes {
+    pub(crate) fn changes(&self, albums: &[Merged], groups: &[Vec<File>], own: &BTreeSet<Id>) -> Changes {
         let mut changes = Changes::default();
         for entries in entries::write(&self.entries, albums, groups) {
             let mut changed = Vec::new();
@@ -126,7 +126,7 @@ impl Listing {
     }
 
     /// The edits for the plan. The entries of an album are proposed together.
-    pub fn edits(&self, changes: Changes) -> Vec<NameEdit<'_>> {
+    pub(crate) fn edits(&self, changes: Changes) -> Vec<NameEdit<'_>> {
         let equal = changes.equal.into_iter().map(|entry| vec![entry]);
 
         let mut edits = Vec::new();

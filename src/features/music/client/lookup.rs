@@ -22,7 +22,7 @@ use crate::{
 const LISTED_MAX: usize = 10;
 
 /// An album that matches a name, or an album reduced to the matching track.
-pub struct Match {
+pub(crate) struct Match {
     pub album: AlbumRow,
     /// Whether the album itself was named.
     pub is_album: bool,
@@ -59,7 +59,7 @@ impl<'a> Item<'a> {
 }
 
 /// Finds an album by its title or id, a track by its title or hash, or a file that no page lists by its hash.
-pub fn find(all: &Albums, name: &str) -> Result<Match> {
+pub(crate) fn find(all: &Albums, name: &str) -> Result<Match> {
     let digits = parse::prefix(name).unwrap_or_else(|_| name.to_ascii_lowercase());
     let is_hash =
         digits.len() >= PREFIX_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());

@@ -27,7 +27,7 @@ const NAMED_ALBUMS_MAX: usize = 50;
 const PROGRESS_NOTES: usize = 20;
 
 /// Title, artist and date of an album.
-pub fn heading(title: &str, artist: &str, date: &str) -> String {
+pub(crate) fn heading(title: &str, artist: &str, date: &str) -> String {
     let title = if title.is_empty() && artist.is_empty() { "Single tracks" } else { title };
     let parts: Vec<&str> =
         [title, artist, date].into_iter().filter(|part| !part.is_empty()).collect();
@@ -40,7 +40,7 @@ fn set_hashes(track: &mut Track, stored: Stored) {
 
 /// Gives each file the hashes of the listed track that has its album, title and size. That is a guess for added files,
 /// which are hashed when they are stored. The other files of their folders are hashed here, if they may be listed.
-pub fn recognize(client: &mut Client, found: &mut Found, listed: &[ListedAlbum]) {
+pub(crate) fn recognize(client: &mut Client, found: &mut Found, listed: &[ListedAlbum]) {
     let mut known: HashMap<(String, u64), Vec<&Track>> = HashMap::new();
     for album in listed {
         for key in album.titles().map(title_key) {
@@ -69,7 +69,7 @@ pub fn recognize(client: &mut Client, found: &mut Found, listed: &[ListedAlbum])
 }
 
 /// Stores the added files, or only hashes them.
-pub fn store_files(client: &mut Client, found: &mut Found, dry_run: bool) -> Result<()> {
+pub(crate) fn store_files(client: &mut Client, found: &mut Found, dry_run: bool) -> Result<()> {
     let mut albums: Vec<&mut Vec<File>> =
         found.groups.iter_mut().filter(|files| files.iter().any(|file| file.is_added)).collect();
     let added = || albums.iter().flat_map(|files| files.iter()).filter(|file| file.is_added);
@@ -118,7 +118,7 @@ fn name_tracks(client: &Client, files: &[File], number: usize, count: usize) {
 /// Stores the covers of the albums, or only hashes them. Returns their contents.
 ///
 /// An album keeps its cover unless its first track is added, so the cover does not depend on the order of the discs.
-pub fn store_covers(
+pub(crate) fn store_covers(
     client: &mut Client,
     found: &Found,
     albums: &mut [Merged],

@@ -13,7 +13,7 @@ mod mpeg;
 mod ogg;
 mod quiet;
 #[cfg(test)]
-pub mod samples;
+pub(crate) mod samples;
 mod source;
 mod wavpack;
 
@@ -32,18 +32,18 @@ use lofty::{
 };
 use unicode_normalization::UnicodeNormalization;
 
-pub use self::audio::Refusal;
+pub(crate) use self::audio::Refusal;
 use self::{audio::Audio, chapters::WithoutChapters, source::Source};
 use crate::{
     limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control, util::sort::Order as _,
 };
 
 /// The formats that are read, for messages.
-pub const FORMATS: &str = "MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE, WavPack and Musepack";
+pub(crate) const FORMATS: &str = "MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE, WavPack and Musepack";
 
 /// The tags of a file. Texts may be empty.
 #[derive(Debug, Default)]
-pub struct Tags {
+pub(crate) struct Tags {
     pub title: String,
     /// The artists as one text, to be shown: `Alice, Bob`.
     pub artist: String,
@@ -79,7 +79,7 @@ pub struct Tags {
 }
 
 /// Reads a file. Its name supplies a missing title and number.
-pub fn read(path: &Path) -> Result<Tags, Refusal> {
+pub(crate) fn read(path: &Path) -> Result<Tags, Refusal> {
     let source = Source::open(path)?;
     let audio = format::recognise(&source, true)?;
     let parsed = parse(&source, &audio);
@@ -109,12 +109,12 @@ pub fn read(path: &Path) -> Result<Tags, Refusal> {
 }
 
 /// Checks whether a file begins like music, without reading its tags.
-pub fn is_music(path: &Path) -> Result<(), Refusal> {
+pub(crate) fn is_music(path: &Path) -> Result<(), Refusal> {
     format::recognise(&Source::open(path)?, false).map(drop)
 }
 
 /// Reads the picture in the tags of a file.
-pub fn picture(path: &Path) -> Option<Vec<u8>> {
+pub(crate) fn picture(path: &Path) -> Option<Vec<u8>> {
     let source = Source::open(path).ok()?;
     let parsed = parse(&source, &format::recognise(&source, true).ok()?).ok()?;
     cover(&ranked(&parsed)).map(<[u8]>::to_vec)
@@ -174,7 +174,7 @@ fn cover<'t>(tags: &[&'t Tag]) -> Option<&'t [u8]> {
 
 /// Text in one line of at most 255 octets, composed (NFC), without characters that control a terminal or reverse the text
 /// direction.
-pub fn plain(text: &str) -> String {
+pub(crate) fn plain(text: &str) -> String {
     let text = text.chars().filter(|c| !is_bidi_control(*c) && *c != '\u{feff}').nfc();
     let text: String = text.map(|c| if c.is_control() { ' ' } else { c }).collect();
     let text = text.trim();
@@ -182,7 +182,7 @@ pub fn plain(text: &str) -> String {
 }
 
 /// The media type of a picture, by its first bytes.
-pub fn picture_type(bytes: &[u8]) -> Option<&'static str> {
+pub(crate) fn picture_type(bytes: &[u8]) -> Option<&'static str> {
     match bytes {
         [0xff, 0xd8, 0xff, ..] => Some("image/jpeg"),
         [0x89, b'P', b'N', b'G', ..] => Some("image/png"),
@@ -193,7 +193,7 @@ pub fn picture_type(bytes: &[u8]) -> Option<&'static str> {
 }
 
 /// Reads the picture of an album from its folder. Says why one is not used.
-pub fn picture_in(folder: &Path, warn: &dyn Fn(String)) -> Option<Vec<u8>> {
+pub(crate) fn picture_in(folder: &Path, warn: &dyn Fn(String)) -> Option<Vec<u8>> {
     const NAMES: [&str; 4] = ["cover", "folder", "front", "album"];
     const ENDINGS: [&str; 7] = ["jpg", "jpeg", "png", "gif", "webp", "svg", "bmp"];
     let lower =

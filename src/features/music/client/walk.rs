@@ -22,7 +22,7 @@ const UNSUPPORTED: &str = "3g2 3gp aa aax ac3 amr asf au caf dff dsf dts eac3 it
 const OTHER: &str = "accurip bmp cue db gif ini jpeg jpg log lrc m3u m3u8 md5 nfo pdf pls png sfv tif tiff txt webp xml";
 
 /// A file that may be music.
-pub struct Candidate {
+pub(crate) struct Candidate {
     pub path: PathBuf,
     /// Whether the user named the file itself.
     pub is_named: bool,
@@ -30,7 +30,7 @@ pub struct Candidate {
 
 /// The files at some paths. Every file comes once, also if links lead to it.
 #[derive(Default)]
-pub struct Walk {
+pub(crate) struct Walk {
     pub files: Vec<Candidate>,
     /// Files and folders that are left out, each with the reason.
     pub left_out: Vec<(PathBuf, String)>,
@@ -38,7 +38,7 @@ pub struct Walk {
 }
 
 impl Walk {
-    pub fn of(paths: &[PathBuf]) -> Result<Walk> {
+    pub(crate) fn of(paths: &[PathBuf]) -> Result<Walk> {
         let mut walk = Walk::default();
         let mut folders = Vec::new();
         for path in paths {
@@ -123,13 +123,13 @@ impl Walk {
 }
 
 /// The refusal of a file whose name ends like a format that djdns does not read. Not every format has telling first bytes.
-pub fn unsupported(path: &Path) -> Option<Refusal> {
+pub(crate) fn unsupported(path: &Path) -> Option<Refusal> {
     let ending = path.extension().filter(|_| ends_in(path, UNSUPPORTED))?;
     Some(Refusal::format(&ending.to_string_lossy().to_uppercase()))
 }
 
 /// Whether a file is read when its folder is searched.
-pub fn is_called_music(path: &Path) -> bool {
+pub(crate) fn is_called_music(path: &Path) -> bool {
     ends_in(path, SUPPORTED) && !is_hidden(&path.file_name().unwrap_or_default().to_string_lossy())
 }
 

@@ -12,7 +12,7 @@ use crate::console::{
 
 /// A song for the player. `content` and `cover` are hashes.
 #[derive(Clone, Copy, Debug)]
-pub struct Song<'a> {
+pub(crate) struct Song<'a> {
     pub content: &'a str,
     pub title: &'a str,
     pub artist: &'a str,
@@ -38,12 +38,12 @@ fn reached(host: &str, server: SocketAddr) -> Option<String> {
 }
 
 /// The address of a content on the content server at `base`.
-pub fn address(base: &str, content: &str) -> String {
+pub(crate) fn address(base: &str, content: &str) -> String {
     format!("{base}/content/{content}")
 }
 
 /// A length such as `3:07` or `1:02:03`.
-pub fn clock(seconds: u32) -> String {
+pub(crate) fn clock(seconds: u32) -> String {
     match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
         (0, minutes, seconds) => format!("{minutes}:{seconds:02}"),
         (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
@@ -51,7 +51,7 @@ pub fn clock(seconds: u32) -> String {
 }
 
 /// A square cover, as wide as its container. Until the picture arrives, or without it, the title selects a colour.
-pub fn cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
+pub(crate) fn cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
     html! {
         span class={ "cover " (hue(title)) } {
             (icon(Icon::Music))
@@ -61,7 +61,7 @@ pub fn cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
 }
 
 /// The value of a button's `data-play`.
-pub fn playlist(base: &str, songs: &[Song<'_>]) -> String {
+pub(crate) fn playlist(base: &str, songs: &[Song<'_>]) -> String {
     let songs = songs.iter().map(|song| {
         serde_json::json!({
             "src": address(base, song.content),
@@ -75,7 +75,7 @@ pub fn playlist(base: &str, songs: &[Song<'_>]) -> String {
 }
 
 /// The icon and text of a button that plays. Both change to "Pause" while the button's music plays. The text may be empty.
-pub fn play_label(text: &str) -> Markup {
+pub(crate) fn play_label(text: &str) -> Markup {
     html! {
         span .when-paused { (icon(Icon::Play)) (clean(text)) }
         span .when-playing { (icon(Icon::Pause)) @if !text.is_empty() { "Pause" } }
@@ -83,7 +83,7 @@ pub fn play_label(text: &str) -> Markup {
 }
 
 /// A button that plays songs in the player. Empty without a content server or without songs.
-pub fn play_button(base: Option<&str>, songs: &[Song<'_>], label: &str) -> Markup {
+pub(crate) fn play_button(base: Option<&str>, songs: &[Song<'_>], label: &str) -> Markup {
     html! {
         @if let Some(base) = base.filter(|_| !songs.is_empty()) {
             button .secondary .needs-script type="button" data-play=(playlist(base, songs)) { (play_label(label)) }
@@ -92,7 +92,7 @@ pub fn play_button(base: Option<&str>, songs: &[Song<'_>], label: &str) -> Marku
 }
 
 /// The player. It is hidden until a song starts.
-pub fn bar() -> Markup {
+pub(crate) fn bar() -> Markup {
     let button = |part: &str, label: &str, symbol: Icon| {
         html! { button .quiet .icon-only type="button" data-part=(part) aria-label=(label) { (icon(symbol)) } }
     };

@@ -9,7 +9,7 @@ use crate::{
 
 /// The files that one connection is adding.
 #[derive(Default)]
-pub struct Importing {
+pub(crate) struct Importing {
     /// The file that is not complete yet.
     pub incoming: Option<Incoming>,
     batch: Batch,
@@ -29,7 +29,7 @@ impl Importing {
     ///
     /// # Errors
     /// A [`Failure`] with a sentence for the user.
-    pub fn handle(
+    pub(crate) fn handle(
         &mut self,
         node: &Node,
         request: ImportRequest,

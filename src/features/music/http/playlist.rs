@@ -5,7 +5,7 @@ use std::fmt::Write;
 use crate::features::music::library::{Collection, Listed, Shelf};
 
 /// Writes the playlist of a page, by its name, or of an album, by the first digits of its id. `None` if there is neither.
-pub fn write(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
+pub(crate) fn write(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
     let is_meant = |album: &&Collection| {
         album
             .page

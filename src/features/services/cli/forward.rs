@@ -16,7 +16,7 @@ use crate::{
 /// command needs a running daemon.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns forward db.ourclub 5432")]
-pub struct Forward {
+pub(crate) struct Forward {
     /// The name of the service
     #[arg(value_parser = args::name)]
     name: Name,
@@ -25,7 +25,7 @@ pub struct Forward {
 }
 
 impl Forward {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let forwarding = context.forward(&self.name, self.port)?;
         let address = forwarding.address();
         let name = typed_page(&self.name);

@@ -22,7 +22,7 @@ use crate::{
 /// can still respond. The command ends when both directions have ended. It needs a running daemon.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns pipe shell.ourclub")]
-pub struct Pipe {
+pub(crate) struct Pipe {
     /// The name of the service
     #[arg(value_parser = args::name)]
     name: Name,
@@ -37,7 +37,7 @@ enum Ended {
 }
 
 impl Pipe {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if context.json {
             return Err(ClientError::invalid(
                 "a pipe carries the service's bytes, and has no --json",

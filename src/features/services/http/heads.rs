@@ -36,7 +36,7 @@ pub(crate) struct Translation<'a> {
 
 impl<'a> Translation<'a> {
     /// For a request with these headers to the service `name`, which the visitor's gateway may serve under `public_hosts`.
-    pub fn new(
+    pub(crate) fn new(
         headers: &HeaderMap,
         name: &Name,
         public_hosts: &[String],
@@ -59,7 +59,7 @@ impl<'a> Translation<'a> {
     }
 
     /// Replaces all that a request says about its sender with what is known of the visitor.
-    pub fn rewrite_request(
+    pub(crate) fn rewrite_request(
         &self,
         head: &mut request::Parts,
         visitor: &Identity,
@@ -116,7 +116,7 @@ impl<'a> Translation<'a> {
     }
 
     /// Points redirects to the application's own address at the visitor's address.
-    pub fn rewrite_response(&self, head: &mut response::Parts) {
+    pub(crate) fn rewrite_response(&self, head: &mut response::Parts) {
         head.version = Version::HTTP_11;
         let headers = &mut head.headers;
         remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);
@@ -136,7 +136,7 @@ impl<'a> Translation<'a> {
     }
 
     /// The rest of an absolute URL after its host, if it names this application.
-    pub fn own_path<'u>(&self, url: &'u str) -> Option<&'u str> {
+    pub(crate) fn own_path<'u>(&self, url: &'u str) -> Option<&'u str> {
         let (scheme, rest) = url.split_once("//")?;
         let default_port = match scheme.to_ascii_lowercase().as_str() {
             "http:" => ":80",

@@ -24,13 +24,13 @@ pub(super) struct Window {
 }
 
 impl Window {
-    pub fn new(connection: Connection, bytes: u32, reserve: Arc<Semaphore>) -> Window {
+    pub(crate) fn new(connection: Connection, bytes: u32, reserve: Arc<Semaphore>) -> Window {
         connection.set_receive_window(bytes.into());
         Window { connection, bytes, stalled: Usage::default(), reserve, taken: Mutex::default() }
     }
 
     /// Counts an upload as stalled until the result is dropped.
-    pub fn stall(&self) -> InUse {
+    pub(crate) fn stall(&self) -> InUse {
         let stall = self.stalled.begin();
         let mut taken = lock(&self.taken);
         if self.stalled.count() > taken.len()

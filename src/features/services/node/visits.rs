@@ -31,12 +31,12 @@ struct Last {
 }
 
 impl Visits {
-    pub fn of(&self, share: &Share) -> Option<Visit> {
+    pub(crate) fn of(&self, share: &Share) -> Option<Visit> {
         let last = lock(&self.last);
         last.get(&share.name).filter(|last| last.share == *share).map(|last| last.visit.clone())
     }
 
-    pub fn note(&self, share: &Share, visit: Visit, now: Tick) {
+    pub(crate) fn note(&self, share: &Share, visit: Visit, now: Tick) {
         // The system shows at any time whether a port has a listener.
         if visit == Visit::Fails(ServiceFault::NotListening) {
             return self.forget(&share.name);
@@ -50,7 +50,7 @@ impl Visits {
     }
 
     /// Notes that a visitor's connection has reached the server.
-    pub fn note_connected(&self, share: &Share) {
+    pub(crate) fn note_connected(&self, share: &Share) {
         if self
             .of(share)
             .as_ref()
@@ -61,12 +61,12 @@ impl Visits {
         }
     }
 
-    pub fn forget(&self, name: &Name) {
+    pub(crate) fn forget(&self, name: &Name) {
         lock(&self.last).remove(name);
     }
 
     /// Whether a share is to be tried again. A port with another protocol is left alone.
-    pub fn is_due(&self, share: &Share, now: Tick) -> bool {
+    pub(crate) fn is_due(&self, share: &Share, now: Tick) -> bool {
         let last = lock(&self.last);
         let is_old = |last: &Last| match last.visit {
             Visit::Works | Visit::SkipsLogin => now.since(last.at) >= TRIAL_WORKING_AGE,

@@ -52,7 +52,7 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
-    pub fn new(node: &Node) -> Connector {
+    pub(crate) fn new(node: &Node) -> Connector {
         let addresses = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
         Connector {
             view: node.view().clone(),
@@ -62,7 +62,7 @@ impl Connector {
     }
 
     /// Connects to a port of the loopback address.
-    pub async fn open_port(&self, port: u16) -> Result<TcpStream, ServiceFault> {
+    pub(crate) async fn open_port(&self, port: u16) -> Result<TcpStream, ServiceFault> {
         for address in tcp_owner::loopback(port) {
             if let Ok(socket) = sockets::connect(address).await {
                 return self.accept(socket, address).await;
@@ -72,7 +72,7 @@ impl Connector {
     }
 
     /// Connects to the server of a URL, with TLS if the URL has `https`.
-    pub async fn open_url(&self, proxy: &Proxy) -> Result<Box<dyn Stream>, ServiceFault> {
+    pub(crate) async fn open_url(&self, proxy: &Proxy) -> Result<Box<dyn Stream>, ServiceFault> {
         let opening = async {
             let socket = self.open_any(&proxy.url).await?;
             // Another machine can vanish without closing its connections.
@@ -90,7 +90,7 @@ impl Connector {
     }
 
     /// Checks where a URL leads now, without a connection.
-    pub async fn check(&self, url: &ServiceUrl) -> Result<(), ServiceFault> {
+    pub(crate) async fn check(&self, url: &ServiceUrl) -> Result<(), ServiceFault> {
         for address in self.addresses(url).await? {
             if is_local(address.ip()) {
                 self.refuse_own(address).await?;

@@ -58,7 +58,7 @@ pub(crate) struct Trial {
 }
 
 impl Trial {
-    pub async fn run(self) -> Visit {
+    pub(crate) async fn run(self) -> Visit {
         let visit = timeout(TRIAL_TIME, Box::pin(self.judge())).await;
         visit.unwrap_or_else(|_| self.without_response(Visit::Silent))
     }

@@ -26,7 +26,7 @@ use crate::{
 /// and the exit code is 4. Nothing is overwritten.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site get www.ourclub our-site")]
-pub struct Get {
+pub(crate) struct Get {
     /// The site's full name, such as www.ourclub
     #[arg(value_name = "NAME", value_parser = args::name)]
     name: Name,
@@ -43,14 +43,14 @@ pub struct Get {
 /// `djdns propose PAGE revert ID` brings an earlier version back. With the id of the served version, it undoes that version.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site versions www.ourclub")]
-pub struct Versions {
+pub(crate) struct Versions {
     /// The site's full name, such as www.ourclub
     #[arg(value_name = "NAME", value_parser = args::name)]
     name: Name,
 }
 
 impl Get {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let version = context.site_version(&self.name, self.version.as_deref())?;
         let copy = context.copy_site(version.record, &self.folder)?;
         if context.json {
@@ -84,7 +84,7 @@ impl Get {
 }
 
 impl Versions {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let versions = context.site_versions(&self.name)?;
         if context.json {
             return output::print_json(&versions.iter().map(to_json).collect::<Vec<_>>());

@@ -34,13 +34,13 @@ pub(super) struct Fetches {
 }
 
 impl Fetches {
-    pub fn new() -> Arc<Fetches> {
+    pub(crate) fn new() -> Arc<Fetches> {
         let all = Arc::new(Semaphore::new(SITE_FETCHES_MAX));
         Arc::new(Fetches { running: Mutex::default(), sites: Mutex::default(), all })
     }
 
     /// Waits for the running fetch of a part, or else runs `download` in its turn.
-    pub async fn join(
+    pub(crate) async fn join(
         self: Arc<Self>,
         site: Id,
         part: Part,

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// At a terminal the command replaces this process, and asks for the password. A script only gets the command.
-pub fn run_as_root(context: &mut Context) -> Result<()> {
+pub(crate) fn run_as_root(context: &mut Context) -> Result<()> {
     if Platform::CURRENT == Platform::Windows {
         return Err(ClientError::refused(
             "only an administrator can change this machine's settings\n\

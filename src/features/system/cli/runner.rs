@@ -30,7 +30,7 @@ use crate::{
 const PORT_53_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
 
 /// Runs the daemon. `dir` gets its log, or on Linux the cause of its failure.
-pub fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()> {
+pub(crate) fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()> {
     if Platform::CURRENT != Platform::Linux {
         return run(Service::Daemon, dir.join(DAEMON_LOG), serve);
     }
@@ -70,7 +70,7 @@ fn wait_for_data_dir(report: &Path, cause: SystemError) -> Result<()> {
 }
 
 /// Adds port 53 to the service's addresses for DNS, because resolv.conf can name no other port.
-pub fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
+pub(crate) fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
     let is_usable = |address: &SocketAddr| {
         address.port() == 53 && (address.ip().is_loopback() || address.ip().is_unspecified())
     };
@@ -97,7 +97,7 @@ pub fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
     }
 }
 
-pub fn run(
+pub(crate) fn run(
     service: Service,
     log: PathBuf,
     work: impl FnOnce() -> Result<()> + Send + 'static,

@@ -17,11 +17,11 @@ use crate::{
 };
 
 /// Runs commands and returns a sentence for each that failed.
-pub type Run<'a> = &'a mut dyn FnMut(&[Vec<String>]) -> Vec<String>;
+pub(crate) type Run<'a> = &'a mut dyn FnMut(&[Vec<String>]) -> Vec<String>;
 
 /// The result of a change.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Done {
+pub(crate) struct Done {
     /// Nothing had to be changed.
     pub already: bool,
     pub notes: Vec<String>,
@@ -51,7 +51,7 @@ fn held(root: &Root) -> Result<Option<Record>> {
 }
 
 /// Plans the changes for [`enable`], from the machine's state without djdns.
-pub fn planned(root: &Root, desired: &DesiredSetup) -> Result<(Record, Plan)> {
+pub(crate) fn planned(root: &Root, desired: &DesiredSetup) -> Result<(Record, Plan)> {
     let held = held(root)?;
     let sight = Sight::new(root, held.as_ref());
     let found = detect(root, &sight)?;
@@ -84,7 +84,7 @@ pub fn planned(root: &Root, desired: &DesiredSetup) -> Result<(Record, Plan)> {
 ///
 /// # Errors
 /// When a file was edited since, with the difference; or when a file cannot be read or written.
-pub fn enable(root: &Root, desired: &DesiredSetup, force: bool, run: Run) -> Result<Done> {
+pub(crate) fn enable(root: &Root, desired: &DesiredSetup, force: bool, run: Run) -> Result<Done> {
     let (mut record, plan) = planned(root, desired)?;
     if let Some(mut held) = held(root)? {
         refuse_edits(root, &held, force)?;
@@ -114,7 +114,7 @@ pub fn enable(root: &Root, desired: &DesiredSetup, force: bool, run: Run) -> Res
 ///
 /// # Errors
 /// As [`enable`].
-pub fn disable(root: &Root, force: bool, run: Run) -> Result<Done> {
+pub(crate) fn disable(root: &Root, force: bool, run: Run) -> Result<Done> {
     let Some(mut held) = held(root)? else {
         // An interrupted change can leave a partial record or its empty directory.
         root.sweep(RECORD)?;
@@ -134,7 +134,7 @@ pub fn disable(root: &Root, force: bool, run: Run) -> Result<Done> {
 ///
 /// # Errors
 /// As [`disable`].
-pub fn undone(root: &Root, force: bool) -> Result<Option<(Record, Plan)>> {
+pub(crate) fn undone(root: &Root, force: bool) -> Result<Option<(Record, Plan)>> {
     let Some(held) = held(root)? else { return Ok(None) };
     refuse_edits(root, &held, force)?;
     let mut plan = Plan { commands: held.commands.clone(), ..Plan::default() };
@@ -150,7 +150,7 @@ pub fn undone(root: &Root, force: bool) -> Result<Option<(Record, Plan)>> {
 ///
 /// # Errors
 /// As [`enable`]; when the machine does not use djdns; or when the return cannot be scheduled.
-pub fn pause(
+pub(crate) fn pause(
     root: &Root,
     until: u64,
     force: bool,
@@ -183,7 +183,7 @@ pub fn pause(
 
 /// The next step of `djdns system resume`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Due {
+pub(crate) enum Due {
     Nothing,
     /// A pause ends at this time, in seconds since 1970 (UTC).
     Later(u64),
@@ -193,7 +193,7 @@ pub enum Due {
 }
 
 /// Finds the next step in the record.
-pub fn due(root: &Root, now: u64) -> Result<Due> {
+pub(crate) fn due(root: &Root, now: u64) -> Result<Due> {
     let Some(held) = Record::load(root)? else { return Ok(Due::Nothing) };
     Ok(match (held.phase, held.paused_until) {
         (_, Some(until)) if until > now => Due::Later(until),
@@ -206,7 +206,7 @@ pub fn due(root: &Root, now: u64) -> Result<Due> {
 /// Saves the `/etc/resolv.conf` of a DHCP client as the original, or with `any_writer` the file of any program.
 ///
 /// The next [`enable`] then replaces it, djdns uses its servers, and [`disable`] restores it.
-pub fn adopt(root: &Root, any_writer: bool) -> Result<()> {
+pub(crate) fn adopt(root: &Root, any_writer: bool) -> Result<()> {
     let Some(mut held) = Record::load(root)? else { return Ok(()) };
     let present = root.read(RESOLV_CONF)?;
     let original = match writer::find(root, &held)? {
@@ -227,7 +227,7 @@ pub fn adopt(root: &Root, any_writer: bool) -> Result<()> {
 }
 
 /// The first server of a program that has replaced `/etc/resolv.conf`, and is no DHCP client.
-pub fn other_writer(root: &Root) -> Result<Option<String>> {
+pub(crate) fn other_writer(root: &Root) -> Result<Option<String>> {
     let Some(held) = Record::load(root)? else { return Ok(None) };
     Ok(match writer::find(root, &held)? {
         Writer::Other(server) => Some(server),
@@ -240,7 +240,7 @@ fn refuse_edits(root: &Root, held: &Record, force: bool) -> Result<()> {
 }
 
 /// Fails with these lines about edited files, unless there are none or the edits are to be overwritten.
-pub fn refuse_differences(edits: &[String], force: bool) -> Result<()> {
+pub(crate) fn refuse_differences(edits: &[String], force: bool) -> Result<()> {
     if edits.is_empty() || force {
         return Ok(());
     }

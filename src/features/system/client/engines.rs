@@ -4,7 +4,7 @@ use super::files::Root;
 use crate::{api::upstream::RELAY_ADDRESS, features::system::api::Engine};
 
 /// An engine as a package installs it.
-pub struct Installation {
+pub(crate) struct Installation {
     pub engine: Engine,
     programs: &'static [&'static str],
     pub settings: &'static str,
@@ -34,7 +34,7 @@ const CLIENTS: [&str; 4] =
 
 impl Installation {
     /// The nameservers that the settings give to all containers. `None` if this user cannot read the settings.
-    pub fn chosen_servers(&self, root: &Root) -> Option<Vec<String>> {
+    pub(crate) fn chosen_servers(&self, root: &Root) -> Option<Vec<String>> {
         let text = root.read(self.settings).ok().map(|_| root.text(self.settings))?;
 
         let servers = match self.engine {
@@ -45,7 +45,7 @@ impl Installation {
     }
 
     /// Whether the settings give the relay to all containers, as version 0.7 advised.
-    pub fn names_relay(&self, root: &Root) -> bool {
+    pub(crate) fn names_relay(&self, root: &Root) -> bool {
         self.chosen_servers(root).unwrap_or_default().contains(&RELAY_ADDRESS.to_string())
     }
 }
@@ -65,20 +65,20 @@ fn podman_servers(text: &str) -> Option<Vec<String>> {
 }
 
 /// The programs of which any one makes the relay necessary.
-pub fn programs() -> impl Iterator<Item = &'static str> {
+pub(crate) fn programs() -> impl Iterator<Item = &'static str> {
     let engines = INSTALLATIONS.into_iter().flat_map(|installation| installation.programs);
     engines.copied().chain(CLIENTS)
 }
 
-pub fn is_any_installed(root: &Root) -> bool {
+pub(crate) fn is_any_installed(root: &Root) -> bool {
     programs().any(|program| root.has(program))
 }
 
-pub fn installed(root: &Root) -> Vec<Installation> {
+pub(crate) fn installed(root: &Root) -> Vec<Installation> {
     let is_present = |installation: &Installation| installation.programs.iter().any(|program| root.has(program));
     INSTALLATIONS.into_iter().filter(is_present).collect()
 }
 
-pub fn has_docker(root: &Root) -> bool {
+pub(crate) fn has_docker(root: &Root) -> bool {
     installed(root).iter().any(|installation| installation.engine != Engine::Podman)
 }

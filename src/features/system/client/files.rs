@@ -25,7 +25,7 @@ use crate::{
 /// The file, link or nothing at a path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
-pub enum Thing {
+pub(crate) enum Thing {
     Absent,
     Symlink { target: Target },
     File { content: Content, mode: u32, owner: Option<(u32, u32)> },
@@ -34,7 +34,7 @@ pub enum Thing {
 /// The bytes of a file. The record stores them as text if possible, so that an administrator can read it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Content {
+pub(crate) enum Content {
     Text(String),
     Base64(String),
 }
@@ -42,7 +42,7 @@ pub enum Content {
 /// The target of a symbolic link: any bytes but zero (path_resolution(7)), stored as text if possible.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum Target {
+pub(crate) enum Target {
     Text(String),
     Bytes { base64: String },
 }
@@ -75,13 +75,13 @@ impl fmt::Display for Target {
 }
 
 impl Content {
-    pub fn of(bytes: Vec<u8>) -> Content {
+    pub(crate) fn of(bytes: Vec<u8>) -> Content {
         String::from_utf8(bytes)
             .map_or_else(|bytes| Content::Base64(BASE64.encode(bytes.as_bytes())), Content::Text)
     }
 
     /// The bytes; empty if the base64 is damaged.
-    pub fn bytes(&self) -> Vec<u8> {
+    pub(crate) fn bytes(&self) -> Vec<u8> {
         match self {
             Content::Text(text) => text.as_bytes().to_vec(),
             Content::Base64(text) => BASE64.decode(text.as_bytes()).unwrap_or_default(),
@@ -91,12 +91,12 @@ impl Content {
 
 impl Thing {
     /// A new file that all users can read, as resolvers need it.
-    pub fn text(text: impl Into<String>) -> Thing {
+    pub(crate) fn text(text: impl Into<String>) -> Thing {
         Thing::File { content: Content::Text(text.into()), mode: 0o644, owner: None }
     }
 
     /// Whether both have the same contents; owner and mode may differ.
-    pub fn says_as(&self, other: &Thing) -> bool {
+    pub(crate) fn says_as(&self, other: &Thing) -> bool {
         match (self, other) {
             (Thing::File { content, .. }, Thing::File { content: other, .. }) => content == other,
             _ => self == other,
@@ -104,7 +104,7 @@ impl Thing {
     }
 
     /// Whether the other file begins with the bytes of this one.
-    pub fn begins(&self, other: &Thing) -> bool {
+    pub(crate) fn begins(&self, other: &Thing) -> bool {
         match (self, other) {
             (Thing::File { content, .. }, Thing::File { content: other, .. }) => {
                 other.bytes().starts_with(&content.bytes())
@@ -114,7 +114,7 @@ impl Thing {
     }
 
     /// The text of a file. Empty for a link.
-    pub fn content(&self) -> String {
+    pub(crate) fn content(&self) -> String {
         match self {
             Thing::File { content, .. } => String::from_utf8_lossy(&content.bytes()).into_owned(),
             _ => String::new(),
@@ -122,7 +122,7 @@ impl Thing {
     }
 
     /// The lines of the text, for a diff.
-    pub fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self) -> Vec<String> {
         match self {
             Thing::Absent => Vec::new(),
             Thing::Symlink { target } => vec![format!("(symbolic link to {target})")],
@@ -134,7 +134,7 @@ impl Thing {
 }
 
 /// The root directory of a machine.
-pub struct Root {
+pub(crate) struct Root {
     dir: PathBuf,
     /// For tests: the number of steps until a simulated power failure.
     pub fuse: Cell<Option<usize>>,
@@ -144,17 +144,17 @@ pub struct Root {
 const ASIDE: &str = ".djdns-new";
 
 impl Root {
-    pub fn new(dir: &Path) -> Root {
+    pub(crate) fn new(dir: &Path) -> Root {
         Root { dir: dir.to_owned(), fuse: Cell::new(None) }
     }
 
     /// Whether this is the real machine, not the directory of a test.
-    pub fn is_real(&self) -> bool {
+    pub(crate) fn is_real(&self) -> bool {
         self.dir == Path::new("/")
     }
 
     /// The system of this machine. The directory of a test is macOS if it has that system's version file, and else Linux.
-    pub fn platform(&self) -> Platform {
+    pub(crate) fn platform(&self) -> Platform {
         if self.is_real() {
             Platform::CURRENT
         } else if self.has("/System/Library/CoreServices/SystemVersion.plist") {
@@ -165,17 +165,17 @@ impl Root {
     }
 
     /// The real path of a path below this root.
-    pub fn at(&self, path: &str) -> PathBuf {
+    pub(crate) fn at(&self, path: &str) -> PathBuf {
         self.dir.join(path.trim_start_matches('/'))
     }
 
     /// Whether a path exists. A broken symbolic link exists, too.
-    pub fn has(&self, path: &str) -> bool {
+    pub(crate) fn has(&self, path: &str) -> bool {
         self.at(path).symlink_metadata().is_ok()
     }
 
     /// The names in a directory, sorted; empty if it does not exist.
-    pub fn names(&self, path: &str) -> Vec<String> {
+    pub(crate) fn names(&self, path: &str) -> Vec<String> {
         let entries = fs::read_dir(self.at(path)).into_iter().flatten().flatten();
         let mut names: Vec<_> =
             entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
@@ -184,13 +184,13 @@ impl Root {
     }
 
     /// Reads a path.
-    pub fn read(&self, path: &str) -> Result<Thing> {
+    pub(crate) fn read(&self, path: &str) -> Result<Thing> {
         let at = self.at(path);
         read(&at).map_err(|error| ClientError::file("read", &at, &error))
     }
 
     /// The text of a file, through links. Empty if it cannot be read.
-    pub fn text(&self, path: &str) -> String {
+    pub(crate) fn text(&self, path: &str) -> String {
         system_dns::read(&self.dir, Path::new(path)).unwrap_or_default()
     }
 
@@ -198,7 +198,7 @@ impl Root {
     ///
     /// A file that is a mount of its own, as in containers, cannot be replaced and is written in place.
     /// A crash may then leave a part of it; the record has both versions.
-    pub fn put(&self, path: &str, thing: &Thing) -> Result<()> {
+    pub(crate) fn put(&self, path: &str, thing: &Thing) -> Result<()> {
         let at = self.at(path);
         self.put_at(&at, thing).map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied if self.is_immutable(path) => {
@@ -249,20 +249,20 @@ impl Root {
     }
 
     /// Removes the temporary file that an interrupted [`Root::put`] may have left.
-    pub fn sweep(&self, path: &str) -> Result<()> {
+    pub(crate) fn sweep(&self, path: &str) -> Result<()> {
         let at = aside(&self.at(path));
         remove(&at).map_err(|error| ClientError::file("removed", &at, &error))
     }
 
     /// The missing directories above a path, the innermost first.
-    pub fn missing_above(&self, path: &str) -> Vec<String> {
+    pub(crate) fn missing_above(&self, path: &str) -> Vec<String> {
         let above = Path::new(path).ancestors().skip(1);
         let missing = above.map(|dir| dir.to_string_lossy().into_owned());
         missing.take_while(|dir| !self.has(dir)).collect()
     }
 
     /// Removes a directory, if it is empty.
-    pub fn remove_empty(&self, path: &str) -> Result<()> {
+    pub(crate) fn remove_empty(&self, path: &str) -> Result<()> {
         let at = self.at(path);
         let removed = self.step().and_then(|()| fs::remove_dir(&at));
         match removed {
@@ -276,7 +276,7 @@ impl Root {
     }
 
     /// Whether the file has the immutable flag (`chattr +i`), which binds root, too.
-    pub fn is_immutable(&self, path: &str) -> bool {
+    pub(crate) fn is_immutable(&self, path: &str) -> bool {
         let at = self.at(path);
         // A symbolic link would show the flag of its target.
         let plain = at.symlink_metadata().is_ok_and(|meta| meta.is_file());
@@ -285,7 +285,7 @@ impl Root {
     }
 
     /// Counts a step, and fails if a test has set a power failure here.
-    pub fn step(&self) -> io::Result<()> {
+    pub(crate) fn step(&self) -> io::Result<()> {
         match self.fuse.get() {
             Some(0) => Err(io::Error::other("the power failed")),
             left => {

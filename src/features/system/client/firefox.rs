@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 mod entries;
-pub mod policies;
+pub(crate) mod policies;
 
 use entries::Entries;
 use policies::{FIREFOX_POLICIES, has_firefox, in_effect, replacement};
@@ -138,7 +138,7 @@ fn with_entries(root: &Root, base: &Thing, domains: &[String]) -> Option<(Thing,
 }
 
 /// [`enable`] as the last step of `system enable`, which works without it.
-pub fn enable_and_report(client: &Client, root: &Root, domains: &[String], has_guard: bool) {
+pub(crate) fn enable_and_report(client: &Client, root: &Root, domains: &[String], has_guard: bool) {
     match enable(root, domains, has_guard) {
         Ok(Some(advice)) => client.hint(advice),
         Ok(None) => {}
@@ -149,7 +149,7 @@ pub fn enable_and_report(client: &Client, root: &Root, domains: &[String], has_g
 /// Adds the entries for the pages' domains, and returns advice for the user.
 ///
 /// With `has_guard` it also prepares for a Firefox that is installed later.
-pub fn enable(root: &Root, domains: &[String], has_guard: bool) -> Result<Option<Advice>> {
+pub(crate) fn enable(root: &Root, domains: &[String], has_guard: bool) -> Result<Option<Advice>> {
     if !has_guard && !has_firefox(root) {
         return Ok(None);
     }
@@ -160,13 +160,13 @@ pub fn enable(root: &Root, domains: &[String], has_guard: bool) -> Result<Option
 }
 
 /// The policy file that [`enable`] would write, if it would write it.
-pub fn plan_enable(root: &Root, domains: &[String]) -> Option<(String, Thing)> {
+pub(crate) fn plan_enable(root: &Root, domains: &[String]) -> Option<(String, Thing)> {
     let layer = Layer::load(root).ok()?.unwrap_or_else(Layer::empty);
     difference(root, layer.for_domains(root, domains).ok()?.after)
 }
 
 /// Removes the entries and the record.
-pub fn disable(root: &Root) -> Result<()> {
+pub(crate) fn disable(root: &Root) -> Result<()> {
     root.sweep(FIREFOX_RECORD)?;
     let Some(layer) = Layer::load(root)? else { return Ok(()) };
 
@@ -184,7 +184,7 @@ pub fn disable(root: &Root) -> Result<()> {
 }
 
 /// The policy file that [`disable`] would write, if it would write it.
-pub fn plan_disable(root: &Root) -> Option<(String, Thing)> {
+pub(crate) fn plan_disable(root: &Root) -> Option<(String, Thing)> {
     difference(root, Layer::load(root).ok()??.base(root).ok()?)
 }
 
@@ -194,7 +194,7 @@ fn difference(root: &Root, wanted: Thing) -> Option<(String, Thing)> {
 }
 
 /// Advice if the policy file cannot take the entries.
-pub fn problem(root: &Root) -> Option<Advice> {
+pub(crate) fn problem(root: &Root) -> Option<Advice> {
     let layer = Layer::load(root).ok()??;
     let base = layer.base(root).ok()?;
 
@@ -203,7 +203,7 @@ pub fn problem(root: &Root) -> Option<Advice> {
 }
 
 /// The policy file as `system https` sees it. With a damaged record the entries count as the administrator's.
-pub fn read_without_names(root: &Root) -> Result<Thing> {
+pub(crate) fn read_without_names(root: &Root) -> Result<Thing> {
     match Layer::load(root) {
         Ok(Some(layer)) => layer.base(root),
         _ => root.read(FIREFOX_POLICIES),
@@ -211,7 +211,7 @@ pub fn read_without_names(root: &Root) -> Result<Thing> {
 }
 
 /// The file that [`write_with_names`] would write.
-pub fn with_names(root: &Root, base: Thing) -> Thing {
+pub(crate) fn with_names(root: &Root, base: Thing) -> Thing {
     match Layer::load(root) {
         Ok(Some(layer)) => layer.over(root, base, layer.domains.clone()).after,
         _ => base,
@@ -221,7 +221,7 @@ pub fn with_names(root: &Root, base: Thing) -> Thing {
 /// Writes the policy file of `system https`, with the entries on top.
 ///
 /// `directories` were made for `system https`. The entries may keep the file in them for longer, so [`disable`] removes them.
-pub fn write_with_names(root: &Root, base: &Thing, directories: &[String]) -> Result<()> {
+pub(crate) fn write_with_names(root: &Root, base: &Thing, directories: &[String]) -> Result<()> {
     let Ok(Some(layer)) = Layer::load(root) else {
         return record::put_public(root, FIREFOX_POLICIES, base);
     };
@@ -234,7 +234,7 @@ pub fn write_with_names(root: &Root, base: &Thing, directories: &[String]) -> Re
 
 /// Keeps the entries equal to the pages' domains, for the guard.
 #[derive(Default)]
-pub struct Follower {
+pub(crate) struct Follower {
     domains: Vec<String>,
     /// The checks since the last update.
     checks: u32,
@@ -242,7 +242,7 @@ pub struct Follower {
 
 impl Follower {
     /// Updates the policy file after a change of the domains, and now and then for a new Firefox or a replaced file.
-    pub fn check(&mut self, root: &Root, domains: Vec<String>) {
+    pub(crate) fn check(&mut self, root: &Root, domains: Vec<String>) {
         self.checks += 1;
         if domains == self.domains && self.checks < ROUTES_REPAIR_INTERVALS {
             return;

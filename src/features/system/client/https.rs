@@ -72,7 +72,7 @@ pub(super) struct Wanted {
 }
 
 impl Wanted {
-    pub fn without_obstacle(self) -> Result<Wanted> {
+    pub(crate) fn without_obstacle(self) -> Result<Wanted> {
         match &self.obstacle {
             Some(why) => Err(ClientError::refused(format!("{why}\nNothing was changed"))),
             None => Ok(self),
@@ -537,7 +537,7 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
 mod tests;
 
 /// Adds the https setup and its advice.
-pub fn add_https(report: &mut SystemStatus, root: &Root) -> Result<()> {
+pub(crate) fn add_https(report: &mut SystemStatus, root: &Root) -> Result<()> {
     if let Some((https, advice)) = status(root)? {
         report.https = Some(https);
         report.advice.extend(advice);

@@ -22,10 +22,10 @@ const TIMER: &str = "djdns-system-pause";
 
 /// Pause between attempts to end a pause (choice: a network that lasts for half a minute is likely to
 /// stay).
-pub const AGAIN: Duration = Duration::from_secs(30);
+pub(crate) const AGAIN: Duration = Duration::from_secs(30);
 
 /// Schedules the end of a pause.
-pub fn schedule(root: &Root, program: &Path, until: u64) -> Result<PauseEnd> {
+pub(crate) fn schedule(root: &Root, program: &Path, until: u64) -> Result<PauseEnd> {
     if !root.is_real() {
         return Ok(PauseEnd::User);
     }
@@ -71,7 +71,7 @@ fn calendar(time: u64) -> String {
 }
 
 /// Waits for the end of the pause. Reads the record repeatedly, since the clock or the pause may change.
-pub fn wait(root: &Root) -> Result<()> {
+pub(crate) fn wait(root: &Root) -> Result<()> {
     loop {
         let until = Record::load(root)?.and_then(|held| held.paused_until);
         match until.map_or(0, |until| until.saturating_sub(clock::now())) {

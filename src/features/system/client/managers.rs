@@ -14,7 +14,7 @@ use crate::client::{ClientError, Result};
 ///
 /// # Errors
 /// When the machine does not support the options, with an alternative.
-pub fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
+pub(crate) fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
     if desired.split && desired.domains.is_empty() {
         return Err(ClientError::refused(
             "the domains of your pages are not known. Start the daemon, or name them with --domain",

@@ -15,7 +15,7 @@ use crate::client::Result;
 
 const DROP_INS: &str = "/etc/NetworkManager/conf.d";
 
-pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
+pub(crate) fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
     let path = format!("{DROP_INS}/{}", found.network_manager_part);
     plan.put(&path, format!("{HEAD}[main]\ndns=none\n"));

@@ -38,7 +38,7 @@ const ADGUARD_SETTINGS: &str = "/opt/AdGuardHome/AdGuardHome.yaml";
 const ADGUARD_HEALTH_CHECK: &str = "healthcheck.adguardhome.test";
 
 /// The daemon, as the other server needs it.
-pub struct Target<'a> {
+pub(crate) struct Target<'a> {
     pub data_dir: &'a Path,
     /// Its loopback address.
     pub address: SocketAddr,
@@ -50,7 +50,7 @@ pub struct Target<'a> {
 
 impl<'a> Target<'a> {
     /// `allowed` has the public domains that the administrator has given to pages.
-    pub fn new(
+    pub(crate) fn new(
         data_dir: &'a Path,
         address: SocketAddr,
         suffixes: &[String],
@@ -69,7 +69,7 @@ impl<'a> Target<'a> {
 }
 
 /// A DNS server on port 53 of this machine that is not djdns.
-pub struct OtherServer {
+pub(crate) struct OtherServer {
     pub address: SocketAddr,
     pub program: ServerProgram,
 }
@@ -78,7 +78,7 @@ impl OtherServer {
     /// The server that has displaced djdns from port 53, or else a known server on the machine's LAN address.
     ///
     /// Other addresses do not count. libvirt and container engines have servers there, which serve no household.
-    pub fn find(root: &Root, target: &Target<'_>) -> Option<OtherServer> {
+    pub(crate) fn find(root: &Root, target: &Target<'_>) -> Option<OtherServer> {
         let is_displaced = target.address.port() != 53;
         let localhost = is_displaced.then_some(Ipv4Addr::LOCALHOST);
 
@@ -97,18 +97,18 @@ impl OtherServer {
     }
 
     /// Whether the user has begun to forward names to djdns. This sends no page name to the server's upstreams.
-    pub fn is_set_up(&self, root: &Root, target: &Target<'_>) -> bool {
+    pub(crate) fn is_set_up(&self, root: &Root, target: &Target<'_>) -> bool {
         !listed_domains(root, &self.forwarding(root, target)).is_empty()
             || probe::forwards_to_djdns(&self.address.ip().to_string())
     }
 
     /// Whether the program has its settings in the usual place, and so runs in no container.
-    pub fn has_local_settings(&self, root: &Root) -> bool {
+    pub(crate) fn has_local_settings(&self, root: &Root) -> bool {
         settings_file(root, &self.program).is_some()
     }
 
     /// What is wrong with the way from this server to djdns.
-    pub fn problem(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
+    pub(crate) fn problem(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
         let forwarding = Box::new(self.forwarding(root, target));
 
         let names = self.missed_names(target);
@@ -147,7 +147,7 @@ impl OtherServer {
     }
 
     /// The lines for djdns that are still in this server's settings.
-    pub fn leftover(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
+    pub(crate) fn leftover(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
         let forwarding = self.forwarding(root, target);
         if listed_domains(root, &forwarding).is_empty() {
             return None;
@@ -217,7 +217,7 @@ impl OtherServer {
 }
 
 /// The problem of a daemon without the service, if another server has its port 53. `served` has the daemon's domains.
-pub fn in_place_of(root: &Root, daemon: &Status, served: &[String]) -> Option<OtherServerProblem> {
+pub(crate) fn in_place_of(root: &Root, daemon: &Status, served: &[String]) -> Option<OtherServerProblem> {
     let dns: Vec<SocketAddr> = daemon.dns.iter().filter_map(|address| address.parse().ok()).collect();
     if dns.iter().any(|address| address.port() == 53) {
         return None;
@@ -232,7 +232,7 @@ pub fn in_place_of(root: &Root, daemon: &Status, served: &[String]) -> Option<Ot
 /// Whether another server gives the household the answers that the daemon means for this machine's programs.
 ///
 /// With `is_behind` the machine depends on that server, so the user is about to let it forward.
-pub fn shares_answers(root: &Root, data_dir: &Path, is_behind: bool) -> bool {
+pub(crate) fn shares_answers(root: &Root, data_dir: &Path, is_behind: bool) -> bool {
     let Some(address) = local_address(&listeners(data_dir)) else { return false };
     let target = Target::new(data_dir, address, &[], &[]);
 
@@ -249,7 +249,7 @@ fn listeners(data_dir: &Path) -> Vec<SocketAddr> {
 }
 
 /// Whether a socket receives the queries to port 53 of an address, also if it ignores them. This needs no privileges.
-pub fn has_port_53(ip: IpAddr) -> bool {
+pub(crate) fn has_port_53(ip: IpAddr) -> bool {
     let response = probe::ask(SocketAddr::new(ip, 53), "localhost");
     !response.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
 }

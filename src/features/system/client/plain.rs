@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The script of vpnc and OpenConnect restores its copy only over a file with this comment.
-pub const VPNC_MARK: &str = "#@VPNC_GENERATED@";
+pub(crate) const VPNC_MARK: &str = "#@VPNC_GENERATED@";
 
 /// Begins the comments that name the replaced servers.
 const WAS: &str = "# was: ";
@@ -22,7 +22,7 @@ const WAS: &str = "# was: ";
 /// Precedes the last line, which adds the pages to the search list. Of several such lines only the last counts.
 const SEARCH_HEAD: &str = "# with --search:";
 
-pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
+pub(crate) fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
     replace(found, desired, &mut plan)?;
     if found.wsl && !found.kept {
@@ -38,7 +38,7 @@ pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
 }
 
 /// Adds the new file to a plan, and the old file or link, from which djdns reads the network's servers.
-pub fn replace(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
+pub(crate) fn replace(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
     match &found.original {
         Thing::Symlink { .. } => plan.files.push((REPLACED.to_owned(), found.original.clone())),
         file if file.content().is_empty() => {}
@@ -49,7 +49,7 @@ pub fn replace(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -
 }
 
 /// The resolv.conf that names djdns in place of the original's servers.
-pub fn replacement(original: &str, desired: &DesiredSetup) -> Result<String> {
+pub(crate) fn replacement(original: &str, desired: &DesiredSetup) -> Result<String> {
     let mut text = HEAD.to_owned();
     for address in nameservers(original) {
         text += &format!("{WAS}nameserver {address}\n");
@@ -75,7 +75,7 @@ pub fn replacement(original: &str, desired: &DesiredSetup) -> Result<String> {
 }
 
 /// Undoes [`replacement`], except for the original's comments. `None` for any other text.
-pub fn original_of(replacement: &str) -> Option<String> {
+pub(crate) fn original_of(replacement: &str) -> Option<String> {
     let is_local = |server: &&str| server.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
     if !nameservers(replacement).first().is_some_and(is_local) || !replacement.contains(WAS) {
         return None;

@@ -13,15 +13,15 @@ use crate::{
 };
 
 /// The first line of every file that djdns writes.
-pub const HEAD: &str =
+pub(crate) const HEAD: &str =
     "# Written by `djdns system enable`; `djdns system disable` puts back what was here.\n";
 
 /// How the first line of each of these files begins, after its comment sign.
-pub const MARK: &str = "Written by `djdns system enable`";
+pub(crate) const MARK: &str = "Written by `djdns system enable`";
 
 /// The options of `djdns system enable`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DesiredSetup {
+pub(crate) struct DesiredSetup {
     /// The addresses of djdns.
     pub addresses: Vec<SocketAddr>,
     /// Whether only names below `domains` go to djdns.
@@ -44,7 +44,7 @@ impl DesiredSetup {
     ///
     /// # Errors
     /// When a port is not 53, which `resolv.conf` cannot express.
-    pub fn plain_addresses(&self) -> Result<Vec<IpAddr>> {
+    pub(crate) fn plain_addresses(&self) -> Result<Vec<IpAddr>> {
         match self.addresses.iter().find(|address| address.port() != 53) {
             Some(address) => Err(ClientError::refused(format!(
                 "resolv.conf supports only port 53, but djdns is at {address}\n\
@@ -60,7 +60,7 @@ impl DesiredSetup {
 
 /// Planned changes: files to write and commands to run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Plan {
+pub(crate) struct Plan {
     pub files: Vec<(String, Thing)>,
     pub commands: Vec<Vec<String>>,
     /// Remarks for the user.
@@ -68,22 +68,22 @@ pub struct Plan {
 }
 
 impl Plan {
-    pub fn put(&mut self, path: &str, text: String) {
+    pub(crate) fn put(&mut self, path: &str, text: String) {
         self.files.push((path.to_owned(), Thing::text(text)));
     }
 
-    pub fn run(&mut self, command: &str) {
+    pub(crate) fn run(&mut self, command: &str) {
         self.commands.push(command.split(' ').map(str::to_owned).collect());
     }
 
-    pub fn note(&mut self, note: impl Into<String>) {
+    pub(crate) fn note(&mut self, note: impl Into<String>) {
         self.notes.push(note.into());
     }
 }
 
 /// Splits commands into those that can run, and remarks about `systemctl` commands on machines without
 /// systemd.
-pub fn runnable(commands: &[Vec<String>], managed: bool) -> (Vec<Vec<String>>, Vec<String>) {
+pub(crate) fn runnable(commands: &[Vec<String>], managed: bool) -> (Vec<Vec<String>>, Vec<String>) {
     let (left, run): (Vec<_>, Vec<_>) = commands
         .iter()
         .cloned()

@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Response codes (RFC 1035 section 4.1.1).
-pub const NOERROR: u8 = 0;
+pub(crate) const NOERROR: u8 = 0;
 const SERVFAIL: u8 = 2;
 const NXDOMAIN: u8 = 3;
 
@@ -41,13 +41,13 @@ const CHAOS: u16 = 3;
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The status of the running daemon, and the top-level domains of its pages.
-pub fn daemon(client: &Client) -> Option<(Status, Vec<String>)> {
+pub(crate) fn daemon(client: &Client) -> Option<(Status, Vec<String>)> {
     let mut dirs = callers_data_dir(client).into_iter().chain([SERVICE.into()]);
     dirs.find_map(|dir| daemon_at(&dir))
 }
 
 /// The data directory that the same command would mean without `sudo`, which removes the user's variables.
-pub fn callers_data_dir(client: &Client) -> Result<PathBuf> {
+pub(crate) fn callers_data_dir(client: &Client) -> Result<PathBuf> {
     let id = environment("SUDO_UID").and_then(|id| id.into_string().ok());
     let Some(user) = users::find(|user| Some(user.id.to_string()) == id) else {
         return client.data_dir();
@@ -61,12 +61,12 @@ pub fn callers_data_dir(client: &Client) -> Result<PathBuf> {
 }
 
 /// The status of the daemon of a data directory, if it runs.
-pub fn status_at(data_dir: &Path) -> Option<Status> {
+pub(crate) fn status_at(data_dir: &Path) -> Option<Status> {
     daemon_status(data_dir)?.ok()
 }
 
 /// Whether a daemon with these addresses for DNS gets the queries to an address.
-pub fn is_among(address: SocketAddr, dns: &[String]) -> bool {
+pub(crate) fn is_among(address: SocketAddr, dns: &[String]) -> bool {
     let reaches = |own: SocketAddr| {
         let is_any = own.ip().is_unspecified() && address.ip().is_loopback();
         own.port() == address.port() && (own.ip() == address.ip() || is_any)
@@ -75,7 +75,7 @@ pub fn is_among(address: SocketAddr, dns: &[String]) -> bool {
 }
 
 /// [`daemon`] for one data directory.
-pub fn daemon_at(data_dir: &Path) -> Option<(Status, Vec<String>)> {
+pub(crate) fn daemon_at(data_dir: &Path) -> Option<(Status, Vec<String>)> {
     let status = status_at(data_dir)?;
     let mut client = Connection::connect(data_dir).ok()??;
     let mut send = |request| client.ask(&request, &mut |_, _, _| {});
@@ -110,7 +110,7 @@ const SYSTEM_TIMEOUT: Duration = Duration::from_secs(7);
 const ELSEWHERE: &str = "example.com";
 
 /// Checks that djdns resolves names at each address that the machine will use.
-pub fn check(desired: &DesiredSetup) -> Result<()> {
+pub(crate) fn check(desired: &DesiredSetup) -> Result<()> {
     desired.addresses.iter().try_for_each(|address| check_one(*address, desired))
 }
 
@@ -147,7 +147,7 @@ fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
 ///
 /// # Errors
 /// The error of the C library, if it gets no answer.
-pub fn by_system(desired: &DesiredSetup) -> Result<(), String> {
+pub(crate) fn by_system(desired: &DesiredSetup) -> Result<(), String> {
     // systemd-resolved sends a name of one label to no server.
     let name = match desired.domains.first().filter(|_| desired.split) {
         Some(domain) => &format!("djdns-check.{domain}"),
@@ -189,17 +189,17 @@ fn look_up_within(name: &str, timeout: Duration) -> Result<Vec<IpAddr>, String> 
 }
 
 /// The addresses that the system's resolver finds for a name. `None` without an answer in time.
-pub fn system_addresses(name: &str) -> Option<Vec<IpAddr>> {
+pub(crate) fn system_addresses(name: &str) -> Option<Vec<IpAddr>> {
     look_up_within(name, 2 * PATIENCE).ok()
 }
 
 /// Whether programs get answers for names outside the pages.
-pub fn has_other_names() -> bool {
+pub(crate) fn has_other_names() -> bool {
     system_addresses(ELSEWHERE).is_some()
 }
 
 /// Whether a server of resolv.conf passes its queries to djdns. The query has a new name, which only djdns answers.
-pub fn forwards_to_djdns(server: &str) -> bool {
+pub(crate) fn forwards_to_djdns(server: &str) -> bool {
     let Ok(ip) = server.parse::<IpAddr>() else { return false };
     let name = format!("{:x}.localhost.{COMMON_SUFFIX}", u64::from_be_bytes(random::bytes()));
     matches!(query((ip, 53).into(), &name, GUARD_PROBE_TIMEOUT), Ok((NOERROR, 1..)))
@@ -217,32 +217,32 @@ fn why(error: &std::io::Error) -> String {
 }
 
 /// Why djdns does not answer at an address; `None` if it does, with any response code.
-pub fn silence(address: SocketAddr) -> Option<String> {
+pub(crate) fn silence(address: SocketAddr) -> Option<String> {
     ask(address, "localhost").err().map(|error| why(&error))
 }
 
 /// Whether a server responds in time, with any response code.
-pub fn responds_within(address: SocketAddr, timeout: Duration) -> bool {
+pub(crate) fn responds_within(address: SocketAddr, timeout: Duration) -> bool {
     query(address, "localhost", timeout).is_ok()
 }
 
 /// Queries the A records of a name and returns the response code.
-pub fn ask(address: SocketAddr, name: &str) -> std::io::Result<u8> {
+pub(crate) fn ask(address: SocketAddr, name: &str) -> std::io::Result<u8> {
     query(address, name, PATIENCE).map(|(rcode, _)| rcode)
 }
 
 /// Whether a server answers the query for the A records of a name with any record.
-pub fn has_address(address: SocketAddr, name: &str) -> bool {
+pub(crate) fn has_address(address: SocketAddr, name: &str) -> bool {
     query(address, name, PATIENCE).is_ok_and(|(rcode, answers)| rcode == NOERROR && answers > 0)
 }
 
 /// Queries the SOA record of a domain and returns the response code. dnsmasq may not forward a single label's query for A records.
-pub fn ask_soa(address: SocketAddr, domain: &str) -> std::io::Result<u8> {
+pub(crate) fn ask_soa(address: SocketAddr, domain: &str) -> std::io::Result<u8> {
     Ok(exchange(address, domain, RecordType::SOA, INTERNET, PATIENCE)?[3] & 0x0f)
 }
 
 /// A server's response to the customary query for its version, as text.
-pub fn version(address: SocketAddr) -> std::io::Result<String> {
+pub(crate) fn version(address: SocketAddr) -> std::io::Result<String> {
     let response = exchange(address, "version.bind", RecordType::TXT, CHAOS, PATIENCE)?;
     Ok(String::from_utf8_lossy(&response).into_owned())
 }
@@ -286,7 +286,7 @@ fn exchange(
 }
 
 /// Runs commands one after the other, and returns a sentence for each that failed.
-pub fn run(commands: &[Vec<String>]) -> Vec<String> {
+pub(crate) fn run(commands: &[Vec<String>]) -> Vec<String> {
     let failed = commands.iter().filter_map(|command| {
         let line = command.join(" ");
         let program = command.first()?;

@@ -20,15 +20,15 @@ use crate::{
 ///
 /// Root writes files from the record, so a user who could replace it could change any file. Therefore
 /// it is not in /var/lib/djdns, which belongs to the service.
-pub const RECORD_DIR: &str = "/var/lib/djdns-system";
+pub(crate) const RECORD_DIR: &str = "/var/lib/djdns-system";
 
 /// The file of the record.
-pub const RECORD: &str = crate::api::files::SYSTEM_RECORD;
+pub(crate) const RECORD: &str = crate::api::files::SYSTEM_RECORD;
 
 /// The progress of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Phase {
+pub(crate) enum Phase {
     /// Files are being changed, or this was interrupted.
     Enabling,
     Enabled,
@@ -40,7 +40,7 @@ pub enum Phase {
 
 /// A changed file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Change {
+pub(crate) struct Change {
     pub path: String,
     pub before: Thing,
     pub after: Thing,
@@ -48,7 +48,7 @@ pub struct Change {
 
 /// The record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Record {
+pub(crate) struct Record {
     pub version: u32,
     pub phase: Phase,
     /// The program that managed `/etc/resolv.conf`.
@@ -65,7 +65,7 @@ pub struct Record {
 }
 
 /// Reads a record of version 1, if there is one.
-pub fn load<R: DeserializeOwned>(
+pub(crate) fn load<R: DeserializeOwned>(
     root: &Root,
     path: &str,
     version: fn(&R) -> u32,
@@ -89,7 +89,7 @@ pub fn load<R: DeserializeOwned>(
 }
 
 /// A file with a record or settings as JSON.
-pub fn json(value: &impl Serialize) -> Result<Thing> {
+pub(crate) fn json(value: &impl Serialize) -> Result<Thing> {
     let text = serde_json::to_string_pretty(value).map_err(|error| {
         ClientError::refused(format!(
             "cannot save the list of changed system files as JSON: {error}"
@@ -99,7 +99,7 @@ pub fn json(value: &impl Serialize) -> Result<Thing> {
 }
 
 /// Replaces a file. Browsers and the daemon can enter the directories that it needs, whatever root's umask is.
-pub fn put_public(root: &Root, path: &str, thing: &Thing) -> Result<()> {
+pub(crate) fn put_public(root: &Root, path: &str, thing: &Thing) -> Result<()> {
     let mut directories = root.missing_above(path);
     root.put(path, thing)?;
     directories.extend(path.starts_with(RECORD_DIR).then(|| RECORD_DIR.to_owned()));
@@ -112,27 +112,27 @@ pub fn put_public(root: &Root, path: &str, thing: &Thing) -> Result<()> {
 
 impl Record {
     /// The record, if there is one.
-    pub fn load(root: &Root) -> Result<Option<Record>> {
+    pub(crate) fn load(root: &Root) -> Result<Option<Record>> {
         load(root, RECORD, |record: &Record| record.version)
     }
 
     /// Writes the record, synced.
-    pub fn save(&self, root: &Root) -> Result<()> {
+    pub(crate) fn save(&self, root: &Root) -> Result<()> {
         root.put(RECORD, &json(self)?)
     }
 
     /// Deletes the record.
-    pub fn remove(root: &Root) -> Result<()> {
+    pub(crate) fn remove(root: &Root) -> Result<()> {
         root.put(RECORD, &Thing::Absent)
     }
 
     /// The change of `/etc/resolv.conf`, unless the machine's manager still writes that file.
-    pub fn resolv_conf(&self) -> Option<&Change> {
+    pub(crate) fn resolv_conf(&self) -> Option<&Change> {
         self.changes.iter().find(|change| change.path == RESOLV_CONF)
     }
 
     /// The present content and state of each changed file.
-    pub fn standings(&self, root: &Root) -> Result<Vec<(&Change, Thing, FileState)>> {
+    pub(crate) fn standings(&self, root: &Root) -> Result<Vec<(&Change, Thing, FileState)>> {
         let stand = |change| {
             let now = root.read(&Change::path(change))?;
             let standing = match change.standing(&now) {
@@ -153,7 +153,7 @@ impl Record {
     }
 
     /// A diff of all files that were edited since: `-` is the version of djdns, `+` the present one.
-    pub fn edits(&self, root: &Root) -> Result<Vec<String>> {
+    pub(crate) fn edits(&self, root: &Root) -> Result<Vec<String>> {
         let standings = self.standings(root)?;
         let edited = standings.iter().filter(|(_, _, standing)| *standing == FileState::Edited);
         Ok(edited.flat_map(|(change, now, _)| change.difference(now)).collect())
@@ -165,7 +165,7 @@ impl Change {
         self.path.clone()
     }
 
-    pub fn standing(&self, now: &Thing) -> FileState {
+    pub(crate) fn standing(&self, now: &Thing) -> FileState {
         if now.says_as(&self.after) {
             FileState::AsWritten
         } else if now.says_as(&self.before) {
@@ -175,7 +175,7 @@ impl Change {
         }
     }
 
-    pub fn difference(&self, now: &Thing) -> Vec<String> {
+    pub(crate) fn difference(&self, now: &Thing) -> Vec<String> {
         let mut lines = vec![format!("{} was edited since:", self.path)];
         if *now == Thing::Absent {
             lines.push("  it was removed".to_owned());
@@ -186,7 +186,7 @@ impl Change {
 }
 
 /// A simple diff: lines that only one of two short files has.
-pub fn difference(old: &[String], new: &[String]) -> Vec<String> {
+pub(crate) fn difference(old: &[String], new: &[String]) -> Vec<String> {
     let only = |sign: char, these: &[String], those: &[String]| -> Vec<String> {
         let lines = these.iter().filter(|line| !those.contains(line));
         lines.map(|line| format!("  {sign} {line}")).collect()

@@ -16,7 +16,7 @@ const SETTINGS: &str = "/etc/resolvconf.conf";
 /// The plan for Debian's resolvconf.
 ///
 /// djdns is listed first. The update.d/libc script always appends the servers of the network.
-pub fn plan_parts(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
+pub(crate) fn plan_parts(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
     let lines: String = desired
         .plain_addresses()?
@@ -37,7 +37,7 @@ pub fn plan_parts(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
 }
 
 /// The plan for openresolv, which lists only local servers if there is one (`resolv_conf_local_only`).
-pub fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
+pub(crate) fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
     let addresses: Vec<String> =
         desired.plain_addresses()?.iter().map(ToString::to_string).collect();

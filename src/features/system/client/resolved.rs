@@ -22,7 +22,7 @@ const DELEGATES_SINCE: u32 = 258;
 const SUFFIX: &str = "djdns.alt";
 
 /// Firefox turns off its default secure DNS if the machine denies this name, which djdns does.
-pub const BROWSER_CANARY: &str = "use-application-dns.net";
+pub(crate) const BROWSER_CANARY: &str = "use-application-dns.net";
 
 /// The built-in negative trust anchors of systemd-resolved.
 ///
@@ -65,7 +65,7 @@ const BUILT_IN: [&str; 33] = [
     "test",
 ];
 
-pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
+pub(crate) fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
     if desired.split {
         split(found, desired, &mut plan)?;
@@ -146,7 +146,7 @@ fn split(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Resu
 }
 
 /// Whether systemd-resolved can send only some domains to a server of its own.
-pub fn has_delegates(found: &ResolverSetup) -> bool {
+pub(crate) fn has_delegates(found: &ResolverSetup) -> bool {
     found.systemd.is_some_and(|version| version >= DELEGATES_SINCE)
 }
 
@@ -161,7 +161,7 @@ fn domains(desired: &DesiredSetup) -> Vec<&str> {
 }
 
 /// The search domains, and then the domains that are only routed, which have a `~`.
-pub fn route_list(desired: &DesiredSetup) -> Vec<String> {
+pub(crate) fn route_list(desired: &DesiredSetup) -> Vec<String> {
     let mut routes = desired.search.clone();
     for domain in domains(desired) {
         if !desired.search.iter().any(|searched| searched == domain) {

@@ -18,18 +18,18 @@ use crate::{
 };
 
 /// Where distributions install `nft`. After `su` this directory may be missing from `$PATH`.
-pub const NFT: &str = "/usr/sbin/nft";
+pub(crate) const NFT: &str = "/usr/sbin/nft";
 
 /// A table of the family `ip`. Neither field may need quotes in a shell.
 #[derive(Clone, Copy)]
-pub struct Table {
+pub(crate) struct Table {
     pub name: &'static str,
     /// The file with the result of [`Table::text`].
     pub file: &'static str,
 }
 
 /// Why this machine cannot have a table.
-pub enum Unavailable {
+pub(crate) enum Unavailable {
     Missing,
     /// With the first line of the error of `nft`.
     Refused(String),
@@ -37,33 +37,33 @@ pub enum Unavailable {
 
 impl Table {
     /// The text of the file, which replaces the whole table in one transaction.
-    pub fn text(self, chains: &str) -> String {
+    pub(crate) fn text(self, chains: &str) -> String {
         let name = self.name;
         // Only a table that exists can be deleted.
         format!("table ip {name}\ndelete table ip {name}\ntable ip {name} {{\n{chains}}}\n")
     }
 
-    pub fn load_command(self) -> Vec<String> {
+    pub(crate) fn load_command(self) -> Vec<String> {
         [program(), "-f", self.file].map(str::to_owned).to_vec()
     }
 
     /// The command succeeds also if the table is not loaded.
-    pub fn remove_command(self) -> Vec<String> {
+    pub(crate) fn remove_command(self) -> Vec<String> {
         let name = self.name;
         vec![program().to_owned(), format!("add table ip {name}; delete table ip {name}")]
     }
 
     /// Whether the kernel has the table. Always false without CAP_NET_ADMIN.
-    pub fn is_loaded(self) -> bool {
+    pub(crate) fn is_loaded(self) -> bool {
         nft(&["list", "table", "ip", self.name]).is_ok()
     }
 
-    pub fn unit_name(self) -> String {
+    pub(crate) fn unit_name(self) -> String {
         format!("{}-rules.service", self.name)
     }
 
     /// The unit of the keeper. The table is loaded when the unit has started, and is removed when the unit stops.
-    pub fn unit(self) -> String {
+    pub(crate) fn unit(self) -> String {
         let Table { name, file } = self;
         let load = unit_command(&self.load_command());
         let keep = unit_command(&["/bin/sh".to_owned(), "-c".to_owned(), self.keeper()]);
@@ -94,7 +94,7 @@ impl Table {
     }
 
     /// Starts the keeper on a machine without systemd. It runs until the result is dropped or this process ends.
-    pub fn spawn_keeper(self) -> io::Result<Child> {
+    pub(crate) fn spawn_keeper(self) -> io::Result<Child> {
         // `read` returns when the pipe closes, and `kill 0` ends the script's own process group.
         let script = format!("({}) & read -r line; kill 0", self.keeper());
 
@@ -125,7 +125,7 @@ impl Table {
 }
 
 /// Checks that the kernel would accept the text of a table. Without root it only checks that `nft` is installed.
-pub fn check(text: &str) -> Result<(), Unavailable> {
+pub(crate) fn check(text: &str) -> Result<(), Unavailable> {
     if !Path::new(NFT).is_file() && !process::is_in_path("nft") {
         return Err(Unavailable::Missing);
     }

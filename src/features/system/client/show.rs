@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Finds the status of a machine.
-pub fn status(root: &Root, now: u64) -> Result<SystemStatus> {
+pub(crate) fn status(root: &Root, now: u64) -> Result<SystemStatus> {
     let held = Record::load(root)?;
     let found = detect(root, &Sight::new(root, held.as_ref()))?;
     let today = Sight::new(root, None);
@@ -63,7 +63,7 @@ pub fn status(root: &Root, now: u64) -> Result<SystemStatus> {
 }
 
 /// Adds a line of advice if djdns does not answer. `silence` queries an address and returns the reason.
-pub fn add_silence(status: &mut SystemStatus, silence: impl Fn(SocketAddr) -> Option<String>) {
+pub(crate) fn add_silence(status: &mut SystemStatus, silence: impl Fn(SocketAddr) -> Option<String>) {
     if !status.points_to_djdns {
         return;
     }

@@ -35,7 +35,7 @@ const LEASE_DIRS: [&str; 2] = ["/var/lib/dhcp", "/var/lib/dhclient"];
 const TUNNEL_TYPES: [&str; 2] = ["512", "65534"];
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum Writer {
+pub(crate) enum Writer {
     /// djdns or the machine's manager. A person may have edited the file.
     Djdns,
     /// The file is outdated, and has to be made again from this original.
@@ -44,7 +44,7 @@ pub enum Writer {
     Other(String),
 }
 
-pub fn find(root: &Root, held: &Record) -> Result<Writer> {
+pub(crate) fn find(root: &Root, held: &Record) -> Result<Writer> {
     let present = root.read(RESOLV_CONF)?;
     let text = root.text(RESOLV_CONF);
     let servers = nameservers(&text);
@@ -122,14 +122,14 @@ fn is_of_dhcp(root: &Root, text: &str, server: &str) -> bool {
 }
 
 /// Whether a server of resolv.conf belongs to a VPN, and so ends with it.
-pub fn is_of_vpn(root: &Root, server: &str) -> bool {
+pub(crate) fn is_of_vpn(root: &Root, server: &str) -> bool {
     let text = root.text(RESOLV_CONF);
     text.starts_with(plain::VPNC_MARK) && nameservers(&text).contains(&server)
         || is_of_tunnel(root, server)
 }
 
 /// Whether a server is private, and is reached through a tunnel now.
-pub fn is_of_tunnel(root: &Root, server: &str) -> bool {
+pub(crate) fn is_of_tunnel(root: &Root, server: &str) -> bool {
     let private = server.parse().ok().filter(|ip| root.is_real() && special::is_private(*ip));
     let Some(interface) = private.and_then(interface_to) else { return false };
     TUNNEL_TYPES.contains(&root.text(&format!("{INTERFACES_DIR}/{interface}/type")).trim())

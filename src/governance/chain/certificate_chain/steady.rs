@@ -51,7 +51,7 @@ fn row_of(page: &Page, key: &PublicKey) -> Option<Row> {
 }
 
 impl Steady {
-    pub fn of(page: &Page) -> Steady {
+    pub(crate) fn of(page: &Page) -> Steady {
         let rows = page.roster().iter().filter_map(|(key, _)| Some((*key, row_of(page, key)?)));
         Steady::with_rows(page, rows.collect())
     }
@@ -61,19 +61,19 @@ impl Steady {
         Steady { power, quorum, version: Some(page.stored_roster_version()) }
     }
 
-    pub fn of_genesis(genesis: &Genesis) -> Steady {
+    pub(crate) fn of_genesis(genesis: &Genesis) -> Steady {
         let roster = genesis.roster();
         let power = roster.iter().map(|(key, power)| (*key, (power, None))).collect();
         let quorum = quorum(genesis.raw().parameters.track2_bp, roster.total());
         Steady { power, quorum, version: Some(Id::ZERO) }
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.power.len()
     }
 
     /// The participants of `page`. `self` has the participants of `below`, which is one seal lower.
-    pub fn after(&self, below: &Page, page: &Page) -> Steady {
+    pub(crate) fn after(&self, below: &Page, page: &Page) -> Steady {
         if self.version == Some(page.stored_roster_version()) {
             return self.clone();
         }
@@ -118,7 +118,7 @@ impl Steady {
     }
 
     /// Whether these sorted signers, who decide under `self`, have a quorum in each of the `earlier` sets.
-    pub fn convinces(&self, signers: &[PublicKey], earlier: &[Steady]) -> bool {
+    pub(crate) fn convinces(&self, signers: &[PublicKey], earlier: &[Steady]) -> bool {
         let rows = signers.iter().filter_map(|key| self.power.get(key));
         let signed_here: u64 = rows.map(|(power, _)| u64::from(*power)).sum();
 
@@ -134,7 +134,7 @@ impl Steady {
     }
 
     /// Writes the set as its differences from `base`.
-    pub fn write(&self, base: &Steady, to: &mut Writer) {
+    pub(crate) fn write(&self, base: &Steady, to: &mut Writer) {
         to.number(self.quorum);
         to.optional_id(self.version.as_ref());
 
@@ -154,7 +154,7 @@ impl Steady {
         to.flag(false);
     }
 
-    pub fn read(base: &Steady, from: &mut Reader) -> Option<Steady> {
+    pub(crate) fn read(base: &Steady, from: &mut Reader) -> Option<Steady> {
         let quorum = from.number()?;
         let version = from.optional_id()?;
 

@@ -38,20 +38,20 @@ use crate::{
 const BEGIN: u64 = 1_795_132_800;
 
 /// An owner as text, with the type and data of one record.
-pub type Record = (String, RecordType, Vec<u8>);
+pub(crate) type Record = (String, RecordType, Vec<u8>);
 /// Changes the response of a peer. None: the peer is silent.
-pub type Fault = Box<dyn Fn(&Request, Vec<u8>) -> Option<Vec<u8>>>;
+pub(crate) type Fault = Box<dyn Fn(&Request, Vec<u8>) -> Option<Vec<u8>>>;
 
-pub fn name(text: &str) -> Name {
+pub(crate) fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
 }
 
-pub fn founder() -> SecretKey {
+pub(crate) fn founder() -> SecretKey {
     SecretKey::from_seed(&[1; 32])
 }
 
 /// The names `n0`, `n1` and so on, each with an address.
-pub fn hosts(count: u32) -> Vec<Record> {
+pub(crate) fn hosts(count: u32) -> Vec<Record> {
     (0..count).map(|n| (format!("n{n}"), RecordType::A, n.to_be_bytes().to_vec())).collect()
 }
 
@@ -61,7 +61,7 @@ fn entry(page: &Name, (owner, rtype, data): Record) -> (Owner, RecordSets) {
     (owner, sets)
 }
 
-pub fn found(page: &str, records: Vec<Record>) -> (Id, RawPage) {
+pub(crate) fn found(page: &str, records: Vec<Record>) -> (Id, RawPage) {
     let roster = roster_rows([(founder().public(), 1)]);
     let genesis = RawGenesis::new(name(page), roster, Parameters::default(), BEGIN, Id::ZERO);
     let entries = records.into_iter().map(|record| entry(&name(page), record));
@@ -69,19 +69,19 @@ pub fn found(page: &str, records: Vec<Record>) -> (Id, RawPage) {
     (page.id(), raw)
 }
 
-pub fn hold(node: &Node, raw: &RawPage) {
+pub(crate) fn hold(node: &Node, raw: &RawPage) {
     node.admit_page(PageLog { raw: raw.clone(), ..PageLog::default() }, &mut |_, _, _| {}).unwrap();
 }
 
 /// A request with its round trip, its peer, and the bytes of request and response.
-pub struct Exchange {
+pub(crate) struct Exchange {
     pub round: usize,
     pub peer: usize,
     pub request: Request,
     pub bytes: usize,
 }
 
-pub struct Lab {
+pub(crate) struct Lab {
     /// Milliseconds since [`BEGIN`].
     clock: Arc<AtomicU64>,
     pub page: Id,
@@ -121,7 +121,7 @@ fn engine(node: &Node) -> SyncEngine {
 
 impl Lab {
     /// Peers that have the page `ct`, and a node that trusts it and is not connected yet.
-    pub fn new(peers: u8, records: Vec<Record>) -> Lab {
+    pub(crate) fn new(peers: u8, records: Vec<Record>) -> Lab {
         let clock = Arc::default();
         let disk = FakeDisk::new();
         let (page, raw) = found("ct", records);
@@ -152,7 +152,7 @@ impl Lab {
     }
 
     /// [`Lab::new`], where the first peer has sealed the page and the node has a light copy from it.
-    pub fn with_light_copy(peers: u8, records: Vec<Record>) -> Lab {
+    pub(crate) fn with_light_copy(peers: u8, records: Vec<Record>) -> Lab {
         let mut lab = Lab::new(peers, records);
         lab.host(0, 1);
         lab.node.choose_light(&lab.page, Some(true)).unwrap();
@@ -162,19 +162,19 @@ impl Lab {
         lab
     }
 
-    pub fn height(&self) -> u64 {
+    pub(crate) fn height(&self) -> u64 {
         self.node.light_copy(&self.page).unwrap().seal.newest.height
     }
 
     /// Starts the node again from its disk, without connections.
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.disk = self.disk.reboot(Survival { bytes: Bytes::Kept, names: Names::Kept });
         self.node = open(&self.disk, 10, &self.clock);
         self.engine = engine(&self.node);
     }
 
     /// Lets a peer seal the page, by a presence with this sequence number.
-    pub fn host(&mut self, peer: usize, sequence: u64) {
+    pub(crate) fn host(&mut self, peer: usize, sequence: u64) {
         let node = vec![self.peers[peer].key().raw()];
         let presence = Presence { node, ..Presence::new(founder().public().raw(), sequence) };
         self.seal(
@@ -194,7 +194,7 @@ impl Lab {
     }
 
     /// Seals a new address of a name on a peer, or the name's deletion. The node does not run meanwhile.
-    pub fn change(&mut self, peer: usize, owner: &str, last: Option<u8>) {
+    pub(crate) fn change(&mut self, peer: usize, owner: &str, last: Option<u8>) {
         let page = self.peers[peer].page(&self.page).unwrap();
         let author = founder().public();
         let record = (owner.to_owned(), RecordType::A, vec![192, 0, 2, last.unwrap_or(0)]);
@@ -214,17 +214,17 @@ impl Lab {
         self.seal(peer, &[operation, ballot]);
     }
 
-    pub fn connect(&mut self, peer: usize) {
+    pub(crate) fn connect(&mut self, peer: usize) {
         let address = SocketAddr::from(([10, peer as u8, 0, 1], 31_415));
         self.run(Input::Joined { peer: self.peers[peer].key(), address, outbound: true });
     }
 
-    pub fn want(&mut self, why: Want) {
+    pub(crate) fn want(&mut self, why: Want) {
         self.run(Input::Want { page: self.page, name: name("ct"), beacons: Vec::new(), why });
     }
 
     /// Lets time pass, with the timers of the node.
-    pub fn wait(&mut self, seconds: u64) {
+    pub(crate) fn wait(&mut self, seconds: u64) {
         let end = self.node.tick().0 + seconds * 1000;
         while self.node.tick().0 < end {
             let next = self.engine.wake_at().unwrap_or(end).clamp(self.node.tick().0 + 1, end);
@@ -234,13 +234,13 @@ impl Lab {
     }
 
     /// Lets time pass without the node's timers. The peers attest their seals at the end.
-    pub fn skip(&mut self, seconds: u64) {
+    pub(crate) fn skip(&mut self, seconds: u64) {
         self.clock.fetch_add(seconds * 1000, Ordering::Relaxed);
         self.peers.iter().for_each(|peer| peer.seal_due());
     }
 
     /// Passes an input to the engine, and answers its requests until there are no more.
-    pub fn run(&mut self, input: Input) {
+    pub(crate) fn run(&mut self, input: Input) {
         let mut outputs = self.handle(input);
         while !outputs.is_empty() {
             self.rounds += 1;
@@ -309,7 +309,7 @@ impl Lab {
     }
 
     /// Fetches the buckets that a query needs, as far as peers send them. Returns the names of these buckets.
-    pub fn fetch(&mut self, asked: &str, rtype: RecordType) -> Vec<String> {
+    pub(crate) fn fetch(&mut self, asked: &str, rtype: RecordType) -> Vec<String> {
         let path = QueryName::from(&name(asked));
         let mut fetched = Vec::new();
         loop {
@@ -332,7 +332,7 @@ impl Lab {
     }
 
     /// The response code, the last octet of the address if any, and `stale` if the answer is marked so.
-    pub fn ask(&mut self, asked: &str) -> String {
+    pub(crate) fn ask(&mut self, asked: &str) -> String {
         self.fetch(asked, RecordType::A);
         let view = self.node.view().load_full();
         let answer = Answer::look_up(&view, &QueryName::from(&name(asked)), RecordType::A);
@@ -347,7 +347,7 @@ impl Lab {
     }
 
     /// The peers that were caught lying.
-    pub fn liars(&self) -> Vec<usize> {
+    pub(crate) fn liars(&self) -> Vec<usize> {
         let lied = |key| {
             self.events.iter().any(|event| matches!(event, Event::Lied { peer, .. } if *peer == key))
         };

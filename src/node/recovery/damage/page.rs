@@ -55,6 +55,6 @@ impl Damage {
 }
 
 /// Whether the selector may be the start of a page id: six hexadecimal digits or more.
-pub fn is_prefix(selector: &PageSelector) -> bool {
+pub(crate) fn is_prefix(selector: &PageSelector) -> bool {
     selector.len() >= 6 && selector.bytes().all(|byte| byte.is_ascii_hexdigit())
 }

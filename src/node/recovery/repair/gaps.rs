@@ -32,17 +32,17 @@ pub(crate) struct GapFinder {
 impl GapFinder {
     /// Continues after a checkpoint of this page. A seal may also list a ballot from before that does not count any more, so a
     /// gap is certain only if the whole log was read.
-    pub fn after(page: &Governance) -> GapFinder {
+    pub(crate) fn after(page: &Governance) -> GapFinder {
         let seen = page.open_statements().iter().map(Statement::id).collect();
         GapFinder { seen, gaps: BTreeSet::new() }
     }
 
-    pub fn has_gaps(&self) -> bool {
+    pub(crate) fn has_gaps(&self) -> bool {
         !self.gaps.is_empty()
     }
 
     /// Takes the next record of the log.
-    pub fn take(&mut self, record: &Record) {
+    pub(crate) fn take(&mut self, record: &Record) {
         if matches!(Kind::from_tag(record.kind), Some(Kind::Ballot | Kind::Batch)) {
             self.seen.insert(record.id);
         } else if let Some(seal) = seal_of(record) {
@@ -53,7 +53,7 @@ impl GapFinder {
     }
 
     /// The first gaps. Later gaps are found at the next start.
-    pub fn into_gaps(self) -> BTreeSet<Id> {
+    pub(crate) fn into_gaps(self) -> BTreeSet<Id> {
         self.gaps
     }
 }

@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// A page with this many entries of about a hundred bytes.
-pub fn large(name: &str, entries: u32) -> (Id, RawPage) {
+pub(crate) fn large(name: &str, entries: u32) -> (Id, RawPage) {
     let name = Name::parse(name).unwrap();
     let roster = roster_rows((1..=5).map(|n| (key(n).public(), 1)));
     let salt = Id::hash(&[name.wire()]);

@@ -12,7 +12,7 @@ use crate::{
     sync::{Event, Input, Moment, Output, SyncEngine, Want, answer, message::Request},
 };
 
-pub struct Member {
+pub(crate) struct Member {
     pub home: Home,
     pub sync: SyncEngine,
     pub events: Vec<Event>,
@@ -24,7 +24,7 @@ pub struct Member {
     pub answers: fn(&Request, &mut Vec<u8>),
 }
 
-pub struct TestNetwork {
+pub(crate) struct TestNetwork {
     pub members: Vec<Member>,
     links: BTreeSet<(usize, usize)>,
     queue: VecDeque<(usize, Input)>,
@@ -38,7 +38,7 @@ fn address(n: usize) -> SocketAddr {
 }
 
 impl TestNetwork {
-    pub fn new(homes: impl IntoIterator<Item = Home>) -> TestNetwork {
+    pub(crate) fn new(homes: impl IntoIterator<Item = Home>) -> TestNetwork {
         let member = |(n, home): (usize, Home)| Member {
             sync: SyncEngine::new(home.node.key(), n as u64, None),
             home,
@@ -61,7 +61,7 @@ impl TestNetwork {
         (0..self.members.len()).find(|n| self.key(*n) == *key).unwrap()
     }
 
-    pub fn connect(&mut self, a: usize, b: usize) {
+    pub(crate) fn connect(&mut self, a: usize, b: usize) {
         self.links.insert((a.min(b), a.max(b)));
         let key_a = self.key(a);
         let key_b = self.key(b);
@@ -70,7 +70,7 @@ impl TestNetwork {
         self.input(b, Input::Joined { peer: key_a, address: address(a), outbound: false });
     }
 
-    pub fn disconnect(&mut self, a: usize, b: usize) {
+    pub(crate) fn disconnect(&mut self, a: usize, b: usize) {
         self.links.remove(&(a.min(b), a.max(b)));
         let key_a = self.key(a);
         let key_b = self.key(b);
@@ -79,24 +79,24 @@ impl TestNetwork {
     }
 
     /// Holds back the responses about open sets.
-    pub fn hold_open_sets(&mut self) {
+    pub(crate) fn hold_open_sets(&mut self) {
         self.held = Some(Vec::new());
     }
 
-    pub fn release_open_sets(&mut self) {
+    pub(crate) fn release_open_sets(&mut self) {
         for (at, response) in self.held.take().unwrap_or_default() {
             self.input(at, response);
         }
     }
 
     /// Requests a page on a node.
-    pub fn want(&mut self, at: usize, page: Id, name: &str) {
+    pub(crate) fn want(&mut self, at: usize, page: Id, name: &str) {
         let name = Name::parse(name).unwrap();
         self.input(at, Input::Want { page, name, beacons: vec![], why: Want::Anchor });
     }
 
     /// Handles an input of a node, and everything that follows from it.
-    pub fn input(&mut self, at: usize, input: Input) {
+    pub(crate) fn input(&mut self, at: usize, input: Input) {
         self.queue.push_back((at, input));
         while let Some((at, input)) = self.queue.pop_front() {
             let member = &mut self.members[at];
@@ -146,7 +146,7 @@ impl TestNetwork {
     }
 
     /// Advances the time of all nodes, after telling them which pages have changed.
-    pub fn run(&mut self, seconds: u64) {
+    pub(crate) fn run(&mut self, seconds: u64) {
         let end = self.ticks + seconds * 1000;
         for n in 0..self.members.len() {
             for page in crate::sync::Replica::pages(&*self.members[n].home.node) {
@@ -163,13 +163,13 @@ impl TestNetwork {
         self.ticks = end;
     }
 
-    pub fn height(&self, at: usize, page: &Id) -> Option<u64> {
+    pub(crate) fn height(&self, at: usize, page: &Id) -> Option<u64> {
         self.members[at].home.node.page(page).map(|page| page.page().height())
     }
 
     /// Checks that two nodes hold the same page with the same open set.
     #[track_caller]
-    pub fn check_equal(&self, a: usize, b: usize, page: &Id) {
+    pub(crate) fn check_equal(&self, a: usize, b: usize, page: &Id) {
         let [a, b] = [a, b].map(|n| &self.members[n].home);
         assert_eq!(a.page(page).page().head(), b.page(page).page().head());
         assert_eq!(a.page(page).contents(), b.page(page).contents());
@@ -177,7 +177,7 @@ impl TestNetwork {
     }
 
     #[track_caller]
-    pub fn check_no_lies(&self) {
+    pub(crate) fn check_no_lies(&self) {
         for member in &self.members {
             let lied = member.events.iter().find(|event| matches!(event, Event::Lied { .. }));
             assert_eq!(lied, None);

@@ -10,16 +10,16 @@ use crate::{
     time::date,
 };
 
-pub fn home(number: u8, clock: &Arc<AtomicU64>) -> Home {
+pub(crate) fn home(number: u8, clock: &Arc<AtomicU64>) -> Home {
     Home::on(FakeDisk::new(), number, clock)
 }
 
-pub fn clock() -> Arc<AtomicU64> {
+pub(crate) fn clock() -> Arc<AtomicU64> {
     Arc::new(AtomicU64::new(BEGIN + 100))
 }
 
 /// A node that seals the page, up to this height.
-pub fn sealer(number: u8, clock: &Arc<AtomicU64>, raw: &RawPage, id: &Id, height: u8) -> Home {
+pub(crate) fn sealer(number: u8, clock: &Arc<AtomicU64>, raw: &RawPage, id: &Id, height: u8) -> Home {
     let home = home(number, clock);
     home.hold(raw);
     home.host(id);
@@ -29,7 +29,7 @@ pub fn sealer(number: u8, clock: &Arc<AtomicU64>, raw: &RawPage, id: &Id, height
 }
 
 /// Adds a seal, with an address that ends in `last`.
-pub fn seal(home: &Home, id: &Id, last: u8) {
+pub(crate) fn seal(home: &Home, id: &Id, last: u8) {
     home.clock.fetch_add(61, Ordering::Relaxed);
     home.pass(id, last, &[1, 2, 3]);
 }

@@ -47,7 +47,7 @@ pub(super) struct Selection<'a> {
 
 impl Selection<'_> {
     /// The most bytes that are fetched of a missing page: the free space, or an equal share of a full tree.
-    pub fn download_max(&self, page: &Branch) -> u64 {
+    pub(crate) fn download_max(&self, page: &Branch) -> u64 {
         let equal_share = self.bytes_max / self.kept.len().max(1) as u64;
         equal_share.max(self.free + page.size.weight(self.bytes_max))
     }

@@ -49,7 +49,7 @@ pub(super) struct Found {
 
 impl Found {
     /// Opens a path without access to its content.
-    pub fn at(path: &Path, follows_link: bool) -> io::Result<Found> {
+    pub(crate) fn at(path: &Path, follows_link: bool) -> io::Result<Found> {
         let last = if follows_link { OFlags::empty() } else { OFlags::NOFOLLOW };
         let file = rustix::fs::open(path, OFlags::PATH | OFlags::CLOEXEC | last, Mode::empty())?;
         Ok(Found { path: fs::read_link(path_of(&file))?, file })
@@ -58,18 +58,18 @@ impl Found {
 
 impl Call {
     /// An argument of type `int`.
-    pub fn int(&self, index: usize) -> c_int {
+    pub(crate) fn int(&self, index: usize) -> c_int {
         self.arguments[index] as c_int
     }
 
     /// Copies the bytes to which an argument points.
-    pub fn bytes(&self, index: usize, count: usize) -> io::Result<Vec<u8>> {
+    pub(crate) fn bytes(&self, index: usize, count: usize) -> io::Result<Vec<u8>> {
         let bytes = self.read(index, count)?;
         if bytes.len() == count { Ok(bytes) } else { Err(Errno::FAULT.into()) }
     }
 
     /// Copies the string to which an argument points.
-    pub fn text(&self, index: usize) -> io::Result<PathBuf> {
+    pub(crate) fn text(&self, index: usize) -> io::Result<PathBuf> {
         let bytes = self.read(index, libc::PATH_MAX as usize)?;
         let length = bytes.iter().position(|byte| *byte == 0).ok_or(Errno::NAMETOOLONG)?;
         Ok(OsStr::from_bytes(&bytes[..length]).into())
@@ -85,7 +85,7 @@ impl Call {
     }
 
     /// The path by which the supervisor reaches what the caller means. `folder` is a descriptor or `AT_FDCWD`.
-    pub fn locate(&self, folder: c_int, path: &Path) -> PathBuf {
+    pub(crate) fn locate(&self, folder: c_int, path: &Path) -> PathBuf {
         if let Ok(rest) = path.strip_prefix("/proc/self") {
             return self.entry("").join(rest);
         }
@@ -98,7 +98,7 @@ impl Call {
     }
 
     /// A copy of one of the caller's descriptors.
-    pub fn descriptor(&self, index: usize) -> io::Result<OwnedFd> {
+    pub(crate) fn descriptor(&self, index: usize) -> io::Result<OwnedFd> {
         let process = self.status("Tgid", 10)?.cast_signed();
         let process = pidfd_open(Pid::from_raw(process).ok_or(Errno::SRCH)?, PidfdFlags::empty())?;
         if self.int(index) < 0 {
@@ -108,7 +108,7 @@ impl Call {
     }
 
     /// The mode of a new file: an argument, less the caller's umask.
-    pub fn new_mode(&self, index: usize) -> io::Result<Mode> {
+    pub(crate) fn new_mode(&self, index: usize) -> io::Result<Mode> {
         Ok(Mode::from_raw_mode(self.arguments[index] as u32 & !self.status("Umask", 8)?))
     }
 

@@ -61,7 +61,7 @@ pub(super) struct FileCall<'a> {
 }
 
 impl FileCall<'_> {
-    pub fn perform(&self) -> io::Result<Reply> {
+    pub(crate) fn perform(&self) -> io::Result<Reply> {
         let call = self.call;
         // The path is this argument, or follows the descriptor of its folder.
         let plain = |index: usize| (AT_FDCWD, index);

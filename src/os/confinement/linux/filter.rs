@@ -107,7 +107,7 @@ const ARGUMENTS_AT: u32 = 16;
 
 impl Filter {
     /// A filter without rules.
-    pub fn empty(is_supervised: bool) -> Filter {
+    pub(crate) fn empty(is_supervised: bool) -> Filter {
         let code = vec![
             load(ARCHITECTURE_AT),
             jump(libc::BPF_JEQ, ARCHITECTURE.unwrap_or(0), 1, 0),
@@ -119,7 +119,7 @@ impl Filter {
         Filter { code, is_supervised }
     }
 
-    pub fn new(needs: &Needs) -> Filter {
+    pub(crate) fn new(needs: &Needs) -> Filter {
         let mut filter = Filter::empty(needs.can_supervise);
         filter.cover_detours();
         filter.cover_sockets(needs);
@@ -363,7 +363,7 @@ impl Filter {
     }
 
     /// Applies the filter to this thread and its future children. Returns the descriptor for the supervisor, if there is one.
-    pub fn install(&self) -> io::Result<Option<OwnedFd>> {
+    pub(crate) fn install(&self) -> io::Result<Option<OwnedFd>> {
         const NEW_LISTENER: libc::c_uint = 1 << 3;
         // Linux 5.19: a signal cannot restart a call that the supervisor is performing.
         const WAIT_KILLABLE: libc::c_uint = 1 << 5;

@@ -77,7 +77,7 @@ pub(crate) struct FileAccess {
 type FileId = (u64, u64);
 
 impl FileAccess {
-    pub fn new(paths: &Paths<'_>) -> FileAccess {
+    pub(crate) fn new(paths: &Paths<'_>) -> FileAccess {
         let mut hidden: Vec<PathBuf> = paths.hidden.iter().map(|path| real(path)).collect();
         // If a task removed a link on the way to a hidden path, the link's target would not be hidden from the next task.
         hidden.extend(paths.hidden.iter().flat_map(|path| links_on_way(path)));

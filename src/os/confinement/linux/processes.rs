@@ -30,7 +30,7 @@ impl Processes {
     }
 
     /// Reaps the children that have ended, and returns the ending of the program once it is among them.
-    pub fn ending(&mut self) -> Option<Ending> {
+    pub(crate) fn ending(&mut self) -> Option<Ending> {
         while let Ok(Some((pid, status))) = wait(WaitOptions::NOHANG) {
             if pid.as_raw_nonzero().get() == self.program && self.ending.is_none() {
                 self.ending = Some(match status.terminating_signal() {
@@ -44,14 +44,14 @@ impl Processes {
     }
 
     /// Counts the processes and threads, and leaves the other fields empty. It is quick even for thousands.
-    pub fn count(&self) -> Usage {
+    pub(crate) fn count(&self) -> Usage {
         let all = descendants(&mut |_| {});
         let threads = all.iter().map(|process| process.threads.len()).sum();
         Usage { processes: all.len(), threads, ..Usage::default() }
     }
 
     /// Measures memory and deleted files. Memory of at most `exact_above` bytes may be overstated, which saves much time.
-    pub fn measure(&self, exact_above: u64) -> Usage {
+    pub(crate) fn measure(&self, exact_above: u64) -> Usage {
         let all = descendants(&mut |_| {});
         let mut usage = Usage::default();
         let mut measured = Vec::new();

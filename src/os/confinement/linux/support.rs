@@ -32,7 +32,7 @@ pub(crate) struct Support {
 
 impl Support {
     /// Tries the means at the first call.
-    pub fn get() -> Support {
+    pub(crate) fn get() -> Support {
         static SUPPORT: OnceLock<Support> = OnceLock::new();
         *SUPPORT.get_or_init(|| {
             let landlock = landlock_version();
@@ -52,7 +52,7 @@ impl Support {
     }
 
     /// The means that are missing.
-    pub fn gaps(&self) -> Vec<Gap> {
+    pub(crate) fn gaps(&self) -> Vec<Gap> {
         let is_forbidden = self.is_landlock_forbidden;
         let files = self.landlock.is_none().then_some(Gap::Landlock { is_forbidden });
         let can_signal = self.landlock < Some(SIGNAL_SCOPE_VERSION);

@@ -51,13 +51,13 @@ pub(crate) fn branch_digest(mask: u16, children: impl Iterator<Item = Id>) -> Id
 }
 
 impl ExcerptNode {
-    pub fn leaf(key: Id, value: Box<[u8]>) -> ExcerptNode {
+    pub(crate) fn leaf(key: Id, value: Box<[u8]>) -> ExcerptNode {
         let hash = leaf_hash(&key, &Id::hash(&[&value]));
         ExcerptNode::Leaf(Arc::new(Leaf { key, value, hash }))
     }
 
     /// `children` has one node for each bit of `mask`.
-    pub fn branch(mask: u16, children: Vec<ExcerptNode>) -> ExcerptNode {
+    pub(crate) fn branch(mask: u16, children: Vec<ExcerptNode>) -> ExcerptNode {
         ExcerptNode::Branch(Arc::new(Branch {
             mask,
             hash: node_hash(mask, children.iter().map(ExcerptNode::hash)),
@@ -70,7 +70,7 @@ impl ExcerptNode {
     }
 
     /// The hash of the subtree in the trie (P9).
-    pub fn hash(&self) -> Id {
+    pub(crate) fn hash(&self) -> Id {
         match self {
             ExcerptNode::Hidden(hash) => *hash,
             ExcerptNode::Leaf(leaf) => leaf.hash,
@@ -79,7 +79,7 @@ impl ExcerptNode {
     }
 
     /// A hash that also depends on which leaves are shown (N20).
-    pub fn digest(&self) -> Id {
+    pub(crate) fn digest(&self) -> Id {
         match self {
             ExcerptNode::Hidden(hash) => Id::hash(&[&[4], hash.as_bytes()]),
             ExcerptNode::Leaf(leaf) => leaf.hash,
@@ -90,7 +90,7 @@ impl ExcerptNode {
     }
 
     /// The number of leaves that are shown.
-    pub fn leaves(&self) -> usize {
+    pub(crate) fn leaves(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => 0,
             ExcerptNode::Leaf(_) => 1,
@@ -99,7 +99,7 @@ impl ExcerptNode {
     }
 
     /// About the bytes of the subtree in the encoding of P1.
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => HIDDEN_BYTES,
             ExcerptNode::Leaf(leaf) => LEAF_BYTES + leaf.value.len(),
@@ -108,7 +108,7 @@ impl ExcerptNode {
     }
 
     /// The bytes of the shown values.
-    pub fn value_bytes(&self) -> usize {
+    pub(crate) fn value_bytes(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => 0,
             ExcerptNode::Leaf(leaf) => leaf.value.len(),
@@ -117,7 +117,7 @@ impl ExcerptNode {
     }
 
     /// The memory that this node alone allocates.
-    pub fn own_memory(&self) -> usize {
+    pub(crate) fn own_memory(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => 0,
             ExcerptNode::Leaf(leaf) => size_of::<Leaf>() + leaf.value.len(),
@@ -126,7 +126,7 @@ impl ExcerptNode {
     }
 
     /// The children with their nibbles. Only a branch has any.
-    pub fn children(&self) -> impl Iterator<Item = (usize, &ExcerptNode)> {
+    pub(crate) fn children(&self) -> impl Iterator<Item = (usize, &ExcerptNode)> {
         let (mask, children) = match self {
             ExcerptNode::Branch(branch) => (branch.mask, &*branch.children),
             _ => (0, &[][..]),
@@ -136,7 +136,7 @@ impl ExcerptNode {
 
     /// The node at nibble `n` below this node, which is at `depth`. A leaf counts as its own child, because a new
     /// neighbour moves it down.
-    pub fn below(&self, n: usize, depth: usize) -> Option<&ExcerptNode> {
+    pub(crate) fn below(&self, n: usize, depth: usize) -> Option<&ExcerptNode> {
         match self {
             ExcerptNode::Hidden(_) => None,
             ExcerptNode::Leaf(leaf) => (nibble(&leaf.key, depth) == n).then_some(self),
@@ -148,12 +148,12 @@ impl ExcerptNode {
     }
 
     /// The node at a path from this root.
-    pub fn at(&self, path: &Path) -> Option<&ExcerptNode> {
+    pub(crate) fn at(&self, path: &Path) -> Option<&ExcerptNode> {
         path.nibbles().enumerate().try_fold(self, |node, (depth, n)| node.below(n, depth))
     }
 
     /// Visits the nodes of the subtree in preorder.
-    pub fn visit<'n>(&'n self, visitor: &mut dyn FnMut(Visited<'n>)) {
+    pub(crate) fn visit<'n>(&'n self, visitor: &mut dyn FnMut(Visited<'n>)) {
         self.visit_new(None, 0, &mut |node| {
             visitor(match node {
                 ExcerptNode::Hidden(hash) => Visited::Hidden(*hash),
@@ -164,7 +164,7 @@ impl ExcerptNode {
     }
 
     /// Visits the nodes that `base` does not have in the same place, in preorder.
-    pub fn visit_new<'n>(
+    pub(crate) fn visit_new<'n>(
         &'n self,
         base: Option<&ExcerptNode>,
         depth: usize,
@@ -181,7 +181,7 @@ impl ExcerptNode {
     }
 
     /// The same subtree, made of the nodes of `base` wherever they are equal.
-    pub fn sharing(&self, base: Option<&ExcerptNode>, depth: usize) -> ExcerptNode {
+    pub(crate) fn sharing(&self, base: Option<&ExcerptNode>, depth: usize) -> ExcerptNode {
         match (self, base) {
             (_, Some(base)) if base == self => base.clone(),
             (ExcerptNode::Branch(branch), Some(base)) => {
@@ -195,7 +195,7 @@ impl ExcerptNode {
     }
 
     /// Replaces each leaf by the result of `replace`. A branch without any shown leaf becomes hidden.
-    pub fn map_leaves(&self, replace: &dyn Fn(&Leaf) -> Option<ExcerptNode>) -> ExcerptNode {
+    pub(crate) fn map_leaves(&self, replace: &dyn Fn(&Leaf) -> Option<ExcerptNode>) -> ExcerptNode {
         let branch = match self {
             ExcerptNode::Hidden(_) => return self.clone(),
             ExcerptNode::Leaf(leaf) => return replace(leaf).unwrap_or_else(|| self.clone()),
@@ -215,7 +215,7 @@ impl ExcerptNode {
 }
 
 impl Leaf {
-    pub fn hidden(&self) -> ExcerptNode {
+    pub(crate) fn hidden(&self) -> ExcerptNode {
         ExcerptNode::Hidden(self.hash)
     }
 }

@@ -23,10 +23,10 @@ use crate::{
 };
 
 /// What a node has done wrong, as the words that follow its name.
-pub type Violation = String;
+pub(crate) type Violation = String;
 
 /// A node's open height after a step.
-pub struct Observation<'a> {
+pub(crate) struct Observation<'a> {
     pub page: &'a Governance,
     pub electorate: &'a Electorate,
     /// The messages that it would pass on.
@@ -42,7 +42,7 @@ pub struct Observation<'a> {
 }
 
 /// The record of one node at one height.
-pub struct HeightRecord {
+pub(crate) struct HeightRecord {
     me: RawKey,
     electorate: Electorate,
     seats: Seats,
@@ -66,7 +66,7 @@ pub struct HeightRecord {
 }
 
 impl HeightRecord {
-    pub fn new(me: RawKey) -> HeightRecord {
+    pub(crate) fn new(me: RawKey) -> HeightRecord {
         HeightRecord {
             me,
             electorate: Electorate::default(),
@@ -85,7 +85,7 @@ impl HeightRecord {
     }
 
     /// Excuses the node for its votes, until its journal or a peer shows them.
-    pub fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         self.remembered.clear();
         self.unsent.clear();
         self.valid = None;
@@ -93,13 +93,13 @@ impl HeightRecord {
     }
 
     /// Notes that the node has lost what was only in memory.
-    pub fn note_restart(&mut self) {
+    pub(crate) fn note_restart(&mut self) {
         self.shown.clear();
         self.held = 0;
     }
 
     /// Notes the votes that the node has found in its journal.
-    pub fn note_journal(&mut self, journal: &RoundMessages) {
+    pub(crate) fn note_journal(&mut self, journal: &RoundMessages) {
         let own_votes = Votes::new(journal).cast_by(&self.me);
         self.signed.extend(&own_votes);
         self.remembered.extend(own_votes);
@@ -107,7 +107,7 @@ impl HeightRecord {
     }
 
     /// Notes messages that have reached the node, before it acts on them.
-    pub fn note_arrival(&mut self, messages: &RoundMessages) {
+    pub(crate) fn note_arrival(&mut self, messages: &RoundMessages) {
         self.seen.add(messages);
 
         let round = self.newest_vote().map_or(0, |vote| vote.round);
@@ -116,7 +116,7 @@ impl HeightRecord {
     }
 
     /// Binds the node by its own votes among the messages that it has taken.
-    pub fn note_shown(&mut self, messages: &RoundMessages) {
+    pub(crate) fn note_shown(&mut self, messages: &RoundMessages) {
         for vote in Votes::new(messages).cast_by(&self.me) {
             if self.signed.contains(&vote) && !self.remembered.contains(&vote) {
                 self.shown.insert(vote);
@@ -126,7 +126,7 @@ impl HeightRecord {
     }
 
     /// Checks what the node has done since the last observation. Returns whether it has voted.
-    pub fn check_step(&mut self, now: &Observation<'_>) -> Result<bool, Violation> {
+    pub(crate) fn check_step(&mut self, now: &Observation<'_>) -> Result<bool, Violation> {
         if self.electorate != *now.electorate {
             self.electorate.clone_from(now.electorate);
             self.seats.add(now.page);
@@ -296,13 +296,13 @@ impl HeightRecord {
     }
 
     /// Whether any of these messages is a new vote of the node.
-    pub fn has_unsent(&self, messages: &RoundMessages) -> bool {
+    pub(crate) fn has_unsent(&self, messages: &RoundMessages) -> bool {
         let own_votes = messages.votes.iter().filter(|signed| signed.node == self.me);
         own_votes.filter_map(SignedVote::vote).any(|vote| self.unsent.contains(&vote))
     }
 
     /// S5: the journal has the node's new votes, and the newest seal with a quorum of prevotes, with these prevotes.
-    pub fn check_journal(&mut self, journal: &RoundMessages) -> Result<(), Violation> {
+    pub(crate) fn check_journal(&mut self, journal: &RoundMessages) -> Result<(), Violation> {
         let stored = Votes::new(journal);
         let own_votes = stored.cast_by(&self.me);
 

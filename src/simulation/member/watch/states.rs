@@ -2,7 +2,7 @@
 
 /// A state that few heights reach by themselves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum RareState {
+pub(crate) enum RareState {
     /// A node has had different prevotes of one round.
     SplitPrevotes,
     /// A node has had precommits for two seals.
@@ -24,7 +24,7 @@ pub enum RareState {
 }
 
 impl RareState {
-    pub const ALL: [RareState; 9] = [
+    pub(crate) const ALL: [RareState; 9] = [
         RareState::SplitPrevotes,
         RareState::TwoLocks,
         RareState::LockKept,
@@ -37,7 +37,7 @@ impl RareState {
     ];
 
     /// Its name in the output of `djdns simulate`.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             RareState::SplitPrevotes => "split_prevotes",
             RareState::TwoLocks => "two_locks",

@@ -14,11 +14,11 @@ use crate::{
 
 /// The nodes that have cast each vote.
 #[derive(Default)]
-pub struct Votes(BTreeMap<Vote, BTreeSet<RawKey>>);
+pub(crate) struct Votes(BTreeMap<Vote, BTreeSet<RawKey>>);
 
 /// The seats of a page, with every node that has spoken for them at one height (S2).
 #[derive(Default)]
-pub struct Seats {
+pub(crate) struct Seats {
     seats: BTreeMap<PublicKey, Seat>,
     quorum: u64,
 }
@@ -30,13 +30,13 @@ struct Seat {
 }
 
 impl Votes {
-    pub fn new(messages: &RoundMessages) -> Votes {
+    pub(crate) fn new(messages: &RoundMessages) -> Votes {
         let mut votes = Votes::default();
         votes.add(messages);
         votes
     }
 
-    pub fn add(&mut self, messages: &RoundMessages) {
+    pub(crate) fn add(&mut self, messages: &RoundMessages) {
         for signed in &messages.votes {
             if let Some(vote) = signed.vote() {
                 self.0.entry(vote).or_default().insert(signed.node);
@@ -45,22 +45,22 @@ impl Votes {
     }
 
     /// The different votes, by round and step.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = Vote> {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = Vote> {
         self.0.keys().copied()
     }
 
     /// The votes of one node, by round and step.
-    pub fn cast_by(&self, node: &RawKey) -> Vec<Vote> {
+    pub(crate) fn cast_by(&self, node: &RawKey) -> Vec<Vote> {
         self.iter().filter(|vote| self.0[vote].contains(node)).collect()
     }
 
     /// The power of the nodes that have cast any vote of a kind.
-    pub fn power(&self, electorate: &Electorate, is_counted: &dyn Fn(&Vote) -> bool) -> u64 {
+    pub(crate) fn power(&self, electorate: &Electorate, is_counted: &dyn Fn(&Vote) -> bool) -> u64 {
         self.voters(is_counted).into_iter().filter_map(|node| electorate.power.get(node)).sum()
     }
 
     /// The same without one node.
-    pub fn power_of_others(
+    pub(crate) fn power_of_others(
         &self,
         node: &RawKey,
         electorate: &Electorate,
@@ -80,7 +80,7 @@ impl Votes {
     }
 
     /// The votes for a seal that have a quorum in this step, newest first.
-    pub fn quorums(&self, step: Step, electorate: &Electorate) -> Vec<Vote> {
+    pub(crate) fn quorums(&self, step: Step, electorate: &Electorate) -> Vec<Vote> {
         let for_seals = self.iter().rev().filter(|vote| vote.step == step && vote.seal.is_some());
         let has_quorum =
             |vote: &Vote| self.power(electorate, &|other| other == vote) >= electorate.quorum;
@@ -90,7 +90,7 @@ impl Votes {
 
 impl Seats {
     /// Adds the nodes that speak for the seats now, and their sealed nodes.
-    pub fn add(&mut self, page: &Governance) {
+    pub(crate) fn add(&mut self, page: &Governance) {
         self.quorum = page.seal_quorum();
 
         for (participant, power) in page.page().roster().iter() {
@@ -104,7 +104,7 @@ impl Seats {
     }
 
     /// Whether seats with a quorum have cast this vote, each through any of its nodes.
-    pub fn show_quorum(&self, vote: &Vote, votes: &Votes) -> bool {
+    pub(crate) fn show_quorum(&self, vote: &Vote, votes: &Votes) -> bool {
         let Some(voters) = votes.0.get(vote) else { return false };
         let seats = self.seats.values().filter(|seat| !seat.nodes.is_disjoint(voters));
         seats.map(|seat| seat.power).sum::<u64>() >= self.quorum

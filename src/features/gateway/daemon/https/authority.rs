@@ -77,7 +77,7 @@ pub(crate) struct Authority {
 
 impl Authority {
     /// Creates an authority. Also returns the intermediate's key, in PEM.
-    pub fn create(label: &str, now: Timestamp) -> Result<(Authority, Zeroizing<String>), String> {
+    pub(crate) fn create(label: &str, now: Timestamp) -> Result<(Authority, Zeroizing<String>), String> {
         check_label(label)?;
         let create = || {
             let root_key = KeyPair::generate()?;
@@ -101,17 +101,17 @@ impl Authority {
     }
 
     /// How its files are named. The name has the id, so that a key is never taken for another certificate's.
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         format!("{}-{}", self.label, self.id)
     }
 
     /// The root in PEM.
-    pub fn root_pem(&self) -> String {
+    pub(crate) fn root_pem(&self) -> String {
         pem("CERTIFICATE", &der(&self.root))
     }
 
     /// Whether it expires soon, or is not valid yet because the clock was wrong when it was made.
-    pub fn needs_renewal(&self, now: Timestamp) -> bool {
+    pub(crate) fn needs_renewal(&self, now: Timestamp) -> bool {
         now < self.begins() || now + HTTPS_ROOT_RENEWAL > self.expires
     }
 
@@ -166,7 +166,7 @@ pub(crate) struct Signer {
 
 impl Signer {
     /// `None` if `key_pem` is not the key of the intermediate.
-    pub fn new(authority: Authority, key_pem: &[u8]) -> Option<Signer> {
+    pub(crate) fn new(authority: Authority, key_pem: &[u8]) -> Option<Signer> {
         let key = KeyPair::try_from(&PrivateKeyDer::from_pem_slice(key_pem).ok()?).ok()?;
         is_of_key(&der(&authority.intermediate), &key).then_some(())?;
         let issuer = Issuer::new(authority.params("intermediate", 0), key);
@@ -175,12 +175,12 @@ impl Signer {
     }
 
     /// Whether a host name in lower case is the label or is below it.
-    pub fn covers(&self, host: &str) -> bool {
+    pub(crate) fn covers(&self, host: &str) -> bool {
         host.rsplit('.').next() == Some(&self.authority.label)
     }
 
     /// The certificate chain and key for a host name that the caller has checked.
-    pub fn leaf(&self, host: &str, now: Timestamp) -> Option<Arc<CertifiedKey>> {
+    pub(crate) fn leaf(&self, host: &str, now: Timestamp) -> Option<Arc<CertifiedKey>> {
         let mut leaves = lock(&self.leaves);
         if let Some((made, leaf)) = leaves.get(host)
             && (*made..*made + HTTPS_LEAF_LIFE / 2).contains(&now)

@@ -26,19 +26,19 @@ pub(crate) struct Endpoint {
 
 impl Endpoint {
     /// Where browsers connect for http and for https.
-    pub fn destinations(self) -> [SocketAddr; 2] {
+    pub(crate) fn destinations(self) -> [SocketAddr; 2] {
         WEB_PORTS.map(|port| (self.address, port).into())
     }
 
     /// Where the gateway listens for http and for https.
-    pub fn listeners(self) -> [SocketAddr; 2] {
+    pub(crate) fn listeners(self) -> [SocketAddr; 2] {
         let ports = if self.is_redirected { REDIRECTED_PORTS } else { WEB_PORTS };
         ports.map(|port| (self.address, port).into())
     }
 
     /// The address to which the client of an accepted connection has connected. It identifies the client's socket, and so
     /// its account. `None` if the client has bypassed the rule, because another account's socket could then have the same ends.
-    pub fn destination_of(self, stream: &TcpStream) -> Option<SocketAddr> {
+    pub(crate) fn destination_of(self, stream: &TcpStream) -> Option<SocketAddr> {
         if !self.is_redirected {
             return stream.local_addr().ok();
         }
@@ -46,7 +46,7 @@ impl Endpoint {
     }
 
     /// Connects as a browser does. Returns the first destination that does not lead to the gateway's listener.
-    pub fn unreachable(self) -> Option<SocketAddr> {
+    pub(crate) fn unreachable(self) -> Option<SocketAddr> {
         for (destination, listener) in self.destinations().into_iter().zip(self.listeners()) {
             // A web server on all addresses accepts the connection if the rule is missing.
             let arrives = |client: net::TcpStream| {

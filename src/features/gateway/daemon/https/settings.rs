@@ -54,7 +54,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// Reads the settings. `None` if https is not set up.
-    pub fn load(path: &Path) -> io::Result<Option<Settings>> {
+    pub(crate) fn load(path: &Path) -> io::Result<Option<Settings>> {
         match file::read(path, TEXT_FILE_BYTES_MAX) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -62,11 +62,11 @@ impl Settings {
         }
     }
 
-    pub fn endpoint(&self) -> Endpoint {
+    pub(crate) fn endpoint(&self) -> Endpoint {
         Endpoint { address: self.address, is_redirected: self.is_redirected }
     }
 
-    pub fn labels(&self) -> Vec<String> {
+    pub(crate) fn labels(&self) -> Vec<String> {
         self.authorities.iter().map(|authority| authority.label.clone()).collect()
     }
 }

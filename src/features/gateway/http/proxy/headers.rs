@@ -39,15 +39,15 @@ pub(super) struct Addresses {
 
 impl Addresses {
     /// The visitor's origin, with another name in it.
-    pub fn visitor_origin(&self, host: &str) -> String {
+    pub(crate) fn visitor_origin(&self, host: &str) -> String {
         format!("{}://{host}{}", self.scheme, self.suffix)
     }
 
-    pub fn is_below_localhost(&self) -> bool {
+    pub(crate) fn is_below_localhost(&self) -> bool {
         self.suffix.starts_with(".localhost")
     }
 
-    pub fn rewrite_request(&self, head: &mut request::Parts, is_websocket: bool) {
+    pub(crate) fn rewrite_request(&self, head: &mut request::Parts, is_websocket: bool) {
         head.version = Version::HTTP_11;
         head.uri = head.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
         head.extensions.clear();
@@ -86,7 +86,7 @@ impl Addresses {
     }
 
     /// `is_web_name` says whether the gateway serves a host.
-    pub fn rewrite_response(&self, head: &mut response::Parts, is_web_name: &dyn Fn(&str) -> bool) {
+    pub(crate) fn rewrite_response(&self, head: &mut response::Parts, is_web_name: &dyn Fn(&str) -> bool) {
         head.version = Version::HTTP_11;
         let headers = &mut head.headers;
         remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);

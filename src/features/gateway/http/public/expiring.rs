@@ -17,7 +17,7 @@ pub(crate) struct Expiring {
 }
 
 impl Expiring {
-    pub fn new(stream: Box<dyn Stream>, ended: BoxFuture<'static, ()>) -> Expiring {
+    pub(crate) fn new(stream: Box<dyn Stream>, ended: BoxFuture<'static, ()>) -> Expiring {
         Expiring { open: Some((stream, ended)) }
     }
 

@@ -147,12 +147,12 @@ pub(crate) struct Document {
 }
 
 impl Document {
-    pub fn new(hosts: Hosts, members_host: Option<String>) -> Document {
+    pub(crate) fn new(hosts: Hosts, members_host: Option<String>) -> Document {
         Document { hosts, members_host, tag: Vec::new() }
     }
 
     /// Passes a body through this document.
-    pub fn rewrite(self, body: Body) -> Body {
+    pub(crate) fn rewrite(self, body: Body) -> Body {
         let parts = stream::unfold(Some((body, self)), |state| async move {
             let (mut body, mut document) = state?;
             let (part, state) = match body.frame().await {
@@ -168,12 +168,12 @@ impl Document {
     }
 
     /// The bytes that are left at the end of the document.
-    pub fn finish(self) -> Vec<u8> {
+    pub(crate) fn finish(self) -> Vec<u8> {
         self.tag
     }
 
     /// Takes the next part, and returns the bytes that can be sent.
-    pub fn push(&mut self, mut part: &[u8]) -> Vec<u8> {
+    pub(crate) fn push(&mut self, mut part: &[u8]) -> Vec<u8> {
         let mut ready = Vec::with_capacity(part.len());
         while !part.is_empty() {
             if self.tag.is_empty() {

@@ -92,7 +92,7 @@ pub(super) struct Arrival {
 }
 
 impl Arrival {
-    pub fn new(request: &Request<Incoming>, proxy: &Visitor) -> Arrival {
+    pub(crate) fn new(request: &Request<Incoming>, proxy: &Visitor) -> Arrival {
         let fields = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
         let path = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
         Arrival {
@@ -105,7 +105,7 @@ impl Arrival {
     }
 
     /// The target of this request at a site or a service.
-    pub fn target(&self, found: &WebName) -> Target {
+    pub(crate) fn target(&self, found: &WebName) -> Target {
         let name = Arc::new(found.name.clone());
         let Destination::Service(record) = &found.destination else { return Target::Site(name) };
         let is_upload = self.body_bytes.is_none_or(|bytes| bytes > PUBLIC_SMALL_UPLOAD_BYTES);
@@ -122,14 +122,14 @@ impl Arrival {
 }
 
 impl Queue {
-    pub fn new(connections: usize) -> Arc<Queue> {
+    pub(crate) fn new(connections: usize) -> Arc<Queue> {
         let state = QueueState { schedule: Schedule::new(connections), waiting: HashMap::new() };
         let member_addresses = Mutex::new(LruCache::sparse(PUBLIC_MEMBER_ADDRESSES_MAX));
         Arc::new(Queue { state: Mutex::new(state), member_addresses })
     }
 
     /// The client of a request whose pass has not been checked.
-    pub fn client_at(&self, address: IpAddr) -> Client {
+    pub(crate) fn client_at(&self, address: IpAddr) -> Client {
         if lock(&self.member_addresses).contains(&address) {
             return Client::MemberAddress(address);
         }
@@ -137,14 +137,14 @@ impl Queue {
     }
 
     /// Notes that a valid pass has come from an address.
-    pub fn note_member(&self, address: IpAddr) {
+    pub(crate) fn note_member(&self, address: IpAddr) {
         lock(&self.member_addresses).put(address, ());
     }
 
     /// Waits until a request may begin. `None`: it is refused.
     ///
     /// Except for a check, the request's connection holds the ticket too, until the response is sent.
-    pub async fn enter(
+    pub(crate) async fn enter(
         self: &Arc<Self>,
         arrival: &Arrival,
         client: Client,
@@ -237,7 +237,7 @@ impl Ticket {
     }
 
     /// Gets the response of a service. Long polls, event streams and WebSockets hold no turn.
-    pub async fn pass_on(
+    pub(crate) async fn pass_on(
         self: Arc<Self>,
         responding: BoxFuture<'_, Response<Body>>,
     ) -> Response<Body> {
@@ -280,13 +280,13 @@ pub(crate) struct HeldTicket(Arc<Mutex<Option<Arc<Ticket>>>>);
 
 impl HeldTicket {
     /// Ends the request, whose response has been sent.
-    pub fn release(&self) {
+    pub(crate) fn release(&self) {
         let ticket = lock(&self.0).take();
         drop(ticket);
     }
 
     /// Whether another client waits for the capacity of this request.
-    pub fn is_in_the_way(&self) -> bool {
+    pub(crate) fn is_in_the_way(&self) -> bool {
         let Some(ticket) = lock(&self.0).clone() else { return true };
         let state = lock(&ticket.queue.state);
         state.schedule.is_in_the_way(ticket.number)

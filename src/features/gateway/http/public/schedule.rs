@@ -153,7 +153,7 @@ pub(super) struct Schedule {
 
 impl Schedule {
     /// Each request holds one of `connections`. A sixteenth stays free, so that a new request is always read.
-    pub fn new(connections: usize) -> Schedule {
+    pub(crate) fn new(connections: usize) -> Schedule {
         let open = PUBLIC_OPEN_MAX.min(connections / 4);
         Schedule {
             open_max: Capacity { all: open, guests: open * 3 / 4 },
@@ -166,7 +166,7 @@ impl Schedule {
     }
 
     /// Adds a request, which takes `weight` places while it waits.
-    pub fn enter(&mut self, flow: Flow, weight: usize) -> (Number, Decisions) {
+    pub(crate) fn enter(&mut self, flow: Flow, weight: usize) -> (Number, Decisions) {
         self.last_number += 1;
         let number = self.last_number;
         let new_flow = || FlowState { last_begun: number, ..FlowState::default() };
@@ -195,7 +195,7 @@ impl Schedule {
     }
 
     /// Removes a request that has ended, or whose client has left.
-    pub fn leave(&mut self, number: Number) -> Decisions {
+    pub(crate) fn leave(&mut self, number: Number) -> Decisions {
         match self.remove(number) {
             Some(State::Busy | State::Quiet) => self.dispatch(),
             Some(State::Waiting) | None => Decisions::default(),
@@ -203,7 +203,7 @@ impl Schedule {
     }
 
     /// Takes the turn of an open request away, or gives it back. A response that has begun never waits.
-    pub fn set_busy(&mut self, number: Number, is_busy: bool) -> Decisions {
+    pub(crate) fn set_busy(&mut self, number: Number, is_busy: bool) -> Decisions {
         match (self.requests.get(&number).map(|entry| entry.state), is_busy) {
             (Some(State::Quiet), true) => self.set_state(number, State::Busy),
             (Some(State::Busy), false) => {
@@ -217,7 +217,7 @@ impl Schedule {
 
     /// Whether a request should continue to wait. Its flow has to have begun a request since the last call. Otherwise it
     /// has to be transferring data, as on a slow line, and to be no longer than a browser's.
-    pub fn is_worth_waiting(&mut self, number: Number) -> bool {
+    pub(crate) fn is_worth_waiting(&mut self, number: Number) -> bool {
         let Some(entry) = self.requests.get_mut(&number) else { return false };
         let Some(flow) = self.flows.get(&entry.flow) else { return false };
         let has_moved = entry.seen_begun != flow.last_begun;
@@ -227,7 +227,7 @@ impl Schedule {
     }
 
     /// Whether an open request is beyond its flow's minimum, and holds capacity of which another flow gets nothing.
-    pub fn is_in_the_way(&self, number: Number) -> bool {
+    pub(crate) fn is_in_the_way(&self, number: Number) -> bool {
         let Some(Entry { flow: own, .. }) = self.requests.get(&number) else { return false };
         let is_starved = |(other, state): (&Flow, &FlowState)| {
             state.open == 0

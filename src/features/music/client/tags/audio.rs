@@ -5,7 +5,7 @@ use std::io;
 use lofty::file::FileType;
 
 /// The sound in a file.
-pub struct Audio {
+pub(crate) struct Audio {
     pub media_type: &'static str,
     /// lofty's parser for the tags.
     pub parser: FileType,
@@ -16,14 +16,14 @@ pub struct Audio {
 }
 
 impl Audio {
-    pub fn new(media_type: &'static str, parser: FileType, seconds: f64) -> Audio {
+    pub(crate) fn new(media_type: &'static str, parser: FileType, seconds: f64) -> Audio {
         Audio { media_type, parser, seconds: Some(seconds), tags: None }
     }
 }
 
 /// Why a file is not taken.
 #[derive(Debug, thiserror::Error)]
-pub enum Refusal {
+pub(crate) enum Refusal {
     #[error("it is not music")]
     NotMusic,
     /// It may be whole, but djdns does not take its kind.
@@ -37,13 +37,13 @@ pub enum Refusal {
 
 impl Refusal {
     /// For a format that players play and djdns does not read.
-    pub fn format(name: &str) -> Refusal {
+    pub(crate) fn format(name: &str) -> Refusal {
         Refusal::Unsupported(format!(
             "its format ({name}) is not supported. Convert it, for example to FLAC"
         ))
     }
 
-    pub fn no_audio() -> Refusal {
+    pub(crate) fn no_audio() -> Refusal {
         Refusal::Damaged("it has no audio, and may be truncated".to_owned())
     }
 }

@@ -16,14 +16,14 @@ const KEPT_MAX: usize = if cfg!(unoptimised) { 8 } else { 32 };
 const LOOKAHEAD: usize = 17;
 
 /// A reader without deeply nested chapters. It seeks for every read, so it needs a buffer.
-pub struct WithoutChapters<R> {
+pub(crate) struct WithoutChapters<R> {
     inner: R,
     /// The offsets of the words that stay.
     kept: BTreeSet<u64>,
 }
 
 impl<R> WithoutChapters<R> {
-    pub fn new(inner: R) -> WithoutChapters<R> {
+    pub(crate) fn new(inner: R) -> WithoutChapters<R> {
         WithoutChapters { inner, kept: BTreeSet::new() }
     }
 

@@ -11,7 +11,7 @@ use crate::features::music::limits::MUSIC_TAG_VALUES_MAX;
 const BETWEEN_ARTISTS: [&str; 6] = [";", " / ", " feat. ", " Feat. ", " ft. ", " featuring "];
 
 /// Takes each field from the first of a file's tags that has it.
-pub fn fill(tags: &mut Tags, found: &[&Tag]) {
+pub(crate) fn fill(tags: &mut Tags, found: &[&Tag]) {
     let values = |key: ItemKey| {
         let mut lists = found.iter().map(|tag| distinct(tag.get_strings(key).map(repaired)));
         lists.find(|list| !list.is_empty()).unwrap_or_default()
@@ -52,7 +52,7 @@ pub fn fill(tags: &mut Tags, found: &[&Tag]) {
 }
 
 /// Fills in a missing title and place from the file's name: `03 - Title.mp3`, `2-03 Title.m4a`, `B1 Title.flac`.
-pub fn complete(tags: &mut Tags, path: &Path) {
+pub(crate) fn complete(tags: &mut Tags, path: &Path) {
     let stem = plain(&path.file_stem().unwrap_or_default().to_string_lossy());
     let numbered = Place::parse(&stem).and_then(|(place, rest)| {
         let title = rest.trim_start_matches([' ', '-', '.', '_']);

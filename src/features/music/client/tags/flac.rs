@@ -13,7 +13,7 @@ const TAIL_BYTES: u64 = 1 << 20;
 const BLOCKS_MAX: usize = 1000;
 
 /// `start` is the offset of `fLaC`.
-pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
+pub(crate) fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
     let info = source.read(start + 8, 34)?;
     let mut frames = start + 4;
     for count in 0.. {
@@ -48,7 +48,7 @@ pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
 }
 
 /// The sample rate in the body of a STREAMINFO block (section 8.2).
-pub fn sample_rate(info: &[u8]) -> u64 {
+pub(crate) fn sample_rate(info: &[u8]) -> u64 {
     big(info, 10, 3) >> 4
 }
 
@@ -88,7 +88,7 @@ fn samples_until_end(bytes: &[u8], first: &[u8], block_size: u64) -> Option<u64>
 }
 
 /// The checksum of a frame header. It is 0 for a header that ends with its right checksum.
-pub fn crc8(bytes: &[u8]) -> u8 {
+pub(crate) fn crc8(bytes: &[u8]) -> u8 {
     let shift = |crc: u8, _| crc << 1 ^ if crc & 0x80 != 0 { 0x07 } else { 0 };
     bytes.iter().fold(0, |crc, byte| (0..8).fold(crc ^ byte, shift))
 }

@@ -36,7 +36,7 @@ const UNSUPPORTED: [(&[u8], &str); 19] = [
 ];
 
 /// Finds the sound in a file. With `skips_junk`, MP3 and AAC frames need not begin immediately.
-pub fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refusal> {
+pub(crate) fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refusal> {
     let start = after_id3(source)?;
     let head = source.read(start, 16)?;
     let by_lofty = |media_type, parser| Ok(Audio { media_type, parser, seconds: None, tags: None });

@@ -68,7 +68,7 @@ impl Chunks {
 }
 
 /// `start` is the offset of `RIFF` or `RF64`.
-pub fn wave(source: &Source, start: u64) -> Result<Audio, Refusal> {
+pub(crate) fn wave(source: &Source, start: u64) -> Result<Audio, Refusal> {
     let Chunks { format, samples, sound_bytes, tags } = Chunks::read(source, start, little)?;
     let is_compressed = ![1, 3, 0xfffe].contains(&little(&format, 0, 2));
     let seconds =
@@ -82,7 +82,7 @@ pub fn wave(source: &Source, start: u64) -> Result<Audio, Refusal> {
 }
 
 /// `start` is the offset of `FORM`.
-pub fn aiff(source: &Source, start: u64) -> Result<Audio, Refusal> {
+pub(crate) fn aiff(source: &Source, start: u64) -> Result<Audio, Refusal> {
     let Chunks { format, sound_bytes, tags, .. } = Chunks::read(source, start, big)?;
     // The sound chunk begins with two numbers.
     let sound_bytes = sound_bytes.saturating_sub(8);

@@ -68,7 +68,7 @@ impl<'s> Boxes<'s> {
 }
 
 /// `start` is the offset of the first box.
-pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
+pub(crate) fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
     let file = Boxes::of(source, start..source.size)?;
     let movie = file.first(b"moov")?;
     if movie.list.is_empty() {

@@ -101,7 +101,7 @@ fn find(source: &Source, from: u64, junk_max: u64) -> io::Result<Option<u64>> {
 }
 
 /// `None` if no frames follow `start`.
-pub fn measure(source: &Source, start: u64, skips_junk: bool) -> io::Result<Option<Audio>> {
+pub(crate) fn measure(source: &Source, start: u64, skips_junk: bool) -> io::Result<Option<Audio>> {
     let Some(start) = find(source, start, if skips_junk { JUNK_BYTES_MAX } else { 0 })? else {
         return Ok(None);
     };

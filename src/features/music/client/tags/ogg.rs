@@ -67,7 +67,7 @@ fn codec(packet: &[u8]) -> Option<(&'static str, FileType, u64)> {
 }
 
 /// `start` is the offset of the first page. Other streams, such as an index or lyrics, may be mixed with the sound.
-pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
+pub(crate) fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
     let mut at = start;
     let mut streams = Vec::new();
     let mut sound = None;

@@ -11,7 +11,7 @@ thread_local! {
 }
 
 /// `None` if `parse` panics. The process's panic hook is wrapped once, and still reports every other panic of every thread.
-pub fn catch<T>(parse: impl FnOnce() -> T) -> Option<T> {
+pub(crate) fn catch<T>(parse: impl FnOnce() -> T) -> Option<T> {
     static WRAPPED: Once = Once::new();
     WRAPPED.call_once(|| {
         let report = panic::take_hook();

@@ -3,7 +3,7 @@
 use super::flac::crc8;
 
 /// MPEG-1 layer III at 44.1 kHz: a frame of 26 ms for each index of a bit rate (9 is 128 kbit/s, 14 is 320).
-pub fn mp3(bit_rates: &[u8]) -> Vec<u8> {
+pub(crate) fn mp3(bit_rates: &[u8]) -> Vec<u8> {
     let frame = |index: &u8| {
         let mut frame = vec![0xff, 0xfb, index << 4, 0x64];
         frame.resize(if *index == 9 { 417 } else { 1044 }, 0);
@@ -12,12 +12,12 @@ pub fn mp3(bit_rates: &[u8]) -> Vec<u8> {
     bit_rates.iter().flat_map(frame).collect()
 }
 
-pub fn synchsafe(number: usize) -> [u8; 4] {
+pub(crate) fn synchsafe(number: usize) -> [u8; 4] {
     [21, 14, 7, 0].map(|shift| (number >> shift & 0x7f) as u8)
 }
 
 /// An ID3v2.4 tag of text frames.
-pub fn id3v2(frames: &[(&str, &str)]) -> Vec<u8> {
+pub(crate) fn id3v2(frames: &[(&str, &str)]) -> Vec<u8> {
     let frame = |(id, text): &(&str, &str)| {
         [id.as_bytes(), &synchsafe(text.len() + 1), &[0, 0, 3], text.as_bytes()].concat()
     };
@@ -26,7 +26,7 @@ pub fn id3v2(frames: &[(&str, &str)]) -> Vec<u8> {
 }
 
 /// The start of a FLAC file at 8 kHz with frames of 4,096 samples: the marker with STREAMINFO, and the comments.
-pub fn flac_blocks(samples: u32, comments: &[&str]) -> [Vec<u8>; 2] {
+pub(crate) fn flac_blocks(samples: u32, comments: &[&str]) -> [Vec<u8>; 2] {
     let format = (8000 << 44 | 15 << 36 | u64::from(samples)).to_be_bytes();
     let info = [&b"fLaC\0\0\0\x22\x10\0\x10\0"[..], &[0; 6], &format, &[0; 16]].concat();
     let mut list = [[0; 4], (comments.len() as u32).to_le_bytes()].concat();
@@ -38,7 +38,7 @@ pub fn flac_blocks(samples: u32, comments: &[&str]) -> [Vec<u8>; 2] {
 }
 
 /// A FLAC file that announces so many samples, and has so many frames.
-pub fn flac(samples: u32, frames: u8, comments: &[&str]) -> Vec<u8> {
+pub(crate) fn flac(samples: u32, frames: u8, comments: &[&str]) -> Vec<u8> {
     let frame = |number| {
         let header = [0xff, 0xf8, 0xc4, 0x08, number];
         [&header[..], &[crc8(&header)], &[0; 5]].concat()
@@ -47,25 +47,25 @@ pub fn flac(samples: u32, frames: u8, comments: &[&str]) -> Vec<u8> {
 }
 
 /// A page of an Ogg stream with one short packet. Nothing looks at the checksum.
-pub fn ogg(flags: u8, stream: u8, samples: u64, packet: &[u8]) -> Vec<u8> {
+pub(crate) fn ogg(flags: u8, stream: u8, samples: u64, packet: &[u8]) -> Vec<u8> {
     let numbers = [stream, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, packet.len() as u8];
     [&b"OggS\0"[..], &[flags], &samples.to_le_bytes(), &numbers, packet].concat()
 }
 
 /// A WAV or RF64 file of 8,000 bytes a second, whose lengths are not filled in.
-pub fn streamed_wave(magic: &[u8; 4], before: &[u8], bytes: usize) -> Vec<u8> {
+pub(crate) fn streamed_wave(magic: &[u8; 4], before: &[u8], bytes: usize) -> Vec<u8> {
     let format = b"fmt \x10\0\0\0\x01\0\x01\0\x40\x1f\0\0\x40\x1f\0\0\x01\0\x08\0";
     [&magic[..], &[0xff; 4], b"WAVE", before, format, b"data", &[0xff; 4], &vec![1; bytes]].concat()
 }
 
 /// A box of an MP4 file.
-pub fn mp4_box(kind: &[u8; 4], parts: &[&[u8]]) -> Vec<u8> {
+pub(crate) fn mp4_box(kind: &[u8; 4], parts: &[&[u8]]) -> Vec<u8> {
     let body = parts.concat();
     [&(body.len() as u32 + 8).to_be_bytes()[..], kind, &body].concat()
 }
 
 /// An MP4 file whose header has no samples. Its fragments last 2 + 3 + 4 seconds, each stated in another way.
-pub fn fragmented_mp4(codec: &[u8; 4]) -> Vec<u8> {
+pub(crate) fn fragmented_mp4(codec: &[u8; 4]) -> Vec<u8> {
     let numbers = |kind, numbers: &[u32]| {
         mp4_box(kind, &[&numbers.iter().flat_map(|n| n.to_be_bytes()).collect::<Vec<u8>>()])
     };
@@ -91,7 +91,7 @@ pub fn fragmented_mp4(codec: &[u8; 4]) -> Vec<u8> {
 }
 
 /// An ID3v2.3 tag with a title, and chapters inside each other. `header` makes the size and the flags of a chapter.
-pub fn nested_chapters(depth: usize, header: impl Fn(u32) -> [u8; 6]) -> Vec<u8> {
+pub(crate) fn nested_chapters(depth: usize, header: impl Fn(u32) -> [u8; 6]) -> Vec<u8> {
     let chapter = |level| {
         [&b"CHAP"[..], &header((depth - level) as u32 * 28 - 10), b"c\0", &[0; 16]].concat()
     };
@@ -101,7 +101,7 @@ pub fn nested_chapters(depth: usize, header: impl Fn(u32) -> [u8; 6]) -> Vec<u8>
 }
 
 /// The size of a frame, without flags.
-pub fn plain_header(size: u32) -> [u8; 6] {
+pub(crate) fn plain_header(size: u32) -> [u8; 6] {
     let [a, b, c, d] = size.to_be_bytes();
     [a, b, c, d, 0, 0]
 }

@@ -16,7 +16,7 @@ const SAMPLE_RATES: [u64; 15] = [
 ];
 
 /// `start` is the offset of the first block.
-pub fn measure(source: &Source, start: u64) -> io::Result<Audio> {
+pub(crate) fn measure(source: &Source, start: u64) -> io::Result<Audio> {
     let mut audio =
         Audio { seconds: None, ..Audio::new("audio/x-wavpack", FileType::WavPack, 0.0) };
     let mut at = start;

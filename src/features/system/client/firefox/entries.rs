@@ -12,7 +12,7 @@ const ALWAYS_EXCLUDED_DEFAULT: &str = "localhost,local";
 
 /// The entries that djdns has added. The administrator's equal entries are not among them, so they stay after a removal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Entries {
+pub(crate) struct Entries {
     /// Items of `DNSOverHTTPS.ExcludedDomains`.
     excluded: Vec<String>,
     /// Keys of `Preferences`.
@@ -21,7 +21,7 @@ pub struct Entries {
 
 impl Entries {
     /// Adds the missing entries for these domains to a policy file, and returns them. `None` if the file has another form.
-    pub fn add(file: &mut Value, domains: &[String]) -> Option<Entries> {
+    pub(crate) fn add(file: &mut Value, domains: &[String]) -> Option<Entries> {
         let mut added = Entries::default();
         let policies = section(file.as_object_mut()?, "policies")?;
 
@@ -50,7 +50,7 @@ impl Entries {
     }
 
     /// A policy file without these entries. It also loses the sections for them that are empty.
-    pub fn remove_from(&self, mut file: Value) -> Value {
+    pub(crate) fn remove_from(&self, mut file: Value) -> Value {
         if let Some(Value::Array(excluded)) =
             file.pointer_mut("/policies/DNSOverHTTPS/ExcludedDomains")
         {
@@ -75,7 +75,7 @@ impl Entries {
     }
 
     /// The entries of both.
-    pub fn union(&self, other: &Entries) -> Entries {
+    pub(crate) fn union(&self, other: &Entries) -> Entries {
         let both = |first: &[String], second: &[String]| {
             let mut all = [first, second].concat();
             all.sort();

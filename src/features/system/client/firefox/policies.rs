@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The one policy file of Firefox, which djdns shares with the administrator.
-pub const FIREFOX_POLICIES: &str = "/etc/firefox/policies/policies.json";
+pub(crate) const FIREFOX_POLICIES: &str = "/etc/firefox/policies/policies.json";
 
 /// Firefox reads these policies only while [`FIREFOX_POLICIES`] does not exist.
 const FIREFOX_DEFAULTS: [&str; 5] = [
@@ -32,12 +32,12 @@ const INSTALLATIONS: [&str; 8] = [
     "/snap/firefox",
 ];
 
-pub fn has_firefox(root: &Root) -> bool {
+pub(crate) fn has_firefox(root: &Root) -> bool {
     INSTALLATIONS.iter().any(|path| root.has(path))
 }
 
 /// The policies that Firefox uses while its policy file is `thing`. `None` if they are not JSON.
-pub fn in_effect(root: &Root, thing: &Thing) -> Option<Value> {
+pub(crate) fn in_effect(root: &Root, thing: &Thing) -> Option<Value> {
     let parse = |text: &str| match text.trim_start_matches('\u{feff}').trim() {
         "" => Some(json!({})),
         text => serde_json::from_str(text).ok(),
@@ -56,7 +56,7 @@ pub fn in_effect(root: &Root, thing: &Thing) -> Option<Value> {
 }
 
 /// A file with these policies, and the mode and owner of the file that it replaces.
-pub fn replacement(old: &Thing, policies: &Value) -> Thing {
+pub(crate) fn replacement(old: &Thing, policies: &Value) -> Thing {
     let text = format!("{policies:#}\n");
     match old {
         Thing::File { mode, owner, .. } => {
@@ -67,7 +67,7 @@ pub fn replacement(old: &Thing, policies: &Value) -> Thing {
 }
 
 /// The text of a file. Follows symbolic links.
-pub fn text(root: &Root, path: &str) -> Option<String> {
+pub(crate) fn text(root: &Root, path: &str) -> Option<String> {
     let bytes = file::read(&root.at(path), TEXT_FILE_BYTES_MAX).ok()?;
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// A daemon, which need not be running.
-pub struct Daemon {
+pub(crate) struct Daemon {
     /// Without symbolic links.
     pub data_dir: PathBuf,
     /// The user and group of the data directory.
@@ -49,7 +49,7 @@ impl Daemon {
 }
 
 /// The last label of a domain.
-pub fn top_label(domain: &str) -> String {
+pub(crate) fn top_label(domain: &str) -> String {
     domain.trim_end_matches('.').rsplit('.').next().unwrap_or_default().to_owned()
 }
 
@@ -57,7 +57,7 @@ pub fn top_label(domain: &str) -> String {
 ///
 /// Without a chosen data directory, the candidates are the daemons of the user who ran `sudo`, of this user, and of the
 /// system service. A running daemon that has the labels is preferred, then the one on port 53.
-pub fn find(client: &Client, present: Option<&Path>, labels: &[String]) -> Result<Daemon> {
+pub(crate) fn find(client: &Client, present: Option<&Path>, labels: &[String]) -> Result<Daemon> {
     let own = client.data_dir_from();
     let is_chosen =
         own.as_ref().is_ok_and(|(_, from)| ["--data-dir", "$DJDNS_DATA_DIR"].contains(from));
@@ -87,7 +87,7 @@ pub fn find(client: &Client, present: Option<&Path>, labels: &[String]) -> Resul
 }
 
 /// Sends a call to the daemon of a data directory. `None` if it is not running.
-pub fn call(data_dir: &Path, call: Call<HttpsReport>) -> Option<Result<HttpsReport, String>> {
+pub(crate) fn call(data_dir: &Path, call: Call<HttpsReport>) -> Option<Result<HttpsReport, String>> {
     Some(call_daemon_at(data_dir, call)?.map_err(|_| {
         "the daemon did not respond to a request about https\n\
          It may be an older version of djdns. Restart it"

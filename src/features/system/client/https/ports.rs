@@ -48,7 +48,7 @@ use crate::{
 };
 
 /// The default address. It is reserved for benchmarks (RFC 2544), so no network routes it.
-pub const DEFAULT_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 53);
+pub(crate) const DEFAULT_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 53);
 
 /// Marks the route that makes the gateway's address local. No routing daemon has this number (rt_protos of iproute2).
 const ROUTE_PROTOCOL: u8 = 153;
@@ -58,7 +58,7 @@ const ROUTE_PROTOCOL: u8 = 153;
 const EXTRA_LOOPBACK: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 154);
 
 const UNIT: &str = "djdns-https.service";
-pub const UNIT_FILE: &str = "/etc/systemd/system/djdns-https.service";
+pub(crate) const UNIT_FILE: &str = "/etc/systemd/system/djdns-https.service";
 const UNIT_LINK: &str = "/etc/systemd/system/multi-user.target.wants/djdns-https.service";
 
 /// How often [`start`] checks whether the helper runs, and the pause between two checks (choice: 10 s).
@@ -67,7 +67,7 @@ const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The current state of the machine.
 #[derive(Clone, Copy)]
-pub struct Running {
+pub(crate) struct Running {
     pub systemd: bool,
     pub helper: bool,
     /// Whether the table of the redirect is loaded. Only root can check that.
@@ -78,7 +78,7 @@ pub struct Running {
 
 impl Running {
     /// In the directory of a test, everything runs that the settings ask for.
-    pub fn of(root: &Root, settings: Option<&Settings>) -> Running {
+    pub(crate) fn of(root: &Root, settings: Option<&Settings>) -> Running {
         let systemd = has_services(root);
         if !root.is_real() {
             let address = settings.map(|settings| settings.address);
@@ -109,7 +109,7 @@ fn addresses() -> impl Iterator<Item = (String, Ipv4Addr)> {
 }
 
 /// Checks that an address can be the gateway's on any machine.
-pub fn check_address(address: Ipv4Addr) -> Result<()> {
+pub(crate) fn check_address(address: Ipv4Addr) -> Result<()> {
     let why = if address.is_loopback() || address.is_link_local() {
         "Browsers let a site at such an address read the services on 127.0.0.1"
     } else if address.is_private() || is_shared(address) {
@@ -125,7 +125,7 @@ pub fn check_address(address: Ipv4Addr) -> Result<()> {
 }
 
 /// Why the gateway cannot get this address and its ports now.
-pub fn obstacle(endpoint: Endpoint, no_redirect: Option<&NoRedirect>) -> Option<String> {
+pub(crate) fn obstacle(endpoint: Endpoint, no_redirect: Option<&NoRedirect>) -> Option<String> {
     let address = endpoint.address;
     if let Some((name, _)) = addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
     {
@@ -202,7 +202,7 @@ fn helper_command(program: &Path, action: &str) -> Vec<String> {
 /// Adds the unit that restores the address and the helper when the machine starts.
 ///
 /// The helper runs as the daemon's user, because that user may be able to replace the program.
-pub fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> {
+pub(crate) fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> {
     if program.to_str().is_none_or(|path| path.contains(char::is_control)) {
         return Err(ClientError::refused(
             "the path of djdns cannot be written in a systemd unit\nMove djdns to a path of plain text",
@@ -258,7 +258,7 @@ pub fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> 
 }
 
 /// The commands that stop the helper, and remove the address and the redirect.
-pub fn stop_commands(root: &Root, running: Running, program: &Path) -> Vec<Vec<String>> {
+pub(crate) fn stop_commands(root: &Root, running: Running, program: &Path) -> Vec<Vec<String>> {
     let mut plan = Plan::default();
     if running.systemd && root.has(UNIT_FILE) {
         plan.run(&format!("systemctl stop {UNIT}"));
@@ -278,7 +278,7 @@ pub fn stop_commands(root: &Root, running: Running, program: &Path) -> Vec<Vec<S
 }
 
 /// Adds the commands that start what does not run yet.
-pub fn start_commands(endpoint: Endpoint, running: Running, program: &Path, plan: &mut Plan) {
+pub(crate) fn start_commands(endpoint: Endpoint, running: Running, program: &Path, plan: &mut Plan) {
     let lacks_table = endpoint.is_redirected && !running.table;
     if lacks_table && running.systemd {
         plan.run(&format!("systemctl restart {}", TABLE.unit_name()));
@@ -296,7 +296,7 @@ pub fn start_commands(endpoint: Endpoint, running: Running, program: &Path, plan
 }
 
 /// Runs the helper until it is stopped. On macOS it also adds the address.
-pub fn serve() -> Result<()> {
+pub(crate) fn serve() -> Result<()> {
     let file = &settings::dir().map_err(ClientError::refused)?.join(SETTINGS_NAME);
     let socket = Path::new(HELPER_SOCKET);
     let settings = Settings::load(file).map_err(|error| ClientError::file("read", file, &error))?;
@@ -332,7 +332,7 @@ pub fn serve() -> Result<()> {
 }
 
 /// Starts the helper in the background, on a machine without systemd, and waits until it runs.
-pub fn start(program: &Path) -> Result<()> {
+pub(crate) fn start(program: &Path) -> Result<()> {
     let failed = |why: &dyn std::fmt::Display| {
         ClientError::refused(format!("cannot start the helper for ports 80 and 443: {why}"))
     };
@@ -353,7 +353,7 @@ pub fn start(program: &Path) -> Result<()> {
 }
 
 /// Stops the helper that [`start`] started.
-pub fn stop() -> Result<()> {
+pub(crate) fn stop() -> Result<()> {
     port_helper::stop(Path::new(HELPER_SOCKET)).map_err(|error| {
         ClientError::refused(format!("cannot stop the helper for ports 80 and 443: {error}"))
     })

@@ -13,14 +13,14 @@ use crate::features::{
     },
 };
 
-pub const TABLE: Table =
+pub(crate) const TABLE: Table =
     Table { name: "djdns-https", file: "/var/lib/djdns-system/https/redirect.nft" };
 
 /// The unit of the table's keeper.
-pub const KEEPER_FILE: &str = "/etc/systemd/system/djdns-https-rules.service";
+pub(crate) const KEEPER_FILE: &str = "/etc/systemd/system/djdns-https-rules.service";
 
 /// The text of the table's file.
-pub fn text(address: Ipv4Addr) -> String {
+pub(crate) fn text(address: Ipv4Addr) -> String {
     let endpoint = Endpoint { address, is_redirected: true };
     let [http, https] = endpoint.listeners();
     let redirects = format!(
@@ -50,7 +50,7 @@ pub fn text(address: Ipv4Addr) -> String {
 }
 
 /// Checks that this machine can have the table. The directory of a test can if it has `nft`.
-pub fn check(root: &Root, address: Ipv4Addr) -> Result<(), NoRedirect> {
+pub(crate) fn check(root: &Root, address: Ipv4Addr) -> Result<(), NoRedirect> {
     let checked = match root.is_real() {
         true => rules::check(&text(address)),
         false if root.has(NFT) => Ok(()),

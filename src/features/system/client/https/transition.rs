@@ -31,14 +31,14 @@ use crate::{
 };
 
 /// The file of the [`HttpsRecord`].
-pub const HTTPS_RECORD: &str = "/var/lib/djdns-system/https.json";
+pub(crate) const HTTPS_RECORD: &str = "/var/lib/djdns-system/https.json";
 
 /// The placeholder for a key in the record and in a dry run. Every user can read the record.
 const KEY_PLACEHOLDER: &str = "(the intermediate's private key, for the daemon's user only)\n";
 
 /// The record of the files that `djdns system https` has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HttpsRecord {
+pub(crate) struct HttpsRecord {
     version: u32,
     pub phase: Phase,
     pub settings: Settings,
@@ -48,12 +48,12 @@ pub struct HttpsRecord {
 }
 
 impl HttpsRecord {
-    pub fn load(root: &Root) -> Result<Option<HttpsRecord>> {
+    pub(crate) fn load(root: &Root) -> Result<Option<HttpsRecord>> {
         record::load(root, HTTPS_RECORD, |record: &HttpsRecord| record.version)
     }
 
     /// The state of each changed file, and its difference from what djdns wrote.
-    pub fn states(&self, root: &Root) -> Result<Vec<(&Change, FileState, Vec<String>)>> {
+    pub(crate) fn states(&self, root: &Root) -> Result<Vec<(&Change, FileState, Vec<String>)>> {
         let mut states = Vec::new();
         for change in &self.changes {
             let now = present(root, change)?;
@@ -100,7 +100,7 @@ fn present(root: &Root, change: &Change) -> Result<Thing> {
 }
 
 /// The machine, and the options of the command.
-pub struct Machine<'a> {
+pub(crate) struct Machine<'a> {
     pub root: &'a Root,
     pub held: Option<HttpsRecord>,
     pub running: Running,
@@ -109,7 +109,7 @@ pub struct Machine<'a> {
 }
 
 /// A planned change.
-pub struct Transition {
+pub(crate) struct Transition {
     /// Commands to run before the files change.
     pub stop: Vec<Vec<String>>,
     /// The files that differ, and the commands to run afterwards.
@@ -125,7 +125,7 @@ pub struct Transition {
 
 impl Machine<'_> {
     /// Plans the change to these settings. Settings without an authority turn https off.
-    pub fn plan(
+    pub(crate) fn plan(
         &self,
         settings: Settings,
         keys: Vec<(String, Zeroizing<String>)>,
@@ -247,7 +247,7 @@ impl Machine<'_> {
 
 impl Transition {
     /// Makes the change. If a command fails, the record stays unfinished, so that a second run repeats the command.
-    pub fn apply(self, root: &Root, run: Run) -> Result<Done> {
+    pub(crate) fn apply(self, root: &Root, run: Run) -> Result<Done> {
         let Transition { stop, plan, during: mut record, kept, keys, is_needed } = self;
         if !is_needed {
             return Ok(Done { already: true, notes: plan.notes, failed: Vec::new() });

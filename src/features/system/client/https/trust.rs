@@ -42,7 +42,7 @@ const CHROMIUM_FILE: &str = "djdns.json";
 const FIREFOX_ROOTS: &str = "/etc/firefox/policies/djdns-";
 
 /// Adds the roots to the system's store.
-pub fn system_store(root: &Root, authorities: &[Authority], plan: &mut Plan) {
+pub(crate) fn system_store(root: &Root, authorities: &[Authority], plan: &mut Plan) {
     let Some((dir, ..)) = STORES.iter().find(|(dir, ..)| root.has(dir)) else {
         return plan.note(
             "this system has no known certificate store, so only browsers trust the root\n\
@@ -55,7 +55,7 @@ pub fn system_store(root: &Root, authorities: &[Authority], plan: &mut Plan) {
 }
 
 /// The command that applies a change of this file, if the file is in the system's store.
-pub fn store_command(path: &str, is_removal: bool) -> Option<&'static str> {
+pub(crate) fn store_command(path: &str, is_removal: bool) -> Option<&'static str> {
     let (_, add, remove) = STORES.iter().find(|(dir, ..)| path.starts_with(dir))?;
     Some(if is_removal { remove } else { add })
 }
@@ -63,7 +63,7 @@ pub fn store_command(path: &str, is_removal: bool) -> Option<&'static str> {
 /// Adds the roots to the policies of Chromium and Chrome.
 ///
 /// Chromium takes each policy from one file alone, so djdns uses a policy that no other file sets.
-pub fn chromium(root: &Root, authorities: &[Authority], plan: &mut Plan) {
+pub(crate) fn chromium(root: &Root, authorities: &[Authority], plan: &mut Plan) {
     for (dir, _) in CHROMIUMS.iter().filter(|(_, installed)| root.has(installed)) {
         let others = root.names(dir).into_iter().filter(|name| name != CHROMIUM_FILE);
         let others: String =
@@ -91,7 +91,7 @@ pub fn chromium(root: &Root, authorities: &[Authority], plan: &mut Plan) {
 }
 
 /// Adds the roots to the policies of Firefox. `base` is the policy file without djdns.
-pub fn firefox(
+pub(crate) fn firefox(
     root: &Root,
     base: &Thing,
     authorities: &[Authority],
@@ -117,7 +117,7 @@ pub fn firefox(
 /// The policy file of Firefox without the entries of djdns. `change` is what djdns last did to it.
 ///
 /// This is the earlier file, byte for byte, unless the policies were edited since. Then the edits stay.
-pub fn firefox_base(root: &Root, change: Option<&Change>) -> Result<Thing> {
+pub(crate) fn firefox_base(root: &Root, change: Option<&Change>) -> Result<Thing> {
     let now = firefox::read_without_names(root)?;
     if let Some(change) = change.filter(|change| now.says_as(&change.after)) {
         return Ok(change.before.clone());

@@ -39,7 +39,7 @@ const FIREWALL_RULE: &str = "name=djdns-service";
 const LOG_LINES_SHOWN: usize = 4;
 
 /// Stops at the first step that fails.
-pub fn run(client: &Client, machine: &Machine, steps: &[Step]) -> Result<()> {
+pub(crate) fn run(client: &Client, machine: &Machine, steps: &[Step]) -> Result<()> {
     steps.iter().try_for_each(|step| {
         apply(client, machine, step).map_err(|error| {
             let step = step.describe(&machine.layout);
@@ -125,7 +125,7 @@ fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> 
 }
 
 /// Repeats a check until it is true. Returns false after the timeout.
-pub fn wait_until(
+pub(crate) fn wait_until(
     timeout: Duration,
     mut is_done: impl FnMut() -> anyhow::Result<bool>,
 ) -> anyhow::Result<bool> {
@@ -154,12 +154,12 @@ fn unless_missing(result: io::Result<()>) -> io::Result<()> {
         .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
-pub fn remove_file(path: &Path) -> anyhow::Result<()> {
+pub(crate) fn remove_file(path: &Path) -> anyhow::Result<()> {
     retrying(|| unless_missing(fs::remove_file(path)))
 }
 
 /// Follows no link that the daemon or its user has put there.
-pub fn remove_dir(path: &Path) -> anyhow::Result<()> {
+pub(crate) fn remove_dir(path: &Path) -> anyhow::Result<()> {
     retrying(|| unless_missing(fs::remove_dir_all(path)))
 }
 
@@ -178,7 +178,7 @@ fn prepare<'a>(
     Ok(move || fs::rename(&new, path))
 }
 
-pub fn create_public_dir(dir: &Path) -> io::Result<()> {
+pub(crate) fn create_public_dir(dir: &Path) -> io::Result<()> {
     permissions::create_public_dirs(dir)?;
     if Platform::CURRENT != Platform::Windows {
         // The umask may be stricter.
@@ -188,7 +188,7 @@ pub fn create_public_dir(dir: &Path) -> io::Result<()> {
 }
 
 /// Replaces a file that all users can read.
-pub fn write_public(path: &Path, text: &str) -> anyhow::Result<()> {
+pub(crate) fn write_public(path: &Path, text: &str) -> anyhow::Result<()> {
     retrying(prepare(path, text.as_bytes(), 0o644)?)
 }
 
@@ -199,7 +199,7 @@ fn save(machine: &Machine, record: &Record) -> anyhow::Result<()> {
 }
 
 /// Copies only the bytes. The copy gets neither the permissions of a download nor its quarantine mark.
-pub fn replace_program(program: &Path, copy: &Path, previous: &Path) -> anyhow::Result<()> {
+pub(crate) fn replace_program(program: &Path, copy: &Path, previous: &Path) -> anyhow::Result<()> {
     let bytes = fs::read(program).with_context(|| format!("cannot read {}", program.display()))?;
     if fs::read(copy).is_ok_and(|present| present == bytes) {
         return Ok(());
@@ -236,7 +236,7 @@ fn stop(is_windows: bool, name: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
+pub(crate) fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
     let mut own = Client::new(Options::default().data_dir(data_dir));
     if own.daemon_runs()? {
         own.stop_daemon()?;

@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// As [`once`], but gives the resolver time to read new routes.
-pub fn after_change(machine: &Machine) -> Result<Option<Advice>> {
+pub(crate) fn after_change(machine: &Machine) -> Result<Option<Advice>> {
     for _ in 1..RESOLVER_CHECK_TRIES {
         if once(machine)?.is_none() {
             return Ok(None);
@@ -41,7 +41,7 @@ pub fn after_change(machine: &Machine) -> Result<Option<Advice>> {
 }
 
 /// Advice if the service answers a routed name, and programs do not find that name.
-pub fn once(machine: &Machine) -> Result<Option<Advice>> {
+pub(crate) fn once(machine: &Machine) -> Result<Option<Advice>> {
     let table = machine.table()?;
     let record = machine.record()?.filter(|_| machine.root.is_real());
     let (Some(record), Some(&address)) = (record, table.servers().first()) else { return Ok(None) };
@@ -55,7 +55,7 @@ pub fn once(machine: &Machine) -> Result<Option<Advice>> {
 }
 
 /// A name below these suffixes that the daemon at `address` answers, and that programs do not find.
-pub fn missed_name(
+pub(crate) fn missed_name(
     data_dir: &Path,
     address: SocketAddr,
     suffixes: &[String],
@@ -66,7 +66,7 @@ pub fn missed_name(
 }
 
 /// [`missed_name`] for any resolver.
-pub fn missed_by(
+pub(crate) fn missed_by(
     data_dir: &Path,
     address: SocketAddr,
     suffixes: &[String],

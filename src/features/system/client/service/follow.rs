@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Runs until it is asked to stop, and then removes the routes. Its first update removes the rules that a crash has left.
-pub fn run(machine: &Machine) -> Result<()> {
+pub(crate) fn run(machine: &Machine) -> Result<()> {
     if let Err(error) = https::restore_address(machine) {
         tracing::warn!("cannot restore the address for https: {error:#}");
     }

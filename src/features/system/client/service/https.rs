@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// What differs between the systems. Every change can be repeated.
-pub trait Host {
+pub(crate) trait Host {
     /// Makes all users of the machine trust a root.
     fn trust(&self, machine: &Machine, root: &RootCertificate) -> anyhow::Result<()>;
     /// Succeeds if the root is not installed.
@@ -67,7 +67,7 @@ fn host(machine: &Machine) -> &'static dyn Host {
 }
 
 /// Adds the gateway's address again, if a restart of Windows has lost it. On macOS a job of launchd does that.
-pub fn restore_address(machine: &Machine) -> anyhow::Result<()> {
+pub(crate) fn restore_address(machine: &Machine) -> anyhow::Result<()> {
     match Settings::load(&machine.https_dir().join(SETTINGS_NAME))? {
         Some(settings) if machine.platform() == Platform::Windows => {
             host(machine).open_ports(machine, settings.address)
@@ -77,7 +77,7 @@ pub fn restore_address(machine: &Machine) -> anyhow::Result<()> {
 }
 
 /// A root that djdns has made on this machine.
-pub struct RootCertificate {
+pub(crate) struct RootCertificate {
     /// `LABEL-ID`.
     pub name: String,
     /// Its file, in PEM.
@@ -94,7 +94,7 @@ impl RootCertificate {
     }
 
     /// The SHA-1 hash by which both systems name a certificate.
-    pub fn thumbprint(&self) -> String {
+    pub(crate) fn thumbprint(&self) -> String {
         sha1_smol::Sha1::from(&self.der).digest().to_string().to_uppercase()
     }
 }
@@ -160,7 +160,7 @@ fn enabling(
     Ok((present, wanted, record.daemon))
 }
 
-pub fn enable(
+pub(crate) fn enable(
     client: &Client,
     machine: &Machine,
     https: &HttpsOptions,
@@ -193,7 +193,7 @@ pub fn enable(
     Ok(SystemChange::HttpsEnabled { labels, address, already: done.already })
 }
 
-pub fn plan_enable(
+pub(crate) fn plan_enable(
     client: &Client,
     machine: &Machine,
     https: &HttpsOptions,
@@ -205,7 +205,7 @@ pub fn plan_enable(
 }
 
 /// Turns https off for these labels, or for all. Returns the labels that had a root.
-pub fn disable(
+pub(crate) fn disable(
     client: &Client,
     machine: &Machine,
     labels: &[String],
@@ -226,7 +226,7 @@ pub fn disable(
 }
 
 /// `None` if there is nothing to undo.
-pub fn plan_disable(
+pub(crate) fn plan_disable(
     machine: &Machine,
     labels: &[String],
     force: bool,
@@ -242,7 +242,7 @@ fn shown(machine: &Machine, steps: &[Step]) -> SystemPlan {
 }
 
 /// The https setup, if there is one, and advice.
-pub fn status(machine: &Machine) -> (Option<HttpsStatus>, Vec<String>) {
+pub(crate) fn status(machine: &Machine) -> (Option<HttpsStatus>, Vec<String>) {
     let present = match present(machine, false) {
         Ok(Some(present)) => present,
         Ok(None) => return (None, Vec::new()),

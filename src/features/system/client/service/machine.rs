@@ -28,17 +28,17 @@ use crate::{
 };
 
 /// The name of the daemon's log, in its directory.
-pub const DAEMON_LOG: &str = "djdns.log";
+pub(crate) const DAEMON_LOG: &str = "djdns.log";
 
 /// A machine with Windows or macOS.
-pub struct Machine {
+pub(crate) struct Machine {
     pub root: Root,
     pub layout: Layout,
 }
 
 impl Machine {
     /// `None` for Linux.
-    pub fn of(root: Root) -> Result<Option<Machine>> {
+    pub(crate) fn of(root: Root) -> Result<Option<Machine>> {
         let platform = root.platform();
         let home = platform.service_home().map_err(|error| {
             ClientError::refused(format!("cannot find the folder Program Files: {error}"))
@@ -46,11 +46,11 @@ impl Machine {
         Ok(home.map(|home| Machine { root, layout: Layout { platform, home } }))
     }
 
-    pub fn platform(&self) -> Platform {
+    pub(crate) fn platform(&self) -> Platform {
         self.layout.platform
     }
 
-    pub fn record(&self) -> Result<Option<Record>> {
+    pub(crate) fn record(&self) -> Result<Option<Record>> {
         let path = self.root.at(&self.layout.record());
         if matches!(path.try_exists(), Ok(false)) {
             return Ok(None);
@@ -64,19 +64,19 @@ impl Machine {
     }
 
     /// Whether the services run this program.
-    pub fn has_copy_of(&self, program: &Path) -> bool {
+    pub(crate) fn has_copy_of(&self, program: &Path) -> bool {
         let copy = fs::read(self.root.at(&self.layout.program()));
         copy.is_ok_and(|copy| fs::read(program).is_ok_and(|bytes| bytes == copy))
     }
 
     /// Whether `djdns system enable` has left anything.
-    pub fn has_traces(&self) -> Result<bool> {
+    pub(crate) fn has_traces(&self) -> Result<bool> {
         Ok(self.root.has(&self.layout.home)
             || self.is_installed(Service::Routes)?
             || !self.table()?.own.is_empty())
     }
 
-    pub fn is_installed(&self, service: Service) -> Result<bool> {
+    pub(crate) fn is_installed(&self, service: Service) -> Result<bool> {
         match self.platform() {
             Platform::Windows => Ok(query(service)?.is_some()),
             _ => Ok(self.root.has(&launchd::daemon_file(service.name()))),
@@ -84,7 +84,7 @@ impl Machine {
     }
 
     /// In the directory of a test, every installed service counts as running.
-    pub fn is_running(&self, service: Service) -> Result<bool> {
+    pub(crate) fn is_running(&self, service: Service) -> Result<bool> {
         match self.platform() {
             _ if !self.root.is_real() => self.is_installed(service),
             Platform::Windows => Ok(query(service)? == Some(true)),
@@ -93,29 +93,29 @@ impl Machine {
     }
 
     /// A file in the daemon's directory.
-    pub fn daemon_file(&self, name: &str) -> PathBuf {
+    pub(crate) fn daemon_file(&self, name: &str) -> PathBuf {
         self.root.at(&self.layout.daemon_dir()).join(name)
     }
 
     /// `None` if the daemon does not run, or this user cannot read its directory.
-    pub fn suffix_list(&self) -> Option<SuffixList> {
+    pub(crate) fn suffix_list(&self) -> Option<SuffixList> {
         let bytes = file::read(&self.daemon_file(FILE), SUFFIX_LIST_BYTES_MAX);
         SuffixList::parse(&bytes.ok()?)
     }
 
-    pub fn table(&self) -> Result<Table> {
+    pub(crate) fn table(&self) -> Result<Table> {
         route_table::read(self.platform(), &self.root)
     }
 
     /// The list and the allowed domains from which the routes follow. `None` if there should be no routes.
-    pub fn route_source(&self, now: u64) -> Result<Option<(SuffixList, Vec<String>)>> {
+    pub(crate) fn route_source(&self, now: u64) -> Result<Option<(SuffixList, Vec<String>)>> {
         let is_active = |record: &Record| record.paused_until.is_none_or(|until| until <= now);
         let record = self.record()?.filter(is_active);
         Ok(record.and_then(|record| Some((self.suffix_list()?, record.allowed))))
     }
 
     /// The machine's rules, and the rules that it should have.
-    pub fn routes(&self, now: u64) -> Result<(Table, Routes)> {
+    pub(crate) fn routes(&self, now: u64) -> Result<(Table, Routes)> {
         let table = self.table()?;
         let source = self.route_source(now)?;
         let of = |(list, allowed): (SuffixList, Vec<String>)| {
@@ -126,12 +126,12 @@ impl Machine {
     }
 
     /// Returns whether the routes had to be changed.
-    pub fn update_routes(&self, now: u64) -> Result<bool> {
+    pub(crate) fn update_routes(&self, now: u64) -> Result<bool> {
         let (table, routes) = self.routes(now)?;
         self.set_routes(&table, &routes.rules)
     }
 
-    pub fn remove_routes(&self) -> Result<()> {
+    pub(crate) fn remove_routes(&self) -> Result<()> {
         self.set_routes(&self.table()?, &[]).map(drop)
     }
 
@@ -147,7 +147,7 @@ impl Machine {
     }
 
     /// Makes the system's resolver read the rules and forget its answers. After a failure the answers expire by their TTL.
-    pub fn flush_caches(&self) {
+    pub(crate) fn flush_caches(&self) {
         let _ = match self.platform() {
             Platform::Windows => [
                 run_windows_program("sc", &["control", "Dnscache", "paramchange"]),
@@ -161,12 +161,12 @@ impl Machine {
     }
 
     /// The directory of the https settings and certificates.
-    pub fn https_dir(&self) -> PathBuf {
+    pub(crate) fn https_dir(&self) -> PathBuf {
         self.root.at(&self.layout.file(settings::DIR_NAME))
     }
 
     /// The labels for which https is enabled. Starts no program.
-    pub fn https_labels(&self) -> Vec<String> {
+    pub(crate) fn https_labels(&self) -> Vec<String> {
         let settings = Settings::load(&self.https_dir().join(SETTINGS_NAME)).ok().flatten();
         settings.map_or(Vec::new(), |settings| settings.labels())
     }
@@ -178,7 +178,7 @@ fn query(service: Service) -> Result<Option<bool>> {
     })
 }
 
-pub fn run_windows_program(name: &str, arguments: &[&str]) -> io::Result<()> {
+pub(crate) fn run_windows_program(name: &str, arguments: &[&str]) -> io::Result<()> {
     run(windows_services::system_program(name)?.as_ref(), arguments)
 }
 

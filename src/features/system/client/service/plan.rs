@@ -10,7 +10,7 @@ use crate::os::{platform::Platform, windows_services::Access};
 
 /// One of the two services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Service {
+pub(crate) enum Service {
     /// Serves the user's pages, without privileges.
     Daemon,
     /// Keeps the routes equal to the daemon's list of suffixes, with privileges. On Windows it also lists the signed-in users.
@@ -19,14 +19,14 @@ pub enum Service {
 
 impl Service {
     /// Its name on Windows, and its label for launchd.
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Service::Daemon => "djdns",
             Service::Routes => "djdns-routes",
         }
     }
 
-    pub fn description(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
             Service::Daemon => "Serves the pages of djdns, and syncs them with peers.",
             Service::Routes => "Sends DNS queries for the names in pages to djdns.",
@@ -36,39 +36,39 @@ impl Service {
 
 /// The files of the services. Only administrators can write `home`.
 #[derive(Clone, Debug)]
-pub struct Layout {
+pub(crate) struct Layout {
     pub platform: Platform,
     pub home: String,
 }
 
 impl Layout {
-    pub fn file(&self, name: &str) -> String {
+    pub(crate) fn file(&self, name: &str) -> String {
         let separator = if self.platform == Platform::Windows { '\\' } else { '/' };
         format!("{}{separator}{name}", self.home)
     }
 
-    pub fn program(&self) -> String {
+    pub(crate) fn program(&self) -> String {
         self.file(if self.platform == Platform::Windows { "djdns.exe" } else { "djdns" })
     }
 
     /// The program from before an update, until the new program runs.
-    pub fn previous_program(&self) -> String {
+    pub(crate) fn previous_program(&self) -> String {
         self.file("djdns.previous")
     }
 
-    pub fn record(&self) -> String {
+    pub(crate) fn record(&self) -> String {
         self.file("service.json")
     }
 
     /// The only part that the daemon can write: its log, and its list of suffixes.
-    pub fn daemon_dir(&self) -> String {
+    pub(crate) fn daemon_dir(&self) -> String {
         self.file("daemon")
     }
 }
 
 /// The record of the changes of `djdns system enable`. All users can read it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Record {
+pub(crate) struct Record {
     pub version: u32,
     /// False while the services are installed or removed, and after that was interrupted.
     pub is_complete: bool,
@@ -83,7 +83,7 @@ pub struct Record {
 
 /// How the daemon runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Daemon {
+pub(crate) struct Daemon {
     pub data_dir: String,
     /// The configuration file, which need not exist.
     pub config: String,
@@ -95,14 +95,14 @@ pub struct Daemon {
 
 /// The user who ran `sudo`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct User {
+pub(crate) struct User {
     pub name: String,
     pub id: u32,
     pub group: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub(crate) enum Step {
     Save(Record),
     /// Replaces the services' program, and keeps the previous program.
     CopyProgram(PathBuf),
@@ -135,7 +135,7 @@ pub enum Step {
 }
 
 /// Installs or updates the services with a copy of `program`.
-pub fn install(layout: &Layout, record: &Record, program: PathBuf) -> Vec<Step> {
+pub(crate) fn install(layout: &Layout, record: &Record, program: PathBuf) -> Vec<Step> {
     let daemon = &record.daemon;
     let copy = layout.program();
     let dir = layout.daemon_dir();
@@ -191,12 +191,12 @@ pub fn install(layout: &Layout, record: &Record, program: PathBuf) -> Vec<Step> 
 }
 
 /// Changes only the options or the pause.
-pub fn reroute(record: &Record) -> Vec<Step> {
+pub(crate) fn reroute(record: &Record) -> Vec<Step> {
     vec![Step::Save(record.clone()), Step::UpdateRoutes]
 }
 
 /// Removes the services and the routes. An interrupted removal can have left them without a record.
-pub fn uninstall(platform: Platform, record: Option<&Record>) -> Vec<Step> {
+pub(crate) fn uninstall(platform: Platform, record: Option<&Record>) -> Vec<Step> {
     let begun = record.map(|record| Step::Save(Record { is_complete: false, ..record.clone() }));
     let mut steps: Vec<Step> = begun.into_iter().collect();
     steps.extend([Step::Stop(Service::Routes), Step::RemoveRoutes, Step::Stop(Service::Daemon)]);
@@ -228,7 +228,7 @@ fn shared(daemon: &Daemon) -> Vec<(String, Access)> {
 impl Step {
     /// The step as an imperative, for `--dry-run` and for errors.
     /// The alternate form, `{:#}`, leaves out a service's command, which is too long for the first line of an error.
-    pub fn describe<'a>(&'a self, layout: &'a Layout) -> impl fmt::Display + 'a {
+    pub(crate) fn describe<'a>(&'a self, layout: &'a Layout) -> impl fmt::Display + 'a {
         let program = layout.program();
         let daemon = Service::Daemon.name();
         fmt::from_fn(move |f| match self {

@@ -18,24 +18,24 @@ const MARK: &str = "# Written by djdns. `djdns system disable` removes this file
 const FLAGS: &str = "flags a aaaa";
 
 /// The name of the place that holds the routes, for messages.
-pub fn name(platform: Platform) -> &'static str {
+pub(crate) fn name(platform: Platform) -> &'static str {
     if platform == Platform::Windows { "NRPT rules" } else { RESOLVERS }
 }
 
 /// Whether the directory or registry key for the rules exists.
-pub fn exists(platform: Platform, root: &Root) -> bool {
+pub(crate) fn exists(platform: Platform, root: &Root) -> bool {
     if platform == Platform::Windows { nrpt::exists() } else { root.has(RESOLVERS) }
 }
 
 /// Removes the directory or registry key, if it is empty.
-pub fn remove_if_empty(platform: Platform, root: &Root) -> Result<()> {
+pub(crate) fn remove_if_empty(platform: Platform, root: &Root) -> Result<()> {
     match platform {
         Platform::Windows => nrpt::remove_if_empty().map_err(registry_error),
         _ => root.remove_empty(RESOLVERS),
     }
 }
 
-pub fn read(platform: Platform, root: &Root) -> Result<Table> {
+pub(crate) fn read(platform: Platform, root: &Root) -> Result<Table> {
     if platform == Platform::Windows {
         return nrpt::rules().map(of_nrpt).map_err(registry_error);
     }
@@ -57,7 +57,7 @@ pub fn read(platform: Platform, root: &Root) -> Result<Table> {
 }
 
 /// Makes the rules of djdns equal to `wanted`.
-pub fn write(platform: Platform, root: &Root, table: &Table, wanted: &[Rule]) -> Result<()> {
+pub(crate) fn write(platform: Platform, root: &Root, table: &Table, wanted: &[Rule]) -> Result<()> {
     let (stale, missing) = table.changes(wanted);
     let missing = missing.into_iter().filter_map(|rule| Some((rule, rule.server?)));
     if platform == Platform::Windows {

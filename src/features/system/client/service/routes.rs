@@ -15,11 +15,11 @@ use crate::{
 };
 
 /// How the registry keys of the NRPT rules of djdns begin. A number follows.
-pub const RULE_PREFIX: &str = "djdns-route-";
+pub(crate) const RULE_PREFIX: &str = "djdns-route-";
 
 /// A file in /etc/resolver, or an NRPT rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rule {
+pub(crate) struct Rule {
     /// The name of the file or the registry key.
     pub name: String,
     /// `None` if the rule is damaged.
@@ -32,7 +32,7 @@ pub struct Rule {
 
 /// The rules that a machine has.
 #[derive(Debug, Default)]
-pub struct Table {
+pub(crate) struct Table {
     pub own: Vec<Rule>,
     /// The suffixes of all other rules, in lower case and without dots at their ends.
     pub foreign: Vec<String>,
@@ -40,7 +40,7 @@ pub struct Table {
 
 /// The rules that a machine should have.
 #[derive(Debug, Default)]
-pub struct Routes {
+pub(crate) struct Routes {
     pub rules: Vec<Rule>,
     /// Suffixes that are left out, because they exist outside the pages and no administrator has allowed them.
     pub public: Vec<String>,
@@ -50,7 +50,7 @@ pub struct Routes {
 
 impl Routes {
     /// `allowed` has the domains of `djdns system enable --domain`.
-    pub fn of(platform: Platform, list: &SuffixList, allowed: &[String], table: &Table) -> Routes {
+    pub(crate) fn of(platform: Platform, list: &SuffixList, allowed: &[String], table: &Table) -> Routes {
         let mut routes = Routes::default();
         let mut suffixes = list.suffixes.clone();
         if !can_use(platform, list.address) {
@@ -74,26 +74,26 @@ impl Routes {
 
 impl Table {
     /// The names of the rules to remove, and the rules to write.
-    pub fn changes<'a>(&'a self, wanted: &'a [Rule]) -> (Vec<&'a str>, Vec<&'a Rule>) {
+    pub(crate) fn changes<'a>(&'a self, wanted: &'a [Rule]) -> (Vec<&'a str>, Vec<&'a Rule>) {
         let stale = self.own.iter().filter(|own| !wanted.iter().any(|rule| rule.name == own.name));
         let missing = wanted.iter().filter(|rule| !self.own.contains(rule));
         (stale.map(|rule| rule.name.as_str()).collect(), missing.collect())
     }
 
-    pub fn matches(&self, wanted: &[Rule]) -> bool {
+    pub(crate) fn matches(&self, wanted: &[Rule]) -> bool {
         let (stale, missing) = self.changes(wanted);
         stale.is_empty() && missing.is_empty()
     }
 
     /// The addresses to which the rules of djdns send queries.
-    pub fn servers(&self) -> Vec<SocketAddr> {
+    pub(crate) fn servers(&self) -> Vec<SocketAddr> {
         let mut servers: Vec<SocketAddr> = self.own.iter().filter_map(|rule| rule.server).collect();
         servers.dedup();
         servers
     }
 
     /// The suffixes that are sent to djdns, sorted.
-    pub fn suffixes(&self) -> Vec<String> {
+    pub(crate) fn suffixes(&self) -> Vec<String> {
         let namespaces = self.own.iter().flat_map(|rule| &rule.namespaces);
         let mut suffixes: Vec<String> = namespaces.map(|name| suffix_of(name)).collect();
         suffixes.order();
@@ -103,17 +103,17 @@ impl Table {
 }
 
 /// The suffix that a namespace or a file name stands for. Both systems ignore the case.
-pub fn suffix_of(namespace: &str) -> String {
+pub(crate) fn suffix_of(namespace: &str) -> String {
     namespace.trim_matches('.').to_ascii_lowercase()
 }
 
 /// Whether a rule can name this address. An NRPT rule has no port.
-pub fn can_use(platform: Platform, address: SocketAddr) -> bool {
+pub(crate) fn can_use(platform: Platform, address: SocketAddr) -> bool {
     platform != Platform::Windows || address.port() == 53
 }
 
 /// Whether a suffix may go to djdns. `allowed` has the public domains that an administrator has named.
-pub fn is_routable(suffix: &str, allowed: &[String]) -> bool {
+pub(crate) fn is_routable(suffix: &str, allowed: &[String]) -> bool {
     let covers = |domain: &String| format!(".{suffix}").ends_with(&format!(".{domain}"));
     let is_private = Name::parse(suffix).is_ok_and(|name| reverse_name::is_private(name.wire()));
     is_private || !is_public(suffix) || allowed.iter().any(covers)

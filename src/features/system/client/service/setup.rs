@@ -18,7 +18,7 @@ use crate::{
 const STAFF: u32 = 20;
 
 /// The daemon for this command. `installed` stays, unless the command names another data directory or configuration.
-pub fn daemon(client: &Client, machine: &Machine, installed: Option<&Daemon>) -> Result<Daemon> {
+pub(crate) fn daemon(client: &Client, machine: &Machine, installed: Option<&Daemon>) -> Result<Daemon> {
     let config_file = client.options().config_file.as_deref();
     let names_data_dir = client.options().data_dir.is_some()
         || environment("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
@@ -72,7 +72,7 @@ pub fn daemon(client: &Client, machine: &Machine, installed: Option<&Daemon>) ->
     Ok(daemon)
 }
 
-pub fn is_same_path(a: &Path, b: &Path) -> bool {
+pub(crate) fn is_same_path(a: &Path, b: &Path) -> bool {
     resolved(a) == resolved(b)
 }
 
@@ -81,7 +81,7 @@ fn resolved(path: &Path) -> PathBuf {
 }
 
 /// The service gets access to everything in the directory, so a mistyped path must not pass.
-pub fn check_data_dir(dir: &Path) -> Result<()> {
+pub(crate) fn check_data_dir(dir: &Path) -> Result<()> {
     let has_files = dir.read_dir().is_ok_and(|mut entries| entries.next().is_some());
     match has_files && node::is_new(dir) {
         true => Err(ClientError::refused(format!(
@@ -93,7 +93,7 @@ pub fn check_data_dir(dir: &Path) -> Result<()> {
 }
 
 /// An absolute path as an argument of a service.
-pub fn path_text(path: &Path) -> Result<String> {
+pub(crate) fn path_text(path: &Path) -> Result<String> {
     let text = path::absolute(path).ok().and_then(|path| path.into_os_string().into_string().ok());
     text.filter(|text| !text.contains(char::is_control)).ok_or_else(|| {
         ClientError::refused(format!(

@@ -16,7 +16,7 @@ use crate::{
     os::{nrpt, platform::Platform},
 };
 
-pub fn status(machine: &Machine, now: u64) -> Result<SystemStatus> {
+pub(crate) fn status(machine: &Machine, now: u64) -> Result<SystemStatus> {
     let record = machine.record()?;
     let (table, routes) = machine.routes(now)?;
     let paused_until = record.as_ref().and_then(|record| record.paused_until);
@@ -85,7 +85,7 @@ fn is_overridden(machine: &Machine) -> bool {
 }
 
 /// Why names of pages do not reach the service.
-pub fn obstacles(machine: &Machine, routes: &Routes) -> Vec<String> {
+pub(crate) fn obstacles(machine: &Machine, routes: &Routes) -> Vec<String> {
     let mut obstacles = Vec::new();
     if is_overridden(machine) {
         obstacles.push(

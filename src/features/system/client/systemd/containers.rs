@@ -20,20 +20,20 @@ use crate::{
 };
 
 /// Whether the machine needs the relay, and it does not run.
-pub fn lacks_relay(root: &Root) -> bool {
+pub(crate) fn lacks_relay(root: &Root) -> bool {
     engines::is_any_installed(root) && !relay::is_running(root)
 }
 
 /// Starts the relay, or restarts it with the present program. Its unit does nothing without an engine.
 ///
 /// The machine itself works without the relay, so a failure stops nothing. [`problem`] reports it.
-pub fn start_relay() {
+pub(crate) fn start_relay() {
     let _ = systemctl(&["reset-failed", RELAY]);
     let _ = systemctl(&["restart", RELAY]).inspect_err(|error| tracing::debug!("{error:#}"));
 }
 
 /// Why containers do not reach the relay.
-pub fn problem(root: &Root) -> Option<NameserverProblem> {
+pub(crate) fn problem(root: &Root) -> Option<NameserverProblem> {
     if lacks_relay(root) {
         return Some(NameserverProblem::RelayStopped { unit: RELAY.to_owned() });
     }
@@ -43,14 +43,14 @@ pub fn problem(root: &Root) -> Option<NameserverProblem> {
 }
 
 /// The circle of a machine whose nameserver runs in a container, and gets the relay as its upstream.
-pub fn circle(root: &Root) -> Option<NameserverProblem> {
+pub(crate) fn circle(root: &Root) -> Option<NameserverProblem> {
     let Installation { engine, settings, .. } =
         engines::installed(root).into_iter().find(|installation| installation.names_relay(root))?;
     Some(NameserverProblem::EngineCircle { engine, settings: settings.to_owned() })
 }
 
 /// Tells the user of `enable` what containers get. With `is_new`, the machine has just begun to ask djdns.
-pub fn report(client: &Client, root: &Root, is_new: bool) {
+pub(crate) fn report(client: &Client, root: &Root, is_new: bool) {
     if let Some(problem) = problem(root) {
         client.warn(problem);
         return;
@@ -66,7 +66,7 @@ pub fn report(client: &Client, root: &Root, is_new: bool) {
 }
 
 /// The engines that give the relay's address to a container only on request.
-pub fn missing_options(root: &Root) -> Vec<Advice> {
+pub(crate) fn missing_options(root: &Root) -> Vec<Advice> {
     let mut advice = Vec::new();
     if !relay::is_running(root) {
         return advice;
@@ -93,7 +93,7 @@ pub fn missing_options(root: &Root) -> Vec<Advice> {
 }
 
 /// The engines whose settings name the relay although it is gone.
-pub fn leftover_lines(root: &Root) -> Vec<Advice> {
+pub(crate) fn leftover_lines(root: &Root) -> Vec<Advice> {
     let mut advice = Vec::new();
 
     for installation in engines::installed(root) {
@@ -106,7 +106,7 @@ pub fn leftover_lines(root: &Root) -> Vec<Advice> {
 }
 
 /// Tells the user of `disable` what each engine needs, now that the relay is gone.
-pub fn report_removal(client: &Client, root: &Root, had_relay: bool) {
+pub(crate) fn report_removal(client: &Client, root: &Root, had_relay: bool) {
     let lines = leftover_lines(root);
     let engines = engines::installed(root);
 

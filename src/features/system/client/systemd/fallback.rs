@@ -24,7 +24,7 @@ use crate::{
     text::shell_word::typed,
 };
 
-pub const SCRIPT: &str = "/var/lib/djdns-system/fallback.sh";
+pub(crate) const SCRIPT: &str = "/var/lib/djdns-system/fallback.sh";
 
 /// The script's name while the user does not allow the fallback. Then only her own commands run it.
 const BLOCKED_SCRIPT: &str = "/var/lib/djdns-system/fallback.sh.off";
@@ -43,16 +43,16 @@ restore() { [ ! -e "$2" ] && [ ! -L "$2" ] || mv -f "$2" "$1" || cat "$2" > "$1"
 "#;
 
 /// Whether a script is ready, and the machine may run it by itself.
-pub fn is_allowed(root: &Root) -> bool {
+pub(crate) fn is_allowed(root: &Root) -> bool {
     root.has(SCRIPT)
 }
 
-pub fn is_prepared(root: &Root) -> bool {
+pub(crate) fn is_prepared(root: &Root) -> bool {
     root.has(SCRIPT) || root.has(BLOCKED_SCRIPT)
 }
 
 /// Prepares the undoing of a record. This comes before its files are changed.
-pub fn prepare(root: &Root, record: &Record, is_allowed: bool) -> Result<()> {
+pub(crate) fn prepare(root: &Root, record: &Record, is_allowed: bool) -> Result<()> {
     for change in record.changes.iter().filter(|change| change.before != Thing::Absent) {
         root.put(&spare(&change.path), &change.before)?;
         file_system::copy_label(&root.at(&change.path), &root.at(&spare(&change.path)));
@@ -64,7 +64,7 @@ pub fn prepare(root: &Root, record: &Record, is_allowed: bool) -> Result<()> {
 }
 
 /// Allows or blocks a prepared script. A full disk does not prevent that.
-pub fn allow(root: &Root, is_allowed: bool) -> Result<()> {
+pub(crate) fn allow(root: &Root, is_allowed: bool) -> Result<()> {
     let [from, to] = if is_allowed { [BLOCKED_SCRIPT, SCRIPT] } else { [SCRIPT, BLOCKED_SCRIPT] };
     if !root.has(from) {
         return Ok(());
@@ -75,7 +75,7 @@ pub fn allow(root: &Root, is_allowed: bool) -> Result<()> {
 }
 
 /// Runs the script, even if it is blocked. Returns false if none is prepared, or if another program has resolv.conf.
-pub fn run(root: &Root) -> Result<bool> {
+pub(crate) fn run(root: &Root) -> Result<bool> {
     let Some(script) = [SCRIPT, BLOCKED_SCRIPT].into_iter().find(|path| root.has(path)) else {
         return Ok(false);
     };
@@ -90,7 +90,7 @@ pub fn run(root: &Root) -> Result<bool> {
 }
 
 /// systemd refuses the sixth start of a unit within ten seconds, and the machine would then have no resolver. This resets the count.
-pub fn with_resets(commands: &[Vec<String>]) -> Vec<Vec<String>> {
+pub(crate) fn with_resets(commands: &[Vec<String>]) -> Vec<Vec<String>> {
     let mut all = Vec::new();
     for command in commands {
         if let [program, verb, unit] = &command[..]

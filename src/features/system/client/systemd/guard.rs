@@ -43,7 +43,7 @@ use crate::{
 
 /// Decides whether the daemon answers. A query every second would fill the query log, so a renewed list mostly stands in for it.
 #[derive(Default)]
-pub struct Monitor {
+pub(crate) struct Monitor {
     renewed: Option<SystemTime>,
     /// The checks since the last response. `None` while the daemon counts as silent.
     since_response: Option<u32>,
@@ -52,7 +52,7 @@ pub struct Monitor {
 
 impl Monitor {
     /// Returns the daemon's list while the daemon counts as answering.
-    pub fn check(
+    pub(crate) fn check(
         &mut self,
         heartbeat: Option<Heartbeat>,
         responds: impl FnOnce(SocketAddr) -> bool,
@@ -85,7 +85,7 @@ impl Monitor {
 
 /// The state in which the machine should be.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Goal {
+pub(crate) enum Goal {
     Djdns {
         desired: DesiredSetup,
         may_fall_back: bool,
@@ -102,7 +102,7 @@ pub enum Goal {
 
 impl Goal {
     /// The goal beside a VPN. With `is_held` the VPN has resolv.conf, and with `forwards` its resolver forwards to djdns.
-    pub fn beside_vpn(self, root: &Root, is_held: bool, forwards: bool) -> Goal {
+    pub(crate) fn beside_vpn(self, root: &Root, is_held: bool, forwards: bool) -> Goal {
         let has_own_file =
             matches!(Record::load(root), Ok(Some(held)) if vpn::own_file(&held).is_some());
         let is_protected = match self {
@@ -124,7 +124,7 @@ impl Goal {
     }
 }
 
-pub fn goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) -> Goal {
+pub(crate) fn goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) -> Goal {
     match answering {
         _ if record.is_paused(now) => Goal::Previous,
         Some(list) => {
@@ -136,7 +136,7 @@ pub fn goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) ->
 }
 
 /// Changes the machine if it is not in this state. Returns whether it did.
-pub fn reach(root: &Root, goal: &Goal) -> Result<bool> {
+pub(crate) fn reach(root: &Root, goal: &Goal) -> Result<bool> {
     vpn::repair(root)?;
 
     match goal {
@@ -166,7 +166,7 @@ pub fn reach(root: &Root, goal: &Goal) -> Result<bool> {
 }
 
 /// Whether the machine has these settings. A person's edits do not count, but a file that a program has replaced does.
-pub fn is_applied(root: &Root, desired: &DesiredSetup) -> Result<bool> {
+pub(crate) fn is_applied(root: &Root, desired: &DesiredSetup) -> Result<bool> {
     let Some(held) = Record::load(root)? else { return Ok(false) };
     Ok(held.desired == *desired && fallback::is_prepared(root) && is_intact(root, &held)?)
 }
@@ -272,7 +272,7 @@ fn await_daemon(root: &Root) {
 }
 
 /// Runs until it is killed.
-pub fn run(root: &Root) -> Result<()> {
+pub(crate) fn run(root: &Root) -> Result<()> {
     let load = || {
         ServiceRecord::load(root)?.ok_or_else(|| {
             ClientError::refused("the guard has nothing to do, because the service is not set up")

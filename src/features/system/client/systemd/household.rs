@@ -27,12 +27,12 @@ use crate::{
 };
 
 /// Whether this machine's programs cannot ask djdns at this address. Only systemd-resolved can use another port than 53.
-pub fn is_behind(root: &Root, address: SocketAddr) -> bool {
+pub(crate) fn is_behind(root: &Root, address: SocketAddr) -> bool {
     address.port() != 53 && !programs_ask_resolved(root)
 }
 
 /// Whether the service runs, and is behind another server.
-pub fn is_service_behind(root: &Root) -> bool {
+pub(crate) fn is_service_behind(root: &Root) -> bool {
     reports::heartbeat(root).is_some_and(|(list, _)| is_behind(root, list.address))
 }
 
@@ -50,7 +50,7 @@ fn programs_ask_resolved(root: &Root) -> bool {
 }
 
 /// The address that a service will get when it starts for the first time.
-pub fn expected_address(root: &Root, record: &ServiceRecord) -> SocketAddr {
+pub(crate) fn expected_address(root: &Root, record: &ServiceRecord) -> SocketAddr {
     let dns = probe::status_at(record.data_dir.as_ref()).map_or(Vec::new(), |status| status.dns);
     let is_own = dns.iter().any(|address| address.ends_with(":53"));
     let candidates = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
@@ -63,14 +63,14 @@ pub fn expected_address(root: &Root, record: &ServiceRecord) -> SocketAddr {
 
 /// When to check a server on which this machine does not depend.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Check {
+pub(crate) enum Check {
     Always,
     /// Only after the user has begun to forward names. She may not want page names in the household.
     IfSetUp,
 }
 
 /// Why the household, or this machine behind the other server, does not get page names.
-pub fn problem(
+pub(crate) fn problem(
     root: &Root,
     record: &ServiceRecord,
     list: &SuffixList,
@@ -85,7 +85,7 @@ pub fn problem(
 }
 
 /// Whether this machine has another DNS server that probably runs in a container.
-pub fn has_server_in_container(root: &Root, record: &ServiceRecord, list: &SuffixList) -> bool {
+pub(crate) fn has_server_in_container(root: &Root, record: &ServiceRecord, list: &SuffixList) -> bool {
     let target = target(record, list);
     OtherServer::find(root, &target).is_some_and(|server| !server.has_local_settings(root))
 }
@@ -135,7 +135,7 @@ fn not_asked(root: &Root, target: &Target<'_>, server: &OtherServer) -> Option<O
 }
 
 /// Tells the user of `enable` what the other server needs, or that it works. Returns the result for a service behind that server.
-pub fn report(
+pub(crate) fn report(
     client: &Client,
     root: &Root,
     record: &ServiceRecord,
@@ -156,7 +156,7 @@ pub fn report(
 }
 
 /// What the other server keeps of the service after its removal.
-pub fn leftover(root: &Root, record: &ServiceRecord) -> Option<OtherServerProblem> {
+pub(crate) fn leftover(root: &Root, record: &ServiceRecord) -> Option<OtherServerProblem> {
     let address = reports::heartbeat(root).map(|(list, _)| list.address).or(record.address)?;
     let target = Target::new(record.data_dir.as_ref(), address, &[], &[]);
 
@@ -164,6 +164,6 @@ pub fn leftover(root: &Root, record: &ServiceRecord) -> Option<OtherServerProble
 }
 
 /// The domains that the other server forwards when all is well.
-pub fn domains(record: &ServiceRecord, list: &SuffixList) -> Vec<String> {
+pub(crate) fn domains(record: &ServiceRecord, list: &SuffixList) -> Vec<String> {
     target(record, list).domains
 }

@@ -35,10 +35,10 @@ use crate::{
 };
 
 /// The program from before an update, until the new program runs.
-pub const PREVIOUS_PROGRAM: &str = "/usr/local/sbin/.djdns-service.previous";
+pub(crate) const PREVIOUS_PROGRAM: &str = "/usr/local/sbin/.djdns-service.previous";
 
 /// Whether the service has this program and its units.
-pub fn is_installed(root: &Root, record: &ServiceRecord, program: &Path) -> bool {
+pub(crate) fn is_installed(root: &Root, record: &ServiceRecord, program: &Path) -> bool {
     let is_written = |(path, thing): &(String, Thing)| {
         root.read(path).is_ok_and(|present| present.says_as(thing))
     };
@@ -49,7 +49,7 @@ pub fn is_installed(root: &Root, record: &ServiceRecord, program: &Path) -> bool
 }
 
 /// Writes the record, the program and the units. What runs keeps running.
-pub fn write_files(root: &Root, record: &ServiceRecord, program: &Path) -> anyhow::Result<()> {
+pub(crate) fn write_files(root: &Root, record: &ServiceRecord, program: &Path) -> anyhow::Result<()> {
     create_public_dir(&root.at(RECORD_DIR))?;
     record.save(root)?;
 
@@ -65,7 +65,7 @@ pub fn write_files(root: &Root, record: &ServiceRecord, program: &Path) -> anyho
 }
 
 /// Creates the data directory as its user. The service never does that, because a missing directory may only be unmounted.
-pub fn create_node(record: &ServiceRecord) -> anyhow::Result<()> {
+pub(crate) fn create_node(record: &ServiceRecord) -> anyhow::Result<()> {
     let Daemon::Own { user, group, .. } = record.daemon else { return Ok(()) };
     if !node::is_new(record.data_dir.as_ref()) {
         return Ok(());
@@ -77,7 +77,7 @@ pub fn create_node(record: &ServiceRecord) -> anyhow::Result<()> {
 }
 
 /// Starts or restarts the daemon, and returns its list once it answers.
-pub fn start_daemon(
+pub(crate) fn start_daemon(
     client: &Client,
     root: &Root,
     record: &ServiceRecord,
@@ -120,13 +120,13 @@ pub fn start_daemon(
 }
 
 /// Starts or restarts the guard, and waits until the machine has the settings of the record.
-pub fn start_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
+pub(crate) fn start_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
     let _ = systemctl(&["reset-failed", GUARD]);
     systemctl(&["restart", GUARD])?;
     await_guard(root, record, list)
 }
 
-pub fn await_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
+pub(crate) fn await_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
     if record.is_paused(clock::now())
         || vpn::is_in_front(root, record)
         || household::is_behind(root, list.address)
@@ -149,7 +149,7 @@ pub fn await_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> an
 }
 
 /// Stops the guard. systemd then restores the previous nameservers, if that is allowed.
-pub fn stop_guard(root: &Root) -> anyhow::Result<()> {
+pub(crate) fn stop_guard(root: &Root) -> anyhow::Result<()> {
     stop(root, GUARD)
 }
 
@@ -162,7 +162,7 @@ fn stop(root: &Root, unit: &str) -> anyhow::Result<()> {
 }
 
 /// Removes the units, the program and the record. An interrupted removal can have left them without a record.
-pub fn remove(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<()> {
+pub(crate) fn remove(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<()> {
     stop(root, USER_SERVICE)?;
     stop(root, RELAY)?;
     for path in [GUARD, USER_SERVICE, RELAY].into_iter().flat_map(units::paths) {
@@ -191,7 +191,7 @@ pub fn remove(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<()>
 }
 
 /// Starts the user's own daemon in place of the service: by her login's unit, or else by a command. Returns whether a daemon runs.
-pub fn start_own_daemon(record: &ServiceRecord) -> bool {
+pub(crate) fn start_own_daemon(record: &ServiceRecord) -> bool {
     let runs = || probe::status_at(record.data_dir.as_ref()).is_some();
     let Daemon::Own { user, group, options } = &record.daemon else { return runs() };
 
@@ -208,13 +208,13 @@ pub fn start_own_daemon(record: &ServiceRecord) -> bool {
 }
 
 /// Whether `djdns system enable` has left a part of the service.
-pub fn has_traces(root: &Root) -> bool {
+pub(crate) fn has_traces(root: &Root) -> bool {
     let mut units = [GUARD, USER_SERVICE, RELAY].into_iter().flat_map(units::paths);
     root.has(SERVICE_RECORD) || root.has(PROGRAM) || units.any(|path| root.has(&path))
 }
 
 /// The paths that [`remove`] removes.
-pub fn paths(root: &Root, record: Option<&ServiceRecord>) -> Vec<String> {
+pub(crate) fn paths(root: &Root, record: Option<&ServiceRecord>) -> Vec<String> {
     let units = record.map(units::files).unwrap_or_default().into_iter().map(|(path, _)| path);
     let all = units.chain([PROGRAM, SERVICE_RECORD].map(str::to_owned));
     all.filter(|path| root.has(path)).collect()

@@ -20,7 +20,7 @@ use crate::{
     os::interfaces::INTERFACES_DIR,
 };
 
-pub const NAME: &str = "djdns0";
+pub(crate) const NAME: &str = "djdns0";
 
 /// systemd-resolved ignores a link without an address of global scope. No host chooses this address (RFC 3927 section 2.1).
 const ADDRESS: &str = "169.254.0.153/32";
@@ -60,7 +60,7 @@ impl Settings {
 /// Whether programs ask systemd-resolved, and the commands for a link work. `resolvectl` needs D-Bus.
 ///
 /// If a VPN's file hides the manager, a running systemd-resolved counts as the manager.
-pub fn is_possible(root: &Root, found: &ResolverSetup, is_hidden: bool) -> bool {
+pub(crate) fn is_possible(root: &Root, found: &ResolverSetup, is_hidden: bool) -> bool {
     let runs = || run_line("systemctl is-active systemd-resolved").is_ok();
     (found.manager == Governor::Resolved || is_hidden && found.manager == Governor::Plain && runs())
         && !found.uplink
@@ -92,7 +92,7 @@ fn other_links(root: &Root) -> Vec<Settings> {
 }
 
 /// Tells the daemon and `status` where systemd-resolved sends other names.
-pub fn publish_others(root: &Root) -> std::io::Result<()> {
+pub(crate) fn publish_others(root: &Root) -> std::io::Result<()> {
     let mut text = String::new();
     let mut domains = Vec::new();
     for link in other_links(root) {
@@ -131,7 +131,7 @@ fn wanted(root: &Root, desired: &DesiredSetup) -> Settings {
 }
 
 /// Whether the link has these settings, or is absent if they need none.
-pub fn is_applied(root: &Root, desired: &DesiredSetup) -> bool {
+pub(crate) fn is_applied(root: &Root, desired: &DesiredSetup) -> bool {
     let index = index(root);
     if !desired.by_link {
         return index.is_empty();
@@ -140,7 +140,7 @@ pub fn is_applied(root: &Root, desired: &DesiredSetup) -> bool {
 }
 
 /// Creates, changes or deletes the link.
-pub fn apply(root: &Root, desired: &DesiredSetup) -> anyhow::Result<()> {
+pub(crate) fn apply(root: &Root, desired: &DesiredSetup) -> anyhow::Result<()> {
     if is_applied(root, desired) {
         return Ok(());
     }

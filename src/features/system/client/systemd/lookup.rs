@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The first obstacle. Known obstacles come before the lookup of a page name, which would send that name to another server.
-pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
+pub(crate) fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
     let (list, _) = reports::heartbeat(root).filter(|_| root.is_real())?;
     if let Some(problem) = household::problem(root, record, &list, Check::IfSetUp) {
         return Some(NameserverProblem::OtherServer(problem));
@@ -91,7 +91,7 @@ pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem>
 }
 
 /// Why programs do not ask djdns for a name.
-pub fn obstacle_for(
+pub(crate) fn obstacle_for(
     root: &Root,
     record: &ServiceRecord,
     name: &str,
@@ -117,13 +117,13 @@ pub fn obstacle_for(
     }
 }
 
-pub fn taken_by_vpn(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
+pub(crate) fn taken_by_vpn(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
     let server = vpn::holder(root, record).ok()??;
     (!probe::forwards_to_djdns(&server)).then_some(NameserverProblem::Taken { server })
 }
 
 /// Names the servers from before a VPN, if the machine has no names because version 0.5 has kept the VPN's servers.
-pub fn lost_original(root: &Root) -> Option<NameserverProblem> {
+pub(crate) fn lost_original(root: &Root) -> Option<NameserverProblem> {
     earlier_servers(root).filter(|_| !probe::has_other_names())
 }
 

@@ -45,12 +45,12 @@ struct Network {
 }
 
 /// Whether resolv.conf lists the relay now.
-pub fn lists_relay(root: &Root) -> bool {
+pub(crate) fn lists_relay(root: &Root) -> bool {
     nameservers(&root.text(RESOLV_CONF)).contains(&RELAY_ADDRESS.to_string().as_str())
 }
 
 /// Whether resolv.conf lists the relay once the machine has these settings.
-pub fn would_list_relay(root: &Root, desired: &DesiredSetup) -> bool {
+pub(crate) fn would_list_relay(root: &Root, desired: &DesiredSetup) -> bool {
     let has_resolved = || {
         apply::planned(root, desired)
             .is_ok_and(|(held, _)| held.manager == Governor::Resolved.name())
@@ -61,7 +61,7 @@ pub fn would_list_relay(root: &Root, desired: &DesiredSetup) -> bool {
 /// The networks that are cut off. `is_listed` says whether resolv.conf lists the relay. Only root finds all of them.
 ///
 /// An engine that is stopped, or does not respond, keeps the networks that the `previous` record has for it.
-pub fn find(
+pub(crate) fn find(
     root: &Root,
     is_listed: bool,
     previous: Option<&ServiceRecord>,
@@ -80,7 +80,7 @@ pub fn find(
 }
 
 /// Groups networks by their engine, and leaves out the engines that do not give the relay to all containers.
-pub fn by_engine(root: &Root, networks: &[ContainerNetwork], is_listed: bool) -> Vec<CutOff> {
+pub(crate) fn by_engine(root: &Root, networks: &[ContainerNetwork], is_listed: bool) -> Vec<CutOff> {
     let mut groups = Vec::new();
 
     for installation in giving_relay(root, is_listed) {
@@ -97,7 +97,7 @@ pub fn by_engine(root: &Root, networks: &[ContainerNetwork], is_listed: bool) ->
 }
 
 /// The networks that `enable` has not named. This asks no engine, so that it is quick and needs no privileges.
-pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
+pub(crate) fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
     let mut networks = record.found_networks.clone();
     add_new(&mut networks, in_podman_files(root));
     networks.retain(|network| !record.reported_networks.contains(network));
@@ -107,7 +107,7 @@ pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem>
 }
 
 /// What `enable` has said about networks, as far as it still applies.
-pub fn reminders(root: &Root, record: &ServiceRecord) -> Vec<Advice> {
+pub(crate) fn reminders(root: &Root, record: &ServiceRecord) -> Vec<Advice> {
     let groups = by_engine(root, &record.reported_networks, lists_relay(root));
     groups.into_iter().map(Advice::NetworksCutOff).collect()
 }

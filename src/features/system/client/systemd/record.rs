@@ -26,7 +26,7 @@ use crate::{
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ServiceRecord {
+pub(crate) struct ServiceRecord {
     pub version: u32,
     /// False until the first installation has ended, and while the service is removed.
     pub is_complete: bool,
@@ -70,7 +70,7 @@ pub struct ServiceRecord {
 /// What runs the daemon.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
-pub enum Daemon {
+pub(crate) enum Daemon {
     /// A unit that djdns writes. It runs the copy of the program, with these further options of `serve`.
     Own { user: u32, group: u32, options: Vec<String> },
     /// A unit that existed before, such as the Debian package's unit.
@@ -78,7 +78,7 @@ pub enum Daemon {
 }
 
 impl ServiceRecord {
-    pub fn load(root: &Root) -> Result<Option<ServiceRecord>> {
+    pub(crate) fn load(root: &Root) -> Result<Option<ServiceRecord>> {
         let path = root.at(SERVICE_RECORD);
         if !root.has(SERVICE_RECORD) {
             return Ok(None);
@@ -91,46 +91,46 @@ impl ServiceRecord {
         }
     }
 
-    pub fn save(&self, root: &Root) -> Result<()> {
+    pub(crate) fn save(&self, root: &Root) -> Result<()> {
         root.put(SERVICE_RECORD, &json(self)?)
     }
 
     /// The unit of the daemon.
-    pub fn unit(&self) -> &str {
+    pub(crate) fn unit(&self) -> &str {
         match &self.daemon {
             Daemon::Own { .. } => USER_SERVICE,
             Daemon::Existing { unit } => unit,
         }
     }
 
-    pub fn serves(&self, data_dir: &Path) -> bool {
+    pub(crate) fn serves(&self, data_dir: &Path) -> bool {
         is_same_path(self.data_dir.as_ref(), data_dir)
     }
 
-    pub fn is_paused(&self, now: u64) -> bool {
+    pub(crate) fn is_paused(&self, now: u64) -> bool {
         self.paused_until.is_some_and(|until| until > now)
     }
 
     /// Whether the daemon should get all names, although the pages' domains could be routed. A full list may lack some domains.
-    pub fn wants_all_names(&self, list: &SuffixList) -> bool {
+    pub(crate) fn wants_all_names(&self, list: &SuffixList) -> bool {
         let is_full = list.suffixes.len() + self.domains.len() >= ROUTED_SUFFIXES_MAX;
         self.is_automatic && (list.needs.wants_all_names || is_full)
     }
 
     /// Whether only page names go to a daemon with this list.
-    pub fn is_split(&self, list: &SuffixList) -> bool {
+    pub(crate) fn is_split(&self, list: &SuffixList) -> bool {
         let loses_tls = self.keeps_tls && !list.needs.is_encrypted;
         self.split && (!self.wants_all_names(list) || loses_tls)
     }
 
     /// Whether the previous nameservers may replace the daemon. That would give up its protection, so the user has to agree.
-    pub fn may_fall_back(&self, list: &SuffixList) -> bool {
+    pub(crate) fn may_fall_back(&self, list: &SuffixList) -> bool {
         self.fallback.unwrap_or(self.is_split(list) || !list.needs.is_protected)
     }
 
     /// The machine's settings for a daemon with this list. Its user needs no privileges to change the list, so a public domain in
     /// it counts only if the administrator has allowed it.
-    pub fn desired(&self, list: &SuffixList) -> DesiredSetup {
+    pub(crate) fn desired(&self, list: &SuffixList) -> DesiredSetup {
         let listed = list.suffixes.iter().filter(|suffix| *suffix != COMMON_SUFFIX);
         let listed = listed.filter(|suffix| is_routable(suffix, &self.domains));
 
@@ -154,6 +154,6 @@ impl ServiceRecord {
     }
 }
 
-pub fn is_at_or_below(name: &str, domain: &str) -> bool {
+pub(crate) fn is_at_or_below(name: &str, domain: &str) -> bool {
     name.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }

@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// The machine's end of the veth pair. Network managers are told to ignore `veth*` on a machine with containers.
-pub const LINK: &str = "vethdjdns";
+pub(crate) const LINK: &str = "vethdjdns";
 
 /// The address of that end. Engines masquerade their containers with it.
 const MACHINE_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 19, 0, 54);
@@ -53,19 +53,19 @@ const RECURSION_AVAILABLE_FLAG: u8 = 0x80;
 const SERVFAIL: u8 = 2;
 
 /// Whether the relay runs. Its link ends with it.
-pub fn is_running(root: &Root) -> bool {
+pub(crate) fn is_running(root: &Root) -> bool {
     root.has(&format!("{INTERFACES_DIR}/{LINK}"))
 }
 
 /// Whether the relay answers in the network namespace of this process.
-pub fn answers() -> bool {
+pub(crate) fn answers() -> bool {
     // The relay is only as fast as the machine's nameserver, so one lost query proves nothing.
     let address = (RELAY_ADDRESS, 53).into();
     probe::responds_within(address, GUARD_PROBE_TIMEOUT) || probe::silence(address).is_none()
 }
 
 /// Runs until it is killed.
-pub fn run() -> anyhow::Result<()> {
+pub(crate) fn run() -> anyhow::Result<()> {
     let (udp, tcp) = network_namespace::run_in_new(open_sockets)
         .context("cannot make a network namespace")??;
 

@@ -18,10 +18,10 @@ use crate::{
 };
 
 /// The daemon's list, and the time at which the daemon has last renewed it.
-pub type Heartbeat = (SuffixList, SystemTime);
+pub(crate) type Heartbeat = (SuffixList, SystemTime);
 
 /// `None` if the daemon does not run, or this user cannot read its directory.
-pub fn heartbeat(root: &Root) -> Option<Heartbeat> {
+pub(crate) fn heartbeat(root: &Root) -> Option<Heartbeat> {
     let path = root.at(DAEMON_DIR).join(FILE);
     let mut list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
 
@@ -31,7 +31,7 @@ pub fn heartbeat(root: &Root) -> Option<Heartbeat> {
 }
 
 /// The daemon's list, if the daemon answers now.
-pub fn answering(root: &Root) -> Option<SuffixList> {
+pub(crate) fn answering(root: &Root) -> Option<SuffixList> {
     let (list, _) = heartbeat(root)?;
     probe::responds_within(list.address, GUARD_PROBE_TIMEOUT).then_some(list)
 }
@@ -44,22 +44,22 @@ fn report(root: &Root, dir: &str, name: &str) -> Option<String> {
 }
 
 /// Why the daemon has failed or waits.
-pub fn daemon_error(root: &Root) -> Option<String> {
+pub(crate) fn daemon_error(root: &Root) -> Option<String> {
     report(root, DAEMON_DIR, ERROR_FILE)
 }
 
 /// Whether the daemon has failed, waits or has ended since the boot.
-pub fn has_daemon_ended(root: &Root) -> bool {
+pub(crate) fn has_daemon_ended(root: &Root) -> bool {
     daemon_error(root).is_some() || last_end(root).is_some()
 }
 
 /// Why the guard cannot change the machine's nameserver.
-pub fn guard_error(root: &Root) -> Option<String> {
+pub(crate) fn guard_error(root: &Root) -> Option<String> {
     report(root, GUARD_DIR, ERROR_FILE)
 }
 
 /// How the daemon has last ended, and when.
-pub fn last_end(root: &Root) -> Option<(Outage, u64)> {
+pub(crate) fn last_end(root: &Root) -> Option<(Outage, u64)> {
     let text = report(root, DAEMON_DIR, ENDED_FILE)?;
     let modified = root.at(DAEMON_DIR).join(ENDED_FILE).metadata().ok()?.modified().ok()?;
 

@@ -32,7 +32,7 @@ const REPLACED_OPTIONS: [&str; 3] = ["--data-dir", "--config", "--service"];
 const DROPPED_FLAGS: [&str; 5] = ["serve", "--background", "--json", "--quiet", "-q"];
 
 /// The data directory and the daemon for this command. An installed service stays as it is.
-pub fn choose(
+pub(crate) fn choose(
     client: &Client,
     root: &Root,
     installed: Option<&ServiceRecord>,
@@ -158,19 +158,19 @@ fn service_options(arguments: &[String], config: Option<String>) -> Vec<String> 
 
 /// What a daemon's settings protect.
 #[derive(Default)]
-pub struct Protection {
+pub(crate) struct Protection {
     pub is_encrypted: bool,
     is_validated: bool,
 }
 
 impl Protection {
-    pub fn is_any(&self) -> bool {
+    pub(crate) fn is_any(&self) -> bool {
         self.is_encrypted || self.is_validated
     }
 }
 
 /// Reads the settings that the daemon will have. Once it runs, it reports its protection itself.
-pub fn protection(daemon: &Daemon) -> Protection {
+pub(crate) fn protection(daemon: &Daemon) -> Protection {
     let (home, arguments) = match daemon {
         Daemon::Own { user, options, .. } => (home(*user), options.clone()),
         Daemon::Existing { .. } => (None, Vec::new()),
@@ -195,12 +195,12 @@ pub fn protection(daemon: &Daemon) -> Protection {
     }
 }
 
-pub fn account_name(user: u32) -> String {
+pub(crate) fn account_name(user: u32) -> String {
     users::find(|account| account.id.to_string() == user.to_string())
         .map_or(user.to_string(), |account| account.name)
 }
 
-pub fn home(user: u32) -> Option<PathBuf> {
+pub(crate) fn home(user: u32) -> Option<PathBuf> {
     users::find(|account| account.id.to_string() == user.to_string()).map(|account| account.home)
 }
 

@@ -39,7 +39,7 @@ fn can_see_daemon(root: &Root) -> bool {
 }
 
 /// The worst problem of the service.
-pub fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<NameserverProblem> {
+pub(crate) fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<NameserverProblem> {
     if !record.is_complete {
         return Some(NameserverProblem::Interrupted);
     }
@@ -80,7 +80,7 @@ pub fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserv
 }
 
 /// Says which search domains are in use, and which wait for their page.
-pub fn search_advice(record: &ServiceRecord, desired: &DesiredSetup) -> Vec<Advice> {
+pub(crate) fn search_advice(record: &ServiceRecord, desired: &DesiredSetup) -> Vec<Advice> {
     let mut advice = Vec::new();
     if !desired.search.is_empty() {
         advice.push(Advice::Searches { domains: desired.search.clone() });
@@ -92,7 +92,7 @@ pub fn search_advice(record: &ServiceRecord, desired: &DesiredSetup) -> Vec<Advi
 }
 
 /// Adds the service to the status of the machine's files.
-pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecord, now: u64) {
+pub(crate) fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecord, now: u64) {
     let is_paused = record.is_paused(now);
     let list = reports::heartbeat(root).map(|(list, _)| list);
 

@@ -23,21 +23,21 @@ use crate::{
 };
 
 /// The copy of the program. Only root can replace it, and SELinux lets units run the programs of this directory.
-pub const PROGRAM: &str = "/usr/local/sbin/djdns-service";
+pub(crate) const PROGRAM: &str = "/usr/local/sbin/djdns-service";
 
 /// The unit that changes the machine's nameserver.
-pub const GUARD: &str = "djdns-guard.service";
+pub(crate) const GUARD: &str = "djdns-guard.service";
 
 /// The unit of the containers' nameserver. The guard's unit starts it.
-pub const RELAY: &str = "djdns-containers.service";
+pub(crate) const RELAY: &str = "djdns-containers.service";
 
 /// The directories that systemd creates for the daemon and for the guard.
-pub const DAEMON_DIR: &str = "/run/djdns-service";
-pub const GUARD_DIR: &str = "/run/djdns-guard";
+pub(crate) const DAEMON_DIR: &str = "/run/djdns-service";
+pub(crate) const GUARD_DIR: &str = "/run/djdns-guard";
 
 /// The unit that `disable` leaves while a VPN has a copy of the resolv.conf of djdns, and the original that this unit restores.
-pub const CLEANUP: &str = "djdns-cleanup.service";
-pub const ORIGINAL: &str = "/etc/.resolv.conf.djdns-original";
+pub(crate) const CLEANUP: &str = "djdns-cleanup.service";
+pub(crate) const ORIGINAL: &str = "/etc/.resolv.conf.djdns-original";
 
 /// What neither the daemon nor the guard needs. None of these settings needs free disk space.
 const RESTRICTIONS: &str = "\
@@ -59,7 +59,7 @@ const RESTRICTIONS: &str = "\
 const INSTALL: &str = "[Install]\nWantedBy=multi-user.target";
 
 /// The units, and the links that start them at boot.
-pub fn files(record: &ServiceRecord) -> Vec<(String, Thing)> {
+pub(crate) fn files(record: &ServiceRecord) -> Vec<(String, Thing)> {
     let mut files = match &record.daemon {
         Daemon::Own { user, options, .. } => {
             enabled(USER_SERVICE, daemon(*user, &record.data_dir, options))
@@ -72,15 +72,15 @@ pub fn files(record: &ServiceRecord) -> Vec<(String, Thing)> {
 }
 
 /// The paths of a unit of djdns and of its link.
-pub fn paths(unit: &str) -> [String; 2] {
+pub(crate) fn paths(unit: &str) -> [String; 2] {
     [format!("{UNIT_DIR}/{unit}"), format!("{UNIT_DIR}/multi-user.target.wants/{unit}")]
 }
 
-pub fn drop_in_dir(unit: &str) -> String {
+pub(crate) fn drop_in_dir(unit: &str) -> String {
     format!("{UNIT_DIR}/{unit}.d")
 }
 
-pub fn drop_in_path(unit: &str) -> String {
+pub(crate) fn drop_in_path(unit: &str) -> String {
     format!("{}/djdns-guard.conf", drop_in_dir(unit))
 }
 
@@ -223,7 +223,7 @@ fn relay() -> String {
 
 /// The unit that restores the original as soon as the file of djdns is back. It then removes itself, or else a minute after
 /// the next boot, or when the guard has taken over again.
-pub fn cleanup_files(server: std::net::IpAddr) -> Vec<(String, Thing)> {
+pub(crate) fn cleanup_files(server: std::net::IpAddr) -> Vec<(String, Thing)> {
     const THIS_BOOT: &str = "/run/djdns-cleanup";
     let [unit, link] = paths(CLEANUP);
 

@@ -29,7 +29,7 @@ const HELD: &str = "/run/djdns-vpn-held";
 const DISPLACED: &str = "/run/djdns-vpn-displaced";
 
 /// Remembers a VPN's file, so that it stays the VPN's file while the tunnel reconnects.
-pub fn remember(root: &Root, is_held: bool) -> Result<()> {
+pub(crate) fn remember(root: &Root, is_held: bool) -> Result<()> {
     let present = root.text(RESOLV_CONF);
     let known = root.text(HELD);
     if is_held {
@@ -52,13 +52,13 @@ fn displace(root: &Root) -> Result<()> {
 }
 
 /// The server of a running VPN whose file was overwritten.
-pub fn displaced_server(root: &Root) -> Option<String> {
+pub(crate) fn displaced_server(root: &Root) -> Option<String> {
     let server = (*nameservers(&root.text(DISPLACED)).first()?).to_owned();
     writer::is_of_tunnel(root, &server).then_some(server)
 }
 
 /// Gives resolv.conf back to a VPN that forwards to djdns, now that the daemon answers again.
-pub fn give_back(root: &Root) -> Result<()> {
+pub(crate) fn give_back(root: &Root) -> Result<()> {
     if !displaced_server(root).is_some_and(|server| probe::forwards_to_djdns(&server)) {
         return Ok(());
     }
@@ -67,7 +67,7 @@ pub fn give_back(root: &Root) -> Result<()> {
 }
 
 /// Takes resolv.conf back from a VPN that has died without restoring it.
-pub fn reclaim_if_dead(root: &Root) -> Result<()> {
+pub(crate) fn reclaim_if_dead(root: &Root) -> Result<()> {
     let is_down = |server: String| !writer::is_of_tunnel(root, &server);
     if apply::other_writer(root)?.is_some_and(is_down) && !probe::has_other_names() {
         return reclaim(root);
@@ -76,7 +76,7 @@ pub fn reclaim_if_dead(root: &Root) -> Result<()> {
 }
 
 /// The first server of the program that has resolv.conf now, if djdns leaves the file to it.
-pub fn holder(root: &Root, record: &ServiceRecord) -> Result<Option<String>> {
+pub(crate) fn holder(root: &Root, record: &ServiceRecord) -> Result<Option<String>> {
     if root.has(RECORD) {
         return apply::other_writer(root);
     }
@@ -100,7 +100,7 @@ pub fn holder(root: &Root, record: &ServiceRecord) -> Result<Option<String>> {
 }
 
 /// The tunnel's server that is this machine's own: in the saved original, or with `force` in the present file.
-pub fn lasting_server(
+pub(crate) fn lasting_server(
     root: &Root,
     previous: Option<&ServiceRecord>,
     force: bool,
@@ -117,21 +117,21 @@ pub fn lasting_server(
 }
 
 /// Whether programs ask a VPN's server first, so that the guard changes nothing.
-pub fn is_in_front(root: &Root, record: &ServiceRecord) -> bool {
+pub(crate) fn is_in_front(root: &Root, record: &ServiceRecord) -> bool {
     holder(root, record).is_ok_and(|holder| holder.is_some())
         || Forwarder::default().check(root, None, true)
 }
 
 /// Remembers whether the machine's first other server forwards to djdns. That can be asked only while the daemon answers.
 #[derive(Default)]
-pub struct Forwarder {
+pub(crate) struct Forwarder {
     server: String,
     probes: u32,
     forwards: bool,
 }
 
 impl Forwarder {
-    pub fn check(&mut self, root: &Root, holder: Option<&str>, is_answering: bool) -> bool {
+    pub(crate) fn check(&mut self, root: &Root, holder: Option<&str>, is_answering: bool) -> bool {
         // Debian's resolvconf lists a VPN's server after djdns.
         let text = root.text(RESOLV_CONF);
         let relay = RELAY_ADDRESS.to_string();
@@ -152,7 +152,7 @@ impl Forwarder {
 }
 
 /// Overwrites another program's resolv.conf with the file of djdns. The saved original stays.
-pub fn reclaim(root: &Root) -> Result<()> {
+pub(crate) fn reclaim(root: &Root) -> Result<()> {
     let Some(held) = Record::load(root)? else { return Ok(()) };
     let Some(file) = own_file(&held) else { return Ok(()) };
 
@@ -161,7 +161,7 @@ pub fn reclaim(root: &Root) -> Result<()> {
 }
 
 /// The resolv.conf of a set-up in which that file names only djdns.
-pub fn own_file(held: &Record) -> Option<Thing> {
+pub(crate) fn own_file(held: &Record) -> Option<Thing> {
     if held.manager != Governor::Openresolv.name() {
         return Some(held.resolv_conf()?.after.clone());
     }
@@ -174,7 +174,7 @@ pub fn own_file(held: &Record) -> Option<Thing> {
 }
 
 /// Restores the original if a VPN has put the file of djdns back after the set-up was undone.
-pub fn repair(root: &Root) -> Result<()> {
+pub(crate) fn repair(root: &Root) -> Result<()> {
     if root.has(RECORD) {
         return Ok(());
     }
@@ -187,7 +187,7 @@ pub fn repair(root: &Root) -> Result<()> {
 /// Prepares the fallback with this version's script, and with the original that the present resolv.conf shows.
 ///
 /// Version 0.5 has saved a VPN's file as the original, and its script would overwrite the file of a running VPN.
-pub fn renew_fallback(root: &Root) -> Result<()> {
+pub(crate) fn renew_fallback(root: &Root) -> Result<()> {
     let Some(mut held) = Record::load(root)?.filter(|_| fallback::is_prepared(root)) else {
         return Ok(());
     };
@@ -199,7 +199,7 @@ pub fn renew_fallback(root: &Root) -> Result<()> {
 }
 
 /// Undoes the set-up for good, while the daemon still answers. Returns true if a VPN keeps resolv.conf for now.
-pub fn undo(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<bool> {
+pub(crate) fn undo(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<bool> {
     let has_own_file = matches!(Record::load(root), Ok(Some(held)) if own_file(&held).is_some());
     let holder = apply::other_writer(root).unwrap_or_default().filter(|_| has_own_file);
     let works_alone = holder

@@ -30,7 +30,7 @@ const KEYCHAIN: &str = "/Library/Keychains/System.keychain";
 const JOB: &str = "djdns-https";
 const JOB_TARGET: &str = "system/djdns-https";
 
-pub struct MacOs;
+pub(crate) struct MacOs;
 
 impl Host for MacOs {
     fn trust(&self, machine: &Machine, root: &RootCertificate) -> anyhow::Result<()> {
@@ -104,7 +104,7 @@ impl Host for MacOs {
 }
 
 /// Gives the loopback interface the gateway's address.
-pub fn add_alias(machine: &Machine, address: Ipv4Addr) -> anyhow::Result<()> {
+pub(crate) fn add_alias(machine: &Machine, address: Ipv4Addr) -> anyhow::Result<()> {
     let alias = ["lo0", "alias", &address.to_string(), "netmask", "255.255.255.255"];
     run(machine, IFCONFIG, &alias).map(drop)
 }

@@ -18,7 +18,7 @@ use crate::{
 
 /// What a machine has. Keys and roots are listed by [`Authority::name`].
 #[derive(Clone, Debug, Default)]
-pub struct Present {
+pub(crate) struct Present {
     /// `None` if they are missing or damaged.
     pub settings: Option<Settings>,
     /// The address that the machine may have.
@@ -31,7 +31,7 @@ pub struct Present {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub(crate) enum Step {
     Trust(Authority),
     /// Restores the file of a root, by which the root is removed.
     WriteRoot(Authority),
@@ -48,7 +48,7 @@ pub enum Step {
 /// The steps that lead to these settings, or that turn https off.
 ///
 /// A new root comes first, because the user may refuse it. An old root goes last: without its key it is harmless.
-pub fn steps(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
+pub(crate) fn steps(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
     let is_lost = |authority: &&Authority| {
         !present.roots.contains(&authority.name())
             && wanted.is_none_or(|wanted| !wanted.authorities.contains(authority))
@@ -60,7 +60,7 @@ pub fn steps(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
 }
 
 /// The steps that turn labels off. They do not restore the root of another label, which the user may have removed on purpose.
-pub fn removal(present: &Present, kept: Option<&Settings>) -> Vec<Step> {
+pub(crate) fn removal(present: &Present, kept: Option<&Settings>) -> Vec<Step> {
     let mut steps = steps(present, kept);
     steps.retain(|step| !matches!(step, Step::Trust(_)));
     steps
@@ -90,7 +90,7 @@ fn changes(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
 }
 
 /// Removes what a failed change has added before it saved its settings.
-pub fn remove_unused(present: &Present) -> Vec<Step> {
+pub(crate) fn remove_unused(present: &Present) -> Vec<Step> {
     match &present.settings {
         Some(settings) => present.unused(&settings.authorities),
         None => steps(present, None),
@@ -110,7 +110,7 @@ impl Present {
     }
 
     /// The settings without these labels, or without all labels. Also returns the labels that lose their roots.
-    pub fn without(&self, labels: &[String]) -> (Option<Settings>, Vec<String>) {
+    pub(crate) fn without(&self, labels: &[String]) -> (Option<Settings>, Vec<String>) {
         let kept = self.settings.clone().map(|mut kept| {
             kept.authorities.retain(|authority| !labels.is_empty() && !labels.contains(&authority.label));
             kept
@@ -126,7 +126,7 @@ impl Present {
     }
 
     /// Why the setup is not whole.
-    pub fn fault(&self) -> Option<Advice> {
+    pub(crate) fn fault(&self) -> Option<Advice> {
         let labels = self.settings.as_ref().map_or(Vec::new(), Settings::labels);
         let lacks =
             |names: &[String]| self.authorities().iter().any(|authority| !names.contains(&authority.name()));
@@ -144,7 +144,7 @@ impl Present {
 
 impl Step {
     /// The step as an imperative, for `--dry-run` and for errors.
-    pub fn describe(&self, layout: &Layout) -> String {
+    pub(crate) fn describe(&self, layout: &Layout) -> String {
         let dir = Layout { home: layout.file(DIR_NAME), ..layout.clone() };
         match self {
             Step::Trust(one) => {

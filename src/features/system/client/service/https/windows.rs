@@ -26,7 +26,7 @@ use crate::{
 /// The index of "Loopback Pseudo-Interface 1". Its name may be translated.
 const LOOPBACK: u32 = 1;
 
-pub struct Windows;
+pub(crate) struct Windows;
 
 impl Host for Windows {
     fn trust(&self, _: &Machine, root: &RootCertificate) -> anyhow::Result<()> {
