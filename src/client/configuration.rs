@@ -207,9 +207,9 @@ fn report(
     row("upstreams", texts(settings.upstreams.usual()), &settings.upstreams_from);
     let order = config::upstream_order::load(config).unwrap_or_default();
     settings.set_order(order);
-    let word = settings.upstreams.order.word().to_owned();
+    let word = settings.upstreams.order.config_value().to_owned();
     row(config::upstream_order::NAME, vec![word], &origin(order.is_some()));
-    let may_ask = settings.upstreams.may_ask_network().to_string();
+    let may_ask = settings.upstreams.may_use_network_resolver().to_string();
     row(config::home_network::NAME, vec![may_ask], &origin(consent.is_some()));
     row("trust-ad", vec![config.trust_ad.to_string()], &origin(config.trust_ad));
     for setting in config::dnssec::rows(config) {

@@ -7,7 +7,7 @@ use crate::{
     daemon::handle::DaemonHandle,
     dns::transfer::{
         Key, Moment, Secondaries, TransferMetrics,
-        metrics::{Event, Listener},
+        metrics::{TransferEvent, Listener},
         secondaries::{Line, MirrorState},
         secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     },
@@ -21,12 +21,12 @@ impl Secondaries {
     /// Records a refused request, with the index of the reason and the sentence for the operator.
     pub fn refused(&mut self, from: IpAddr, page: &Name, (reason, why): (usize, &str), now: u64) {
         let fault = SecondaryFault::Foreign { sentence: why.to_owned() };
-        self.note_refusal(from, page, (reason, fault), Tick(now));
+        self.record_refusal(from, page, (reason, fault), Tick(now));
     }
 
     /// Handles a message that was received from an address.
     pub fn heard(&mut self, from: SocketAddr, message: &[u8], now: Moment, key: &Key) {
-        self.receive(from, message, now, key);
+        self.on_notify_response(from, message, now, key);
     }
 
     /// Returns log lines for the secondaries whose state has changed since it was last reported.
@@ -35,7 +35,7 @@ impl Secondaries {
             is_trouble: matches!(report, SecondaryReport::Problem(_)),
             sentence: report.to_string(),
         };
-        self.reports(now, key).into_iter().map(line).collect()
+        self.take_state_changes(now, key).into_iter().map(line).collect()
     }
 
     /// The state of each secondary.
@@ -45,17 +45,17 @@ impl Secondaries {
             pages: state.pages as usize,
             troubles: texts(state.problems),
         };
-        self.all(now, key).into_iter().map(state).collect()
+        self.all_states(now, key).into_iter().map(state).collect()
     }
 }
 
 impl TransferMetrics {
     /// Sets the listener. Returns false if there is one already.
     pub fn tell(&self, listener: Listener) -> bool {
-        self.observe(Box::new(move |from, page, event| match event {
-            Event::Asked(serial) => listener(from, page, Ok(serial)),
-            Event::Transferred(_) => {}
-            Event::Refused(refusal) => {
+        self.set_observer(Box::new(move |from, page, event| match event {
+            TransferEvent::Asked(serial) => listener(from, page, Ok(serial)),
+            TransferEvent::Transferred(_) => {}
+            TransferEvent::Refused(refusal) => {
                 listener(from, page, Err((refusal.index(), refused(page, from, refusal))));
             }
         }))

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::{Config, ConfigError, Environment, SettingRow, file, source::Source};
 use crate::{
     clock,
-    dns::forward::dnssec::Validation,
+    dns::forward::dnssec::ValidationSettings,
     limits::TRUST_ANCHOR_BYTES_MAX,
     page::name::{Name, to_ascii},
 };
@@ -61,7 +61,7 @@ pub(super) fn parse(text: &str) -> Result<Written, toml::de::Error> {
 pub(crate) fn load(
     config: &Config,
     env: Environment<'_>,
-) -> Result<Option<Validation>, ConfigError> {
+) -> Result<Option<ValidationSettings>, ConfigError> {
     load_from(&Source::read(config.file.as_deref(), env)?, env)
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn load(
 pub(super) fn load_from(
     source: &Source,
     env: Environment<'_>,
-) -> Result<Option<Validation>, ConfigError> {
+) -> Result<Option<ValidationSettings>, ConfigError> {
     let written = source.parse(parse)?;
     if written.dnssec != Some(true) {
         return Ok(None);
@@ -86,15 +86,15 @@ pub(super) fn load_from(
     })?;
 
     for ExemptDomain(domain) in &written.dnssec_exempt {
-        validation.exempt(domain);
+        validation.exempt_domain(domain);
     }
     Ok(Some(validation))
 }
 
-fn read_anchors(path: Option<&Path>) -> io::Result<Validation> {
+fn read_anchors(path: Option<&Path>) -> io::Result<ValidationSettings> {
     let bytes = path.map(|path| file::read(path, TRUST_ANCHOR_BYTES_MAX)).transpose()?;
     let text = bytes.as_deref().map(String::from_utf8_lossy);
-    Validation::new(text.as_deref(), clock::timestamp).map_err(io::Error::other)
+    ValidationSettings::new(text.as_deref(), clock::timestamp).map_err(io::Error::other)
 }
 
 /// The rows of `djdns config show`.

@@ -57,7 +57,7 @@ impl Subnets {
 
     /// Whether an address is private, or is a global address in one of the subnets, as a router has.
     fn is_nearby(&self, address: IpAddr) -> bool {
-        special::is_private(address)
+        special::is_private_address(address)
             || matches!(address, IpAddr::V6(address) if self.0.contains(&subnet(address)))
     }
 }

@@ -109,7 +109,7 @@ impl Settings {
         });
         let rules: Vec<(Name, Vec<Upstream>)> = rules.collect();
         let mut upstreams = Upstreams::new(default, rules.clone());
-        upstreams.trust_ad(trusts_ad);
+        upstreams.set_trust_ad(trusts_ad);
         let defaults = match upstreams_from {
             Origin::System(_) => Defaults::OfSystem(upstreams.usual()),
             _ => Defaults::Chosen(upstreams.usual()),
@@ -123,7 +123,7 @@ impl Settings {
         for (name, addresses) in &config.overrides {
             for address in &addresses.0 {
                 match *address {
-                    Address::ONLY => overrides.add_only(&name.0),
+                    Address::ONLY => overrides.mark_addresses_only(&name.0),
                     Address(address) => overrides.add(&name.0, address, true),
                 }
             }
@@ -293,7 +293,7 @@ mod tests {
                     '*.lab.home.example' = ['192.0.2.2']";
         let overrides = Settings::read(&config(text), &[], root.path(), &[]).overrides;
         let of = |name: &str, qtype| {
-            overrides.records(Name::parse(name).unwrap().wire(), qtype).map(|(_, data)| data)
+            overrides.find_records(Name::parse(name).unwrap().wire(), qtype).map(|(_, data)| data)
         };
         let address = |last: u8| Some(vec![vec![192, 0, 2, last]]);
         assert_eq!(of("a.b.home.example", RecordType::A), address(1));

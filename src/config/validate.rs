@@ -60,7 +60,7 @@ impl Config {
     /// The problem if `allow` lets much of the internet query DNS on one of these addresses (RFC 5358).
     pub(crate) fn open_resolver(&self, dns: &[SocketAddr]) -> Option<SettingProblem> {
         let address = *dns.iter().find(|address| !address.ip().to_canonical().is_loopback())?;
-        let prefix = self.allow.iter().find(|prefix| prefix.is_much_of_the_internet())?;
+        let prefix = self.allow.iter().find(|prefix| prefix.is_too_broad())?;
         Some(SettingProblem::OpenResolver { prefix: prefix.to_string(), address })
     }
 }

@@ -30,8 +30,8 @@ use crate::{
     dns::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View,
         encrypted::DOH_PATH,
-        follow::{self, PageSource},
-        forward::{dnssec::Chain, pool::Server},
+        follow::{self, ServerPageFetcher},
+        forward::{dnssec::TrustChain, pool::Server},
         query_name::QueryName,
         service::Wanted,
         transfer::secondary::SecondaryState,
@@ -358,16 +358,16 @@ impl DaemonHandle {
         view: &'v View,
         begun: Answer<'v>,
         wanted: Wanted,
-        pages: Option<PageSource<'_>>,
+        pages: Option<ServerPageFetcher<'_>>,
     ) -> Answer<'v> {
         // Its timer belongs to the runtime.
         self.dns_runtime
-            .block_on(async { follow::follow(view, begun, wanted, &*self.forward, pages).await })
+            .block_on(async { follow::follow_aliases(view, begun, wanted, &*self.forward, pages).await })
     }
 
     /// A delegated server for `name` that has answered for a name outside its zone, and that name.
     pub(crate) fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
-        self.forward.foreign_answer(name)
+        self.forward.find_out_of_zone_answer(name)
     }
 
     /// The upstream resolvers and their state.
@@ -384,8 +384,8 @@ impl DaemonHandle {
     }
 
     /// Validates a name and returns its chain of trust, if validation is on. Blocks as [`DaemonHandle::follow`] does.
-    pub(crate) fn chain(&self, name: &QueryName) -> Option<Chain> {
-        self.dns_runtime.block_on(self.forward.chain(name))
+    pub(crate) fn chain(&self, name: &QueryName) -> Option<TrustChain> {
+        self.dns_runtime.block_on(self.forward.chain_of_trust(name))
     }
 }
 
@@ -416,7 +416,7 @@ impl UpstreamSettings {
             no_upstream: settings.nobody.as_ref().map(|nothing| nothing.left_out.clone()),
             left_out: settings.left_out.clone(),
             files_left_out: settings.files_left_out(Path::new("/")),
-            is_protected: settings.upstreams.is_protected(),
+            is_protected: settings.upstreams.uses_encryption_or_dnssec(),
             validates: settings.upstreams.validation.is_some(),
         }
     }

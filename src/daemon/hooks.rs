@@ -6,7 +6,7 @@ use super::{ServeOptions, handle::DaemonHandle, live_config::LiveConfig, ports::
 use crate::{
     api::problem::Problem,
     config::door::HttpListen,
-    dns::{Access, service::SignedHandler},
+    dns::{Access, service::SignedMessageHandler},
     http::Endpoint,
     node::Node,
     peers::handle::PeersHandle,
@@ -34,7 +34,7 @@ pub(crate) trait DaemonHooks {
     fn extend_listeners(
         runtime: &Spawner,
         node: &Arc<Node>,
-    ) -> anyhow::Result<(Arc<dyn SignedHandler>, Arc<dyn Endpoint>)>;
+    ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn Endpoint>)>;
 
     /// Starts the features in the daemon. Their listeners serve until the result is dropped. `dns` has the addresses of DNS.
     fn serve(

@@ -44,7 +44,7 @@ use crate::{
     dns::{
         Access, Forward, Overrides, Upstream,
         access::NoAccessList,
-        forward::{Ambient, Roots, Rules, dnssec::Validation},
+        forward::{Ambient, Roots, Rules, dnssec::ValidationSettings},
         upstream::{self, UpstreamOrder},
         view::SearchDomains,
     },
@@ -97,7 +97,7 @@ struct State {
 }
 
 impl State {
-    fn validation(&self) -> Option<&Validation> {
+    fn validation(&self) -> Option<&ValidationSettings> {
         self.settings.upstreams.validation.as_ref()
     }
 
@@ -263,7 +263,7 @@ impl LiveConfig {
         let is_same =
             (&config.transfer, &config.public) == (&state.config.transfer, &state.config.public);
         if is_same && let (Some(before), Some(rules)) = (&before, &rules) {
-            reloaded.changed.extend(before.difference(rules));
+            reloaded.changed.extend(before.find_differing_setting(rules));
         }
         self.transfers.apply(rules, config.transfer.notify.clone());
         self.access.store(Arc::new(access));
@@ -389,7 +389,7 @@ impl LiveConfig {
                 watcher = checked;
                 tokio::select! {
                     () = watcher.wait() => {}
-                    () = self.forward.loop_found() => {}
+                    () = self.forward.wait_for_loop_detected() => {}
                 }
             }
         });
@@ -482,7 +482,7 @@ impl LiveConfig {
     fn read(
         &self,
         config: &Config,
-        validation: Option<&Validation>,
+        validation: Option<&ValidationSettings>,
         consent: Option<bool>,
     ) -> Settings {
         let mut forwarders = lock(&self.forwarders);
@@ -539,7 +539,7 @@ impl LiveConfig {
     fn report_needs(&self, State { config, settings, .. }: &State) {
         let Some(running) = self.daemon.get() else { return };
         running.set_needs(ResolverNeeds {
-            is_protected: settings.upstreams.is_protected(),
+            is_protected: settings.upstreams.uses_encryption_or_dnssec(),
             is_encrypted: settings.upstreams.is_any_default_encrypted(),
             wants_all_names: settings.concern_other_names(config),
         });
@@ -609,7 +609,7 @@ fn set_network_zones(node: &Node, settings: &Settings, forward: &Forward) {
 fn rules(settings: &Settings) -> Rules {
     let upstreams = &settings.upstreams;
     let secure = |upstream: &Upstream| upstream.transport != upstream::Transport::Plain;
-    let any_secure = upstreams.all().into_iter().any(secure);
+    let any_secure = upstreams.all_resolvers().into_iter().any(secure);
     let mut roots = if any_secure { Roots::of_system() } else { Roots::default() };
     if any_secure || upstreams.validation.is_some() {
         roots = roots.with_time_servers(time_servers::read(Path::new("/")));

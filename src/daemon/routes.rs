@@ -35,7 +35,7 @@ impl Attachment {
 /// Tells the forwarder about the current routes, and starts a task that reports their changes.
 pub(super) fn follow(config: Arc<LiveConfig>, mut changes: NetworkChanges, runtime: &Spawner) {
     let mut last = Attachment::read();
-    config.forward.set_routes(last.has_ipv4_route());
+    config.forward.on_routes_changed(last.has_ipv4_route());
 
     runtime.spawn(async move {
         loop {
@@ -54,7 +54,7 @@ fn update(config: &LiveConfig, last: &Attachment) -> Attachment {
 
     let current = Attachment::read();
     if current != *last {
-        config.forward.set_routes(current.has_ipv4_route());
+        config.forward.on_routes_changed(current.has_ipv4_route());
     }
     if current.subnets != last.subnets {
         config.check_nearby_resolvers();

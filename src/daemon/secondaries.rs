@@ -133,8 +133,8 @@ impl TransferService {
         };
         let names: BTreeSet<&Name> =
             zones.names.values().filter(is_below).chain(&touched).collect_tree();
-        for name in names.into_iter().filter(|name| !rules.is_domain(name)) {
-            let page = match rules.covers(name).then(|| self.node.meant_page(name)) {
+        for name in names.into_iter().filter(|name| !rules.is_public_domain(name)) {
+            let page = match rules.allows_page(name).then(|| self.node.meant_page(name)) {
                 Some(Meant::Page(id)) => self.node.page(&id),
                 _ => None,
             };
@@ -189,7 +189,7 @@ impl TransferService {
         let stood = self.node.decisions(&page.id()).into_iter().map(|decision| decision.stood);
         let other = stood.max().filter(|stood| *stood > 0).map(serial_of);
         let sealed = Sealed { serial, state: page.state().clone() };
-        if transfers.put(Transfers::key_of(page.name()), page.name(), sealed, other) {
+        if transfers.put(Transfers::zone_key(page.name()), page.name(), sealed, other) {
             self.notifier.begin(page.name(), serial);
         }
     }

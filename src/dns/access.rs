@@ -34,11 +34,11 @@ pub enum PrefixError {
 impl Prefix {
     /// Whether the address has this prefix.
     pub fn contains(&self, address: IpAddr) -> bool {
-        masked(address.to_canonical(), self.bits) == Some(self.first)
+        mask_address(address.to_canonical(), self.bits) == Some(self.first)
     }
 
     /// Whether the prefix has more public addresses than an organisation has: more than a /8, or in IPv6 a /16.
-    pub(crate) fn is_much_of_the_internet(&self) -> bool {
+    pub(crate) fn is_too_broad(&self) -> bool {
         match self.first {
             IpAddr::V4(_) => self.bits < 8,
             // Public addresses are in 2000::/3.
@@ -61,7 +61,7 @@ impl FromStr for Prefix {
         };
         let address: IpAddr = address.parse().map_err(|_| not())?;
         let bits = bits.unwrap_or(if address.is_ipv4() { 32 } else { 128 });
-        let first = masked(address, bits).ok_or_else(not)?;
+        let first = mask_address(address, bits).ok_or_else(not)?;
         // IPv4 clients of an IPv6 socket are compared by their IPv4 address.
         let meant = match first.to_canonical() {
             ip @ IpAddr::V4(_) if first.is_ipv6() => Prefix { first: ip, bits: bits - 96 },
@@ -90,7 +90,7 @@ impl std::fmt::Display for Prefix {
 }
 
 /// The address with all bits after the first `bits` set to zero; `None` when the address has fewer bits.
-fn masked(address: IpAddr, bits: u8) -> Option<IpAddr> {
+fn mask_address(address: IpAddr, bits: u8) -> Option<IpAddr> {
     match address {
         IpAddr::V4(address) => {
             let rest = 32u32.checked_sub(bits.into())?;

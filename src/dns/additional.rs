@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{limits::ADDITIONAL_SETS_MAX, page::record::RecordType};
 
-const ADDRESSES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
+const ADDRESS_TYPES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
 
 /// An address record set that goes with a referral (glue).
 pub(crate) struct Glue<'v> {
@@ -24,7 +24,7 @@ pub(crate) struct Glue<'v> {
 
 /// The addresses of a delegation's name servers that are in the delegating page, needed glue first. A server
 /// that is listed twice yields its addresses twice.
-pub(crate) fn glue<'v>(
+pub(crate) fn find_glue<'v>(
     page: &'v PageView,
     servers: Prebuilt<'v>,
     cut: &[u8],
@@ -37,23 +37,23 @@ pub(crate) fn glue<'v>(
             // Below a PAGE link the subpage is authoritative, and may have other addresses.
             let label = label.filter(|label| *label > 0 && !is_linked(page, &name, *label));
             let node = label.and_then(|label| page.node(name.owner(0, label)));
-            let sets = ADDRESSES.into_iter().filter_map(move |rtype| node?.get(rtype));
+            let sets = ADDRESS_TYPES.into_iter().filter_map(move |rtype| node?.get(rtype));
             sets.map(move |set| Glue { name, set, needed })
         })
     };
     [true, false].into_iter().flat_map(of)
 }
 
-/// Adds the records that [`glue`] finds.
-pub(crate) fn for_servers<'v>(
+/// Adds the records that [`find_glue`] finds.
+pub(crate) fn add_glue<'v>(
     answer: &mut Answer<'v>,
     page: &'v PageView,
     ttl_max: u32,
     servers: Prebuilt<'v>,
     cut: &[u8],
 ) {
-    for Glue { name, set, needed } in glue(page, servers, cut) {
-        push(answer, &name, set, ttl_max);
+    for Glue { name, set, needed } in find_glue(page, servers, cut) {
+        push_record_set(answer, &name, set, ttl_max);
         if needed {
             answer.needed = answer.additional.len();
         }
@@ -62,7 +62,7 @@ pub(crate) fn for_servers<'v>(
 
 /// Adds the addresses of the targets of NS, MX, SRV, SVCB or HTTPS records (RFC 1035 section 3.3.9, RFC 2782,
 /// RFC 9460 section 4.1).
-pub(crate) fn for_targets<'v>(
+pub(crate) fn add_target_addresses<'v>(
     view: &'v View,
     answer: &mut Answer<'v>,
     set: Prebuilt<'v>,
@@ -78,25 +78,25 @@ pub(crate) fn for_targets<'v>(
         if target.labels() == 0 && is_service && record.rdata[..2] != [0, 0] {
             target = *owner; // RFC 9460 section 2.5.2: "." means this very name.
         }
-        let Authority::Page(found) = view.place(&target, RecordType::A) else { continue };
+        let Authority::Page(found) = view.find_authority(&target, RecordType::A) else { continue };
         let AuthoritativePage { page, cut, ttl_max, .. } = found;
         let occluded = |label| {
             let node = page.node(target.owner(label, cut));
             // A light copy fetches no bucket for this section: the peer would learn more about the query (N12).
-            !page.knows(target.owner(label, cut))
+            !page.has_data_for_owner(target.owner(label, cut))
                 || node.is_some_and(|node| node.is_delegation() || node.is_subtree_alias())
         };
         if !(0..cut).any(occluded) {
             let node = page.node(target.owner(0, cut));
-            for set in ADDRESSES.into_iter().filter_map(|rtype| node?.get(rtype)) {
-                push(answer, &target, set, ttl_max);
+            for set in ADDRESS_TYPES.into_iter().filter_map(|rtype| node?.get(rtype)) {
+                push_record_set(answer, &target, set, ttl_max);
             }
         }
     }
 }
 
 /// Adds a record set, unless it is there already or the section is full.
-fn push<'v>(answer: &mut Answer<'v>, name: &QueryName, set: Prebuilt<'v>, ttl_max: u32) {
+fn push_record_set<'v>(answer: &mut Answer<'v>, name: &QueryName, set: Prebuilt<'v>, ttl_max: u32) {
     let same =
         |part: &Part<'_>| part.rtype == set.rtype && part.owner.as_deref() == Some(name.wire());
     if answer.additional.len() < ADDITIONAL_SETS_MAX && !answer.additional.iter().any(same) {

@@ -15,21 +15,21 @@ pub(super) struct AddressTable {
     /// For each name: the index of its list in four octets, its length in one, and the name.
     entries: Vec<u8>,
     /// Open addressing with linear probing. The length is a power of two, and at most three quarters are used.
-    slots: Vec<Slot>,
+    slots: Vec<HashSlot>,
     len: usize,
     lists: Vec<Vec<IpAddr>>,
-    /// The indexes of the lists of up to [`SHARED_MAX`] addresses. Each longer list belongs to one name.
+    /// The indexes of the lists of up to [`SHARED_LIST_LEN_MAX`] addresses. Each longer list belongs to one name.
     shared: HashMap<Vec<IpAddr>, u32, RandomState>,
     hasher: RandomState,
 }
 
 /// Blocklists give a name one address of each family.
-const SHARED_MAX: usize = 2;
+const SHARED_LIST_LEN_MAX: usize = 2;
 /// Octets of an entry before its name.
-const HEAD: usize = 5;
+const ENTRY_HEADER_BYTES: usize = 5;
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Slot {
+struct HashSlot {
     hash: u32,
     /// Offset of the name in `entries`; 0 for an empty slot.
     name: u32,
@@ -41,25 +41,25 @@ impl AddressTable {
         if self.len == 0 {
             return None;
         }
-        let slot = self.slots[self.probe(name, self.hash(name))];
-        (slot.name > 0).then(|| &self.lists[self.list_at(slot.name as usize)][..])
+        let slot = self.slots[self.find_slot(name, self.hash(name))];
+        (slot.name > 0).then(|| &self.lists[self.list_index_at(slot.name as usize)][..])
     }
 
     /// Adds a name, and these addresses to the ones it has, up to [`OWN_ADDRESSES_MAX`].
     pub(crate) fn add(&mut self, name: &[u8], addresses: &[IpAddr]) {
-        let Some(at) = self.entry(name) else { return };
+        let Some(at) = self.find_or_insert(name) else { return };
         for address in addresses {
-            let index = self.list_at(at);
+            let index = self.list_index_at(at);
             let list = &mut self.lists[index];
             if list.len() >= OWN_ADDRESSES_MAX || list.contains(address) {
                 continue;
             }
             match list[..] {
-                [] => self.assign(at, &[*address]),
-                _ if list.len() > SHARED_MAX => list.push(*address),
+                [] => self.assign_addresses(at, &[*address]),
+                _ if list.len() > SHARED_LIST_LEN_MAX => list.push(*address),
                 _ => {
                     let longer = [&list[..], &[*address]].concat();
-                    self.assign(at, &longer);
+                    self.assign_addresses(at, &longer);
                 }
             }
         }
@@ -67,18 +67,18 @@ impl AddressTable {
 
     /// Adds a name, or replaces its addresses.
     pub(crate) fn set(&mut self, name: &[u8], addresses: &[IpAddr]) {
-        if let Some(at) = self.entry(name) {
-            self.assign(at, addresses);
+        if let Some(at) = self.find_or_insert(name) {
+            self.assign_addresses(at, addresses);
         }
     }
 
     /// All names with their addresses, in the order in which they were added.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&[u8], &[IpAddr])> {
-        let mut at = HEAD;
+        let mut at = ENTRY_HEADER_BYTES;
         (0..self.len).map(move |_| {
             let name = self.name_at(at);
-            let list = self.list_at(at);
-            at += name.len() + HEAD;
+            let list = self.list_index_at(at);
+            at += name.len() + ENTRY_HEADER_BYTES;
             (name, &self.lists[list][..])
         })
     }
@@ -89,38 +89,38 @@ impl AddressTable {
     }
 
     /// The offset of a name, which is added without addresses if it is new. `None` if the table is full.
-    fn entry(&mut self, name: &[u8]) -> Option<usize> {
+    fn find_or_insert(&mut self, name: &[u8]) -> Option<usize> {
         if 4 * self.len >= 3 * self.slots.len() {
             self.grow();
         }
         let hash = self.hash(name);
-        let index = self.probe(name, hash);
+        let index = self.find_slot(name, hash);
         if self.slots[index].name == 0 {
-            let at = u32::try_from(self.entries.len() + HEAD).ok()?;
+            let at = u32::try_from(self.entries.len() + ENTRY_HEADER_BYTES).ok()?;
             self.entries.extend_from_slice(&[0, 0, 0, 0, u8::try_from(name.len()).ok()?]);
             self.entries.extend_from_slice(name);
-            self.assign(at as usize, &[]);
-            self.slots[index] = Slot { hash, name: at };
+            self.assign_addresses(at as usize, &[]);
+            self.slots[index] = HashSlot { hash, name: at };
             self.len += 1;
         }
         Some(self.slots[index].name as usize)
     }
 
     /// Gives the name at this offset a list.
-    fn assign(&mut self, at: usize, addresses: &[IpAddr]) {
+    fn assign_addresses(&mut self, at: usize, addresses: &[IpAddr]) {
         let index = self.shared.get(addresses).copied().unwrap_or_else(|| {
             let index = self.lists.len() as u32;
             self.lists.push(addresses.to_vec());
-            if addresses.len() <= SHARED_MAX {
+            if addresses.len() <= SHARED_LIST_LEN_MAX {
                 self.shared.insert(addresses.to_vec(), index);
             }
             index
         });
-        self.entries[at - HEAD..at - 1].copy_from_slice(&index.to_ne_bytes());
+        self.entries[at - ENTRY_HEADER_BYTES..at - 1].copy_from_slice(&index.to_ne_bytes());
     }
 
     /// The index of the name's slot, or of the empty slot where it belongs.
-    fn probe(&self, name: &[u8], hash: u32) -> usize {
+    fn find_slot(&self, name: &[u8], hash: u32) -> usize {
         let mask = self.slots.len() - 1;
         let mut index = hash as usize & mask;
         loop {
@@ -133,7 +133,7 @@ impl AddressTable {
     }
 
     fn grow(&mut self) {
-        let mut slots = vec![Slot::default(); (2 * self.slots.len()).max(16)];
+        let mut slots = vec![HashSlot::default(); (2 * self.slots.len()).max(16)];
         let mask = slots.len() - 1;
         for slot in self.slots.iter().filter(|slot| slot.name > 0) {
             let mut index = slot.hash as usize & mask;
@@ -153,8 +153,8 @@ impl AddressTable {
         &self.entries[at..at + usize::from(self.entries[at - 1])]
     }
 
-    fn list_at(&self, at: usize) -> usize {
-        u32::from_ne_bytes(std::array::from_fn(|n| self.entries[at - HEAD + n])) as usize
+    fn list_index_at(&self, at: usize) -> usize {
+        u32::from_ne_bytes(std::array::from_fn(|n| self.entries[at - ENTRY_HEADER_BYTES + n])) as usize
     }
 }
 

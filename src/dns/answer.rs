@@ -96,7 +96,7 @@ pub(super) const EDE_INVALID_TYPE: u16 = 30;
 
 pub(crate) const CLASS_IN: u16 = 1;
 /// Text of the extended error for a page that may be outdated (T6).
-pub(super) const STALE: &str = "this page may be outdated: too few nodes confirm its version";
+pub(super) const STALE_PAGE_TEXT: &str = "this page may be outdated: too few nodes confirm its version";
 /// Text of the extended error for a name outside the pages, by servers without a resolver.
 pub const NOT_ASKED: &str = "no page has this name, and the query is not forwarded upstream";
 /// The pseudo-type NXNAME. It exists neither in records nor in queries (RFC 9824 section 3.5).
@@ -121,7 +121,7 @@ impl<'v> Answer<'v> {
     }
 
     /// Whether the response to a query has AD. The client has to ask by AD or DO (RFC 6840 section 5.7).
-    pub(super) fn has_ad(&self, query: &Query<'_>, wants_ad: bool) -> bool {
+    pub(super) fn has_ad_flag(&self, query: &Query<'_>, wants_ad: bool) -> bool {
         let is_asked = wants_ad || query.edns.is_some_and(|edns| edns.dnssec_ok);
         self.authentic && is_asked && self.outside.is_none()
     }
@@ -129,11 +129,11 @@ impl<'v> Answer<'v> {
     /// An answer without records: a response code and the extended error that explains it (RFC 8914).
     pub fn failed(rcode: Rcode, code: u16, text: impl Into<Cow<'static, str>>) -> Answer<'v> {
         let mut answer = Answer { rcode, ..Answer::default() };
-        answer.add_error(code, text);
+        answer.add_extended_error(code, text);
         answer
     }
 
-    pub(super) fn add_error(&mut self, code: u16, text: impl Into<Cow<'static, str>>) {
+    pub(super) fn add_extended_error(&mut self, code: u16, text: impl Into<Cow<'static, str>>) {
         let mut text = text.into();
         if text.len() > EDE_TEXT_BYTES_MAX {
             let end = text.floor_char_boundary(EDE_TEXT_BYTES_MAX);

@@ -15,9 +15,9 @@ use super::{
     options::Client,
     query_name::QueryName,
     response_cache::ResponseCache,
-    service::{Answering, Begun, Started, Via},
-    shutdown::Shutdown,
-    view::{Authority, Group},
+    service::{PendingResponseFuture, MessageDispatch, QueryStartOutcome, TransportKind},
+    shutdown::ShutdownSignal,
+    view::{Authority, BatchLookup},
 };
 use crate::{
     hooks::Features,
@@ -25,10 +25,10 @@ use crate::{
 };
 
 /// Takes a query that must wait, with the way back to its client.
-type Later<'a> = dyn FnMut(Answering, ReturnPath) + 'a;
+type DeferQueryFn<'a> = dyn FnMut(PendingResponseFuture, ReturnPath) + 'a;
 
 /// Buffers for the queried names of a group.
-pub(super) type Paths = [QueryName; Group::NAMES];
+pub(super) type NameBuffers = [QueryName; BatchLookup::NAMES_MAX];
 
 /// State for answering one batch of queries: the view, access list and clock are read once.
 pub(super) struct BatchContext<'s> {
@@ -45,12 +45,12 @@ pub(super) struct BatchContext<'s> {
     replies: &'s mut ResponseCache,
     /// Permits for queries that are forwarded.
     waiting: &'s Arc<Semaphore>,
-    shutdown: &'s Shutdown,
+    shutdown: &'s ShutdownSignal,
 }
 
 /// Why a query has no answer yet.
-enum NotNow {
-    Later(Answering),
+enum NoAnswerYet {
+    Later(PendingResponseFuture),
     /// The message is not a query.
     Never,
 }
@@ -62,7 +62,7 @@ impl<'s> BatchContext<'s> {
         service: &'s Service,
         replies: &'s mut ResponseCache,
         waiting: &'s Arc<Semaphore>,
-        shutdown: &'s Shutdown,
+        shutdown: &'s ShutdownSignal,
     ) -> BatchContext<'s> {
         let is_logging = service.0.observer.as_ref().is_some_and(QueryObserver::is_logging);
         replies.set_epoch(service.0.outside.as_ref().map_or(0, |outside| outside.epoch()));
@@ -71,7 +71,7 @@ impl<'s> BatchContext<'s> {
             access: service.0.access.load(),
             // The query log needs details that the fast path does not collect.
             may_use_fast_path: !is_logging,
-            arrival: service.arrival(),
+            arrival: service.arrival_time(),
             moment: None,
             tally: Tally::default(),
             took_general_way: false,
@@ -86,24 +86,24 @@ impl<'s> BatchContext<'s> {
     pub(super) fn answer_all(
         &mut self,
         batch: &mut Batch,
-        paths: &mut Paths,
-        later: &mut Later<'_>,
+        paths: &mut NameBuffers,
+        later: &mut DeferQueryFn<'_>,
     ) {
         let view = self.service.0.views.load();
-        let mut group = Group::new(&view);
+        let mut group = BatchLookup::new(&view);
         let mut datagrams = batch.split().peekable();
         // The first query goes alone, and finds the page that the other queries are likely in.
         let mut size = 1;
         while datagrams.peek().is_some() {
-            let mut taken = [const { None }; Group::NAMES];
-            let mut simple_queries = [const { None }; Group::NAMES];
+            let mut taken = [const { None }; BatchLookup::NAMES_MAX];
+            let mut simple_queries = [const { None }; BatchLookup::NAMES_MAX];
             let mut count = 0;
             for path in &mut paths[..size] {
                 let Some(datagram) = datagrams.next() else { break };
                 let may_use_fast_path = self.may_use_fast_path
                     && datagram.source().is_some_and(|from| self.access.allows(from.ip()));
                 if may_use_fast_path {
-                    simple_queries[count] = SimpleQuery::read(datagram.query, path);
+                    simple_queries[count] = SimpleQuery::parse(datagram.query, path);
                 }
                 taken[count] = Some(datagram);
                 count += 1;
@@ -111,13 +111,13 @@ impl<'s> BatchContext<'s> {
 
             for (n, simple) in simple_queries[..count].iter().enumerate() {
                 if let Some(simple) = simple {
-                    group.begin(n, simple.path);
+                    group.start_lookup(n, simple.path);
                 }
             }
             if size > 1 {
-                group.load();
+                group.prefetch_names();
                 if self.has_outside_name {
-                    self.replies.load(&simple_queries[..count]);
+                    self.replies.prefetch_responses(&simple_queries[..count]);
                 }
             }
 
@@ -126,48 +126,48 @@ impl<'s> BatchContext<'s> {
                 let Some(from) = datagram.source() else { continue };
                 let answered = match &mut simple_queries[n] {
                     Some(simple) => {
-                        let place = group.place(n, simple.path, simple.qtype);
-                        self.answer(&view, place, simple, from, datagram)
+                        let place = group.finish_lookup(n, simple.path, simple.qtype);
+                        self.try_fast_path(&view, place, simple, from, datagram)
                     }
-                    None => self.begin(datagram.query, from, datagram.buffer).map(|(len, _)| len),
+                    None => self.answer_by_general_path(datagram.query, from, datagram.buffer).map(|(len, _)| len),
                 };
                 match answered {
                     Ok(len) => datagram.answer(len),
-                    Err(NotNow::Later(answering)) => {
+                    Err(NoAnswerYet::Later(answering)) => {
                         later(answering, datagram.return_path());
                     }
-                    Err(NotNow::Never) => {}
+                    Err(NoAnswerYet::Never) => {}
                 }
             }
 
-            size = Group::NAMES;
+            size = BatchLookup::NAMES_MAX;
         }
     }
 
     /// Writes the answer to a common query, and returns its length in octets.
     #[inline]
-    fn answer(
+    fn try_fast_path(
         &mut self,
         view: &View,
         place: Authority<'_>,
         simple: &mut SimpleQuery<'_>,
         from: SocketAddr,
         Datagram { query: message, buffer, .. }: &mut Datagram<'_>,
-    ) -> Result<usize, NotNow> {
+    ) -> Result<usize, NoAnswerYet> {
         let service = self.service;
         let client = from.ip();
         if Features::may_answer_query(view, simple.path, simple.qtype, client) {
-            return self.begin(message, from, buffer).map(|(len, _)| len);
+            return self.answer_by_general_path(message, from, buffer).map(|(len, _)| len);
         }
 
-        service.give_cookie(simple, client, &mut self.moment);
+        service.add_response_cookie(simple, client, &mut self.moment);
         let recursive = service.0.outside.is_some();
-        let (written, is_outside) = match fast_path::look_at(view, place, simple, recursive, buffer)
+        let (written, is_outside) = match fast_path::try_fast_path_at(view, place, simple, recursive, buffer)
         {
             FastPathOutcome::Written(written) => (Some(written), false),
             FastPathOutcome::Outside => {
                 self.has_outside_name = true;
-                (self.replies.find(simple, self.arrival, buffer), true)
+                (self.replies.write_cached_response(simple, self.arrival, buffer), true)
             }
             FastPathOutcome::Unsupported | FastPathOutcome::TooLong => (None, false),
         };
@@ -181,19 +181,19 @@ impl<'s> BatchContext<'s> {
             && recursive
             && self.waiting.available_permits() > PAGE_QUERIES_RESERVED + DNS_WORKERS_MAX;
         let (len, source) = match may_wait {
-            true => self.begin_outside(simple, from, buffer)?,
-            false => self.begin(message, from, buffer)?,
+            true => self.answer_outside_pages(simple, from, buffer)?,
+            false => self.answer_by_general_path(message, from, buffer)?,
         };
         // Without a clock stored responses would never expire.
         if is_outside && source == Source::Cache && service.0.observer.is_some() {
-            self.replies.keep(simple, &buffer[..len], self.arrival);
+            self.replies.store_response(simple, &buffer[..len], self.arrival);
         }
         Ok(len)
     }
 
     /// Counts the answers of the batch. Returns whether a query took the general way, which may start tasks.
     #[inline]
-    pub(super) fn finish(self) -> bool {
+    pub(super) fn finish_and_count(self) -> bool {
         let cached = self.tally.from(Source::Cache);
         if cached > 0
             && let Some(outside) = &self.service.0.outside
@@ -201,47 +201,47 @@ impl<'s> BatchContext<'s> {
             outside.note_given(cached);
         }
         if let Some(observer) = &self.service.0.observer {
-            observer.answered_together(self.tally, self.arrival);
+            observer.record_batch(self.tally, self.arrival);
         }
         self.took_general_way
     }
 
     /// Answers a query the general way. Returns the length of the answer and where it comes from.
     #[inline(never)]
-    fn begin(
+    fn answer_by_general_path(
         &mut self,
         message: &[u8],
         from: SocketAddr,
         buffer: &mut Room,
-    ) -> Result<(usize, Source), NotNow> {
+    ) -> Result<(usize, Source), NoAnswerYet> {
         self.took_general_way = true;
         let client = Client { address: from.ip(), transport: Transport::Udp };
-        let begun = self.service.begin(message, client, Via::Datagram(from.port()));
-        self.respond(begun, buffer)
+        let begun = self.service.dispatch_message(message, client, TransportKind::Datagram(from.port()));
+        self.write_response_if_ready(begun, buffer)
     }
 
-    /// Does the same as [`BatchContext::begin`] for a common query whose name is in no page.
+    /// Does the same as [`BatchContext::answer_by_general_path`] for a common query whose name is in no page.
     #[inline(never)]
-    fn begin_outside(
+    fn answer_outside_pages(
         &mut self,
         simple: &SimpleQuery<'_>,
         from: SocketAddr,
         buffer: &mut Room,
-    ) -> Result<(usize, Source), NotNow> {
+    ) -> Result<(usize, Source), NoAnswerYet> {
         self.took_general_way = true;
         let client = Client { address: from.ip(), transport: Transport::Udp };
-        self.respond(Begun::WouldBlock(self.service.begin_outside(simple, client)), buffer)
+        self.write_response_if_ready(MessageDispatch::WouldBlock(self.service.defer_forwarded_query(simple, client)), buffer)
     }
 
     /// Writes the response, unless it has to wait.
-    fn respond(&self, begun: Begun, buffer: &mut Room) -> Result<(usize, Source), NotNow> {
+    fn write_response_if_ready(&self, begun: MessageDispatch, buffer: &mut Room) -> Result<(usize, Source), NoAnswerYet> {
         let (answer, source) = match begun {
-            Begun::Silence(_) | Begun::Transfer(_) => return Err(NotNow::Never),
-            Begun::Now(answer, source) => (answer, source),
-            Begun::WouldBlock(waiting) => {
+            MessageDispatch::Silence(_) | MessageDispatch::Transfer(_) => return Err(NoAnswerYet::Never),
+            MessageDispatch::Now(answer, source) => (answer, source),
+            MessageDispatch::WouldBlock(waiting) => {
                 match waiting.start(self.waiting.clone().try_acquire_owned().ok(), self.shutdown) {
-                    Started::Now(finished) => finished.into_response(),
-                    Started::Later(answering) => return Err(NotNow::Later(answering)),
+                    QueryStartOutcome::Now(finished) => finished.into_response(),
+                    QueryStartOutcome::Later(answering) => return Err(NoAnswerYet::Later(answering)),
                 }
             }
         };

@@ -19,15 +19,15 @@ use crate::{
 /// Why a socket cannot be bound.
 #[derive(Debug, thiserror::Error)]
 pub enum ListenError {
-    #[error("not allowed to listen on {0}\n{permission}", permission = permission(Platform::CURRENT, .0))]
+    #[error("not allowed to listen on {0}\n{permission}", permission = port_permission_advice(Platform::CURRENT, .0))]
     NotAllowed(SocketAddr),
-    #[error("{address} ({transport}) is taken{}", by(.holder))]
+    #[error("{address} ({transport}) is taken{}", describe_port_holder(.holder))]
     Taken { address: SocketAddr, transport: &'static str, holder: Option<Holder> },
     #[error(
         "{address} ({transport}) is named twice\nEach listener of djdns needs its own address or port"
     )]
     Twice { address: SocketAddr, transport: &'static str },
-    #[error("{0} is an IPv4 address written as IPv6. Write {canonical}", canonical = canonical(.0))]
+    #[error("{0} is an IPv4 address written as IPv6. Write {canonical}", canonical = canonicalize_address(.0))]
     Mapped(SocketAddr),
     #[error("this machine has no address {0}")]
     NoSuchAddress(SocketAddr),
@@ -36,7 +36,7 @@ pub enum ListenError {
 }
 
 /// How to get the permission for a port.
-fn permission(platform: Platform, address: &SocketAddr) -> &'static str {
+fn port_permission_advice(platform: Platform, address: &SocketAddr) -> &'static str {
     match (platform, address.port()) {
         (Platform::Windows, _) => {
             "Windows has reserved the port, or another program uses it exclusively.\n\
@@ -58,25 +58,25 @@ fn permission(platform: Platform, address: &SocketAddr) -> &'static str {
     }
 }
 
-fn canonical(address: &SocketAddr) -> SocketAddr {
+fn canonicalize_address(address: &SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
 }
 
-fn by(holder: &Option<Holder>) -> String {
+fn describe_port_holder(holder: &Option<Holder>) -> String {
     holder.as_ref().map_or_else(String::new, |holder| format!(" by {holder}"))
 }
 
 /// Length of the kernel's queue of connections to accept (choice: as in djdns.socket).
 const TCP_BACKLOG: i32 = 1024;
 /// How often port 0 is tried again when the chosen UDP port is in use on TCP.
-const PORT_TRIES: usize = 16;
+const PORT_ATTEMPTS_MAX: usize = 16;
 
-pub(super) fn bind_both(address: SocketAddr) -> Result<(Vec<UdpSocket>, TcpListener), ListenError> {
+pub(super) fn bind_udp_and_tcp(address: SocketAddr) -> Result<(Vec<UdpSocket>, TcpListener), ListenError> {
     let bind = || {
         let (udp, port) = bind_udp(address)?;
         Ok((udp, bind_tcp(SocketAddr::new(address.ip(), port))?))
     };
-    for _ in 1..PORT_TRIES {
+    for _ in 1..PORT_ATTEMPTS_MAX {
         match bind() {
             // This process can have the TCP port too, and Windows reserves other ranges for TCP than for UDP.
             Err(
@@ -98,7 +98,7 @@ fn bind_udp(address: SocketAddr) -> Result<(Vec<UdpSocket>, u16), ListenError> {
     // choose the port: for a shared socket, Linux may choose another server's port, and give us that server's queries.
     drop(exclusive);
     let address = SocketAddr::new(address.ip(), port);
-    let sockets = (0..workers::count()).map(|_| Ok(bind_one_udp(address, true)?.0));
+    let sockets = (0..workers::worker_count()).map(|_| Ok(bind_one_udp(address, true)?.0));
     Ok((sockets.collect::<Result<_, ListenError>>()?, port))
 }
 
@@ -108,7 +108,7 @@ pub(super) fn bind_one_udp(
 ) -> Result<(UdpSocket, u16), ListenError> {
     let bind = || {
         let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
-        prepare(&socket, address)?;
+        set_common_options(&socket, address)?;
         if is_shared {
             sockets::share_port(&socket)?;
         }
@@ -124,7 +124,7 @@ pub(super) fn bind_one_udp(
 
 /// Forbids fragments on the IPv4 loopback, where every answer fits. The kernel then computes no id for each datagram
 /// (RFC 6864 section 4.1), which takes a hundredth of the time per answer.
-pub(super) fn skip_fragment_ids(socket: &UdpSocket) {
+pub(super) fn disable_loopback_fragments(socket: &UdpSocket) {
     if matches!(socket.local_addr(), Ok(SocketAddr::V4(own)) if own.ip().is_loopback()) {
         udp::skip_fragment_ids(socket);
     }
@@ -133,7 +133,7 @@ pub(super) fn skip_fragment_ids(socket: &UdpSocket) {
 pub(super) fn bind_tcp(address: SocketAddr) -> Result<TcpListener, ListenError> {
     let bind = || {
         let socket = sockets::for_listening(address)?;
-        prepare(&socket, address)?;
+        set_common_options(&socket, address)?;
         socket.bind(&address.into())?;
         socket.listen(TCP_BACKLOG)?;
         Ok(TcpListener::from(socket))
@@ -142,7 +142,7 @@ pub(super) fn bind_tcp(address: SocketAddr) -> Result<TcpListener, ListenError> 
 }
 
 /// Sets the options that UDP and TCP sockets share.
-fn prepare(socket: &Socket, address: SocketAddr) -> io::Result<()> {
+fn set_common_options(socket: &Socket, address: SocketAddr) -> io::Result<()> {
     if address.is_ipv6() {
         // `[::]` and `0.0.0.0` are bound separately, and would conflict otherwise.
         socket.set_only_v6(true)?;
@@ -177,7 +177,7 @@ fn listen_error(error: io::Error, address: SocketAddr, transport: &'static str) 
             }
             holder => ListenError::Taken { address, transport, holder },
         },
-        io::ErrorKind::InvalidInput if canonical(&address) != address => {
+        io::ErrorKind::InvalidInput if canonicalize_address(&address) != address => {
             ListenError::Mapped(address)
         }
         _ => ListenError::Io { address, transport, source: error },
@@ -194,7 +194,7 @@ mod tests {
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         let _taken: Vec<TcpListener> = (0..400).map(|_| bind_tcp(any).unwrap()).collect();
         for _ in 0..400 {
-            let (udp, tcp) = bind_both(any).unwrap();
+            let (udp, tcp) = bind_udp_and_tcp(any).unwrap();
             assert_eq!(udp[0].local_addr().unwrap(), tcp.local_addr().unwrap());
         }
     }
@@ -205,7 +205,7 @@ mod tests {
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         let servers: Vec<_> = (0..100).map(|_| bind_one_udp(any, true).unwrap()).collect();
         for _ in 0..2000 {
-            let port = bind_both(any).unwrap().1.local_addr().unwrap().port();
+            let port = bind_udp_and_tcp(any).unwrap().1.local_addr().unwrap().port();
             assert!(servers.iter().all(|(_, taken)| *taken != port));
         }
     }
@@ -213,7 +213,7 @@ mod tests {
     #[test]
     fn a_forbidden_port_is_explained_by_its_number() {
         let check = |platform, port: u16, expect: &str| {
-            let said = permission(platform, &([127, 0, 0, 1], port).into());
+            let said = port_permission_advice(platform, &([127, 0, 0, 1], port).into());
             assert!(said.contains(expect), "{port}: {said}");
         };
         check(Platform::Linux, 1023, "CAP_NET_BIND_SERVICE");

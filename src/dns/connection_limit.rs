@@ -17,11 +17,11 @@ use crate::util::mutex::lock;
 #[derive(Clone)]
 pub(super) struct ConnectionLimit {
     slots_max: usize,
-    slots: Arc<Mutex<Slots>>,
+    slots: Arc<Mutex<SlotTable>>,
 }
 
 #[derive(Default)]
-struct Slots {
+struct SlotTable {
     /// Counter of activity: a lower number was active longer ago.
     now: u64,
     idle: BTreeMap<u64, Arc<Notify>>,
@@ -42,32 +42,32 @@ impl ConnectionLimit {
     }
 
     /// Adds a connection, and evicts another one if all slots are taken.
-    pub(super) fn enter(&self) -> ConnectionSlot {
+    pub(super) fn acquire_slot(&self) -> ConnectionSlot {
         let leave = Arc::new(Notify::new());
         let mut slots = lock(&self.slots);
-        while slots.idle.len() + slots.owed.len() >= self.slots_max && slots.dismiss() {}
-        let at = slots.put(false, leave.clone());
+        while slots.idle.len() + slots.owed.len() >= self.slots_max && slots.evict_one() {}
+        let at = slots.insert(false, leave.clone());
         ConnectionSlot { connection_limit: self.clone(), at, owed: false, leave }
     }
 
     /// Evicts one connection. False when there is none.
-    pub(super) fn dismiss(&self) -> bool {
-        lock(&self.slots).dismiss()
+    pub(super) fn evict_one(&self) -> bool {
+        lock(&self.slots).evict_one()
     }
 }
 
-impl Slots {
-    fn put(&mut self, owed: bool, leave: Arc<Notify>) -> u64 {
+impl SlotTable {
+    fn insert(&mut self, owed: bool, leave: Arc<Notify>) -> u64 {
         self.now += 1;
         if owed { &mut self.owed } else { &mut self.idle }.insert(self.now, leave);
         self.now
     }
 
-    fn take(&mut self, owed: bool, at: u64) -> Option<Arc<Notify>> {
+    fn remove(&mut self, owed: bool, at: u64) -> Option<Arc<Notify>> {
         if owed { &mut self.owed } else { &mut self.idle }.remove(&at)
     }
 
-    fn dismiss(&mut self) -> bool {
+    fn evict_one(&mut self) -> bool {
         let first = self.idle.pop_first().or_else(|| self.owed.pop_first());
         first.is_some_and(|(_, leave)| {
             leave.notify_one();
@@ -78,17 +78,17 @@ impl Slots {
 
 impl ConnectionSlot {
     /// Notes activity, and whether the client is waiting for an answer.
-    pub(super) fn active(&mut self, owed: bool) {
+    pub(super) fn record_activity(&mut self, owed: bool) {
         let mut slots = lock(&self.connection_limit.slots);
         // An evicted connection has no slot to update.
-        if let Some(leave) = slots.take(self.owed, self.at) {
-            self.at = slots.put(owed, leave);
+        if let Some(leave) = slots.remove(self.owed, self.at) {
+            self.at = slots.insert(owed, leave);
         }
         self.owed = owed;
     }
 
     /// Returns when this connection is evicted.
-    pub(super) async fn dismissed(&self) {
+    pub(super) async fn wait_for_eviction(&self) {
         self.leave.notified().await;
     }
 }
@@ -96,7 +96,7 @@ impl ConnectionSlot {
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut slots = lock(&self.connection_limit.slots);
-        slots.take(self.owed, self.at);
+        slots.remove(self.owed, self.at);
     }
 }
 
@@ -110,7 +110,7 @@ mod tests {
         for (i, slot) in slots.iter().enumerate() {
             tokio::select! {
                 biased;
-                () = slot.dismissed() => gone.push(i),
+                () = slot.wait_for_eviction() => gone.push(i),
                 () = std::future::ready(()) => {}
             }
         }
@@ -120,22 +120,22 @@ mod tests {
     #[tokio::test]
     async fn the_idlest_is_evicted_and_pending_answers_last() {
         let connection_limit = ConnectionLimit::new(3);
-        let mut slots: Vec<ConnectionSlot> = (0..3).map(|_| connection_limit.enter()).collect();
-        slots[0].active(true);
-        slots[1].active(false);
+        let mut slots: Vec<ConnectionSlot> = (0..3).map(|_| connection_limit.acquire_slot()).collect();
+        slots[0].record_activity(true);
+        slots[1].record_activity(false);
         assert!(dismissed(&slots).await.is_empty());
-        slots.push(connection_limit.enter());
+        slots.push(connection_limit.acquire_slot());
         assert_eq!(dismissed(&slots).await, [2]);
-        slots[2].active(false);
-        slots[3].active(true);
-        slots.push(connection_limit.enter());
+        slots[2].record_activity(false);
+        slots[3].record_activity(true);
+        slots.push(connection_limit.acquire_slot());
         assert_eq!(dismissed(&slots).await, [1]);
-        slots[4].active(true);
-        slots.push(connection_limit.enter());
+        slots[4].record_activity(true);
+        slots.push(connection_limit.acquire_slot());
         assert_eq!(dismissed(&slots).await, [0], "all wait for an answer: the oldest");
         drop(slots.remove(3));
-        slots.push(connection_limit.enter());
+        slots.push(connection_limit.acquire_slot());
         assert!(dismissed(&slots).await.is_empty(), "one connection had closed, so there was room");
-        assert!(connection_limit.dismiss());
+        assert!(connection_limit.evict_one());
     }
 }

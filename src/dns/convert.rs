@@ -16,7 +16,7 @@ pub(super) fn read_name(wire: &[u8]) -> Option<rr::Name> {
 }
 
 /// The name in lower case.
-pub(crate) fn own_name(name: &rr::Name) -> Option<Name> {
+pub(crate) fn from_hickory_name(name: &rr::Name) -> Option<Name> {
     let mut wire = Vec::with_capacity(name.len() + 1);
     for label in name {
         wire.push(u8::try_from(label.len()).ok()?);
@@ -27,15 +27,15 @@ pub(crate) fn own_name(name: &rr::Name) -> Option<Name> {
 }
 
 /// The data of a record. Names that may be compressed (RFC 3597 section 4) are read, everything else is copied.
-pub(super) fn to_data(rtype: RecordType, rdata: &[u8]) -> RData {
+pub(super) fn to_hickory_rdata(rtype: RecordType, rdata: &[u8]) -> RData {
     let code = rr::RecordType::from(rtype.0);
     let target = || read_name(rdata);
     let read = match rtype {
         RecordType::CNAME => target().map(|name| RData::CNAME(CNAME(name))),
         RecordType::NS => target().map(|name| RData::NS(NS(name))),
         RecordType::PTR => target().map(|name| RData::PTR(PTR(name))),
-        RecordType::MX => read_whole::<MX>(rdata).map(RData::MX),
-        RecordType::SOA => read_whole::<SOA>(rdata).map(RData::SOA),
+        RecordType::MX => decode_exact::<MX>(rdata).map(RData::MX),
+        RecordType::SOA => decode_exact::<SOA>(rdata).map(RData::SOA),
         _ if rdata.is_empty() => Some(RData::Update0(code)),
         _ => None,
     };
@@ -43,19 +43,19 @@ pub(super) fn to_data(rtype: RecordType, rdata: &[u8]) -> RData {
 }
 
 /// Reads a value that takes all of `wire`.
-fn read_whole<'w, T: BinDecodable<'w>>(wire: &'w [u8]) -> Option<T> {
+fn decode_exact<'w, T: BinDecodable<'w>>(wire: &'w [u8]) -> Option<T> {
     let mut decoder = BinDecoder::new(wire);
     let value = T::read(&mut decoder).ok()?;
     decoder.is_empty().then_some(value)
 }
 
 /// A record of class IN.
-pub(super) fn to_record(owner: &[u8], rtype: RecordType, ttl: u32, rdata: &[u8]) -> Option<Record> {
-    Some(Record::from_rdata(read_name(owner)?, ttl, to_data(rtype, rdata)))
+pub(super) fn to_hickory_record(owner: &[u8], rtype: RecordType, ttl: u32, rdata: &[u8]) -> Option<Record> {
+    Some(Record::from_rdata(read_name(owner)?, ttl, to_hickory_rdata(rtype, rdata)))
 }
 
 /// The wire form without name compression.
-pub(crate) fn uncompressed(value: &dyn BinEncodable) -> Option<Vec<u8>> {
+pub(crate) fn encode_uncompressed(value: &dyn BinEncodable) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     let mut encoder = BinEncoder::new(&mut bytes);
     encoder.set_name_encoding(NameEncoding::Uncompressed);

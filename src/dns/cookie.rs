@@ -14,28 +14,28 @@ use crate::limits::{COOKIE_AHEAD_MAX, COOKIE_LIFE, COOKIE_RENEWED_AFTER, COOKIE_
 /// The COOKIE option's code (RFC 7873 section 8).
 pub const OPTION: u16 = 10;
 /// Octets of the client cookie, and of a server cookie made here (RFC 9018 section 4).
-const CLIENT: usize = 8;
-const SERVER: usize = 16;
+const CLIENT_COOKIE_BYTES: usize = 8;
+const OWN_SERVER_COOKIE_BYTES: usize = 16;
 /// Octets of the option's data in a response.
-pub const ANSWER: usize = CLIENT + SERVER;
+pub const ANSWER: usize = CLIENT_COOKIE_BYTES + OWN_SERVER_COOKIE_BYTES;
 /// Octets of any server cookie (RFC 7873 section 4).
-const SERVER_BYTES: std::ops::RangeInclusive<usize> = 8..=32;
+const SERVER_COOKIE_BYTES_RANGE: std::ops::RangeInclusive<usize> = 8..=32;
 /// Version of the server cookie (RFC 9018 section 4.1).
 const VERSION: u8 = 1;
 
 /// Content of a COOKIE option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cookie {
-    client: [u8; CLIENT],
-    server: ServerPart,
+    client: [u8; CLIENT_COOKIE_BYTES],
+    server: ReceivedServerCookie,
 }
 
 /// The server cookie that a client sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ServerPart {
+enum ReceivedServerCookie {
     Absent,
     /// Has the length of the server cookies made here.
-    Known([u8; SERVER]),
+    Known([u8; OWN_SERVER_COOKIE_BYTES]),
     /// Has another length, so another server made it.
     Foreign,
 }
@@ -44,11 +44,11 @@ impl Cookie {
     /// Reads the option's data. `None` when its length is wrong, which is a FORMERR (RFC 7873
     /// section 5.2.2).
     pub fn read(data: &[u8]) -> Option<Cookie> {
-        let (client, server) = data.split_first_chunk::<CLIENT>()?;
+        let (client, server) = data.split_first_chunk::<CLIENT_COOKIE_BYTES>()?;
         let server = match server.len() {
-            0 => ServerPart::Absent,
-            SERVER => ServerPart::Known(server.try_into().ok()?),
-            len if SERVER_BYTES.contains(&len) => ServerPart::Foreign,
+            0 => ReceivedServerCookie::Absent,
+            OWN_SERVER_COOKIE_BYTES => ReceivedServerCookie::Known(server.try_into().ok()?),
+            len if SERVER_COOKIE_BYTES_RANGE.contains(&len) => ReceivedServerCookie::Foreign,
             _ => return None,
         };
         Some(Cookie { client: *client, server })
@@ -56,7 +56,7 @@ impl Cookie {
 
     /// Whether the client sent a server cookie.
     pub fn has_server_part(&self) -> bool {
-        self.server != ServerPart::Absent
+        self.server != ReceivedServerCookie::Absent
     }
 }
 
@@ -81,20 +81,20 @@ impl Cookies {
     /// Whether the server cookie was made for this client and has not expired.
     pub fn knows(&self, cookie: &Cookie, client: IpAddr) -> bool {
         let moment = self.moment();
-        age(&|time| moment.secret(time), cookie, client, moment.now).is_some()
+        verify_and_get_age(&|time| moment.daily_secret(time), cookie, client, moment.now).is_some()
     }
 
     /// The cookies at the current time.
     pub fn moment(&self) -> Moment<'_> {
         // The timestamp in a cookie wraps around in 2106 (RFC 9018 section 4.3).
         let now = (self.clock)() as u32;
-        Moment { cookies: self, now, secret: self.secret(now) }
+        Moment { cookies: self, now, secret: self.daily_secret(now) }
     }
 
     /// The secret of the day in which a cookie was made. It changes daily (RFC 7873 section 7.1), and follows
     /// from the seed, so that old ones need not be stored.
-    fn secret(&self, time: u32) -> [u8; 16] {
-        let day = day(time);
+    fn daily_secret(&self, time: u32) -> [u8; 16] {
+        let day = day_number(time);
         let seed = SipHasher24::new_with_key(&self.seed);
         let half = |which: u8| {
             let mut input = [which; 9];
@@ -120,69 +120,69 @@ pub struct Moment<'c> {
 impl Moment<'_> {
     /// Data of the COOKIE option in the response.
     pub fn answer(&self, cookie: &Cookie, client: IpAddr) -> [u8; ANSWER] {
-        answer(&|time| self.secret(time), cookie, client, self.now)
+        build_response_cookie(&|time| self.daily_secret(time), cookie, client, self.now)
     }
 
     /// The secret of the day in which a cookie was made.
-    fn secret(&self, time: u32) -> [u8; 16] {
-        match day(time) == day(self.now) {
+    fn daily_secret(&self, time: u32) -> [u8; 16] {
+        match day_number(time) == day_number(self.now) {
             true => self.secret,
-            false => self.cookies.secret(time),
+            false => self.cookies.daily_secret(time),
         }
     }
 }
 
-fn day(time: u32) -> u64 {
+fn day_number(time: u32) -> u64 {
     u64::from(time) / COOKIE_SECRET_LIFE.as_secs()
 }
 
 /// The secret of the time at which a cookie was made.
-type Secret<'s> = &'s dyn Fn(u32) -> [u8; 16];
+type SecretLookupFn<'s> = &'s dyn Fn(u32) -> [u8; 16];
 
 /// Seconds since the server cookie was made, negative where clocks differ. `None` when it is invalid.
-fn age(secret: Secret<'_>, cookie: &Cookie, client: IpAddr, now: u32) -> Option<i64> {
-    let ServerPart::Known(server) = &cookie.server else { return None };
+fn verify_and_get_age(secret: SecretLookupFn<'_>, cookie: &Cookie, client: IpAddr, now: u32) -> Option<i64> {
+    let ReceivedServerCookie::Known(server) = &cookie.server else { return None };
     let (head, mac) = server.split_first_chunk::<8>()?;
     let made = u32::from_be_bytes([head[4], head[5], head[6], head[7]]);
     // Serial arithmetic (RFC 1982).
     let age = i64::from(now.wrapping_sub(made) as i32);
     let good = -(COOKIE_AHEAD_MAX.as_secs() as i64)..=COOKIE_LIFE.as_secs() as i64;
-    let expect = || hash(&secret(made), &cookie.client, head, client);
-    (head[0] == VERSION && good.contains(&age) && same(&expect(), mac)).then_some(age)
+    let expect = || hash_server_cookie(&secret(made), &cookie.client, head, client);
+    (head[0] == VERSION && good.contains(&age) && constant_time_eq(&expect(), mac)).then_some(age)
 }
 
 /// Returns the client's server cookie while it is recent, else a new one.
-fn answer(secret: Secret<'_>, cookie: &Cookie, client: IpAddr, now: u32) -> [u8; ANSWER] {
+fn build_response_cookie(secret: SecretLookupFn<'_>, cookie: &Cookie, client: IpAddr, now: u32) -> [u8; ANSWER] {
     let young = COOKIE_RENEWED_AFTER.as_secs() as i64;
     let server = match cookie.server {
-        ServerPart::Known(server)
-            if age(secret, cookie, client, now).is_some_and(|age| age <= young) =>
+        ReceivedServerCookie::Known(server)
+            if verify_and_get_age(secret, cookie, client, now).is_some_and(|age| age <= young) =>
         {
             server
         }
-        _ => made(&secret(now), &cookie.client, client, now),
+        _ => make_server_cookie(&secret(now), &cookie.client, client, now),
     };
     let mut data = [0; ANSWER];
-    data[..CLIENT].copy_from_slice(&cookie.client);
-    data[CLIENT..].copy_from_slice(&server);
+    data[..CLIENT_COOKIE_BYTES].copy_from_slice(&cookie.client);
+    data[CLIENT_COOKIE_BYTES..].copy_from_slice(&server);
     data
 }
 
 /// Makes a new server cookie (RFC 9018 section 4).
-fn made(secret: &[u8; 16], cookie: &[u8; CLIENT], client: IpAddr, now: u32) -> [u8; SERVER] {
+fn make_server_cookie(secret: &[u8; 16], cookie: &[u8; CLIENT_COOKIE_BYTES], client: IpAddr, now: u32) -> [u8; OWN_SERVER_COOKIE_BYTES] {
     let mut head = [VERSION, 0, 0, 0, 0, 0, 0, 0];
     head[4..].copy_from_slice(&now.to_be_bytes());
-    let mut server = [0; SERVER];
+    let mut server = [0; OWN_SERVER_COOKIE_BYTES];
     server[..8].copy_from_slice(&head);
-    server[8..].copy_from_slice(&hash(secret, cookie, &head, client));
+    server[8..].copy_from_slice(&hash_server_cookie(secret, cookie, &head, client));
     server
 }
 
 /// Hash of a server cookie (RFC 9018 section 4.4).
-fn hash(secret: &[u8; 16], client: &[u8; CLIENT], head: &[u8; 8], address: IpAddr) -> [u8; 8] {
-    let mut input = [0; CLIENT + 8 + 16];
-    input[..CLIENT].copy_from_slice(client);
-    input[CLIENT..16].copy_from_slice(head);
+fn hash_server_cookie(secret: &[u8; 16], client: &[u8; CLIENT_COOKIE_BYTES], head: &[u8; 8], address: IpAddr) -> [u8; 8] {
+    let mut input = [0; CLIENT_COOKIE_BYTES + 8 + 16];
+    input[..CLIENT_COOKIE_BYTES].copy_from_slice(client);
+    input[CLIENT_COOKIE_BYTES..16].copy_from_slice(head);
     let len = match address.to_canonical() {
         IpAddr::V4(address) => {
             input[16..20].copy_from_slice(&address.octets());
@@ -197,7 +197,7 @@ fn hash(secret: &[u8; 16], client: &[u8; CLIENT], head: &[u8; 8], address: IpAdd
 }
 
 /// Compares in constant time.
-fn same(a: &[u8], b: &[u8]) -> bool {
+fn constant_time_eq(a: &[u8], b: &[u8]) -> bool {
     a.len() == b.len() && a.iter().zip(b).fold(0, |wrong, (a, b)| wrong | (a ^ b)) == 0
 }
 
@@ -214,7 +214,7 @@ mod tests {
     fn ask(secret: &str, sent: &str, client: &str, now: u32) -> String {
         let cookie = Cookie::read(&HEXLOWER.decode(sent.as_bytes()).unwrap()).unwrap();
         let secret = hex(secret);
-        HEXLOWER.encode(&answer(&|_| secret, &cookie, client.parse().unwrap(), now))
+        HEXLOWER.encode(&build_response_cookie(&|_| secret, &cookie, client.parse().unwrap(), now))
     }
 
     const SECRET: &str = "e5e973e5a6b2a43f48e7dc849e37bfcf";
@@ -278,8 +278,8 @@ mod tests {
     fn a_cookie_stays_valid_over_midnight() {
         let midnight = 86_400 * 20_000;
         let cookies = Cookies::new([7; 16], || 86_400 * 20_000 + 60);
-        assert_ne!(cookies.secret(midnight - 1), cookies.secret(midnight));
-        assert_eq!(cookies.secret(midnight), cookies.secret(midnight + 86_399));
+        assert_ne!(cookies.daily_secret(midnight - 1), cookies.daily_secret(midnight));
+        assert_eq!(cookies.daily_secret(midnight), cookies.daily_secret(midnight + 86_399));
         let client = "192.0.2.1".parse().unwrap();
         let before = Cookies::new([7; 16], || 86_400 * 20_000 - 60);
         let fresh = before.answer(&Cookie::read(&[1; 8]).unwrap(), client);
@@ -287,7 +287,7 @@ mod tests {
         // A moment can check cookies of both days.
         let moment = cookies.moment();
         assert_eq!(moment.answer(&Cookie::read(&fresh).unwrap(), client), fresh);
-        assert_eq!(moment.secret(midnight - 1), before.secret(midnight - 1));
-        assert_eq!(moment.secret(midnight + 9), cookies.secret(midnight));
+        assert_eq!(moment.daily_secret(midnight - 1), before.daily_secret(midnight - 1));
+        assert_eq!(moment.daily_secret(midnight + 9), cookies.daily_secret(midnight));
     }
 }

@@ -14,18 +14,18 @@ use super::{Rcode, Source, Transport};
 #[derive(Debug, Default)]
 pub struct Counters {
     transports: [AtomicU64; Transport::ALL.len()],
-    rcodes: [AtomicU64; RCODES.len() + 1],
+    rcodes: [AtomicU64; COUNTED_RCODES.len() + 1],
     sources: [AtomicU64; Source::ALL.len()],
     truncated: AtomicU64,
     silent: AtomicU64,
     overloaded: AtomicU64,
-    here: Spread,
-    cache: Spread,
-    upstream: Spread,
+    here: AtomicHistogram,
+    cache: AtomicHistogram,
+    upstream: AtomicHistogram,
 }
 
 /// Response codes with a counter of their own (choice: those that this server sends). All others share one.
-const RCODES: [Rcode; 9] = [
+const COUNTED_RCODES: [Rcode; 9] = [
     Rcode::NOERROR,
     Rcode::FORMERR,
     Rcode::SERVFAIL,
@@ -118,7 +118,7 @@ pub const BOUNDS: [Duration; 15] = [
 
 /// The atomic counters of a histogram.
 #[derive(Debug, Default)]
-struct Spread {
+struct AtomicHistogram {
     buckets: [AtomicU64; BOUNDS.len() + 1],
     microseconds: AtomicU64,
 }
@@ -127,8 +127,8 @@ impl Counters {
     /// Counts an answer.
     pub fn answered(&self, answered: Answered) {
         let Answered { transport, rcode, source, truncated, took } = answered;
-        add(&self.truncated, truncated.into());
-        self.count(transport, rcode, source, took, 1);
+        add_to_counter(&self.truncated, truncated.into());
+        self.record_responses(transport, rcode, source, took, 1);
     }
 
     /// Counts the answers of one batch, each of which took at most `took`.
@@ -137,15 +137,15 @@ impl Counters {
         for source in Source::ALL {
             let [found, absent] = [tally.0[0][source as usize], tally.0[1][source as usize]];
             if found > 0 {
-                self.count(Transport::Udp, Rcode::NOERROR, source, took, found);
+                self.record_responses(Transport::Udp, Rcode::NOERROR, source, took, found);
             }
             if absent > 0 {
-                self.count(Transport::Udp, Rcode::NXDOMAIN, source, took, absent);
+                self.record_responses(Transport::Udp, Rcode::NXDOMAIN, source, took, absent);
             }
         }
     }
 
-    fn count(
+    fn record_responses(
         &self,
         transport: Transport,
         rcode: Rcode,
@@ -153,10 +153,10 @@ impl Counters {
         took: Duration,
         count: u64,
     ) {
-        add(&self.transports[transport as usize], count);
-        let rcode = RCODES.iter().position(|counted| *counted == rcode).unwrap_or(RCODES.len());
-        add(&self.rcodes[rcode], count);
-        add(&self.sources[source as usize], count);
+        add_to_counter(&self.transports[transport as usize], count);
+        let rcode = COUNTED_RCODES.iter().position(|counted| *counted == rcode).unwrap_or(COUNTED_RCODES.len());
+        add_to_counter(&self.rcodes[rcode], count);
+        add_to_counter(&self.sources[source as usize], count);
         match source {
             Source::Cache => &self.cache,
             Source::Forwarded | Source::Stale | Source::Failed => &self.upstream,
@@ -167,51 +167,51 @@ impl Counters {
 
     /// Counts a message that is not a query, and was not answered.
     pub fn silent(&self) {
-        add(&self.silent, 1);
+        add_to_counter(&self.silent, 1);
     }
 
     /// Counts a query that was refused because too many were waiting. Its answer is counted separately.
     pub fn overloaded(&self) {
-        add(&self.overloaded, 1);
+        add_to_counter(&self.overloaded, 1);
     }
 
     /// Takes a snapshot of the counters.
     pub fn read(&self) -> Counted {
         let words = Source::ALL.map(Source::word).into_iter();
         let transports = Transport::ALL.map(Transport::word).into_iter();
-        let rcodes = RCODES.iter().map(ToString::to_string).chain(["other".to_owned()]);
+        let rcodes = COUNTED_RCODES.iter().map(ToString::to_string).chain(["other".to_owned()]);
         Counted {
-            transports: transports.zip(self.transports.iter().map(get)).collect(),
-            rcodes: rcodes.zip(self.rcodes.iter().map(get)).collect(),
-            sources: words.zip(self.sources.iter().map(get)).collect(),
-            truncated: get(&self.truncated),
-            silent: get(&self.silent),
-            overloaded: get(&self.overloaded),
-            here: self.here.read(),
-            cache: self.cache.read(),
-            upstream: self.upstream.read(),
+            transports: transports.zip(self.transports.iter().map(load_counter)).collect(),
+            rcodes: rcodes.zip(self.rcodes.iter().map(load_counter)).collect(),
+            sources: words.zip(self.sources.iter().map(load_counter)).collect(),
+            truncated: load_counter(&self.truncated),
+            silent: load_counter(&self.silent),
+            overloaded: load_counter(&self.overloaded),
+            here: self.here.snapshot(),
+            cache: self.cache.snapshot(),
+            upstream: self.upstream.snapshot(),
         }
     }
 }
 
-impl Spread {
+impl AtomicHistogram {
     fn add(&self, took: Duration, count: u64) {
         let bucket = BOUNDS.iter().position(|bound| took <= *bound).unwrap_or(BOUNDS.len());
-        add(&self.buckets[bucket], count);
-        add(&self.microseconds, (took.as_micros() as u64).saturating_mul(count));
+        add_to_counter(&self.buckets[bucket], count);
+        add_to_counter(&self.microseconds, (took.as_micros() as u64).saturating_mul(count));
     }
 
-    fn read(&self) -> Times {
-        let sum = Duration::from_micros(get(&self.microseconds));
-        Times { buckets: self.buckets.iter().map(get).collect(), sum }
+    fn snapshot(&self) -> Times {
+        let sum = Duration::from_micros(load_counter(&self.microseconds));
+        Times { buckets: self.buckets.iter().map(load_counter).collect(), sum }
     }
 }
 
-fn add(number: &AtomicU64, more: u64) {
+fn add_to_counter(number: &AtomicU64, more: u64) {
     number.fetch_add(more, Ordering::Relaxed);
 }
 
-fn get(number: &AtomicU64) -> u64 {
+fn load_counter(number: &AtomicU64) -> u64 {
     number.load(Ordering::Relaxed)
 }
 

@@ -21,8 +21,8 @@ use super::{
     bind::{self, ListenError},
     connection_limit::{ConnectionLimit, ConnectionSlot},
     options::Client,
-    service::{Begun, Started, Via},
-    shutdown::Shutdown,
+    service::{MessageDispatch, QueryStartOutcome, TransportKind},
+    shutdown::ShutdownSignal,
 };
 use crate::limits::{DNS_TLS_HANDSHAKE, DNS_TLS_HANDSHAKES_MAX};
 
@@ -68,15 +68,15 @@ impl Encrypted {
     /// # Errors
     /// The first [`ListenError`]; no socket stays bound then.
     pub fn bind(places: &Places) -> Result<Encrypted, ListenError> {
-        type Bound<T> = Result<Vec<T>, ListenError>;
-        let tcp = |places: &[SocketAddr]| -> Bound<TcpListener> {
+        type BindResult<T> = Result<Vec<T>, ListenError>;
+        let tcp = |places: &[SocketAddr]| -> BindResult<TcpListener> {
             places.iter().map(|address| bind::bind_tcp(*address)).collect()
         };
         let udp = |address: &SocketAddr| Ok(bind::bind_one_udp(*address, false)?.0);
         Ok(Encrypted {
             dot: tcp(&places.dot)?,
             doh: tcp(&places.doh)?,
-            doq: places.doq.iter().map(udp).collect::<Bound<_>>()?,
+            doq: places.doq.iter().map(udp).collect::<BindResult<_>>()?,
         })
     }
 
@@ -91,13 +91,13 @@ impl Encrypted {
 }
 
 /// A client's connection, with everything needed to serve it.
-pub(super) struct Session {
+pub(super) struct ClientSession {
     pub(super) service: Service,
     pub(super) client: Client,
     pub(super) slot: ConnectionSlot,
     /// Permits for queries that are forwarded.
     pub(super) waiting: Arc<Semaphore>,
-    pub(super) shutdown: Shutdown,
+    pub(super) shutdown: ShutdownSignal,
 }
 
 /// Does TLS handshakes, a limited number at a time. Cheap to clone.
@@ -117,10 +117,10 @@ impl Handshaker {
         &self,
         stream: S,
         config: Arc<ServerConfig>,
-        session: &Session,
+        session: &ClientSession,
     ) -> Option<TlsStream<S>> {
         let handshake = timeout(DNS_TLS_HANDSHAKE, TlsAcceptor::from(config).accept(stream));
-        match self.unless_evicted(handshake, session).await? {
+        match self.await_unless_evicted(handshake, session).await? {
             Ok(Ok(stream)) => Some(stream),
             Ok(Err(error)) => {
                 tracing::debug!(%error, from = %session.client.address, "TLS handshake failed");
@@ -131,43 +131,43 @@ impl Handshaker {
     }
 
     /// Waits for a handshake, unless the connection is evicted or the server shuts down.
-    pub(super) async fn unless_evicted<T>(
+    pub(super) async fn await_unless_evicted<T>(
         &self,
         handshake: impl Future<Output = T>,
-        session: &Session,
+        session: &ClientSession,
     ) -> Option<T> {
-        let slot = self.handshakes.enter();
+        let slot = self.handshakes.acquire_slot();
         let mut shutdown = session.shutdown.clone();
         tokio::select! {
             met = handshake => Some(met),
-            () = slot.dismissed() => None,
-            () = session.slot.dismissed() => None,
-            () = shutdown.begun() => None,
+            () = slot.wait_for_eviction() => None,
+            () = session.slot.wait_for_eviction() => None,
+            () = shutdown.wait_for_start() => None,
         }
     }
 }
 
 /// State that all streams of a connection share. Each stream has one query. Cheap to clone.
 #[derive(Clone)]
-struct Streams {
+struct StreamContext {
     service: Service,
     client: Client,
     waiting: Arc<Semaphore>,
-    shutdown: Shutdown,
+    shutdown: ShutdownSignal,
     /// Permits for writing an answer.
     turns: Arc<Semaphore>,
 }
 
 /// An answer, with the permit to send it.
-struct Answered {
+struct AnswerWithPermit {
     bytes: Vec<u8>,
     turn: OwnedSemaphorePermit,
 }
 
-impl Streams {
+impl StreamContext {
     /// Allows `turns` answers that wait to be sent.
-    fn of(session: &Session, turns: usize) -> Streams {
-        Streams {
+    fn for_session(session: &ClientSession, turns: usize) -> StreamContext {
+        StreamContext {
             service: session.service.clone(),
             client: session.client,
             waiting: session.waiting.clone(),
@@ -180,28 +180,28 @@ impl Streams {
     ///
     /// # Errors
     /// Why the message gets no response.
-    async fn answer(&self, message: &[u8]) -> Result<Answered, &'static str> {
-        let turn = self.turn().await?;
-        if let Some(bytes) = self.service.answer_fast(message, self.client) {
-            return Ok(Answered { bytes, turn });
+    async fn answer_message(&self, message: &[u8]) -> Result<AnswerWithPermit, &'static str> {
+        let turn = self.acquire_send_permit().await?;
+        if let Some(bytes) = self.service.answer_by_fast_path(message, self.client) {
+            return Ok(AnswerWithPermit { bytes, turn });
         }
-        let waiting = match self.service.begin(message, self.client, Via::Request) {
-            Begun::Silence(reason) => return Err(reason),
-            Begun::Transfer(_) => return Err("zone transfers need TCP"),
-            Begun::Now(bytes, _) => return Ok(Answered { bytes, turn }),
-            Begun::WouldBlock(waiting) => waiting,
+        let waiting = match self.service.dispatch_message(message, self.client, TransportKind::Request) {
+            MessageDispatch::Silence(reason) => return Err(reason),
+            MessageDispatch::Transfer(_) => return Err("zone transfers need TCP"),
+            MessageDispatch::Now(bytes, _) => return Ok(AnswerWithPermit { bytes, turn }),
+            MessageDispatch::WouldBlock(waiting) => waiting,
         };
         match waiting.start(self.waiting.clone().try_acquire_owned().ok(), &self.shutdown) {
-            Started::Now(finished) => Ok(Answered { bytes: finished.into_response().0, turn }),
-            Started::Later(answering) => {
+            QueryStartOutcome::Now(finished) => Ok(AnswerWithPermit { bytes: finished.into_response().0, turn }),
+            QueryStartOutcome::Later(answering) => {
                 drop(turn);
                 let (bytes, _) = answering.await.into_response();
-                Ok(Answered { bytes, turn: self.turn().await? })
+                Ok(AnswerWithPermit { bytes, turn: self.acquire_send_permit().await? })
             }
         }
     }
 
-    async fn turn(&self) -> Result<OwnedSemaphorePermit, &'static str> {
+    async fn acquire_send_permit(&self) -> Result<OwnedSemaphorePermit, &'static str> {
         // The semaphore is never closed.
         self.turns.clone().acquire_owned().await.map_err(|_| "the connection is closing")
     }
@@ -225,7 +225,7 @@ impl TcpProtocol {
 }
 
 /// Hands the socket to the tokio runtime.
-pub(super) fn listener(socket: TcpListener) -> io::Result<tokio::net::TcpListener> {
+pub(super) fn into_tokio_listener(socket: TcpListener) -> io::Result<tokio::net::TcpListener> {
     socket.set_nonblocking(true)?;
     tokio::net::TcpListener::from_std(socket)
 }

@@ -8,20 +8,20 @@ mod opt;
 
 use std::ptr;
 
-pub(super) use opt::{CookieOption, OPT, Opt, begins_with_cookie};
+pub(super) use opt::{CookieOption, EMPTY_OPT_BYTES, QueryOpt, begins_with_cookie};
 
 use super::{
     Rcode, Source,
-    additional::{Glue, glue},
-    answer::{CLASS_IN, EDE_STALE, EDE_STALE_NXDOMAIN, STALE},
+    additional::{Glue, find_glue},
+    answer::{CLASS_IN, EDE_STALE, EDE_STALE_NXDOMAIN, STALE_PAGE_TEXT},
     batch::Room,
     forward::loops,
-    names::Names,
+    names::NameCompressor,
     packed_name::{PackedName, Prebuilt, RECORD_HEAD},
     query::{Edns, Query, Question},
     query_name::QueryName,
     suffix,
-    view::{AuthoritativePage, Authority, PageView, UNTRUSTED_WAY, View},
+    view::{AuthoritativePage, Authority, PageView, UNTRUSTED_PATH_TTL, View},
 };
 use crate::{
     id::Id,
@@ -42,22 +42,22 @@ pub struct Written {
     pub source: Source,
 }
 
-pub(super) const HEADER: usize = 12;
-const RD: u8 = 0x01;
-const AD: u8 = 0x20;
-const CD: u8 = 0x10;
-const QR: u8 = 0x80;
+pub(super) const HEADER_BYTES: usize = 12;
+const FLAG_RD: u8 = 0x01;
+const FLAG_AD: u8 = 0x20;
+const FLAG_CD: u8 = 0x10;
+const FLAG_QR: u8 = 0x80;
 /// Maximum of labels in a name (choice: more take the time of a search).
 const LABELS_MAX: usize = 60;
 
 /// A common query.
 pub(super) struct SimpleQuery<'q> {
-    pub(super) header: &'q [u8; HEADER],
+    pub(super) header: &'q [u8; HEADER_BYTES],
     pub(super) path: &'q QueryName,
     /// Name, type and class as they were sent.
     pub(super) raw: &'q [u8],
     pub(super) qtype: RecordType,
-    pub(super) opt: Option<Opt>,
+    pub(super) opt: Option<QueryOpt>,
     /// Whether the answer may be as long as its buffer.
     pub(super) is_on_stream: bool,
 }
@@ -74,7 +74,7 @@ pub(super) enum FastPathOutcome {
 }
 
 /// A page's data for a name.
-enum PageData<'v> {
+enum PageLookupResult<'v> {
     Records(Prebuilt<'v>),
     /// NODATA or NXDOMAIN.
     Nothing(Rcode),
@@ -87,7 +87,7 @@ enum PageData<'v> {
 
 /// Position of a name in a page.
 #[derive(Clone, Copy)]
-struct Position<'v> {
+struct NamePosition<'v> {
     page: &'v PageView,
     /// Index of the label at which the page's name begins.
     cut: usize,
@@ -105,26 +105,26 @@ pub fn answer(
     path: &mut QueryName,
     buffer: &mut Room,
 ) -> Option<Written> {
-    let query = SimpleQuery::read(message, path)?;
-    match look(view, &query, recursive, buffer) {
+    let query = SimpleQuery::parse(message, path)?;
+    match try_fast_path(view, &query, recursive, buffer) {
         FastPathOutcome::Written(written) => Some(written),
         _ => None,
     }
 }
 
 /// [`answer`] for a query that is parsed already.
-pub(super) fn look<const CAPACITY: usize>(
+pub(super) fn try_fast_path<const CAPACITY: usize>(
     view: &View,
     query: &SimpleQuery<'_>,
     recursive: bool,
     buffer: &mut [u8; CAPACITY],
 ) -> FastPathOutcome {
-    look_at(view, view.place(query.path, query.qtype), query, recursive, buffer)
+    try_fast_path_at(view, view.find_authority(query.path, query.qtype), query, recursive, buffer)
 }
 
-/// [`look`] for a query whose place is known.
+/// [`try_fast_path`] for a query whose place is known.
 #[inline(always)]
-pub(super) fn look_at<const CAPACITY: usize>(
+pub(super) fn try_fast_path_at<const CAPACITY: usize>(
     view: &View,
     place: Authority<'_>,
     query: &SimpleQuery<'_>,
@@ -143,26 +143,26 @@ pub(super) fn look_at<const CAPACITY: usize>(
     if !page.meta().fresh && view.trouble(&page.meta().id).is_some() {
         return FastPathOutcome::Unsupported;
     }
-    let at = Position { page, cut, ttl_max, recursive };
-    let data = data_for(page, query, cut, first);
+    let at = NamePosition { page, cut, ttl_max, recursive };
+    let data = look_up_in_page(page, query, cut, first);
     // A light copy is sure only of the records right below its apex. Other names need more buckets (N12).
-    if page.is_light() {
-        let is_entry = cut == 1 && matches!((first, &data), (Some(Some(_)), PageData::Records(_)));
-        if !(is_entry && page.knows(query.path.owner(0, 1))) {
+    if page.is_light_copy() {
+        let is_entry = cut == 1 && matches!((first, &data), (Some(Some(_)), PageLookupResult::Records(_)));
+        if !(is_entry && page.has_data_for_owner(query.path.owner(0, 1))) {
             return FastPathOutcome::Unsupported;
         }
     }
     let rcode = match data {
-        PageData::Records(_) | PageData::Elsewhere(..) => Rcode::NOERROR,
-        PageData::Nothing(rcode) => rcode,
-        PageData::Outside => return FastPathOutcome::Outside,
-        PageData::Unsupported => return FastPathOutcome::Unsupported,
+        PageLookupResult::Records(_) | PageLookupResult::Elsewhere(..) => Rcode::NOERROR,
+        PageLookupResult::Nothing(rcode) => rcode,
+        PageLookupResult::Outside => return FastPathOutcome::Outside,
+        PageLookupResult::Unsupported => return FastPathOutcome::Unsupported,
     };
     // The servers of a delegated zone are asked for clients that want recursion.
-    if recursive && query.header[2] & RD != 0 && matches!(data, PageData::Elsewhere(..)) {
+    if recursive && query.header[2] & FLAG_RD != 0 && matches!(data, PageLookupResult::Elsewhere(..)) {
         return FastPathOutcome::Unsupported;
     }
-    let Some(len) = write(query, at, data, rcode, buffer) else { return FastPathOutcome::TooLong };
+    let Some(len) = write_answer(query, at, data, rcode, buffer) else { return FastPathOutcome::TooLong };
     // Only the built-in page of `localhost.` has no id.
     let is_made = page.meta().id == Id::ZERO;
     let source = if is_made { Source::Special } else { Source::Page };
@@ -171,58 +171,58 @@ pub(super) fn look_at<const CAPACITY: usize>(
 
 /// Writes the answer, if it fits.
 #[inline(always)]
-fn write<const CAPACITY: usize>(
+fn write_answer<const CAPACITY: usize>(
     query: &SimpleQuery<'_>,
-    at: Position<'_>,
-    data: PageData<'_>,
+    at: NamePosition<'_>,
+    data: PageLookupResult<'_>,
     rcode: Rcode,
     buffer: &mut [u8; CAPACITY],
 ) -> Option<usize> {
-    let stale = opt::stale_code(at.page.meta().fresh, rcode);
+    let stale = opt::stale_ede_code(at.page.meta().fresh, rcode);
     let opt_len = query.opt.as_ref().map_or(0, |opt| opt.answer_len(stale));
-    let limit = query.limit().checked_sub(opt_len)?;
-    let mut writer = Writer { buffer, at: HEADER, limit };
+    let limit = query.answer_size_limit().checked_sub(opt_len)?;
+    let mut writer = AnswerWriter { buffer, at: HEADER_BYTES, limit };
     writer.push(query.raw)?;
     let (answers, authority, additional) = match data {
-        PageData::Records(set) => {
-            writer.records(set, None, at.ttl_max)?;
+        PageLookupResult::Records(set) => {
+            writer.write_records(set, None, at.ttl_max)?;
             (set.count, 0, 0)
         }
-        PageData::Nothing(_) => {
-            writer.soa(query.path, at)?;
+        PageLookupResult::Nothing(_) => {
+            writer.write_soa(query.path, at)?;
             (0, 1, 0)
         }
-        PageData::Elsewhere(label, servers, signer) => {
-            let pointer = (label > 0).then(|| pointer(query.path, label));
+        PageLookupResult::Elsewhere(label, servers, signer) => {
+            let pointer = (label > 0).then(|| compression_pointer(query.path, label));
             let signer = signer.filter(|_| query.opt.is_some_and(|opt| opt.dnssec_ok));
             let start = writer.at;
-            writer.records(servers, pointer, at.ttl_max)?;
+            writer.write_records(servers, pointer, at.ttl_max)?;
             if let Some(signer) = signer {
-                writer.records(signer, pointer, at.ttl_max)?;
+                writer.write_records(signer, pointer, at.ttl_max)?;
             }
-            let addresses = writer.glue(query, at, label, servers, start)?;
+            let addresses = writer.write_glue(query, at, label, servers, start)?;
             (0, servers.count + signer.map_or(0, |signer| signer.count), addresses)
         }
-        PageData::Outside | PageData::Unsupported => return None,
+        PageLookupResult::Outside | PageLookupResult::Unsupported => return None,
     };
     writer.limit += opt_len;
     if let Some(opt) = &query.opt {
-        writer.opt(opt, stale)?;
+        writer.write_opt(opt, stale)?;
     }
-    let is_authoritative = !matches!(data, PageData::Elsewhere(..));
+    let is_authoritative = !matches!(data, PageLookupResult::Elsewhere(..));
     let [_, _, asked, flags, ..] = *query.header;
     // Only for clients that ask by AD or DO (T8; RFC 6840 section 5.7).
-    let is_authentic = (flags & AD != 0 || query.opt.is_some_and(|opt| opt.dnssec_ok))
+    let is_authentic = (flags & FLAG_AD != 0 || query.opt.is_some_and(|opt| opt.dnssec_ok))
         && is_authoritative
-        && at.page.is_authentic(query.path, at.cut, at.ttl_max);
+        && at.page.is_answer_authentic(query.path, at.cut, at.ttl_max);
     let additional = additional + u16::from(query.opt.is_some());
     let [answers, authority, additional] =
         [answers.to_be_bytes(), authority.to_be_bytes(), additional.to_be_bytes()];
     let header = [
         query.header[0],
         query.header[1],
-        QR | u8::from(is_authoritative) << 2 | asked & RD,
-        u8::from(at.recursive) << 7 | u8::from(is_authentic) << 5 | flags & CD | rcode.0 as u8,
+        FLAG_QR | u8::from(is_authoritative) << 2 | asked & FLAG_RD,
+        u8::from(at.recursive) << 7 | u8::from(is_authentic) << 5 | flags & FLAG_CD | rcode.0 as u8,
         0,
         1,
         answers[0],
@@ -238,48 +238,48 @@ fn write<const CAPACITY: usize>(
 
 /// Looks up the name in its page.
 #[inline(always)]
-fn data_for<'v>(
+fn look_up_in_page<'v>(
     page: &'v PageView,
     query: &SimpleQuery<'_>,
     cut: usize,
     mut first: Option<Option<PackedName<'v>>>,
-) -> PageData<'v> {
+) -> PageLookupResult<'v> {
     let path = query.path;
     if cut == 0 {
         // A page's SOA and NS are made by this server, and the root's missing DNSKEY is forwarded.
         return match query.qtype {
-            RecordType::SOA | RecordType::NS | RecordType::DNSKEY => PageData::Unsupported,
-            qtype => exact(page.node(b""), qtype),
+            RecordType::SOA | RecordType::NS | RecordType::DNSKEY => PageLookupResult::Unsupported,
+            qtype => select_exact_records(page.node(b""), qtype),
         };
     }
     for label in (0..cut).rev() {
         let node = first.take().unwrap_or_else(|| page.node(path.owner(label, cut)));
         let Some(node) = node else {
-            return absent(page, query, label + 1, cut);
+            return look_up_wildcard(page, query, label + 1, cut);
         };
         if node.is_delegation() && !(label == 0 && query.qtype == RecordType::DS) {
             let servers = node.get(RecordType::NS);
-            return servers.map_or(PageData::Unsupported, |servers| {
-                PageData::Elsewhere(label, servers, node.get(RecordType::DS))
+            return servers.map_or(PageLookupResult::Unsupported, |servers| {
+                PageLookupResult::Elsewhere(label, servers, node.get(RecordType::DS))
             });
         }
         if label > 0 && node.is_subtree_alias() {
-            return PageData::Unsupported;
+            return PageLookupResult::Unsupported;
         }
         if label == 0 {
-            return matched(node, query.qtype);
+            return select_records(node, query.qtype);
         }
     }
-    PageData::Unsupported
+    PageLookupResult::Unsupported
 }
 
 /// The name does not exist. Its closest encloser begins at label `encloser` (RFC 4592 section 3.3.1).
-fn absent<'v>(
+fn look_up_wildcard<'v>(
     page: &'v PageView,
     query: &SimpleQuery<'_>,
     encloser: usize,
     cut: usize,
-) -> PageData<'v> {
+) -> PageLookupResult<'v> {
     let wildcard = match query.path.owner(encloser, cut) {
         [] => page.node(b"\x01*"),
         above => {
@@ -290,36 +290,36 @@ fn absent<'v>(
         }
     };
     if let Some(node) = wildcard {
-        return matched(node, query.qtype);
+        return select_records(node, query.qtype);
     }
     match page.meta().name.is_root() && encloser == cut {
         // Names below the suffix are never forwarded.
-        true if suffix::strip(query.path).is_some() => PageData::Unsupported,
-        true => PageData::Outside,
-        false => PageData::Nothing(Rcode::NXDOMAIN),
+        true if suffix::strip(query.path).is_some() => PageLookupResult::Unsupported,
+        true => PageLookupResult::Outside,
+        false => PageLookupResult::Nothing(Rcode::NXDOMAIN),
     }
 }
 
 #[inline]
-fn matched(node: PackedName<'_>, qtype: RecordType) -> PageData<'_> {
+fn select_records(node: PackedName<'_>, qtype: RecordType) -> PageLookupResult<'_> {
     match node.is_alias() && qtype != RecordType::CNAME {
-        true => PageData::Unsupported,
-        false => exact(Some(node), qtype),
+        true => PageLookupResult::Unsupported,
+        false => select_exact_records(Some(node), qtype),
     }
 }
 
 #[inline]
-fn exact(node: Option<PackedName<'_>>, qtype: RecordType) -> PageData<'_> {
+fn select_exact_records(node: Option<PackedName<'_>>, qtype: RecordType) -> PageLookupResult<'_> {
     match node.and_then(|node| node.get(qtype)) {
-        Some(_) if leads(qtype) => PageData::Unsupported,
-        Some(set) => PageData::Records(set),
-        None => PageData::Nothing(Rcode::NOERROR),
+        Some(_) if needs_additional_section(qtype) => PageLookupResult::Unsupported,
+        Some(set) => PageLookupResult::Records(set),
+        None => PageLookupResult::Nothing(Rcode::NOERROR),
     }
 }
 
 /// Whether records of this type have targets whose addresses go into the additional section.
 #[inline]
-fn leads(qtype: RecordType) -> bool {
+fn needs_additional_section(qtype: RecordType) -> bool {
     matches!(
         qtype,
         RecordType::NS | RecordType::MX | RecordType::SRV | RecordType::SVCB | RecordType::HTTPS
@@ -328,25 +328,25 @@ fn leads(qtype: RecordType) -> bool {
 
 impl<'q> SimpleQuery<'q> {
     #[inline(always)]
-    pub(super) fn read(message: &'q [u8], path: &'q mut QueryName) -> Option<SimpleQuery<'q>> {
-        let header = message.first_chunk::<HEADER>()?;
+    pub(super) fn parse(message: &'q [u8], path: &'q mut QueryName) -> Option<SimpleQuery<'q>> {
+        let header = message.first_chunk::<HEADER_BYTES>()?;
         // QR must be 0, while AA, TC and RD are ignored. One question, and at most one other record, the OPT.
         let counts = &header[4..];
         if header[2] & 0xf8 != 0 || counts[..7] != [0, 1, 0, 0, 0, 0, 0] || counts[7] > 1 {
             return None;
         }
-        if !path.read_into(&message[HEADER..]) {
+        if !path.read_into(&message[HEADER_BYTES..]) {
             return None;
         }
         let name = path.wire().len();
-        let (raw, rest) = message[HEADER..].split_at_checked(name + 4)?;
+        let (raw, rest) = message[HEADER_BYTES..].split_at_checked(name + 4)?;
         let qtype = RecordType(u16::from_be_bytes([raw[name], raw[name + 1]]));
         if raw[name + 2..] != CLASS_IN.to_be_bytes() || !qtype.is_data() {
             return None;
         }
         let opt = match (counts[7], rest) {
             (0, []) => None,
-            (1, record) => Some(Opt::read(record)?),
+            (1, record) => Some(QueryOpt::parse(record)?),
             _ => return None,
         };
         let query = SimpleQuery { header, path, raw, qtype, opt, is_on_stream: false };
@@ -363,7 +363,7 @@ impl<'q> SimpleQuery<'q> {
 
     /// Maximum length of the answer in octets.
     #[inline]
-    pub(super) fn limit(&self) -> usize {
+    pub(super) fn answer_size_limit(&self) -> usize {
         if self.is_on_stream {
             return u16::MAX.into();
         }
@@ -374,19 +374,19 @@ impl<'q> SimpleQuery<'q> {
 
 /// A compression pointer to the queried name from this label on (RFC 1035 section 4.1.4).
 #[inline]
-fn pointer(path: &QueryName, label: usize) -> [u8; 2] {
+fn compression_pointer(path: &QueryName, label: usize) -> [u8; 2] {
     let before = path.wire().len() - path.suffix(label).len();
-    (0xc000 | (HEADER + before) as u16).to_be_bytes()
+    (0xc000 | (HEADER_BYTES + before) as u16).to_be_bytes()
 }
 
 /// Writes an answer into a buffer.
-struct Writer<'r, const CAPACITY: usize> {
+struct AnswerWriter<'r, const CAPACITY: usize> {
     buffer: &'r mut [u8; CAPACITY],
     at: usize,
     limit: usize,
 }
 
-impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
+impl<const CAPACITY: usize> AnswerWriter<'_, CAPACITY> {
     /// Appends octets; `None` when they do not fit.
     #[inline(always)]
     fn push(&mut self, bytes: &[u8]) -> Option<()> {
@@ -401,10 +401,10 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
 
     /// Appends prebuilt records. Their owner is the queried name, or the name that the pointer leads to.
     #[inline(always)]
-    fn records(&mut self, set: Prebuilt<'_>, owner: Option<[u8; 2]>, ttl_max: u32) -> Option<()> {
+    fn write_records(&mut self, set: Prebuilt<'_>, owner: Option<[u8; 2]>, ttl_max: u32) -> Option<()> {
         let mut start = self.at;
         self.push(set.records)?;
-        if owner.is_none() && ttl_max >= UNTRUSTED_WAY {
+        if owner.is_none() && ttl_max >= UNTRUSTED_PATH_TTL {
             return Some(());
         }
         while let Some(record) = self.buffer[start..self.at].first_chunk_mut::<RECORD_HEAD>() {
@@ -419,23 +419,23 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
     }
 
     /// Appends the glue of the name servers that were written at `start`. Returns the number of records.
-    fn glue(
+    fn write_glue(
         &mut self,
         query: &SimpleQuery<'_>,
-        at: Position<'_>,
+        at: NamePosition<'_>,
         label: usize,
         servers: Prebuilt<'_>,
         start: usize,
     ) -> Option<u16> {
         let real = suffix::strip(query.path);
         let cut = real.as_ref().unwrap_or(query.path).suffix(label);
-        let mut found = glue(at.page, servers, cut).peekable();
+        let mut found = find_glue(at.page, servers, cut).peekable();
         if found.peek().is_none() {
             return Some(0);
         }
-        let mut names = Names::new();
-        names.remember(&self.buffer[..self.at], HEADER);
-        names.remember(&self.buffer[..self.at], start + RECORD_HEAD);
+        let mut names = NameCompressor::new();
+        names.remember_labels(&self.buffer[..self.at], HEADER_BYTES);
+        names.remember_labels(&self.buffer[..self.at], start + RECORD_HEAD);
         let mut written = [&[][..]; ADDITIONAL_SETS_MAX];
         let mut sets = 0;
         let mut records = 0;
@@ -445,15 +445,15 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
                 continue;
             }
             (written[sets], sets, records) = (set.records, sets + 1, records + set.count);
-            self.named(&mut names, &name, set, at.ttl_max)?;
+            self.write_records_with_owner(&mut names, &name, set, at.ttl_max)?;
         }
         Some(records)
     }
 
     /// Appends prebuilt records with this owner name.
-    fn named(
+    fn write_records_with_owner(
         &mut self,
-        names: &mut Names,
+        names: &mut NameCompressor,
         name: &QueryName,
         set: Prebuilt<'_>,
         ttl_max: u32,
@@ -461,7 +461,7 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
         let start = self.at;
         let owner = names.compress(&self.buffer[..start], name.wire());
         for (n, record) in set.iter().enumerate() {
-            match owner.again(start).filter(|_| n > 0) {
+            match owner.pointer_for_repeats(start).filter(|_| n > 0) {
                 Some(pointer) => self.push(&pointer)?,
                 None => {
                     self.push(owner.own)?;
@@ -474,17 +474,17 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
             self.push(&(record.rdata.len() as u16).to_be_bytes())?;
             self.push(record.rdata)?;
         }
-        names.remember(&self.buffer[..self.at], start);
+        names.remember_labels(&self.buffer[..self.at], start);
         Some(())
     }
 
     /// Appends the page's SOA, which limits how long the negative answer may be cached (RFC 2308).
     #[inline(always)]
-    fn soa(&mut self, path: &QueryName, at: Position<'_>) -> Option<()> {
+    fn write_soa(&mut self, path: &QueryName, at: NamePosition<'_>) -> Option<()> {
         // The root's name is shorter than a pointer.
         match at.cut > 0 && at.cut == path.labels() {
             true => self.push(&[0])?,
-            false => self.push(&pointer(path, at.cut))?,
+            false => self.push(&compression_pointer(path, at.cut))?,
         }
         let minimum = (NEGATIVE_TTL.as_secs() as u32).min(apex::MADE_TTL);
         let ttl = minimum.min(at.page.meta().absence_ttl).min(at.ttl_max);

@@ -10,17 +10,17 @@ use std::{iter::successors, pin::Pin, time::Duration};
 
 use tokio::time::{sleep, timeout_at};
 
-pub(crate) use self::recursion::PageSource;
-use self::recursion::Recursion;
+pub(crate) use self::recursion::ServerPageFetcher;
+use self::recursion::RecursionContext;
 use super::{
     Answer, Rcode, Resolver, View, Wanted,
     answer::{
         EDE_NO_REACHABLE_AUTHORITY, EDE_NOT_AUTHORITATIVE, EDE_OTHER, EDE_STALE,
         EDE_STALE_NXDOMAIN, Part,
     },
-    lookup::CIRCLE,
+    lookup::ALIAS_LOOP_TEXT,
     query_name::QueryName,
-    referral::{Referral, alias},
+    referral::{Referral, find_alias_target},
 };
 use crate::{
     limits::{CNAME_CHAIN_MAX, FORWARD_DEADLINE, FORWARD_FAREWELL},
@@ -28,11 +28,11 @@ use crate::{
 };
 
 /// How long all steps of one query may take.
-const TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL);
+const QUERY_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL);
 
 /// Whether other servers have the rest of an answer to a query for `asked`.
-pub(crate) fn leads_out(answer: &Answer<'_>, asked: &QueryName) -> bool {
-    answer.outside.is_some() || Referral::is_in(answer, asked)
+pub(crate) fn continues_outside_pages(answer: &Answer<'_>, asked: &QueryName) -> bool {
+    answer.outside.is_some() || Referral::is_in_answer(answer, asked)
 }
 
 /// Whether the aliases of an answer were followed until they led back to one of them.
@@ -42,73 +42,73 @@ pub(super) fn ends_in_loop(answer: &Answer<'_>, asked: &QueryName) -> bool {
         return false;
     }
     // Only a loop has more steps than the answer has record sets.
-    let mut targets = successors(Some(*asked), |name| alias(answer, name, asked));
+    let mut targets = successors(Some(*asked), |name| find_alias_target(answer, name, asked));
     targets.nth(answer.answer.len() + 1).is_some()
 }
 
 /// An answer in the making.
-type Following<'a, 'v> = Pin<Box<dyn Future<Output = Answer<'v>> + Send + 'a>>;
+type AnswerFuture<'a, 'v> = Pin<Box<dyn Future<Output = Answer<'v>> + Send + 'a>>;
 
 /// Continues the answer `begun`, whose aliases lead out of the pages. `wanted` is the query.
-pub(crate) fn follow<'a, 'v: 'a>(
+pub(crate) fn follow_aliases<'a, 'v: 'a>(
     view: &'v View,
     begun: Answer<'v>,
     wanted: Wanted,
     outside: &'a dyn Resolver,
-    pages: Option<PageSource<'a>>,
-) -> Following<'a, 'v> {
+    pages: Option<ServerPageFetcher<'a>>,
+) -> AnswerFuture<'a, 'v> {
     // All steps share this timer's deadline.
-    let deadline = sleep(TIMEOUT).deadline();
+    let deadline = sleep(QUERY_TIMEOUT).deadline();
     let is_forwarded = begun.outside.is_some_and(|name| name.wire() == wanted.name.wire())
-        && !Referral::is_in(&begun, &wanted.name);
+        && !Referral::is_in_answer(&begun, &wanted.name);
     if !is_forwarded {
-        return chase(view, begun, wanted, Recursion::new(outside, pages, deadline));
+        return follow_aliases_within_limits(view, begun, wanted, RecursionContext::new(outside, pages, deadline));
     }
     // Most names are in no page, and lead to none. Their future is small, and the resolver has a deadline.
     Box::pin(async move {
         let found = outside.resolve(wanted).await;
         let rest = {
-            let mut chase = Chase::after(found, view, wanted, outside);
-            if !leads_out(&chase.answer, &wanted.name) {
+            let mut chase = AliasFollower::from_upstream_answer(found, view, wanted, outside);
+            if !continues_outside_pages(&chase.answer, &wanted.name) {
                 return chase.finish();
             }
             chase.passed.push(wanted.name);
-            Box::pin(chase.run(Recursion::new(outside, pages, deadline)))
+            Box::pin(chase.run(RecursionContext::new(outside, pages, deadline)))
         };
         rest.await
     })
 }
 
-/// Does the same as [`follow`] within the limits of a running query.
-fn chase<'a, 'v: 'a>(
+/// Does the same as [`follow_aliases`] within the limits of a running query.
+fn follow_aliases_within_limits<'a, 'v: 'a>(
     view: &'v View,
     begun: Answer<'v>,
     wanted: Wanted,
-    recursion: Recursion<'a>,
-) -> Following<'a, 'v> {
+    recursion: RecursionContext<'a>,
+) -> AnswerFuture<'a, 'v> {
     let chase =
-        Chase { view, wanted, outside: recursion.resolver, answer: begun, passed: Vec::new() };
+        AliasFollower { view, wanted, outside: recursion.resolver, answer: begun, passed: Vec::new() };
     Box::pin(chase.run(recursion))
 }
 
-/// Does the same as [`follow`] with what the resolver knows. `None`: the rest of the answer needs waiting.
-pub(super) fn follow_known<'v>(
+/// Does the same as [`follow_aliases`] with what the resolver knows. `None`: the rest of the answer needs waiting.
+pub(super) fn follow_cached_aliases<'v>(
     view: &'v View,
     begun: Answer<'v>,
     wanted: Wanted,
     outside: &dyn Resolver,
 ) -> Option<Answer<'v>> {
-    let mut chase = Chase { view, wanted, outside, answer: begun, passed: Vec::new() };
-    while let Some((name, referral)) = chase.next_step() {
+    let mut chase = AliasFollower { view, wanted, outside, answer: begun, passed: Vec::new() };
+    while let Some((name, referral)) = chase.next_name_to_resolve() {
         let next = Wanted { name, ..wanted };
         let zone = referral.as_ref().map(|referral| referral.zone.name);
         let found = match referral {
-            Some(referral) => recursion::cached(view, &next, referral, outside)?,
+            Some(referral) => recursion::resolve_from_cache(view, &next, referral, outside)?,
             None => outside.at_once(&next)?,
         };
 
-        chase.add(found, &name, zone.as_ref());
-        if !leads_out(&chase.answer, &wanted.name) {
+        chase.add_step_answer(found, &name, zone.as_ref());
+        if !continues_outside_pages(&chase.answer, &wanted.name) {
             break;
         }
         chase.passed.push(name);
@@ -117,7 +117,7 @@ pub(super) fn follow_known<'v>(
 }
 
 /// Follows the aliases of an answer.
-struct Chase<'v, 'o> {
+struct AliasFollower<'v, 'o> {
     view: &'v View,
     /// The query.
     wanted: Wanted,
@@ -127,50 +127,50 @@ struct Chase<'v, 'o> {
     passed: Vec<QueryName>,
 }
 
-impl<'v, 'o> Chase<'v, 'o> {
+impl<'v, 'o> AliasFollower<'v, 'o> {
     /// Begins with what the resolver found for a name that is in no page.
-    fn after(
+    fn from_upstream_answer(
         found: Answer<'static>,
         view: &'v View,
         wanted: Wanted,
         outside: &'o dyn Resolver,
-    ) -> Chase<'v, 'o> {
+    ) -> AliasFollower<'v, 'o> {
         let answer = Default::default();
         let passed = Default::default();
-        let mut chase = Chase { view, wanted, outside, answer, passed };
-        chase.add(found, &wanted.name, None);
+        let mut chase = AliasFollower { view, wanted, outside, answer, passed };
+        chase.add_step_answer(found, &wanted.name, None);
         chase
     }
 
     /// The next name to resolve, with the referral to its servers if a page has one. `None` at the end.
-    fn next_step(&mut self) -> Option<(QueryName, Option<Referral>)> {
+    fn next_name_to_resolve(&mut self) -> Option<(QueryName, Option<Referral>)> {
         let answer = &mut self.answer;
-        let referral = Referral::take(self.view, answer, &self.wanted.name);
+        let referral = Referral::take_from_answer(self.view, answer, &self.wanted.name);
         let name = referral.as_ref().map(|referral| referral.name).or(answer.outside.take())?;
         if self.passed.iter().any(|passed| passed.wire() == name.wire()) {
             answer.authentic = false;
-            answer.add_error(EDE_OTHER, CIRCLE);
+            answer.add_extended_error(EDE_OTHER, ALIAS_LOOP_TEXT);
             return None;
         }
         if self.passed.len() >= CNAME_CHAIN_MAX {
             answer.authentic = false;
-            answer.add_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
+            answer.add_extended_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
             return None;
         }
         Some((name, referral))
     }
 
     /// Takes the remaining steps, until the deadline.
-    async fn run(mut self, recursion: Recursion<'o>) -> Answer<'v> {
-        while let Some((name, referral)) = self.next_step() {
+    async fn run(mut self, recursion: RecursionContext<'o>) -> Answer<'v> {
+        while let Some((name, referral)) = self.next_name_to_resolve() {
             let next = Wanted { name, ..self.wanted };
             let zone = referral.as_ref().map(|referral| referral.zone.name);
             let delegation;
             let seeking = match referral {
                 None => self.outside.resolve(next),
                 Some(referral) => {
-                    delegation = recursion.start_delegation();
-                    Box::pin(delegation.resolve(self.view, next, referral))
+                    delegation = recursion.with_delegation_deadline();
+                    Box::pin(delegation.follow_referral(self.view, next, referral))
                 }
             };
 
@@ -178,7 +178,7 @@ impl<'v, 'o> Chase<'v, 'o> {
                 let text = "timeout while following aliases";
                 return Answer::failed(Rcode::SERVFAIL, EDE_NO_REACHABLE_AUTHORITY, text);
             };
-            self.add(found, &name, zone.as_ref());
+            self.add_step_answer(found, &name, zone.as_ref());
             self.passed.push(name);
         }
         self.finish()
@@ -189,13 +189,13 @@ impl<'v, 'o> Chase<'v, 'o> {
     /// Such a name is forwarded for types other than its addresses. NXDOMAIN holds for all types (RFC 2308 section 5), so
     /// a client's cache would deny the addresses too. It gets "no data" instead.
     fn finish(self) -> Answer<'v> {
-        let Chase { view, wanted, mut answer, .. } = self;
+        let AliasFollower { view, wanted, mut answer, .. } = self;
         if answer.rcode != Rcode::NXDOMAIN {
             return answer;
         }
-        let Some(aliases) = aliases_to_own_name(view, &answer, &wanted) else { return answer };
+        let Some(aliases) = aliases_to_local_name(view, &answer, &wanted) else { return answer };
 
-        keep_aliases(&mut answer, &wanted.name, &aliases);
+        retain_only_aliases(&mut answer, &wanted.name, &aliases);
         answer.authentic = false;
         for error in &mut answer.errors {
             if error.code == EDE_STALE_NXDOMAIN {
@@ -206,10 +206,10 @@ impl<'v, 'o> Chase<'v, 'o> {
     }
 
     /// Adds what was found for `name`, by the servers of `zone` if they have no other.
-    fn add(&mut self, mut found: Answer<'static>, name: &QueryName, zone: Option<&QueryName>) {
+    fn add_step_answer(&mut self, mut found: Answer<'static>, name: &QueryName, zone: Option<&QueryName>) {
         let Wanted { name: asked, qtype, .. } = &self.wanted;
-        let back = cut(self.view, &mut found, name, *qtype, self.outside, zone);
-        found.add_hidden(self.view, name);
+        let back = strip_overridden_records(self.view, &mut found, name, *qtype, self.outside, zone);
+        found.add_hidden_name_error(self.view, name);
         let begun = std::mem::take(&mut self.answer);
         self.answer = match self.passed.is_empty() && name.wire() == asked.wire() {
             true => found,
@@ -218,7 +218,7 @@ impl<'v, 'o> Chase<'v, 'o> {
         let follows = ![RecordType::CNAME, RecordType::ANY].contains(qtype);
         let Some(target) = back.filter(|_| follows) else { return };
         if target.wire() == asked.wire() {
-            return self.answer.add_error(EDE_OTHER, CIRCLE);
+            return self.answer.add_extended_error(EDE_OTHER, ALIAS_LOOP_TEXT);
         }
         let mut said = Answer::look_up(self.view, &target, *qtype);
         // That error is for servers without a resolver. Here the next step forwards the target.
@@ -229,7 +229,7 @@ impl<'v, 'o> Chase<'v, 'o> {
         self.answer.outside = outside;
 
         // The pages have added no record, so the servers of the next step decide about AD.
-        if was_authentic && leads_out(&self.answer, &self.wanted.name) {
+        if was_authentic && continues_outside_pages(&self.answer, &self.wanted.name) {
             self.answer.authentic = true;
         }
     }
@@ -238,7 +238,7 @@ impl<'v, 'o> Chase<'v, 'o> {
 /// Removes an upstream resolver's records for names about which others are asked: pages, this machine, the servers of
 /// a rule. `zone` is that of the server, if it has no other. Returns the first such name that an alias leads to, or the
 /// last one if the server has not followed it.
-fn cut(
+fn strip_overridden_records(
     view: &View,
     found: &mut Answer<'static>,
     name: &QueryName,
@@ -246,11 +246,11 @@ fn cut(
     resolver: &dyn Resolver,
     zone: Option<&QueryName>,
 ) -> Option<QueryName> {
-    alias(found, name, name)?;
+    find_alias_target(found, name, name)?;
     let mut passed = vec![*name];
     let target = loop {
         let last = passed.last()?;
-        let Some(target) = alias(found, last, name) else {
+        let Some(target) = find_alias_target(found, last, name) else {
             // A server that does not recurse says the alias alone. Others add the SOA if there is nothing at its target.
             let is_whole = passed.len() == 1
                 || found.rcode != Rcode::NOERROR
@@ -259,7 +259,7 @@ fn cut(
             return passed.pop().filter(|_| !is_whole);
         };
         if passed.iter().any(|passed| passed.wire() == target.wire()) {
-            found.add_error(EDE_OTHER, CIRCLE);
+            found.add_extended_error(EDE_OTHER, ALIAS_LOOP_TEXT);
             return None;
         }
         // The servers of a zone know nothing about other names.
@@ -273,13 +273,13 @@ fn cut(
         }
         passed.push(target);
     };
-    keep_aliases(found, name, &passed);
+    retain_only_aliases(found, name, &passed);
     Some(target)
 }
 
 /// The names whose aliases lead from the queried name to the first name of the overrides or the hosts file. `None` if the
 /// answer reaches no such name.
-fn aliases_to_own_name(
+fn aliases_to_local_name(
     view: &View,
     answer: &Answer<'_>,
     wanted: &Wanted,
@@ -294,10 +294,10 @@ fn aliases_to_own_name(
     let mut name = wanted.name;
     // Only a loop has more steps than the answer has record sets.
     while aliases.len() <= answer.answer.len() {
-        if view.own_names().has(name.wire()) && is_forwarded(&name) {
+        if view.local_overrides().contains_name(name.wire()) && is_forwarded(&name) {
             return Some(aliases);
         }
-        let target = alias(answer, &name, &wanted.name)?;
+        let target = find_alias_target(answer, &name, &wanted.name)?;
         aliases.push(name);
         name = target;
     }
@@ -306,7 +306,7 @@ fn aliases_to_own_name(
 
 /// Reduces the answer for `asked` to the records of `aliases`. What it said about their target is dropped, also a denial
 /// and its proof.
-fn keep_aliases(answer: &mut Answer<'_>, asked: &QueryName, aliases: &[QueryName]) {
+fn retain_only_aliases(answer: &mut Answer<'_>, asked: &QueryName, aliases: &[QueryName]) {
     let owner = |part: &Part<'_>| part.owner.clone().unwrap_or_else(|| asked.wire().into());
     answer.answer.retain(|part| {
         let owner = owner(part);

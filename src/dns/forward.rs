@@ -25,7 +25,7 @@ use super::{
     answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN},
     query_name::QueryName,
     service::{Seeking, Wanted},
-    zone_resolver::{Budget, Zone, ZoneError, ZoneResolver},
+    zone_resolver::{AttemptBudget, DelegatedZone, ZoneError, ZoneResolver},
 };
 use crate::{
     id::Id,
@@ -55,7 +55,7 @@ mod signals;
 
 use cache::{Freshness, Hit};
 pub(crate) use network::portal::PortalUnavailable;
-use network::{Network, zones::server_set_id};
+use network::{ForwardingState, zones::server_set_id};
 pub use secure::Roots;
 
 /// The clock and randomness that a forwarder uses.
@@ -68,7 +68,7 @@ pub struct Ambient {
 }
 
 impl Ambient {
-    fn tick(self) -> Tick {
+    fn current_tick(self) -> Tick {
         Tick((self.now)())
     }
 }
@@ -100,7 +100,7 @@ pub(crate) struct ValidationFaults {
     /// The upstreams that do not send the root's keys.
     pub keyless: Vec<Upstream>,
     /// Why the root's keys are rejected.
-    pub root_failure: Option<dnssec::Bogus>,
+    pub root_failure: Option<dnssec::BogusError>,
     /// The number of responses with wrong or missing signatures, and the age of the last one.
     pub refused: Option<(u64, Duration)>,
 }
@@ -114,15 +114,15 @@ impl ValidationFaults {
 
 /// The forwarder. Clones share their state.
 #[derive(Clone)]
-pub struct Forward(Arc<Inner>);
+pub struct Forward(Arc<ForwarderState>);
 
-struct Inner {
+struct ForwarderState {
     ambient: Ambient,
-    network: Mutex<Arc<Network>>,
+    network: Mutex<Arc<ForwardingState>>,
     /// Number of changes that invalidate answers, such as new rules.
     changes: AtomicU64,
     counters: Counters,
-    dns64: dns64::Dns64,
+    dns64: dns64::Dns64State,
     /// Whether `network` is in portal mode, for readers that take no lock.
     is_portal_on: Arc<AtomicBool>,
     loop_found: tokio::sync::Notify,
@@ -140,13 +140,13 @@ pub struct Rules {
 impl Forward {
     /// Creates a forwarder with these rules.
     pub fn new(rules: Rules, ambient: Ambient) -> Forward {
-        let network = Mutex::new(Arc::new(Network::new(rules, ambient)));
+        let network = Mutex::new(Arc::new(ForwardingState::new(rules, ambient)));
         let changes = AtomicU64::new(0);
         let counters = Counters::default();
-        let dns64 = dns64::Dns64::default();
+        let dns64 = dns64::Dns64State::default();
         let is_portal_on = Arc::default();
         let loop_found = tokio::sync::Notify::new();
-        Forward(Arc::new(Inner {
+        Forward(Arc::new(ForwarderState {
             ambient,
             network,
             changes,
@@ -163,22 +163,22 @@ impl Forward {
     /// repeated. Cached answers count as expired and are given only if no upstream answers (RFC 8767). Names
     /// for which old or new rules select upstreams are dropped from the cache.
     pub fn set_rules(&self, rules: Rules) {
-        let new = Network::new(rules, self.0.ambient);
-        new.inherit(&self.network());
+        let new = ForwardingState::new(rules, self.0.ambient);
+        new.inherit_cache(&self.current_network());
 
-        self.switch_to(lock(&self.0.network), new);
+        self.replace_network(lock(&self.0.network), new);
     }
 
     /// Replaces the overrides and keeps everything else.
     pub fn set_overrides(&self, overrides: Overrides) {
-        self.network().set_overrides(overrides);
+        self.current_network().set_overrides(overrides);
         self.0.changes.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Empties the cache, including expired answers and failures. Returns the number of removed answers.
-    pub(crate) fn flush(&self) -> usize {
+    pub(crate) fn flush_cache(&self) -> usize {
         // It is freed here, outside its lock.
-        let cache = self.network().take_cache();
+        let cache = self.current_network().take_cache();
         self.0.changes.fetch_add(1, Ordering::Relaxed);
         cache.size().0
     }
@@ -186,40 +186,40 @@ impl Forward {
     /// Detects upstreams that send their queries back to djdns. Call it once after each change of the rules,
     /// while the listeners are open. It takes as long as the slowest upstream.
     pub async fn find_loops(&self) {
-        self.network().find_loops().await;
+        self.current_network().send_loop_probes().await;
         if self.upstreams().iter().any(|server| server.looped) {
             self.0.loop_found.notify_one();
         }
     }
 
     /// Waits until [`Forward::find_loops`] has found a loop.
-    pub(crate) async fn loop_found(&self) {
+    pub(crate) async fn wait_for_loop_detected(&self) {
         self.0.loop_found.notified().await;
     }
 
     /// The chain of trust of a name, if answers are validated.
-    pub(crate) async fn chain(&self, name: &QueryName) -> Option<dnssec::Chain> {
-        let network = self.network();
-        Some(Box::pin(network.validator()?.explain(&network, name)).await)
+    pub(crate) async fn chain_of_trust(&self, name: &QueryName) -> Option<dnssec::TrustChain> {
+        let network = self.current_network();
+        Some(Box::pin(network.validator()?.trace_chain_of_trust(&network, name)).await)
     }
 
     /// A delegated server for `name` that has answered for a name outside its zone, and that name.
-    pub(crate) fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
-        self.network().foreign_answer(name)
+    pub(crate) fn find_out_of_zone_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+        self.current_network().find_out_of_zone_answer(name)
     }
 
     /// Queries authoritative servers whose zone is unknown, and follows no referral.
-    async fn answer_at(&self, wanted: &Wanted, servers: &[SocketAddr]) -> Answer<'static> {
+    async fn query_authoritative_servers(&self, wanted: &Wanted, servers: &[SocketAddr]) -> Answer<'static> {
         let scope = server_set_id(&Id::ZERO, servers);
-        let zone = Zone { name: QueryName::ROOT, scope, digests: Vec::new() };
-        let cached = self.network().cached_in_zone(wanted, &zone);
+        let zone = DelegatedZone { name: QueryName::ROOT, scope, digests: Vec::new() };
+        let cached = self.current_network().find_cached_zone_answer(wanted, &zone);
         let cached = cached.filter(|hit| hit.kept.referred_zone().is_none());
         if let Some(hit) = cached.as_ref().filter(|hit| hit.freshness != Freshness::Stale) {
             return answer_from_cache(&wanted.name, hit);
         }
 
-        let queries = Budget::new(DELEGATED_QUERIES_MAX);
-        let text = match self.ask(wanted, &zone, servers, &queries).await {
+        let queries = AttemptBudget::new(DELEGATED_QUERIES_MAX);
+        let text = match self.query_servers(wanted, &zone, servers, &queries).await {
             Ok(answer) if answer.authority.iter().all(|part| part.rtype != RecordType::NS) => {
                 return answer;
             }
@@ -235,7 +235,7 @@ impl Forward {
 
     /// What validation has found in the current network.
     pub(crate) fn validation_faults(&self) -> ValidationFaults {
-        let network = self.network();
+        let network = self.current_network();
         let Some(validator) = network.validator() else { return ValidationFaults::default() };
 
         let servers = network.upstreams();
@@ -244,41 +244,41 @@ impl Forward {
             selected.map(|(_, server)| server.upstream.clone()).collect()
         };
 
-        let now = self.0.ambient.tick();
+        let now = self.0.ambient.current_tick();
         let root_failure = validator.root_failure();
         let forgeries = lock(&validator.forgeries);
         ValidationFaults {
-            stripping: select(&|n| validator.strips(n)),
+            stripping: select(&|n| validator.strips_signatures(n)),
             forging: select(&|n| forgeries.is_forging(n, now)),
             keyless: select(&|n| forgeries.withholds_keys(n, now)),
             root_failure,
-            refused: forgeries.refused(now),
+            refused: forgeries.refusal_count_and_age(now),
         }
     }
 
     /// The resolvers that get a name of the home, in order. Empty if the name goes to the upstreams.
     pub(crate) fn home_resolvers(&self, name: &QueryName) -> Vec<Upstream> {
-        self.network().home_resolvers(name)
+        self.current_network().home_resolvers(name)
     }
 
     /// The network's resolvers that would get a name with the user's consent.
-    pub(crate) fn awaiting_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
-        self.network().awaiting_consent_for(name)
+    pub(crate) fn resolvers_needing_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
+        self.current_network().resolvers_needing_consent_for(name)
     }
 
     /// The network's resolvers, if they do not respond to queries for the home's names.
-    pub(crate) fn silent_home_resolvers(&self) -> Vec<Upstream> {
-        self.network().silent_home_resolvers()
+    pub(crate) fn unresponsive_home_resolvers(&self) -> Vec<Upstream> {
+        self.current_network().unresponsive_home_resolvers()
     }
 
     /// The upstreams and their state.
     pub fn upstreams(&self) -> Vec<pool::Server> {
-        self.network().upstreams()
+        self.current_network().upstreams()
     }
 
     /// Number of cached answers, and their approximate size in bytes.
     pub fn cache_size(&self) -> (usize, usize) {
-        self.network().cache_size()
+        self.current_network().cache_size()
     }
 
     /// Counts since the start of the process.
@@ -286,17 +286,17 @@ impl Forward {
         &self.0.counters
     }
 
-    fn network(&self) -> Arc<Network> {
+    fn current_network(&self) -> Arc<ForwardingState> {
         lock(&self.0.network).clone()
     }
 
-    async fn answer(&self, wanted: &Wanted) -> Answer<'static> {
-        let started = self.0.ambient.tick();
+    async fn answer_query(&self, wanted: &Wanted) -> Answer<'static> {
+        let started = self.0.ambient.current_tick();
         loop {
-            let elapsed = self.0.ambient.tick().since(started);
+            let elapsed = self.0.ambient.current_tick().since(started);
             let time_left = CLIENT_TIMEOUT.saturating_sub(elapsed);
-            let network = self.network();
-            if let Some(answer) = network.answer(wanted, &self.0.counters, time_left).await {
+            let network = self.current_network();
+            if let Some(answer) = network.answer_query(wanted, &self.0.counters, time_left).await {
                 return answer;
             }
 
@@ -316,9 +316,9 @@ const CLIENT_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_
 impl Resolver for Forward {
     fn at_once(&self, wanted: &Wanted) -> Option<Answer<'static>> {
         if self.0.dns64.applies_to(wanted) {
-            return self.at_once_with_dns64(wanted);
+            return self.answer_cached_with_dns64(wanted);
         }
-        self.network().at_once(wanted, &self.0.counters)
+        self.current_network().answer_without_upstream(wanted, &self.0.counters)
     }
 
     fn epoch(&self) -> u64 {
@@ -326,7 +326,7 @@ impl Resolver for Forward {
     }
 
     fn has_other_servers(&self, name: &QueryName, target: &QueryName) -> bool {
-        self.network().has_other_servers(name, target)
+        self.current_network().uses_different_resolvers(name, target)
     }
 
     fn note_given(&self, count: u64) {
@@ -337,14 +337,14 @@ impl Resolver for Forward {
         if self.0.dns64.applies_to(&wanted) {
             return Box::pin(self.answer_with_dns64(wanted));
         }
-        Box::pin(async move { self.answer(&wanted).await })
+        Box::pin(async move { self.answer_query(&wanted).await })
     }
 
     fn resolve_at(&self, wanted: Wanted, servers: Vec<SocketAddr>) -> Seeking<'_> {
-        if self.network().has_rule(&wanted.name) {
+        if self.current_network().has_rule(&wanted.name) {
             return self.resolve(wanted);
         }
-        Box::pin(async move { self.answer_at(&wanted, &servers).await })
+        Box::pin(async move { self.query_authoritative_servers(&wanted, &servers).await })
     }
 
     fn zones(&self) -> Option<&dyn ZoneResolver> {
@@ -353,25 +353,25 @@ impl Resolver for Forward {
 }
 
 impl ZoneResolver for Forward {
-    fn has_rule(&self, name: &QueryName) -> bool {
-        self.network().has_rule(name)
+    fn has_forwarding_rule(&self, name: &QueryName) -> bool {
+        self.current_network().has_rule(name)
     }
 
-    fn cached(&self, wanted: &Wanted, zone: &Zone) -> Option<Answer<'static>> {
-        let hit = self.network().cached_in_zone(wanted, zone)?;
+    fn cached_response(&self, wanted: &Wanted, zone: &DelegatedZone) -> Option<Answer<'static>> {
+        let hit = self.current_network().find_cached_zone_answer(wanted, zone)?;
         Some(answer_from_cache(&wanted.name, &hit))
     }
 
-    fn ask<'a>(
+    fn query_servers<'a>(
         &'a self,
         wanted: &'a Wanted,
-        zone: &'a Zone,
+        zone: &'a DelegatedZone,
         servers: &'a [SocketAddr],
-        queries: &'a Budget,
+        queries: &'a AttemptBudget,
     ) -> BoxFuture<'a, Result<Answer<'static>, ZoneError>> {
         Box::pin(async move {
             loop {
-                if let Some(result) = self.network().ask_zone(wanted, zone, servers, queries).await
+                if let Some(result) = self.current_network().query_zone(wanted, zone, servers, queries).await
                 {
                     return result;
                 }
@@ -392,6 +392,6 @@ fn answer_from_cache(name: &QueryName, hit: &Hit) -> Answer<'static> {
         Rcode::NXDOMAIN => EDE_STALE_NXDOMAIN,
         _ => EDE_STALE,
     };
-    answer.add_error(code, "stale answer: no upstream resolver responds");
+    answer.add_extended_error(code, "stale answer: no upstream resolver responds");
     answer
 }

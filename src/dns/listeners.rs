@@ -22,12 +22,12 @@ use tokio::{
 pub use super::bind::ListenError;
 use super::{
     Service,
-    bind::{bind_both, skip_fragment_ids},
+    bind::{bind_udp_and_tcp, disable_loopback_fragments},
     connection_limit::ConnectionLimit,
     encrypted::{self, Encrypted, Handshaker, TcpProtocol, Tls, doq::QuicListener},
-    shutdown::Shutdown,
+    shutdown::ShutdownSignal,
     stream::StreamListener,
-    workers::{self, WorkerContext, Workers},
+    workers::{self, WorkerContext, UdpWorkers},
 };
 use crate::{
     limits::{
@@ -54,7 +54,7 @@ impl Listeners {
     pub fn bind(addresses: &[SocketAddr]) -> Result<Listeners, ListenError> {
         let mut listeners = Listeners::default();
         for address in addresses {
-            let (udp, tcp) = bind_both(*address)?;
+            let (udp, tcp) = bind_udp_and_tcp(*address)?;
             listeners.udp.push(udp);
             listeners.tcp.push(tcp);
         }
@@ -117,9 +117,9 @@ impl Listeners {
     /// When a socket cannot be registered with the runtime.
     pub fn serve(self, service: &Service) -> io::Result<Serving> {
         let (stop, stopped) = watch::channel(());
-        let shutdown = Shutdown::when(stopped);
+        let shutdown = ShutdownSignal::from_receiver(stopped);
         let mut tasks = JoinSet::new();
-        let permits = || Arc::new(Semaphore::new(forwarded_max() + PAGE_QUERIES_RESERVED));
+        let permits = || Arc::new(Semaphore::new(forwarded_queries_max() + PAGE_QUERIES_RESERVED));
         let udp_permits = permits();
         let tcp_permits = permits();
         let connection_limit = ConnectionLimit::new(connections_max());
@@ -142,37 +142,37 @@ impl Listeners {
                     connection_limit.clone(),
                     tcp_permits.clone(),
                 )?;
-                tasks.spawn(listener.answer(shutdown.clone()));
+                tasks.spawn(listener.accept_connections(shutdown.clone()));
             }
         }
 
         for (listener, protocol) in tcp {
             let listener = StreamListener {
-                listener: encrypted::listener(listener)?,
+                listener: encrypted::into_tokio_listener(listener)?,
                 protocol,
                 service: service.clone(),
                 connection_limit: connection_limit.clone(),
                 waiting: tcp_permits.clone(),
             };
-            tasks.spawn(listener.answer(shutdown.clone()));
+            tasks.spawn(listener.accept_connections(shutdown.clone()));
         }
 
         let context = WorkerContext { service: service.clone(), waiting: udp_permits, shutdown };
-        let workers = Workers::start(spread(self.udp)?, &context)?;
+        let workers = UdpWorkers::start(assign_sockets_to_workers(self.udp)?, &context)?;
         Ok(Serving { stop, tasks, workers })
     }
 }
 
 /// Gives each worker a socket of every address. If systemd passed fewer or more sockets than there are
 /// workers, they are assigned in turn.
-fn spread(udp: Vec<Vec<UdpSocket>>) -> io::Result<Vec<Vec<UdpSocket>>> {
-    let mut workers: Vec<Vec<UdpSocket>> = (0..workers::count()).map(|_| Vec::new()).collect();
+fn assign_sockets_to_workers(udp: Vec<Vec<UdpSocket>>) -> io::Result<Vec<Vec<UdpSocket>>> {
+    let mut workers: Vec<Vec<UdpSocket>> = (0..workers::worker_count()).map(|_| Vec::new()).collect();
     for (n, sockets) in udp.into_iter().enumerate() {
         let first = if sockets.len() == 1 { n } else { 0 };
         for (m, socket) in sockets.into_iter().enumerate() {
             socket.set_nonblocking(true)?;
             udp::report_local_addresses(&socket)?;
-            skip_fragment_ids(&socket);
+            disable_loopback_fragments(&socket);
             let worker = (first + m) % workers.len();
             workers[worker].push(socket);
         }
@@ -188,7 +188,7 @@ fn connections_max() -> usize {
 }
 
 /// Maximum number of forwarded queries that wait. Each has a socket, and a flood must leave files for the rest of the process.
-fn forwarded_max() -> usize {
+fn forwarded_queries_max() -> usize {
     let files = open_files::limit().unwrap_or(u64::MAX);
     usize::try_from(files / 4).unwrap_or(usize::MAX).clamp(FORWARD_WAITING_MIN, FORWARD_WAITING_MAX)
 }
@@ -197,7 +197,7 @@ fn forwarded_max() -> usize {
 pub struct Serving {
     stop: watch::Sender<()>,
     tasks: JoinSet<()>,
-    workers: Workers,
+    workers: UdpWorkers,
 }
 
 impl Serving {
@@ -205,7 +205,7 @@ impl Serving {
     /// [`DNS_FAREWELL`]. Returns when all sockets are closed.
     pub async fn shutdown(mut self) {
         drop(self.stop);
-        let _ = timeout(DNS_FAREWELL + DNS_FAREWELL_SENDING, self.workers.ended()).await;
+        let _ = timeout(DNS_FAREWELL + DNS_FAREWELL_SENDING, self.workers.wait_until_finished()).await;
         drop(self.workers);
         while self.tasks.join_next().await.is_some() {}
     }

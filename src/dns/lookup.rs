@@ -9,7 +9,7 @@ use super::{
     answer::{
         Answer, EDE_INVALID_TYPE, EDE_NOT_AUTHORITATIVE, EDE_NOT_READY, EDE_NOT_SUPPORTED,
         EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN, EDE_SYNTHESIZED, Lacking, NOT_ASKED, NXNAME,
-        Part, Rcode, STALE,
+        Part, Rcode, STALE_PAGE_TEXT,
     },
     forward::loops,
     packed_name::{PackedName, Prebuilt},
@@ -18,7 +18,7 @@ use super::{
     source::Source,
     special::{self, Local},
     suffix,
-    view::{AuthoritativePage, Authority, PageKind, PageView, Trouble, View},
+    view::{AuthoritativePage, Authority, PageProvenance, PageView, Trouble, View},
 };
 use crate::{
     id::Id,
@@ -33,7 +33,7 @@ impl<'v> Answer<'v> {
     pub fn of(view: &'v View, query: &Query<'_>) -> Answer<'v> {
         let question = match (query.fault, &query.question) {
             (None, Some(question)) => question,
-            (fault, _) => return Answer::faulty(fault.unwrap_or(Fault::Questions)),
+            (fault, _) => return Answer::for_query_fault(fault.unwrap_or(Fault::Questions)),
         };
         if !question.includes_class_in() {
             let text = "only class IN is served";
@@ -62,7 +62,7 @@ impl<'v> Answer<'v> {
         }
     }
 
-    fn faulty(fault: Fault) -> Answer<'v> {
+    fn for_query_fault(fault: Fault) -> Answer<'v> {
         let code = match fault {
             Fault::Opcode | Fault::Version => EDE_NOT_SUPPORTED,
             Fault::Form | Fault::Questions | Fault::Option => EDE_OTHER,
@@ -72,7 +72,7 @@ impl<'v> Answer<'v> {
 
     /// Looks up a name in the pages: RFC 1034 section 4.3.2, repeated for each alias.
     pub fn look_up(view: &'v View, name: &QueryName, qtype: RecordType) -> Answer<'v> {
-        let mut search = Search {
+        let mut search = LookupState {
             view,
             qtype,
             answer: Answer::default(),
@@ -80,42 +80,42 @@ impl<'v> Answer<'v> {
             stale: None,
             is_authentic: true,
         };
-        let mut next = search.step(name);
+        let mut next = search.look_up_name(name);
         while let Some(target) = next {
             if search.passed.iter().any(|passed| passed.wire() == target.wire())
                 || target.wire() == name.wire()
             {
-                search.answer.add_error(EDE_OTHER, CIRCLE);
+                search.answer.add_extended_error(EDE_OTHER, ALIAS_LOOP_TEXT);
                 break;
             }
             if search.passed.len() >= CNAME_CHAIN_MAX {
-                search.answer.add_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
+                search.answer.add_extended_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
                 break;
             }
             search.passed.push(target);
-            next = search.step(&target);
+            next = search.look_up_name(&target);
         }
         search.is_authentic &= next.is_none();
         search.finish()
     }
 
     /// Adds an extended error to a failed answer from the public DNS when a page has the same name.
-    pub(super) fn add_hidden(&mut self, view: &View, name: &QueryName) {
+    pub(super) fn add_hidden_name_error(&mut self, view: &View, name: &QueryName) {
         if ![Rcode::SERVFAIL, Rcode::NXDOMAIN].contains(&self.rcode) {
             return;
         }
-        if let Some(words) = hidden_words(view, name) {
-            self.add_error(EDE_NOT_AUTHORITATIVE, words);
+        if let Some(words) = describe_hidden_name(view, name) {
+            self.add_extended_error(EDE_NOT_AUTHORITATIVE, words);
         }
     }
 }
 
 /// Text of the extended error for aliases that lead back to one of them.
-pub(super) const CIRCLE: &str = "the aliases form a loop";
+pub(super) const ALIAS_LOOP_TEXT: &str = "the aliases form a loop";
 
 /// The extended error for a name that a page has, but that is resolved in the public DNS.
-fn hidden_words(view: &View, name: &QueryName) -> Option<String> {
-    view.hides(name).then(|| {
+fn describe_hidden_name(view: &View, name: &QueryName) -> Option<String> {
+    view.hides_root_page_name(name).then(|| {
         let name = name.to_name();
         format!(
             "{name} belongs to the public DNS (ICANN). The page's answer is at {name}djdns.alt."
@@ -124,11 +124,11 @@ fn hidden_words(view: &View, name: &QueryName) -> Option<String> {
 }
 
 /// Names that this machine gives itself and a page has as well: the page answers them.
-pub(crate) fn own_names_in_pages(view: &View) -> Vec<Name> {
-    let names = view.own_names().all().filter_map(QueryName::read);
+pub(crate) fn local_names_shadowed_by_pages(view: &View) -> Vec<Name> {
+    let names = view.local_overrides().all().filter_map(QueryName::read);
     let is_page = |name: &QueryName| {
         // The first check is much faster, and rules out the names of a blocklist.
-        !matches!(view.place(name, RecordType::A), Authority::Nowhere)
+        !matches!(view.find_authority(name, RecordType::A), Authority::Nowhere)
             && Answer::look_up(view, name, RecordType::A).source == Source::Page
     };
     names.filter(is_page).map(|name| name.to_name()).collect()
@@ -141,7 +141,7 @@ pub(crate) fn is_answered_by_page(view: &View, domain: &Name) -> bool {
 }
 
 /// A lookup in progress.
-struct Search<'v> {
+struct LookupState<'v> {
     view: &'v View,
     qtype: RecordType,
     answer: Answer<'v>,
@@ -154,7 +154,7 @@ struct Search<'v> {
 }
 
 /// Position of a name in a page.
-struct Position<'v, 'n> {
+struct PagePosition<'v, 'n> {
     page: &'v PageView,
     name: &'n QueryName,
     /// Index of the label at which the page's name begins.
@@ -163,44 +163,44 @@ struct Position<'v, 'n> {
     ttl_max: u32,
 }
 
-impl<'v> Search<'v> {
+impl<'v> LookupState<'v> {
     /// Looks up one name. Returns the next name, if this one is an alias.
-    fn step(&mut self, name: &QueryName) -> Option<QueryName> {
+    fn look_up_name(&mut self, name: &QueryName) -> Option<QueryName> {
         let first = self.passed.is_empty();
         if loops::is_probe(name) {
-            self.unknown(name);
+            self.mark_for_forwarding(name);
             return None;
         }
-        match self.view.place(name, self.qtype) {
+        match self.view.find_authority(name, self.qtype) {
             Authority::Page(AuthoritativePage { page, cut, ttl_max, .. }) => {
-                let at = Position { page, name, cut, ttl_max };
+                let at = PagePosition { page, name, cut, ttl_max };
                 if first {
                     self.answer.authoritative = true;
                     // Only the built-in page of `localhost.` has no id.
                     let made = page.meta().id == Id::ZERO;
                     self.answer.source = if made { Source::Special } else { Source::Page };
                 }
-                self.is_authentic &= page.is_authentic(name, cut, ttl_max);
+                self.is_authentic &= page.is_answer_authentic(name, cut, ttl_max);
                 if !page.meta().fresh {
                     self.stale = self.stale.or(Some(page));
                 }
-                if page.is_light() { self.descend_light(&at) } else { self.descend(&at) }
+                if page.is_light_copy() { self.descend_light_copy(&at) } else { self.descend_labels(&at) }
             }
             Authority::Missing(label, id, trouble) => {
                 let real = suffix::strip(name).unwrap_or(*name);
                 let page = QueryName::read(real.suffix(label)).map(|path| path.to_name());
-                self.missing(page, id, trouble);
+                self.answer_missing_page(page, id, trouble);
                 None
             }
             Authority::Nowhere => {
-                self.outside(name);
+                self.answer_outside_pages(name);
                 None
             }
         }
     }
 
     /// Answers SERVFAIL, since the authoritative page is not held here.
-    fn missing(&mut self, name: Option<Name>, id: Id, trouble: Option<Trouble>) {
+    fn answer_missing_page(&mut self, name: Option<Name>, id: Id, trouble: Option<Trouble>) {
         let words = name.as_ref().map_or_else(String::new, Name::to_string);
         let (code, text) = match trouble {
             Some(Trouble::Damaged) if PAGES_MEMORY_MAX.is_some() => (
@@ -220,60 +220,60 @@ impl<'v> Search<'v> {
     }
 
     /// Answers a name that is in no page. An alias that leads here is still a valid answer.
-    fn outside(&mut self, name: &QueryName) {
-        let own = self.view.own_names();
+    fn answer_outside_pages(&mut self, name: &QueryName) {
+        let own = self.view.local_overrides();
         // A name with an address exists, if on this machine alone.
-        let unless_own = |rcode| if own.has(name.wire()) { Rcode::NOERROR } else { rcode };
+        let unless_own = |rcode| if own.contains_name(name.wire()) { Rcode::NOERROR } else { rcode };
         if let Some(real) = suffix::strip(name) {
             // Names below the suffix are never forwarded.
             let zone = name.suffix(real.labels());
-            self.answer.add_error(EDE_SYNTHESIZED, "no page has this name");
-            self.local(name, zone, Rcode::NXDOMAIN, None);
-        } else if let Some((rtype, rdata)) = own.records(name.wire(), self.qtype) {
-            self.own(name, rtype, &rdata);
-        } else if self.view.awaits_hosts() {
+            self.answer.add_extended_error(EDE_SYNTHESIZED, "no page has this name");
+            self.answer_special_name(name, zone, Rcode::NXDOMAIN, None);
+        } else if let Some((rtype, rdata)) = own.find_records(name.wire(), self.qtype) {
+            self.answer_local_override(name, rtype, &rdata);
+        } else if self.view.is_hosts_file_pending() {
             let text = "the hosts file is still being loaded";
             self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
             self.stale = None;
-        } else if let Some(local) = self.view.special().look_up(name, self.qtype)
-            && !self.view.is_of_network(name)
+        } else if let Some(local) = self.view.special_names().look_up(name, self.qtype)
+            && !self.view.is_in_network_zone(name)
         {
             let Local { zone, rcode, record, why } = local;
             if record.is_none() {
-                self.answer.add_error(EDE_SYNTHESIZED, why);
+                self.answer.add_extended_error(EDE_SYNTHESIZED, why);
             }
-            self.local(name, name.suffix(zone), unless_own(rcode), record);
-        } else if self.view.is_searched_page_name(name, self.qtype) {
+            self.answer_special_name(name, name.suffix(zone), unless_own(rcode), record);
+        } else if self.view.is_page_name_with_search_domain(name, self.qtype) {
             let text =
                 "this is a page's name with a search domain appended, so it is not forwarded";
-            self.answer.add_error(EDE_SYNTHESIZED, text);
-            self.local(name, name.wire(), unless_own(Rcode::NXDOMAIN), None);
+            self.answer.add_extended_error(EDE_SYNTHESIZED, text);
+            self.answer_special_name(name, name.wire(), unless_own(Rcode::NXDOMAIN), None);
         } else if self.view.may_be_private(name) && !self.view.is_reserved_for_network(name) {
             let text = "the file `anchors` with the trusted pages is damaged or missing";
             self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
             self.stale = None;
         } else {
-            self.unknown(name);
+            self.mark_for_forwarding(name);
         }
     }
 
     /// Answers a name that this machine gives itself.
-    fn own(&mut self, name: &QueryName, rtype: RecordType, rdata: &[Vec<u8>]) {
+    fn answer_local_override(&mut self, name: &QueryName, rtype: RecordType, rdata: &[Vec<u8>]) {
         self.is_authentic = false;
         if self.passed.is_empty() {
             self.answer.authoritative = true;
             self.answer.source = Source::Override;
             self.stale = None;
         }
-        let part = |rdata: &Vec<u8>| Part::made(self.owner(name), rtype, OWN_NAME_TTL, rdata);
+        let part = |rdata: &Vec<u8>| Part::made(self.record_owner(name), rtype, OWN_NAME_TTL, rdata);
         let parts: Vec<Part<'v>> = rdata.iter().map(part).collect();
         self.answer.answer.extend(parts);
     }
 
     /// Marks the name for forwarding, and prepares REFUSED for servers without a resolver.
-    fn unknown(&mut self, name: &QueryName) {
+    fn mark_for_forwarding(&mut self, name: &QueryName) {
         if self.passed.is_empty() {
-            let text = match hidden_words(self.view, name) {
+            let text = match describe_hidden_name(self.view, name) {
                 Some(words) => words.into(),
                 None => Cow::Borrowed(NOT_ASKED),
             };
@@ -285,7 +285,7 @@ impl<'v> Search<'v> {
 
     /// Answers a special name, without any page. The zone's SOA limits how long a negative answer may be
     /// cached (RFC 2308).
-    fn local(
+    fn answer_special_name(
         &mut self,
         name: &QueryName,
         zone: &[u8],
@@ -301,44 +301,44 @@ impl<'v> Search<'v> {
         self.answer.rcode = rcode;
         let ttl = NEGATIVE_TTL.as_secs() as u32;
         if let Some((rtype, rdata)) = record {
-            self.answer.answer.push(Part::made(self.owner(name), rtype, ttl, &rdata));
+            self.answer.answer.push(Part::made(self.record_owner(name), rtype, ttl, &rdata));
             return;
         }
-        let owner = if zone == name.wire() { self.owner(name) } else { Some(zone) };
+        let owner = if zone == name.wire() { self.record_owner(name) } else { Some(zone) };
         self.answer.authority.push(Part::made(owner, RecordType::SOA, ttl, &special::soa()));
     }
 
     /// Step 3: goes down the page label by label, to the name, a zone cut, or a missing label.
-    fn descend(&mut self, at: &Position<'v, '_>) -> Option<QueryName> {
-        let Position { page, name, cut, .. } = *at;
+    fn descend_labels(&mut self, at: &PagePosition<'v, '_>) -> Option<QueryName> {
+        let PagePosition { page, name, cut, .. } = *at;
         if cut == 0 {
-            self.exact(at, page.node(b""));
+            self.answer_queried_type(at, page.node(b""));
             return None;
         }
         for label in (0..cut).rev() {
             let Some(node) = page.node(name.owner(label, cut)) else {
-                return self.wildcard(at, label + 1);
+                return self.try_wildcard(at, label + 1);
             };
             // The parent answers for a DS at the cut (RFC 4035 section 3.1.4.1).
             if node.is_delegation() && !(label == 0 && self.qtype == RecordType::DS) {
-                self.refer(at, label, node);
+                self.answer_with_referral(at, label, node);
                 return None;
             }
             if label > 0 && node.is_subtree_alias() {
-                return self.redirect(at, label, node);
+                return self.follow_dname(at, label, node);
             }
             if label == 0 {
-                return self.matched(at, node);
+                return self.answer_matched_name(at, node);
             }
         }
         None
     }
 
     /// Step 3a: the name exists, or a wildcard matches it.
-    fn matched(&mut self, at: &Position<'v, '_>, node: PackedName<'v>) -> Option<QueryName> {
+    fn answer_matched_name(&mut self, at: &PagePosition<'v, '_>, node: PackedName<'v>) -> Option<QueryName> {
         let follows = ![RecordType::CNAME, RecordType::ANY].contains(&self.qtype);
         if !(node.is_alias() && follows) {
-            self.exact(at, Some(node));
+            self.answer_queried_type(at, Some(node));
             return None;
         }
         let alias = node.get(RecordType::CNAME)?;
@@ -348,31 +348,31 @@ impl<'v> Search<'v> {
     }
 
     /// Answers with the records of the queried type at an existing name, or with NODATA.
-    fn exact(&mut self, at: &Position<'v, '_>, node: Option<PackedName<'v>>) {
+    fn answer_queried_type(&mut self, at: &PagePosition<'v, '_>, node: Option<PackedName<'v>>) {
         let found = match self.qtype {
-            RecordType::ANY => self.any(at, node),
+            RecordType::ANY => self.answer_any_query(at, node),
             qtype => node.and_then(|node| node.get(qtype)).is_some_and(|set| {
                 self.push_answer(at, set);
-                additional::for_targets(self.view, &mut self.answer, set, at.name);
+                additional::add_target_addresses(self.view, &mut self.answer, set, at.name);
                 true
             }),
         };
-        let made = !found && at.cut == 0 && self.made(at);
+        let made = !found && at.cut == 0 && self.answer_apex_soa_or_ns(at);
         if !found && !made {
-            self.deny(at, Rcode::NOERROR);
+            self.answer_negative(at, Rcode::NOERROR);
         }
         if !found {
-            self.leave_to_public_root(at);
+            self.forward_root_dnskey(at);
         }
     }
 
     /// Forwards a query for the root's DNSKEY, whose keys belong to the public root. A validating stub
     /// resolver that has them as trust anchor asks for them first (RFC 8109 section 3), and would reject
     /// every other answer without them. The root's NS and SOA are forwarded too, unless the user has chosen a root page.
-    fn leave_to_public_root(&mut self, at: &Position<'v, '_>) {
+    fn forward_root_dnskey(&mut self, at: &PagePosition<'v, '_>) {
         let is_root = at.name.labels() == 0 && at.page.meta().name.is_root();
         let is_public = match self.qtype {
-            RecordType::NS | RecordType::SOA => at.page.kind() == PageKind::Demonstration,
+            RecordType::NS | RecordType::SOA => at.page.provenance() == PageProvenance::Demonstration,
             qtype => qtype == RecordType::DNSKEY,
         };
         if is_root && is_public && self.passed.is_empty() {
@@ -381,49 +381,49 @@ impl<'v> Search<'v> {
     }
 
     /// Answers ANY with one record set, the smallest (RFC 8482 section 4.1).
-    fn any(&mut self, at: &Position<'v, '_>, node: Option<PackedName<'v>>) -> bool {
+    fn answer_any_query(&mut self, at: &PagePosition<'v, '_>, node: Option<PackedName<'v>>) -> bool {
         let sets = node.into_iter().flat_map(PackedName::sets);
         let smallest = sets.min_by_key(|set| set.records.len());
         smallest.inspect(|set| self.push_answer(at, *set)).is_some()
     }
 
     /// Answers with the SOA or NS that every page has at its apex.
-    fn made(&mut self, at: &Position<'v, '_>) -> bool {
+    fn answer_apex_soa_or_ns(&mut self, at: &PagePosition<'v, '_>) -> bool {
         let rdata = match self.qtype {
             RecordType::SOA => apex::soa_rdata(at.page.meta().serial).to_vec(),
             RecordType::NS | RecordType::ANY => apex::ns_rdata(),
             _ => return false,
         };
         let rtype = if self.qtype == RecordType::SOA { RecordType::SOA } else { RecordType::NS };
-        let mut part = Part::made(self.owner(at.name), rtype, apex::MADE_TTL, &rdata);
+        let mut part = Part::made(self.record_owner(at.name), rtype, apex::MADE_TTL, &rdata);
         part.ttl_max = at.ttl_max;
         self.answer.answer.push(part);
         true
     }
 
     /// Step 3b: answers with a referral, and with glue from this page (RFC 1034 section 4.3.2).
-    fn refer(&mut self, at: &Position<'v, '_>, label: usize, node: PackedName<'v>) {
+    fn answer_with_referral(&mut self, at: &PagePosition<'v, '_>, label: usize, node: PackedName<'v>) {
         self.is_authentic = false;
         if self.passed.is_empty() {
             self.answer.authoritative = false;
         }
         let Some(servers) = node.get(RecordType::NS) else { return };
         let cut = at.name.suffix(label);
-        let owner = if label == 0 { self.owner(at.name) } else { Some(cut) };
+        let owner = if label == 0 { self.record_owner(at.name) } else { Some(cut) };
         self.answer.authority.push(Part::held(owner, servers, at.ttl_max));
         if let Some(signer) = node.get(RecordType::DS) {
             self.answer.authority.push(Part::held(owner, signer, at.ttl_max));
         }
         // Name servers are named without the suffix, and so is the zone cut above them.
         let real = suffix::strip(at.name).unwrap_or(*at.name);
-        additional::for_servers(&mut self.answer, at.page, at.ttl_max, servers, real.suffix(label));
+        additional::add_glue(&mut self.answer, at.page, at.ttl_max, servers, real.suffix(label));
     }
 
     /// Follows a DNAME above the name. The answer also has a CNAME, for resolvers that do not know DNAME (RFC
     /// 6672 section 3).
-    fn redirect(
+    fn follow_dname(
         &mut self,
-        at: &Position<'v, '_>,
+        at: &PagePosition<'v, '_>,
         label: usize,
         node: PackedName<'v>,
     ) -> Option<QueryName> {
@@ -432,10 +432,10 @@ impl<'v> Search<'v> {
         self.answer.answer.push(Part::held(Some(at.name.suffix(label)), set, at.ttl_max));
         let Some(target) = at.name.graft(label, record.rdata) else {
             self.answer.rcode = Rcode::YXDOMAIN;
-            self.answer.add_error(EDE_OTHER, "the name is too long after a DNAME");
+            self.answer.add_extended_error(EDE_OTHER, "the name is too long after a DNAME");
             return None;
         };
-        let owner = self.owner(at.name);
+        let owner = self.record_owner(at.name);
         let ttl = record.ttl.min(at.ttl_max);
         self.answer.answer.push(Part::made(owner, RecordType::CNAME, ttl, target.wire()));
         (self.qtype != RecordType::CNAME).then_some(target)
@@ -443,38 +443,38 @@ impl<'v> Search<'v> {
 
     /// Step 3c: the name does not exist. Its closest encloser begins at label `encloser` (RFC 4592 section
     /// 3.3.1).
-    fn wildcard(&mut self, at: &Position<'v, '_>, encloser: usize) -> Option<QueryName> {
+    fn try_wildcard(&mut self, at: &PagePosition<'v, '_>, encloser: usize) -> Option<QueryName> {
         let owner = [b"\x01*", at.name.owner(encloser, at.cut)].concat();
         if let Some(node) = at.page.node(&owner) {
-            return self.matched(at, node);
+            return self.answer_matched_name(at, node);
         }
         // A top-level domain that is missing from the root page may exist in the public DNS, so there is no NXDOMAIN.
         if at.page.meta().name.is_root() && encloser == at.cut && suffix::strip(at.name).is_none() {
-            self.outside(at.name);
+            self.answer_outside_pages(at.name);
             return None;
         }
-        self.deny(at, Rcode::NXDOMAIN);
+        self.answer_negative(at, Rcode::NXDOMAIN);
         None
     }
 
     /// Answers NXDOMAIN or NODATA. The SOA limits how long that may be cached (RFC 2308).
-    fn deny(&mut self, at: &Position<'v, '_>, rcode: Rcode) {
+    fn answer_negative(&mut self, at: &PagePosition<'v, '_>, rcode: Rcode) {
         self.answer.rcode = rcode;
         let name = at.name.suffix(at.cut);
-        let owner = if at.cut == 0 { self.owner(at.name) } else { Some(name) };
+        let owner = if at.cut == 0 { self.record_owner(at.name) } else { Some(name) };
         let minimum = NEGATIVE_TTL.as_secs() as u32;
         let ttl = minimum.min(apex::MADE_TTL).min(at.page.meta().absence_ttl).min(at.ttl_max);
         let rdata = apex::soa_rdata(at.page.meta().serial);
         self.answer.authority.push(Part::made(owner, RecordType::SOA, ttl, &rdata));
     }
 
-    fn push_answer(&mut self, at: &Position<'v, '_>, set: Prebuilt<'v>) {
-        let part = Part::held(self.owner(at.name), set, at.ttl_max);
+    fn push_answer(&mut self, at: &PagePosition<'v, '_>, set: Prebuilt<'v>) {
+        let part = Part::held(self.record_owner(at.name), set, at.ttl_max);
         self.answer.answer.push(part);
     }
 
     /// The owner name of a record: `None`, the queried name, until an alias was followed.
-    fn owner<'n>(&self, name: &'n QueryName) -> Option<&'n [u8]> {
+    fn record_owner<'n>(&self, name: &'n QueryName) -> Option<&'n [u8]> {
         (!self.passed.is_empty()).then(|| name.wire())
     }
 
@@ -486,13 +486,13 @@ impl<'v> Search<'v> {
                 Rcode::NXDOMAIN => EDE_STALE_NXDOMAIN,
                 _ => EDE_STALE,
             };
-            self.answer.add_error(code, self.staleness(page));
+            self.answer.add_extended_error(code, self.describe_staleness(page));
         }
         self.answer
     }
 
     /// Why a page may be outdated (T4, T6).
-    fn staleness(&self, page: &PageView) -> Cow<'static, str> {
+    fn describe_staleness(&self, page: &PageView) -> Cow<'static, str> {
         match self.view.trouble(&page.meta().id) {
             Some(Trouble::Forked(height)) => {
                 let name = &page.meta().name;
@@ -503,7 +503,7 @@ impl<'v> Search<'v> {
                 format!("the copy of page {} on this server is being repaired", page.meta().name)
                     .into()
             }
-            None => STALE.into(),
+            None => STALE_PAGE_TEXT.into(),
         }
     }
 }
@@ -526,8 +526,8 @@ mod tests {
         own.add(&name("example.org"), "192.168.1.8".parse().unwrap(), true);
         own.add(&name("ads.example"), "0.0.0.0".parse().unwrap(), true);
         own.add(&name("closed.example"), "192.168.1.7".parse().unwrap(), true);
-        own.add_only(&name("closed.example"));
-        let view = View::new().with_own_names(Arc::new(own));
+        own.mark_addresses_only(&name("closed.example"));
+        let view = View::new().with_local_overrides(Arc::new(own));
         let check = |at: &str, qtype, records: usize, rcode, source| {
             let said = Answer::look_up(&view, &QueryName::from(&name(at)), qtype);
             let found = (said.answer.len(), said.rcode, said.source, said.outside.is_some());

@@ -27,14 +27,14 @@ pub fn for_client(query: &Query<'_>, client: Client, cookies: Option<&Cookies>) 
     }
     // The option has no meaning over other transports (RFC 7828 section 3.2.1).
     if edns.keepalive == Keepalive::Asked && client.transport.has_keepalive() {
-        let data = KEEPALIVE_UNITS.to_be_bytes().to_vec();
+        let data = KEEPALIVE_TIMEOUT_UNITS.to_be_bytes().to_vec();
         options.push(EdnsOption { code: KEEPALIVE_OPTION, data });
     }
     options
 }
 
 /// Idle timeout in units of 100 ms (RFC 7828 section 3.1).
-const KEEPALIVE_UNITS: u16 = (DNS_TCP_IDLE.as_millis() / 100) as u16;
+const KEEPALIVE_TIMEOUT_UNITS: u16 = (DNS_TCP_IDLE.as_millis() / 100) as u16;
 const _: () = assert!(DNS_TCP_IDLE.as_millis() / 100 <= u16::MAX as u128);
 
 #[cfg(test)]

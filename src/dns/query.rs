@@ -127,7 +127,7 @@ pub const PADDING_OPTION: u16 = 12;
 const SUBNET_OPTION: u16 = 8;
 /// An option code without a meaning (RFC 6891 section 9).
 const RESERVED_OPTION: u16 = 65_535;
-const HEADER: usize = 12;
+const HEADER_BYTES: usize = 12;
 const OPCODE_QUERY: u8 = 0;
 const OPCODE_UPDATE: u8 = 5;
 
@@ -137,12 +137,12 @@ impl<'q> Query<'q> {
     pub fn read(bytes: &'q [u8]) -> Option<Query<'q>> {
         let anywhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         let request = parse_request(bytes, anywhere, Protocol::Udp);
-        Query::of(bytes, request.as_ref())
+        Query::from_request(bytes, request.as_ref())
     }
 
     /// Does the same for a message that hickory has parsed already; `None`: it could not.
-    pub(super) fn of(bytes: &'q [u8], request: Option<&Request>) -> Option<Query<'q>> {
-        let header = bytes.first_chunk::<HEADER>()?;
+    pub(super) fn from_request(bytes: &'q [u8], request: Option<&Request>) -> Option<Query<'q>> {
+        let header = bytes.first_chunk::<HEADER_BYTES>()?;
         if header[2] & 0x80 != 0 {
             return None;
         }
@@ -159,7 +159,7 @@ impl<'q> Query<'q> {
             query.recursion_desired = header[2] & 0x01 != 0;
             query.checking_disabled = header[3] & 0x10 != 0;
         }
-        let is_whole = query.read_sections(header, &bytes[HEADER..], request).is_some();
+        let is_whole = query.read_sections(header, &bytes[HEADER_BYTES..], request).is_some();
         let questions = u16::from_be_bytes([header[4], header[5]]);
         query.fault = if !query.is_question() {
             Some(Fault::Opcode)
@@ -179,7 +179,7 @@ impl<'q> Query<'q> {
 
     /// A standard query with one question, which the fast path has parsed.
     pub(super) fn from_parts(
-        header: &[u8; HEADER],
+        header: &[u8; HEADER_BYTES],
         question: Question<'q>,
         edns: Option<Edns>,
     ) -> Query<'q> {
@@ -211,7 +211,7 @@ impl<'q> Query<'q> {
     }
 
     /// The same query, whose question is stored in `raw`. This lets a query outlive its message.
-    pub(super) fn with_raw<'r>(&self, raw: &'r [u8]) -> Query<'r> {
+    pub(super) fn with_question_bytes<'r>(&self, raw: &'r [u8]) -> Query<'r> {
         let Query { id, opcode, recursion_desired, checking_disabled, edns, fault, .. } = *self;
         let question = self.question.as_ref().map(|question| {
             let Question { path, qtype, class, .. } = *question;
@@ -226,7 +226,7 @@ impl<'q> Query<'q> {
     /// checked here for messages with one additional record. Octets after the last record are ignored, as by other servers.
     fn read_sections(
         &mut self,
-        header: &[u8; HEADER],
+        header: &[u8; HEADER_BYTES],
         mut rest: &'q [u8],
         request: Option<&Request>,
     ) -> Option<()> {
@@ -242,7 +242,7 @@ impl<'q> Query<'q> {
         }
         let edns = request.and_then(|request| request.edns.as_ref());
         if header[6..10] != [0; 4] || header[10] != 0 || header[11] > 1 {
-            self.edns = edns.map(Edns::of);
+            self.edns = edns.map(Edns::from_hickory);
             return request.map(|_| ());
         }
         if header[11] == 0 {
@@ -253,8 +253,8 @@ impl<'q> Query<'q> {
         };
         self.edns = Some(match edns {
             Some(edns) => {
-                let edns = Edns::of(edns);
-                Edns { malformed: edns.malformed || !are_whole(options), ..edns }
+                let edns = Edns::from_hickory(edns);
+                Edns { malformed: edns.malformed || !are_options_complete(options), ..edns }
             }
             // hickory refuses the whole message because of one option.
             None => opt,
@@ -276,7 +276,7 @@ pub(super) fn parse_request(
 
 /// A copy of a message in which client subnets are unknown options. `None` if it has none.
 fn hide_client_subnet(message: &[u8]) -> Option<Vec<u8>> {
-    let options = layout::options(message)?;
+    let options = layout::find_edns_options(message)?;
     let mut copy = message.to_vec();
     let mut at = options.start;
     while let Some(head) = copy.get_mut(at..options.end).and_then(<[u8]>::first_chunk_mut::<4>) {
@@ -313,7 +313,7 @@ fn read_opt(record: &[u8]) -> Option<(Edns, &[u8])> {
 }
 
 /// Whether no option is cut short.
-fn are_whole(mut options: &[u8]) -> bool {
+fn are_options_complete(mut options: &[u8]) -> bool {
     while let Some((head, rest)) = options.split_first_chunk::<4>() {
         match rest.get(usize::from(u16::from_be_bytes([head[2], head[3]]))..) {
             Some(rest) => options = rest,
@@ -330,7 +330,7 @@ impl Edns {
         Edns { payload, version: 0, dnssec_ok, cookie, keepalive, padded: false, malformed: false }
     }
 
-    fn of(edns: &hickory_proto::op::Edns) -> Edns {
+    fn from_hickory(edns: &hickory_proto::op::Edns) -> Edns {
         let mut read = Edns {
             payload: edns.max_payload(),
             version: edns.version(),

@@ -49,7 +49,7 @@ impl QueryName {
                 let (Some(wire), Some(name)) = (self.wire.get_mut(..end), bytes.get(..end)) else {
                     return false;
                 };
-                copy_lower(wire, name);
+                copy_lowercase(wire, name);
                 (self.len, self.labels) = (end as u8, labels as u8);
                 return true;
             }
@@ -108,14 +108,14 @@ impl QueryName {
 
 /// Copies a name in wire form in lower case, eight octets at a time. Length octets are below 64, and letters are not.
 #[inline]
-fn copy_lower(wire: &mut [u8], name: &[u8]) {
+fn copy_lowercase(wire: &mut [u8], name: &[u8]) {
     let Some(last) = name.len().checked_sub(8) else {
         wire.copy_from_slice(name);
         return wire.make_ascii_lowercase();
     };
     let mut at = 0;
     while let (Some(to), Some(from)) = (wire[at..].first_chunk_mut(), name[at..].first_chunk()) {
-        *to = lower(*from);
+        *to = lowercase_8_bytes(*from);
         if at == last {
             break;
         }
@@ -124,15 +124,15 @@ fn copy_lower(wire: &mut [u8], name: &[u8]) {
 }
 
 #[inline]
-fn lower(octets: [u8; 8]) -> [u8; 8] {
-    const EACH: u64 = 0x0101_0101_0101_0101;
-    const TOP: u64 = 0x80 * EACH;
+fn lowercase_8_bytes(octets: [u8; 8]) -> [u8; 8] {
+    const ONE_IN_EACH_BYTE: u64 = 0x0101_0101_0101_0101;
+    const TOP_BITS: u64 = 0x80 * ONE_IN_EACH_BYTE;
     let word = u64::from_le_bytes(octets);
-    let low = word & !TOP;
+    let low = word & !TOP_BITS;
     // The top bit of each octet says whether it is at least `A`, and whether it is above `Z`.
-    let from_a = low + u64::from(0x80 - b'A') * EACH;
-    let above_z = low + u64::from(0x80 - b'Z' - 1) * EACH;
-    let upper = from_a & !above_z & !word & TOP;
+    let from_a = low + u64::from(0x80 - b'A') * ONE_IN_EACH_BYTE;
+    let above_z = low + u64::from(0x80 - b'Z' - 1) * ONE_IN_EACH_BYTE;
+    let upper = from_a & !above_z & !word & TOP_BITS;
     (word | upper >> 2).to_le_bytes()
 }
 
@@ -186,7 +186,7 @@ mod tests {
             for len in [7, 8, 20] {
                 let mut octets = vec![octet; len];
                 let name = octets.clone();
-                copy_lower(&mut octets, &name);
+                copy_lowercase(&mut octets, &name);
                 assert_eq!(octets, vec![octet.to_ascii_lowercase(); len]);
             }
         }

@@ -57,22 +57,22 @@ impl QueryObserver {
 
     /// The current time, taken when a query arrives.
     #[inline]
-    pub(super) fn arrival(&self) -> u64 {
+    pub(super) fn arrival_time(&self) -> u64 {
         (self.clock)()
     }
 
     /// Counts a message that is not a query, and was not answered.
-    pub(super) fn silent(&self) {
+    pub(super) fn record_ignored_message(&self) {
         self.counters.silent();
     }
 
     /// Counts a query that was refused because too many were waiting for upstream resolvers.
-    pub(super) fn overloaded(&self) {
+    pub(super) fn record_overload(&self) {
         self.counters.overloaded();
     }
 
     /// Counts and logs the response to a query that arrived at `arrival`.
-    pub(super) fn answered(
+    pub(super) fn record_answer(
         &self,
         query: &Query<'_>,
         answer: &Answer<'_>,
@@ -86,12 +86,12 @@ impl QueryObserver {
         let source = answer.source;
         self.counters.answered(Answered { transport, rcode, source, truncated, took });
         if self.is_logging() {
-            log(query, answer, client, took);
+            log_query(query, answer, client, took);
         }
     }
 
     /// Counts an answer of the fast path to a query that arrived at `arrival`.
-    pub(super) fn answered_at_once(
+    pub(super) fn record_fast_path_answer(
         &self,
         transport: Transport,
         rcode: Rcode,
@@ -104,13 +104,13 @@ impl QueryObserver {
 
     /// Counts the answers of a UDP batch that arrived at `arrival`.
     #[inline]
-    pub(super) fn answered_together(&self, tally: Tally, arrival: u64) {
+    pub(super) fn record_batch(&self, tally: Tally, arrival: u64) {
         let took = Duration::from_micros((self.clock)().saturating_sub(arrival));
         self.counters.answered_together(tally, took);
     }
 }
 
-fn log(query: &Query<'_>, answer: &Answer<'_>, client: Client, took: Duration) {
+fn log_query(query: &Query<'_>, answer: &Answer<'_>, client: Client, took: Duration) {
     let transport = client.transport.word();
     let (name, qtype) = match &query.question {
         Some(question) => (question.path.to_name().to_string(), question.qtype.to_string()),

@@ -10,7 +10,7 @@ use super::{
     query_name::QueryName,
     suffix,
     view::{AuthoritativePage, Authority},
-    zone_resolver::Zone,
+    zone_resolver::DelegatedZone,
 };
 use crate::{
     id::Id,
@@ -21,9 +21,9 @@ use crate::{
 /// A zone cut above a name.
 pub(super) struct Referral {
     pub name: QueryName,
-    pub zone: Zone,
+    pub zone: DelegatedZone,
     /// Every name server for IPv4, then every name server for IPv6.
-    pub targets: Vec<Target>,
+    pub targets: Vec<NameServerTarget>,
     /// Whether servers beyond [`ZONE_SERVERS_MAX`] were left out.
     pub is_truncated: bool,
     /// Referrals between the page and this zone.
@@ -35,7 +35,7 @@ pub(super) struct Referral {
 }
 
 /// One address family of a name server.
-pub(super) struct Target {
+pub(super) struct NameServerTarget {
     pub name: QueryName,
     pub rtype: RecordType,
     /// From a page, or from glue.
@@ -46,7 +46,7 @@ pub(super) struct Target {
 
 impl Referral {
     /// Whether an answer ends with a referral. Names below [`suffix::SUFFIX`] are unknown to other servers.
-    pub(crate) fn is_in(answer: &Answer<'_>, asked: &QueryName) -> bool {
+    pub(crate) fn is_in_answer(answer: &Answer<'_>, asked: &QueryName) -> bool {
         let has = |rtype| answer.authority.iter().any(|part| part.rtype == rtype);
         answer.rcode == Rcode::NOERROR
             && has(RecordType::NS)
@@ -55,8 +55,8 @@ impl Referral {
     }
 
     /// Takes a page's referral out of the answer to a query for `asked`.
-    pub(crate) fn take(view: &View, answer: &mut Answer<'_>, asked: &QueryName) -> Option<Referral> {
-        let referral = Referral::read(view, answer, asked, None)?;
+    pub(crate) fn take_from_answer(view: &View, answer: &mut Answer<'_>, asked: &QueryName) -> Option<Referral> {
+        let referral = Referral::from_answer(view, answer, asked, None)?;
 
         answer.authority.clear();
         answer.additional.clear();
@@ -65,20 +65,20 @@ impl Referral {
     }
 
     /// The referral in a response of this zone's servers.
-    pub(crate) fn next(&self, view: &View, response: &Answer<'_>) -> Option<Referral> {
+    pub(crate) fn next_referral(&self, view: &View, response: &Answer<'_>) -> Option<Referral> {
         if !response.answer.is_empty() {
             return None;
         }
-        Referral::read(view, response, &self.name, Some(self))
+        Referral::from_answer(view, response, &self.name, Some(self))
     }
 
-    fn read(
+    fn from_answer(
         view: &View,
         answer: &Answer<'_>,
         asked: &QueryName,
         parent: Option<&Referral>,
     ) -> Option<Referral> {
-        let (zone, mut servers) = delegation(answer, asked)?;
+        let (zone, mut servers) = extract_delegation(answer, asked)?;
         let is_truncated = servers.len() > ZONE_SERVERS_MAX;
         servers.truncate(ZONE_SERVERS_MAX);
         servers.sort_by(|server, other| server.wire().cmp(other.wire()));
@@ -87,7 +87,7 @@ impl Referral {
         let mut targets = Vec::new();
         for rtype in [RecordType::A, RecordType::AAAA] {
             for server in &servers {
-                let mut target = Target::from_pages(view, server, rtype);
+                let mut target = NameServerTarget::from_pages(view, server, rtype);
                 match parent {
                     None => {
                         target.add_glue(&answer.additional, asked);
@@ -108,20 +108,20 @@ impl Referral {
         let (digests, is_authentic) = match parent {
             None => {
                 let of_page = Answer::look_up(view, &zone, RecordType::DS);
-                (digests(&of_page.answer), of_page.authentic)
+                (extract_ds_data(&of_page.answer), of_page.authentic)
             }
-            Some(parent) => (digests(&answer.authority), parent.is_authentic),
+            Some(parent) => (extract_ds_data(&answer.authority), parent.is_authentic),
         };
         for digest in &digests {
             scope.extend((digest.len() as u16).to_be_bytes());
             scope.extend_from_slice(digest);
         }
 
-        let aliases = std::iter::successors(Some(*asked), |name| alias(answer, name, asked));
+        let aliases = std::iter::successors(Some(*asked), |name| find_alias_target(answer, name, asked));
         let above = parent.map_or(Id::ZERO, |parent| parent.zone.scope);
         Some(Referral {
             name: aliases.take(answer.answer.len() + 1).last()?,
-            zone: Zone { name: zone, scope: Id::hash(&[above.as_bytes(), &scope]), digests },
+            zone: DelegatedZone { name: zone, scope: Id::hash(&[above.as_bytes(), &scope]), digests },
             targets,
             is_truncated,
             depth: parent.map_or(0, |parent| parent.depth + 1),
@@ -131,7 +131,7 @@ impl Referral {
     }
 
     /// The final response of this zone's servers, with AD only if the page vouches for their keys.
-    pub(crate) fn finish(&self, response: Answer<'static>) -> Answer<'static> {
+    pub(crate) fn finalize_answer(&self, response: Answer<'static>) -> Answer<'static> {
         // The signatures of a stale answer may have expired.
         let is_fresh = response.source != Source::Stale;
         Answer { authentic: response.authentic && self.is_authentic && is_fresh, ..response }
@@ -140,48 +140,48 @@ impl Referral {
     /// Whether a name is in this zone, and not in a page that is trusted for a part of it.
     pub(crate) fn is_responsible_for(&self, view: &View, name: &QueryName) -> bool {
         name.cut_at(self.zone.name.wire()).is_some()
-            && matches!(view.place(name, RecordType::A), Authority::Page(at) if name.labels() - at.cut < self.page_cut)
+            && matches!(view.find_authority(name, RecordType::A), Authority::Page(at) if name.labels() - at.cut < self.page_cut)
     }
 
     /// Whether queries may go to an address. Only a page may lead to this machine or its link.
-    pub(crate) fn allows(&self, address: IpAddr) -> bool {
+    pub(crate) fn allows_address(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
         let is_unicast =
             !address.is_multicast() && !address.is_unspecified() && address != Ipv4Addr::BROADCAST;
-        is_unicast && (self.depth == 0 || !is_local(address))
+        is_unicast && (self.depth == 0 || !is_host_or_link_local(address))
     }
 }
 
 /// Whether an address is of this machine or its link.
-pub(super) fn is_local(address: IpAddr) -> bool {
+pub(super) fn is_host_or_link_local(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(ip) => ip.is_loopback() || ip.is_link_local(),
         IpAddr::V6(ip) => ip.is_loopback() || ip.is_unicast_link_local(),
     }
 }
 
-impl Target {
+impl NameServerTarget {
     /// What the pages have about a name server: its addresses, or glue below a delegation.
-    pub(crate) fn from_pages(view: &View, name: &QueryName, rtype: RecordType) -> Target {
+    pub(crate) fn from_pages(view: &View, name: &QueryName, rtype: RecordType) -> NameServerTarget {
         let answer = Answer::look_up(view, name, rtype);
-        let is_delegated = Referral::is_in(&answer, name);
+        let is_delegated = Referral::is_in_answer(&answer, name);
         let is_final = !is_delegated && answer.outside.is_none() && answer.rcode != Rcode::SERVFAIL;
 
-        let mut found = addresses(&answer.answer, rtype);
-        if is_delegated && let Authority::Page(at) = view.place(name, rtype) {
+        let mut found = extract_addresses(&answer.answer, rtype);
+        if is_delegated && let Authority::Page(at) = view.find_authority(name, rtype) {
             let glue = at.page.node(name.owner(0, at.cut)).and_then(|node| node.get(rtype));
-            found = addresses(&glue.map(|set| Part::held(None, set, at.ttl_max)), rtype);
+            found = extract_addresses(&glue.map(|set| Part::held(None, set, at.ttl_max)), rtype);
         }
-        Target { name: *name, rtype, addresses: found, is_final }
+        NameServerTarget { name: *name, rtype, addresses: found, is_final }
     }
 
-    /// The page, or the bucket of a light copy (N12), that is missing for [`Target::from_pages`].
-    pub(crate) fn lacking(&self, view: &View) -> Option<Lacking> {
+    /// The page, or the bucket of a light copy (N12), that is missing for [`NameServerTarget::from_pages`].
+    pub(crate) fn find_missing_page(&self, view: &View) -> Option<Lacking> {
         let answer = Answer::look_up(view, &self.name, self.rtype);
-        if Referral::is_in(&answer, &self.name)
+        if Referral::is_in_answer(&answer, &self.name)
             && let Authority::Page(AuthoritativePage { page, cut, .. }) =
-                view.place(&self.name, self.rtype)
-            && !page.knows(self.name.owner(0, cut))
+                view.find_authority(&self.name, self.rtype)
+            && !page.has_data_for_owner(self.name.owner(0, cut))
         {
             return Some(Lacking { page: page.meta().id, name: self.name.to_name() });
         }
@@ -194,7 +194,7 @@ impl Target {
             let is_own = |part: &&Part<'_>| {
                 part.owner.as_deref().unwrap_or(asked.wire()) == self.name.wire()
             };
-            self.addresses = addresses(section.iter().filter(is_own), self.rtype);
+            self.addresses = extract_addresses(section.iter().filter(is_own), self.rtype);
         }
     }
 
@@ -211,11 +211,11 @@ impl Target {
 }
 
 /// The zone that an answer to `asked` refers to, and its name servers: at most one more than are used.
-pub(crate) fn delegation(
+pub(crate) fn extract_delegation(
     answer: &Answer<'_>,
     asked: &QueryName,
 ) -> Option<(QueryName, Vec<QueryName>)> {
-    if !Referral::is_in(answer, asked) {
+    if !Referral::is_in_answer(answer, asked) {
         return None;
     }
 
@@ -226,7 +226,7 @@ pub(crate) fn delegation(
 }
 
 /// The data of the DS records in a section, sorted.
-fn digests(section: &[Part<'_>]) -> Vec<Vec<u8>> {
+fn extract_ds_data(section: &[Part<'_>]) -> Vec<Vec<u8>> {
     let records = section.iter().filter(|part| part.rtype == RecordType::DS).flat_map(Part::iter);
     let mut digests: Vec<Vec<u8>> = records.map(|record| record.rdata.to_vec()).collect();
     digests.sort();
@@ -234,7 +234,7 @@ fn digests(section: &[Part<'_>]) -> Vec<Vec<u8>> {
 }
 
 /// The first addresses of one family in the record sets of a name server.
-pub(super) fn addresses<'a, 'v: 'a>(
+pub(super) fn extract_addresses<'a, 'v: 'a>(
     parts: impl IntoIterator<Item = &'a Part<'v>>,
     rtype: RecordType,
 ) -> Vec<IpAddr> {
@@ -250,7 +250,7 @@ pub(super) fn addresses<'a, 'v: 'a>(
 }
 
 /// The target of the alias at `name`, in an answer to a query for `asked`.
-pub(crate) fn alias(found: &Answer<'_>, name: &QueryName, asked: &QueryName) -> Option<QueryName> {
+pub(crate) fn find_alias_target(found: &Answer<'_>, name: &QueryName, asked: &QueryName) -> Option<QueryName> {
     let is_its = |part: &&Part<'_>| {
         let owner = part.owner.as_deref().unwrap_or(asked.wire());
         part.rtype == RecordType::CNAME && owner == name.wire()

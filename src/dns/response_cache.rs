@@ -15,9 +15,9 @@ use foldhash::quality::RandomState;
 use super::{
     Rcode,
     batch::Room,
-    fast_path::{CookieOption, HEADER, OPT, SimpleQuery, Written, begins_with_cookie},
+    fast_path::{CookieOption, HEADER_BYTES, EMPTY_OPT_BYTES, SimpleQuery, Written, begins_with_cookie},
     source::Source,
-    view::Group,
+    view::BatchLookup,
     wire,
 };
 use crate::{
@@ -56,7 +56,7 @@ struct CachedResponse {
 const SLOTS_MIN: usize = 8;
 
 /// The fields of a query that its forwarded answer depends on.
-struct Key<'q> {
+struct ResponseCacheKey<'q> {
     name: &'q [u8],
     /// The type and the flags.
     rest: [u8; 3],
@@ -79,15 +79,15 @@ impl ResponseCache {
     }
 
     /// Brings the responses to a group of queries into the processor's cache.
-    pub(super) fn load(&self, queries: &[Option<SimpleQuery<'_>>]) {
-        let mut hashes = [None; Group::NAMES];
+    pub(super) fn prefetch_responses(&self, queries: &[Option<SimpleQuery<'_>>]) {
+        let mut hashes = [None; BatchLookup::NAMES_MAX];
         for (hash, query) in hashes.iter_mut().zip(queries.iter().flatten()) {
-            let Some(key) = Key::of(query, &self.hasher) else { continue };
-            octets::prefetch(ptr::from_ref(&self.slots[self.home(key.hash)]).cast());
+            let Some(key) = ResponseCacheKey::for_query(query, &self.hasher) else { continue };
+            octets::prefetch(ptr::from_ref(&self.slots[self.first_slot_for_hash(key.hash)]).cast());
             *hash = Some(key.hash);
         }
         for hash in hashes.into_iter().flatten() {
-            if let Some(held) = &self.slots[self.position(hash, |_| true)] {
+            if let Some(held) = &self.slots[self.find_slot(hash, |_| true)] {
                 octets::load_ends(&held.bytes);
             }
         }
@@ -95,14 +95,14 @@ impl ResponseCache {
 
     /// The first slot that a response with this hash may be in.
     #[inline]
-    fn home(&self, hash: u32) -> usize {
+    fn first_slot_for_hash(&self, hash: u32) -> usize {
         hash as usize & (self.slots.len() - 1)
     }
 
     /// The slot of the wanted response with this hash, or else the empty slot for it.
     #[inline]
-    fn position(&self, hash: u32, is_wanted: impl Fn(&CachedResponse) -> bool) -> usize {
-        let mut at = self.home(hash);
+    fn find_slot(&self, hash: u32, is_wanted: impl Fn(&CachedResponse) -> bool) -> usize {
+        let mut at = self.first_slot_for_hash(hash);
         while let Some(held) = &self.slots[at]
             && !(held.hash == hash && is_wanted(held))
         {
@@ -112,47 +112,47 @@ impl ResponseCache {
     }
 
     #[inline]
-    fn position_of(&self, key: &Key<'_>) -> usize {
-        self.position(key.hash, |held| held.has_key(key))
+    fn find_slot_for_key(&self, key: &ResponseCacheKey<'_>) -> usize {
+        self.find_slot(key.hash, |held| held.has_key(key))
     }
 
     /// Writes the response to this query, if the same query was answered shortly before.
-    pub(super) fn find(
+    pub(super) fn write_cached_response(
         &self,
         query: &SimpleQuery<'_>,
         now: u64,
         buffer: &mut Room,
     ) -> Option<Written> {
-        let key = Key::of(query, &self.hasher)?;
-        let held = self.slots[self.position_of(&key)].as_ref().filter(|held| now < held.until)?;
-        let cookie = query.opt.as_ref().and_then(|opt| opt.given());
+        let key = ResponseCacheKey::for_query(query, &self.hasher)?;
+        let held = self.slots[self.find_slot_for_key(&key)].as_ref().filter(|held| now < held.until)?;
+        let cookie = query.opt.as_ref().and_then(|opt| opt.response_cookie());
         let len = held.wire().len() + cookie.map_or(0, |cookie| cookie.len());
-        if len > query.limit() {
+        if len > query.answer_size_limit() {
             return None;
         }
         held.copy_to(&mut buffer[..len], cookie);
-        held.age(now, buffer);
+        held.decrement_ttls(now, buffer);
         buffer[..2].copy_from_slice(&query.header[..2]);
-        buffer[HEADER..HEADER + query.raw.len()].copy_from_slice(query.raw);
+        buffer[HEADER_BYTES..HEADER_BYTES + query.raw.len()].copy_from_slice(query.raw);
         let rcode = Rcode(u16::from(held.wire()[3] & 0x0f));
         Some(Written { len, rcode, source: Source::Cache })
     }
 
     /// Stores the response to this query, which the forwarder's cache gave, if no TTL in it ends sooner.
-    pub(super) fn keep(&mut self, query: &SimpleQuery<'_>, wire: &[u8], now: u64) {
-        let has_question = wire.len() >= HEADER + query.raw.len();
+    pub(super) fn store_response(&mut self, query: &SimpleQuery<'_>, wire: &[u8], now: u64) {
+        let has_question = wire.len() >= HEADER_BYTES + query.raw.len();
         let ttl = u64::from(wire::smallest_ttl(wire));
-        let is_whole = wire.get(2).is_some_and(|flags| flags & TC == 0) && ttl > 1;
-        let Some(key) = Key::of(query, &self.hasher).filter(|_| has_question && is_whole) else {
+        let is_whole = wire.get(2).is_some_and(|flags| flags & FLAG_TC == 0) && ttl > 1;
+        let Some(key) = ResponseCacheKey::for_query(query, &self.hasher).filter(|_| has_question && is_whole) else {
             return;
         };
-        let Some((wire, options)) = without_cookie(wire, query) else { return };
-        let Some(ttls) = wire::ttls(&wire) else { return };
+        let Some((wire, options)) = strip_cookie(wire, query) else { return };
+        let Some(ttls) = wire::ttl_offsets(&wire) else { return };
         if wire.len() > DNS_REPLY_BYTES_MAX {
             return;
         }
-        if self.slots[self.position_of(&key)].is_none() {
-            if !self.can_add(now) {
+        if self.slots[self.find_slot_for_key(&key)].is_none() {
+            if !self.try_make_room(now) {
                 return;
             }
             self.len += 1;
@@ -163,7 +163,7 @@ impl ResponseCache {
         bytes.extend(key.rest);
         bytes.extend(&wire);
         bytes.extend(ttls.iter().flat_map(|at| at.to_ne_bytes()));
-        let at = self.position_of(&key);
+        let at = self.find_slot_for_key(&key);
         self.slots[at] = Some(CachedResponse {
             hash: key.hash,
             bytes: bytes.into(),
@@ -171,19 +171,19 @@ impl ResponseCache {
             wire_len: wire.len() as u16,
             options: options as u16,
             since: now,
-            until: now + SECOND * (ttl / 10).clamp(1, DNS_REPLIES_HELD.as_secs()),
+            until: now + MICROS_PER_SECOND * (ttl / 10).clamp(1, DNS_REPLIES_HELD.as_secs()),
         });
     }
 
     /// Whether another response may be stored. Before the table grows, expired responses are removed. A table that cannot grow is
     /// searched for them at most once a second.
-    fn can_add(&mut self, now: u64) -> bool {
+    fn try_make_room(&mut self, now: u64) -> bool {
         if 2 * self.len < self.slots.len() && self.len < DNS_REPLIES_PER_WORKER {
             return true;
         }
         if self.len < DNS_REPLIES_PER_WORKER || now >= self.next_sweep {
             self.rebuild(now);
-            self.next_sweep = now + SECOND;
+            self.next_sweep = now + MICROS_PER_SECOND;
         }
         self.len < DNS_REPLIES_PER_WORKER
     }
@@ -195,7 +195,7 @@ impl ResponseCache {
         let slots = (3 * self.len).clamp(SLOTS_MIN, 2 * DNS_REPLIES_PER_WORKER).next_power_of_two();
         let old = mem::replace(&mut self.slots, empty_slots(slots));
         for held in old.into_iter().flatten().filter(is_valid) {
-            let at = self.position(held.hash, |_| false);
+            let at = self.find_slot(held.hash, |_| false);
             self.slots[at] = Some(held);
         }
     }
@@ -207,7 +207,7 @@ fn empty_slots(count: usize) -> Vec<Option<CachedResponse>> {
 
 impl CachedResponse {
     #[inline]
-    fn has_key(&self, key: &Key<'_>) -> bool {
+    fn has_key(&self, key: &ResponseCacheKey<'_>) -> bool {
         let own = self.bytes[..self.key_len.into()].split_last_chunk();
         own.is_some_and(|(name, rest)| *rest == key.rest && octets::equal(name, key.name))
     }
@@ -218,8 +218,8 @@ impl CachedResponse {
     }
 
     /// Subtracts the seconds since the response was written from its TTLs.
-    fn age(&self, now: u64, buffer: &mut Room) {
-        let age = (now.saturating_sub(self.since) / SECOND) as u32;
+    fn decrement_ttls(&self, now: u64, buffer: &mut Room) {
+        let age = (now.saturating_sub(self.since) / MICROS_PER_SECOND) as u32;
         if age == 0 {
             return;
         }
@@ -251,24 +251,24 @@ impl CachedResponse {
 }
 
 /// In microseconds.
-const SECOND: u64 = 1_000_000;
+const MICROS_PER_SECOND: u64 = 1_000_000;
 
 /// The message without the client's cookie, and the offset of its OPT's options. The cookie must be the first
 /// option, and the OPT the last record. `None` where the message does not match the query.
-fn without_cookie(wire: &[u8], query: &SimpleQuery<'_>) -> Option<(Box<[u8]>, usize)> {
+fn strip_cookie(wire: &[u8], query: &SimpleQuery<'_>) -> Option<(Box<[u8]>, usize)> {
     if query.opt.is_none() {
         return Some((wire.into(), wire.len()));
     }
-    let at = wire::last_record(wire)?;
-    let (head, options) = wire.split_at_checked(at + OPT)?;
+    let at = wire::last_record_offset(wire)?;
+    let (head, options) = wire.split_at_checked(at + EMPTY_OPT_BYTES)?;
     let len = usize::from(u16::from_be_bytes([head[at + 9], head[at + 10]]));
     if head[at..at + 3] != [0, 0, 41] || len != options.len() {
         return None;
     }
     let own = if begins_with_cookie(options) { size_of::<CookieOption>() } else { 0 };
     let mut plain = [head, &options[own..]].concat();
-    plain[at + 9..at + OPT].copy_from_slice(&((len - own) as u16).to_be_bytes());
-    Some((plain.into(), at + OPT))
+    plain[at + 9..at + EMPTY_OPT_BYTES].copy_from_slice(&((len - own) as u16).to_be_bytes());
+    Some((plain.into(), at + EMPTY_OPT_BYTES))
 }
 
 impl Default for ResponseCache {
@@ -277,24 +277,24 @@ impl Default for ResponseCache {
     }
 }
 
-const RD: u8 = 0x01;
-const TC: u8 = 0x02;
-const AD: u8 = 0x20;
-const CD: u8 = 0x10;
+const FLAG_RD: u8 = 0x01;
+const FLAG_TC: u8 = 0x02;
+const FLAG_AD: u8 = 0x20;
+const FLAG_CD: u8 = 0x10;
 
-impl<'q> Key<'q> {
+impl<'q> ResponseCacheKey<'q> {
     /// `None` without RD, because such a query is never forwarded.
     #[inline]
-    fn of(query: &SimpleQuery<'q>, hasher: &RandomState) -> Option<Key<'q>> {
-        if query.header[2] & RD == 0 {
+    fn for_query(query: &SimpleQuery<'q>, hasher: &RandomState) -> Option<ResponseCacheKey<'q>> {
+        if query.header[2] & FLAG_RD == 0 {
             return None;
         }
         let edns = query.opt.as_ref().map_or(0, |opt| 1 | u8::from(opt.dnssec_ok) << 1);
         let [high, low] = query.qtype.0.to_be_bytes();
         let name = query.path.wire();
-        let rest = [high, low, edns | query.header[3] & (AD | CD)];
+        let rest = [high, low, edns | query.header[3] & (FLAG_AD | FLAG_CD)];
         let hash = hasher.hash_one((name, query.qtype.0, rest[2])) as u32;
-        Some(Key { name, rest, hash })
+        Some(ResponseCacheKey { name, rest, hash })
     }
 }
 
@@ -310,7 +310,7 @@ mod tests {
 
     /// A response to a query: the same octets with QR, and a record before the OPT.
     fn reply(query: &[u8]) -> Vec<u8> {
-        let (question, opt) = query.split_at(HEADER + 13);
+        let (question, opt) = query.split_at(HEADER_BYTES + 13);
         let record = &[0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 9, 0, 4, 192, 0, 2, 1];
         let mut reply = [question, record, opt].concat();
         (reply[2], reply[7]) = (reply[2] | 0x80, 1);
@@ -330,20 +330,20 @@ mod tests {
     ) -> Option<Vec<u8>> {
         let mut path = QueryName::ROOT;
         let mut buffer = [0; 1232];
-        let mut simple = SimpleQuery::read(query, &mut path)?;
+        let mut simple = SimpleQuery::parse(query, &mut path)?;
         if let (Some(cookie), Some(opt)) = (cookie, &mut simple.opt) {
-            opt.give(&cookie);
+            opt.set_response_cookie(&cookie);
         }
-        replies.find(&simple, now, &mut buffer).map(|written| buffer[..written.len].to_vec())
+        replies.write_cached_response(&simple, now, &mut buffer).map(|written| buffer[..written.len].to_vec())
     }
 
     fn keep(replies: &mut ResponseCache, query: &[u8], wire: &[u8], now: u64) {
         let mut path = QueryName::ROOT;
-        replies.keep(&SimpleQuery::read(query, &mut path).unwrap(), wire, now);
+        replies.store_response(&SimpleQuery::parse(query, &mut path).unwrap(), wire, now);
     }
 
     const OPT: [u8; 11] = [0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0];
-    const RD_ONLY: [u8; 2] = [RD, 0];
+    const RD_ONLY: [u8; 2] = [FLAG_RD, 0];
 
     #[test]
     fn a_response_is_repeated_for_a_tenth_of_its_ttl() {
@@ -353,18 +353,18 @@ mod tests {
         let mut other = query(b"\x03wWw\x03ORG\0", RD_ONLY, &[]);
         other[0] = 99;
         assert_eq!(find(&replies, &other, 6), Some(reply(&other)));
-        let end = 5 + SECOND;
+        let end = 5 + MICROS_PER_SECOND;
         assert_eq!(find(&replies, &other, end - 1), Some(reply(&other)));
         assert_eq!(find(&replies, &other, end), None);
         replies.set_epoch(1);
         assert_eq!(find(&replies, &other, 6), None);
         // The last octet of the TTL, which counts down.
-        let ttl = HEADER + 13 + 9;
+        let ttl = HEADER_BYTES + 13 + 9;
         let mut long = reply(&asked);
         long[ttl] = 60;
         keep(&mut replies, &asked, &long, 0);
         let found = |now| find(&replies, &other, now).map(|reply| reply[ttl]);
-        let ttls = [SECOND - 1, 3 * SECOND, 6 * SECOND - 1, 6 * SECOND].map(found);
+        let ttls = [MICROS_PER_SECOND - 1, 3 * MICROS_PER_SECOND, 6 * MICROS_PER_SECOND - 1, 6 * MICROS_PER_SECOND].map(found);
         assert_eq!(ttls, [Some(60), Some(57), Some(55), None]);
     }
 
@@ -386,8 +386,8 @@ mod tests {
         check(query(name, RD_ONLY, &[]), false);
         check(with(7, 0x80), false);
         check(query(name, [0, 0], &OPT), false);
-        check(query(name, [RD, AD], &OPT), false);
-        check(query(name, [RD, CD], &OPT), false);
+        check(query(name, [FLAG_RD, FLAG_AD], &OPT), false);
+        check(query(name, [FLAG_RD, FLAG_CD], &OPT), false);
         check(query(b"\x03wwx\x03org\0", RD_ONLY, &OPT), false);
         let mut aaaa = asked.clone();
         aaaa[22] = 28;
@@ -399,7 +399,7 @@ mod tests {
         let mut replies = ResponseCache::new();
         let asked = query(b"\x03www\x03org\0", RD_ONLY, &[]);
         let mut cut = reply(&asked);
-        cut[2] |= TC;
+        cut[2] |= FLAG_TC;
         keep(&mut replies, &asked, &cut, 0);
         keep(&mut replies, &asked, &vec![0x80; DNS_REPLY_BYTES_MAX + 1], 0);
         keep(&mut replies, &asked, &[0x80; 12], 0);
@@ -417,15 +417,15 @@ mod tests {
         let asked = |n: u64| query(format!("\x07{n:07}\0").as_bytes(), RD_ONLY, &[]);
         let mut replies = ResponseCache::new();
         for n in 0..2000 {
-            keep(&mut replies, &asked(n), &reply(&asked(n)), n * SECOND);
+            keep(&mut replies, &asked(n), &reply(&asked(n)), n * MICROS_PER_SECOND);
         }
         assert!(replies.slots.len() < 16);
-        let now = 2000 * SECOND;
+        let now = 2000 * MICROS_PER_SECOND;
         let all = DNS_REPLIES_PER_WORKER as u64;
         (0..=all).for_each(|n| keep(&mut replies, &asked(n), &reply(&asked(n)), now));
         assert!((0..all).all(|n| find(&replies, &asked(n), now).is_some()));
         assert_eq!(find(&replies, &asked(all), now), None);
-        keep(&mut replies, &asked(all), &reply(&asked(all)), now + SECOND);
+        keep(&mut replies, &asked(all), &reply(&asked(all)), now + MICROS_PER_SECOND);
         assert_eq!(replies.len, 1);
     }
 
@@ -462,7 +462,7 @@ mod tests {
     fn a_response_is_repeated_if_it_fits_with_its_cookie() {
         let name = b"\x03www\x03org\0";
         let long = |len: usize| {
-            let rest = (len - HEADER - 13 - 12 - OPT.len()) as u16;
+            let rest = (len - HEADER_BYTES - 13 - 12 - OPT.len()) as u16;
             let data = vec![7; rest.into()];
             let record = [&[0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 9][..], &rest.to_be_bytes(), &data];
             let mut wire = [&query(name, RD_ONLY, &[])[..], &record.concat(), &OPT].concat();
@@ -494,7 +494,7 @@ mod tests {
         let whole = reply(&asked);
         check(&mut replies, &[&whole[..], &[0]].concat());
         check(&mut replies, &whole[..whole.len() - 1]);
-        check(&mut replies, &whole[..HEADER + 13]);
+        check(&mut replies, &whole[..HEADER_BYTES + 13]);
         let mut other = whole.clone();
         other[11] = 0;
         check(&mut replies, &other);

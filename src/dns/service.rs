@@ -21,14 +21,14 @@ use super::{
     answer::{EDE_NOT_READY, EDE_OTHER, EDE_PROHIBITED, Lacking},
     cookie::Moment,
     fast_path::{self, FastPathOutcome, SimpleQuery, Written},
-    follow::{self, PageSource},
+    follow::{self, ServerPageFetcher},
     hooks::DnsHooks,
-    lookup::CIRCLE,
+    lookup::ALIAS_LOOP_TEXT,
     options::{self, Client},
     query::{Fault, Keepalive, parse_request},
     query_name::QueryName,
-    response::Response,
-    transfer::{Transfer, Transfers, tsig::Signing},
+    response::DnsResponse,
+    transfer::{Transfer, Transfers, tsig::ResponseSigner},
     wire,
 };
 use crate::{
@@ -44,10 +44,10 @@ mod signed;
 mod waiting;
 
 use face::Face;
-pub(crate) use signed::{Parsed, Reader, Route, SignedHandler, Taken};
-use waiting::Waiting;
-pub(super) use waiting::{Answering, Finished, Started};
-pub(crate) use waiting::{Job, JobResult, Work};
+pub(crate) use signed::{ParsedMessage, QueryingCredential, MessageRoute, SignedMessageHandler, TsigParseResult};
+use waiting::PendingQuery;
+pub(super) use waiting::{PendingResponseFuture, CompletedResponse, QueryStartOutcome};
+pub(crate) use waiting::{SignedMessageJob, JobResult, PendingWork};
 
 #[doc(hidden)]
 pub use super::resolver::Resolver as Outside;
@@ -66,20 +66,20 @@ pub enum Reply {
 }
 
 /// A transport's next step with a message.
-pub(super) enum Begun {
+pub(super) enum MessageDispatch {
     /// Nothing, for this reason.
     Silence(&'static str),
     /// Send this response, which comes from this source.
     Now(Vec<u8>, Source),
-    /// The response takes time. Nothing happens before [`Waiting::start`].
-    WouldBlock(Box<Waiting>),
-    /// Send the messages of a zone transfer. Only for [`Via::Stream`].
+    /// The response takes time. Nothing happens before [`PendingQuery::start`].
+    WouldBlock(Box<PendingQuery>),
+    /// Send the messages of a zone transfer. Only for [`TransportKind::Stream`].
     Transfer(Box<Transfer>),
 }
 
 /// How a message reaches the service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Via {
+pub(crate) enum TransportKind {
     /// A UDP datagram from this port.
     Datagram(u16),
     /// A TCP or TLS connection, which can carry a zone transfer.
@@ -91,11 +91,11 @@ pub(crate) enum Via {
 }
 
 /// The inputs of a response, apart from the query.
-pub(crate) struct Exchange {
+pub(crate) struct RequestContext {
     pub client: Client,
-    pub signing: Signing,
+    pub signing: ResponseSigner,
     /// Set if a credential has signed a query for one of its names.
-    pub reader: Option<Arc<Reader>>,
+    pub reader: Option<Arc<QueryingCredential>>,
     /// The query has the AD flag.
     wants_ad: bool,
     /// For the latency.
@@ -103,16 +103,16 @@ pub(crate) struct Exchange {
 }
 
 /// The text of the extended error for a query that cannot wait.
-const OVERLOADED: &str = "too many queries are waiting for upstream resolvers";
-const STOPPING: &str = "the server is shutting down";
+const OVERLOADED_TEXT: &str = "too many queries are waiting for upstream resolvers";
+const STOPPING_TEXT: &str = "the server is shutting down";
 
 /// Answers DNS messages. Cheap to clone.
 #[derive(Clone)]
-pub struct Service(pub(super) Arc<Parts>);
+pub struct Service(pub(super) Arc<ServiceComponents>);
 
 /// Where answers come from, and what watches them.
 #[derive(Clone)]
-pub(super) struct Parts {
+pub(super) struct ServiceComponents {
     pub(super) views: Arc<ArcSwap<View>>,
     pub(super) outside: Option<Arc<dyn Resolver>>,
     fetch: Option<Arc<dyn Fetch>>,
@@ -120,14 +120,14 @@ pub(super) struct Parts {
     cookies: Option<Cookies>,
     pub(super) observer: Option<QueryObserver>,
     transfers: Option<Transfers>,
-    signed_handler: Option<Arc<dyn SignedHandler>>,
+    signed_handler: Option<Arc<dyn SignedMessageHandler>>,
 }
 
 impl Service {
     /// Answers loopback clients from the newest of `views`. Without a resolver, names outside the pages are
     /// REFUSED.
     pub fn new(views: Arc<ArcSwap<View>>, outside: Option<Arc<dyn Resolver>>) -> Service {
-        Service(Arc::new(Parts {
+        Service(Arc::new(ServiceComponents {
             views,
             outside,
             fetch: None,
@@ -139,7 +139,7 @@ impl Service {
         }))
     }
 
-    fn with(self, change: impl FnOnce(&mut Parts)) -> Service {
+    fn with_components(self, change: impl FnOnce(&mut ServiceComponents)) -> Service {
         let mut parts = Arc::unwrap_or_clone(self.0);
         change(&mut parts);
         Service(Arc::new(parts))
@@ -148,47 +148,47 @@ impl Service {
     /// Adds a source for missing pages. Without one, names below missing pages fail at once.
     #[must_use]
     pub fn with_fetch(self, fetch: Arc<dyn Fetch>) -> Service {
-        self.with(|parts| parts.fetch = Some(fetch))
+        self.with_components(|parts| parts.fetch = Some(fetch))
     }
 
     /// Adds an access list, which can be replaced while serving. Clients that are not on it are REFUSED.
     #[must_use]
     pub fn with_access(self, access: Arc<ArcSwap<Access>>) -> Service {
-        self.with(|parts| parts.access = access)
+        self.with_components(|parts| parts.access = access)
     }
 
     /// Adds DNS cookies (RFC 7873).
     #[must_use]
     pub fn with_cookies(self, cookies: Cookies) -> Service {
-        self.with(|parts| parts.cookies = Some(cookies))
+        self.with_components(|parts| parts.cookies = Some(cookies))
     }
 
     /// Adds counters and the query log.
     #[must_use]
     pub fn with_witness(self, observer: QueryObserver) -> Service {
-        self.with(|parts| parts.observer = Some(observer))
+        self.with_components(|parts| parts.observer = Some(observer))
     }
 
     /// Adds zone transfers for secondaries.
     #[must_use]
     pub fn with_transfers(self, transfers: Transfers) -> Service {
-        self.with(|parts| parts.transfers = Some(transfers))
+        self.with_components(|parts| parts.transfers = Some(transfers))
     }
 
     /// Adds the handler of signed messages.
     #[must_use]
-    pub(crate) fn with_signed_handler(self, handler: Arc<dyn SignedHandler>) -> Service {
-        self.with(|parts| parts.signed_handler = Some(handler))
+    pub(crate) fn with_signed_handler(self, handler: Arc<dyn SignedMessageHandler>) -> Service {
+        self.with_components(|parts| parts.signed_handler = Some(handler))
     }
 
     /// Answers a message if that needs no waiting. No input makes this panic.
     pub fn reply(&self, message: &[u8], client: Client) -> Reply {
         if client.transport != Transport::Udp
-            && let Some(answer) = self.answer_fast(message, client)
+            && let Some(answer) = self.answer_by_fast_path(message, client)
         {
             return Reply::Now(answer);
         }
-        self.begin(message, client, Via::Call).into_reply().unwrap_or(Reply::Silence)
+        self.dispatch_message(message, client, TransportKind::Call).into_reply().unwrap_or(Reply::Silence)
     }
 
     /// Does the same as [`Service::reply`], for transports that can carry a zone transfer.
@@ -200,102 +200,102 @@ impl Service {
         message: &[u8],
         client: Client,
     ) -> Result<Reply, Box<Transfer>> {
-        self.begin(message, client, Via::Stream).into_reply()
+        self.dispatch_message(message, client, TransportKind::Stream).into_reply()
     }
 
     /// The response to a query for which [`Service::reply`] returned [`Reply::Later`].
     pub async fn outside(&self, message: &[u8], client: Client) -> Vec<u8> {
-        match self.begin(message, client, Via::Call) {
-            Begun::Now(answer, _) => answer,
-            Begun::WouldBlock(waiting) => waiting.unlimited().await.into_response().0,
-            Begun::Silence(_) | Begun::Transfer(_) => Vec::new(),
+        match self.dispatch_message(message, client, TransportKind::Call) {
+            MessageDispatch::Now(answer, _) => answer,
+            MessageDispatch::WouldBlock(waiting) => waiting.run_without_limits().await.into_response().0,
+            MessageDispatch::Silence(_) | MessageDispatch::Transfer(_) => Vec::new(),
         }
     }
 
     /// Parses a message, and answers it if that needs no waiting.
-    pub(super) fn begin(&self, message: &[u8], client: Client, via: Via) -> Begun {
+    pub(super) fn dispatch_message(&self, message: &[u8], client: Client, via: TransportKind) -> MessageDispatch {
         let from = SocketAddr::new(client.address, 0);
         let protocol = match client.transport {
             Transport::Udp => Protocol::Udp,
             _ => Protocol::Tcp,
         };
         let request = parse_request(message, from, protocol);
-        let Some(query) = Query::of(message, request.as_ref()) else {
-            self.0.observer.iter().for_each(QueryObserver::silent);
-            return Begun::Silence("not a DNS query");
+        let Some(query) = Query::from_request(message, request.as_ref()) else {
+            self.0.observer.iter().for_each(QueryObserver::record_ignored_message);
+            return MessageDispatch::Silence("not a DNS query");
         };
 
         // A protocol error, which closes the connection (RFC 9250 section 5.5.2).
-        if (via, client.transport) == (Via::Request, Transport::Quic)
+        if (via, client.transport) == (TransportKind::Request, Transport::Quic)
             && query.edns.is_some_and(|edns| edns.keepalive != Keepalive::NotAsked)
         {
-            return Begun::Silence("edns-tcp-keepalive is not allowed over QUIC");
+            return MessageDispatch::Silence("edns-tcp-keepalive is not allowed over QUIC");
         }
 
-        let mut exchange = self.exchange(message, client);
-        let route = self.route(message, request.as_ref(), &query, &mut exchange, via);
-        let is_plain = matches!(exchange.signing, Signing::None) && query.fault.is_none();
-        let write = |response: Response| {
-            (self.write(&query, &response, client, &exchange.signing), response.source)
+        let mut exchange = self.new_request_context(message, client);
+        let route = self.verify_and_route(message, request.as_ref(), &query, &mut exchange, via);
+        let is_plain = matches!(exchange.signing, ResponseSigner::None) && query.fault.is_none();
+        let write = |response: DnsResponse| {
+            (self.encode_and_sign(&query, &response, client, &exchange.signing), response.source)
         };
 
         let response = match (route, &request) {
-            (Route::Query, Some(request)) if is_plain => {
-                Face::answer_now(self, request, client.transport).ok_or(Work::Query)
+            (MessageRoute::Query, Some(request)) if is_plain => {
+                Face::answer_now(self, request, client.transport).ok_or(PendingWork::Query)
             }
-            (Route::Query, _) => self.find_now(&query, &exchange).map(write).ok_or(Work::Query),
-            (Route::Answer(answer), _) => Ok(write(self.respond(&query, &answer, &exchange))),
-            (Route::Wait(work), _) => Err(work),
-            (Route::TooLong, _) => return self.too_long(&query, &exchange),
-            (Route::Transfer(transfer), _) => {
+            (MessageRoute::Query, _) => self.try_respond_now(&query, &exchange).map(write).ok_or(PendingWork::Query),
+            (MessageRoute::Answer(answer), _) => Ok(write(self.build_and_count_response(&query, &answer, &exchange))),
+            (MessageRoute::Wait(work), _) => Err(work),
+            (MessageRoute::TooLong, _) => return self.send_client_to_tcp(&query, &exchange),
+            (MessageRoute::Transfer(transfer), _) => {
                 self.count_transfer(&query, &exchange);
-                return Begun::Transfer(transfer);
+                return MessageDispatch::Transfer(transfer);
             }
         };
 
         match response {
-            Ok((bytes, source)) => Begun::Now(bytes, source),
-            Err(work) => Begun::WouldBlock(Waiting::new(self.clone(), &query, exchange, work)),
+            Ok((bytes, source)) => MessageDispatch::Now(bytes, source),
+            Err(work) => MessageDispatch::WouldBlock(PendingQuery::new(self.clone(), &query, exchange, work)),
         }
     }
 
     /// Takes a common query for a name outside the pages. It is likely to wait, so no answer is looked for first.
-    pub(super) fn begin_outside(&self, simple: &SimpleQuery<'_>, client: Client) -> Box<Waiting> {
-        let exchange = self.exchange(simple.header, client);
-        Waiting::new(self.clone(), &simple.to_query(), exchange, Work::Query)
+    pub(super) fn defer_forwarded_query(&self, simple: &SimpleQuery<'_>, client: Client) -> Box<PendingQuery> {
+        let exchange = self.new_request_context(simple.header, client);
+        PendingQuery::new(self.clone(), &simple.to_query(), exchange, PendingWork::Query)
     }
 
     /// The exchange of an unsigned message that arrives now.
-    fn exchange(&self, message: &[u8], client: Client) -> Exchange {
-        let wants_ad = wire::has_ad(message);
-        let arrival = self.arrival();
-        Exchange { client, signing: Signing::None, reader: None, wants_ad, arrival }
+    fn new_request_context(&self, message: &[u8], client: Client) -> RequestContext {
+        let wants_ad = wire::has_ad_flag(message);
+        let arrival = self.arrival_time();
+        RequestContext { client, signing: ResponseSigner::None, reader: None, wants_ad, arrival }
     }
 
     /// Counts a zone transfer as one answer.
-    fn count_transfer(&self, query: &Query<'_>, exchange: &Exchange) {
+    fn count_transfer(&self, query: &Query<'_>, exchange: &RequestContext) {
         let answer = Answer { source: Source::Page, ..Answer::default() };
         if let Some(observer) = &self.0.observer {
-            observer.answered(query, &answer, exchange.client, false, exchange.arrival);
+            observer.record_answer(query, &answer, exchange.client, false, exchange.arrival);
         }
     }
 
     /// The next message of a zone transfer; `None` after the last one.
     pub fn next_of(&self, transfer: &mut Transfer) -> Option<Vec<u8>> {
-        self.0.transfers.as_ref()?.next(transfer)
+        self.0.transfers.as_ref()?.next_message(transfer)
     }
 
     /// Answers a common query about a page by [`fast_path`], for all transports but UDP, whose workers do the same.
-    pub(super) fn answer_fast(&self, message: &[u8], client: Client) -> Option<Vec<u8>> {
-        let arrival = self.arrival();
+    pub(super) fn answer_by_fast_path(&self, message: &[u8], client: Client) -> Option<Vec<u8>> {
+        let arrival = self.arrival_time();
         // The query log needs details that the fast path does not collect.
         if self.0.observer.as_ref().is_some_and(QueryObserver::is_logging) {
             return None;
         }
 
-        let (answer, Written { rcode, source, .. }) = self.look(message, client)?;
+        let (answer, Written { rcode, source, .. }) = self.try_fast_path(message, client)?;
         if let Some(observer) = &self.0.observer {
-            observer.answered_at_once(client.transport, rcode, source, arrival);
+            observer.record_fast_path_answer(client.transport, rcode, source, arrival);
         }
         Some(answer)
     }
@@ -303,15 +303,15 @@ impl Service {
     /// Answers a common UDP query about a page as [`Service::reply`] does, by [`fast_path`]. The answer is not counted.
     pub fn reply_at_once(&self, message: &[u8], client: IpAddr) -> Option<Vec<u8>> {
         let client = Client { address: client, transport: Transport::Udp };
-        self.look(message, client).map(|(answer, _)| answer)
+        self.try_fast_path(message, client).map(|(answer, _)| answer)
     }
 
-    fn look(&self, message: &[u8], client: Client) -> Option<(Vec<u8>, Written)> {
+    fn try_fast_path(&self, message: &[u8], client: Client) -> Option<(Vec<u8>, Written)> {
         let mut path = QueryName::ROOT;
-        let mut simple = SimpleQuery::read(message, &mut path)
+        let mut simple = SimpleQuery::parse(message, &mut path)
             .filter(|_| self.0.access.load().allows(client.address))?;
         simple.is_on_stream = client.transport != Transport::Udp;
-        self.give_cookie(&mut simple, client.address, &mut None);
+        self.add_response_cookie(&mut simple, client.address, &mut None);
 
         let view = self.0.views.load();
         let recursive = self.0.outside.is_some();
@@ -320,11 +320,11 @@ impl Service {
         }
 
         let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
-        match fast_path::look(&view, &simple, recursive, &mut buffer) {
+        match fast_path::try_fast_path(&view, &simple, recursive, &mut buffer) {
             FastPathOutcome::Written(written) => Some((buffer[..written.len].to_vec(), written)),
             FastPathOutcome::TooLong if simple.is_on_stream => {
                 let mut buffer = Box::new([0; u16::MAX as usize]);
-                match fast_path::look(&view, &simple, recursive, &mut buffer) {
+                match fast_path::try_fast_path(&view, &simple, recursive, &mut buffer) {
                     FastPathOutcome::Written(written) => {
                         Some((buffer[..written.len].to_vec(), written))
                     }
@@ -337,7 +337,7 @@ impl Service {
 
     /// Adds the cookie to the response if the query has one. The first cookie of a batch reads the clock.
     #[inline]
-    pub(super) fn give_cookie<'s>(
+    pub(super) fn add_response_cookie<'s>(
         &'s self,
         simple: &mut SimpleQuery<'_>,
         client: IpAddr,
@@ -346,77 +346,77 @@ impl Service {
         let (Some(cookies), Some(opt)) = (&self.0.cookies, &mut simple.opt) else { return };
         if let Some(cookie) = &opt.cookie {
             let moment = moment.get_or_insert_with(|| cookies.moment());
-            opt.give(&moment.answer(cookie, client));
+            opt.set_response_cookie(&moment.answer(cookie, client));
         }
     }
 
     /// SERVFAIL, for a query that is refused because too many are waiting.
     pub fn overloaded(&self, message: &[u8], client: Client) -> Vec<u8> {
-        self.0.observer.iter().for_each(QueryObserver::overloaded);
-        self.failed(message, client, EDE_OTHER, OVERLOADED)
+        self.0.observer.iter().for_each(QueryObserver::record_overload);
+        self.servfail_for_message(message, client, EDE_OTHER, OVERLOADED_TEXT)
     }
 
     /// SERVFAIL, for a query that is still open when the server shuts down.
     pub fn stopping(&self, message: &[u8], client: Client) -> Vec<u8> {
-        self.failed(message, client, EDE_NOT_READY, STOPPING)
+        self.servfail_for_message(message, client, EDE_NOT_READY, STOPPING_TEXT)
     }
 
-    fn failed(&self, message: &[u8], client: Client, code: u16, text: &'static str) -> Vec<u8> {
-        let exchange = self.exchange(message, client);
+    fn servfail_for_message(&self, message: &[u8], client: Client, code: u16, text: &'static str) -> Vec<u8> {
+        let exchange = self.new_request_context(message, client);
         let query = Query::read(message);
-        query.map_or_else(Vec::new, |query| self.server_failure(&query, &exchange, code, text))
+        query.map_or_else(Vec::new, |query| self.servfail_for_query(&query, &exchange, code, text))
     }
 
-    fn server_failure(
+    fn servfail_for_query(
         &self,
         query: &Query<'_>,
-        exchange: &Exchange,
+        exchange: &RequestContext,
         code: u16,
         text: &'static str,
     ) -> Vec<u8> {
         let answer = Answer { recursive: true, ..Answer::failed(Rcode::SERVFAIL, code, text) };
-        let response = self.respond(query, &answer, exchange);
-        self.write(query, &response, exchange.client, &exchange.signing)
+        let response = self.build_and_count_response(query, &answer, exchange);
+        self.encode_and_sign(query, &response, exchange.client, &exchange.signing)
     }
 
     /// The response to a query. `None`: it depends on the hosts file, a missing page or an upstream resolver, and
-    /// [`Service::find`] has to wait for it.
-    fn find_now(&self, query: &Query<'_>, exchange: &Exchange) -> Option<Response> {
-        let view = exchange.view_of(self.0.views.load_full());
+    /// [`Service::resolve_query`] has to wait for it.
+    fn try_respond_now(&self, query: &Query<'_>, exchange: &RequestContext) -> Option<DnsResponse> {
+        let view = exchange.view_for_query(self.0.views.load_full());
         let mut answer = self.answer_from_view(&view, query, exchange);
-        if (view.awaits_hosts() && answer.needs_hosts()) || self.may_come(&answer, query) {
+        if (view.is_hosts_file_pending() && answer.needs_hosts_file()) || self.may_missing_page_arrive(&answer, query) {
             return None;
         }
 
-        if let Some((outside, wanted)) = self.outside_query(&answer, query, exchange) {
-            answer = follow::follow_known(&view, answer, wanted, outside)?;
-            if self.may_come(&answer, query) {
+        if let Some((outside, wanted)) = self.query_to_forward(&answer, query, exchange) {
+            answer = follow::follow_cached_aliases(&view, answer, wanted, outside)?;
+            if self.may_missing_page_arrive(&answer, query) {
                 return None;
             }
             answer.recursive = true;
         }
 
-        Some(self.respond(query, &self.fail_alias_loop(answer, query), exchange))
+        Some(self.build_and_count_response(query, &self.fail_alias_loop(answer, query), exchange))
     }
 
     /// The response to a query, however long it takes.
-    async fn find(&self, query: &Query<'_>, exchange: &Exchange) -> Response {
-        let mut view = exchange.view_of(self.0.views.load_full());
-        if view.awaits_hosts() && self.answer_from_view(&view, query, exchange).needs_hosts() {
-            view = exchange.view_of(Box::pin(self.view_with_hosts()).await);
+    async fn resolve_query(&self, query: &Query<'_>, exchange: &RequestContext) -> DnsResponse {
+        let mut view = exchange.view_for_query(self.0.views.load_full());
+        if view.is_hosts_file_pending() && self.answer_from_view(&view, query, exchange).needs_hosts_file() {
+            view = exchange.view_for_query(Box::pin(self.wait_for_hosts_file()).await);
         }
 
         let mut deadline = None;
         let mut pages_left = MISS_PAGES_ON_THE_WAY_MAX;
         loop {
             let begun = self.answer_from_view(&view, query, exchange);
-            let (fetch, lacking) = match self.awaited(begun, query, pages_left) {
+            let (fetch, lacking) = match self.check_for_missing_page(begun, query, pages_left) {
                 Ok(begun) => {
                     // An alias from an upstream resolver, or from a delegated server, may lead into a missing page.
                     let left = if begun.lacking.is_none() { pages_left } else { 0 };
-                    let answer = self.complete(&view, begun, query, exchange).await;
-                    match self.awaited(answer, query, left) {
-                        Ok(answer) => return self.respond(query, &answer, exchange),
+                    let answer = self.resolve_outside_pages(&view, begun, query, exchange).await;
+                    match self.check_for_missing_page(answer, query, left) {
+                        Ok(answer) => return self.build_and_count_response(query, &answer, exchange),
                         Err(awaited) => awaited,
                     }
                 }
@@ -431,14 +431,14 @@ impl Service {
                 () = deadline => false,
             };
             pages_left = if has_arrived { pages_left - 1 } else { 0 };
-            view = exchange.view_of(self.0.views.load_full());
+            view = exchange.view_for_query(self.0.views.load_full());
         }
     }
 
     /// The first view with the hosts file, or the newest one after [`HOSTS_PATIENCE`].
-    async fn view_with_hosts(&self) -> Arc<View> {
+    async fn wait_for_hosts_file(&self) -> Arc<View> {
         let loaded = async {
-            while self.0.views.load().awaits_hosts() {
+            while self.0.views.load().is_hosts_file_pending() {
                 sleep(HOSTS_POLL_INTERVAL).await;
             }
         };
@@ -450,13 +450,13 @@ impl Service {
     ///
     /// # Errors
     /// That page, and what fetches it.
-    fn awaited<'v>(
+    fn check_for_missing_page<'v>(
         &self,
         answer: Answer<'v>,
         query: &Query<'_>,
         pages_left: usize,
     ) -> Result<Answer<'v>, (&dyn Fetch, Lacking)> {
-        let may_come = pages_left > 0 && self.may_come(&answer, query);
+        let may_come = pages_left > 0 && self.may_missing_page_arrive(&answer, query);
         match self.0.fetch.as_deref().zip(answer.lacking.clone()) {
             Some(awaited) if may_come => Err(awaited),
             _ => Ok(answer),
@@ -471,23 +471,23 @@ impl Service {
         message: &[u8],
         client: Client,
     ) -> Answer<'v> {
-        let exchange = self.exchange(message, client);
+        let exchange = self.new_request_context(message, client);
         let begun = self.answer_from_view(view, query, &exchange);
-        let answer = self.complete(view, begun, query, &exchange).await;
-        Answer { authentic: answer.has_ad(query, exchange.wants_ad), ..answer }
+        let answer = self.resolve_outside_pages(view, begun, query, &exchange).await;
+        Answer { authentic: answer.has_ad_flag(query, exchange.wants_ad), ..answer }
     }
 
     /// Resolves the rest of an answer that leads out of the pages.
-    async fn complete<'v>(
+    async fn resolve_outside_pages<'v>(
         &self,
         view: &'v View,
         answer: Answer<'v>,
         query: &Query<'_>,
-        exchange: &Exchange,
+        exchange: &RequestContext,
     ) -> Answer<'v> {
-        let pages = self.0.fetch.as_deref().map(|fetch| PageSource { fetch, views: &self.0.views });
-        let following = match self.outside_query(&answer, query, exchange) {
-            Some((outside, wanted)) => follow::follow(view, answer, wanted, outside, pages),
+        let pages = self.0.fetch.as_deref().map(|fetch| ServerPageFetcher { fetch, views: &self.0.views });
+        let following = match self.query_to_forward(&answer, query, exchange) {
+            Some((outside, wanted)) => follow::follow_aliases(view, answer, wanted, outside, pages),
             None => return self.fail_alias_loop(answer, query),
         };
         self.fail_alias_loop(Answer { recursive: true, ..following.await }, query)
@@ -500,20 +500,20 @@ impl Service {
         if !is_resolved || !asked.is_some_and(|asked| follow::ends_in_loop(&answer, asked)) {
             return answer;
         }
-        let failed = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, CIRCLE);
+        let failed = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, ALIAS_LOOP_TEXT);
         Answer { source: answer.source, recursive: true, ..failed }
     }
 
     /// The resolver, and the query for it, if the answer leads out of the pages.
-    fn outside_query(
+    fn query_to_forward(
         &self,
         answer: &Answer<'_>,
         query: &Query<'_>,
-        exchange: &Exchange,
+        exchange: &RequestContext,
     ) -> Option<(&dyn Resolver, Wanted)> {
         let outside = self.0.outside.as_deref()?;
         let question = query.question.as_ref()?;
-        if !follow::leads_out(answer, &question.path) || !query.recursion_desired {
+        if !follow::continues_outside_pages(answer, &question.path) || !query.recursion_desired {
             return None;
         }
         // A credential reads back the NS records that it wrote, so it gets the referral (U3). Its tool may leave RD set.
@@ -530,7 +530,7 @@ impl Service {
     }
 
     /// Whether a missing page may arrive soon and change this answer.
-    pub(super) fn may_come(&self, answer: &Answer<'_>, query: &Query<'_>) -> bool {
+    pub(super) fn may_missing_page_arrive(&self, answer: &Answer<'_>, query: &Query<'_>) -> bool {
         let lacking = answer.lacking.as_ref().filter(|_| query.recursion_desired);
         let pair = self.0.fetch.as_deref().zip(lacking);
         pair.is_some_and(|(fetch, lacking)| fetch.is_worth_waiting(lacking))
@@ -550,7 +550,7 @@ impl Service {
         &self,
         view: &'v View,
         query: &Query<'_>,
-        exchange: &Exchange,
+        exchange: &RequestContext,
     ) -> Answer<'v> {
         let client = exchange.client;
         if !self.0.access.load().allows(client.address) {
@@ -559,10 +559,10 @@ impl Service {
         }
 
         // Clients that sign manage or copy the page, so they get its own records.
-        let is_signed = !matches!(exchange.signing, Signing::None);
+        let is_signed = !matches!(exchange.signing, ResponseSigner::None);
         let feature_answer = || Features::answer_query(view, query, client.address);
         let mut answer = self
-            .by_options(query, client)
+            .answer_from_edns_options(query, client)
             .or_else(|| if is_signed { None } else { feature_answer() })
             .unwrap_or_else(|| Answer::of(view, query));
 
@@ -571,7 +571,7 @@ impl Service {
             && !client.address.to_canonical().is_loopback()
             && let Some(question) = &query.question
         {
-            view.name_servers(&mut answer, &question.path);
+            view.substitute_public_nameservers(&mut answer, &question.path);
         }
         // That page need not be trusted here.
         answer.authentic &= !is_signed;
@@ -587,7 +587,7 @@ impl Service {
     }
 
     /// The answer to a query that its EDNS options alone decide.
-    fn by_options(&self, query: &Query<'_>, client: Client) -> Option<Answer<'static>> {
+    fn answer_from_edns_options(&self, query: &Query<'_>, client: Client) -> Option<Answer<'static>> {
         let edns = query.edns.filter(|_| matches!(query.fault, None | Some(Fault::Questions)))?;
         if edns.keepalive == Keepalive::Malformed && client.transport.has_keepalive() {
             let text = "edns-tcp-keepalive must have no data in a query";
@@ -608,44 +608,44 @@ impl Service {
         Some(Answer::failed(Rcode::BADCOOKIE, EDE_OTHER, text))
     }
 
-    pub(super) fn arrival(&self) -> u64 {
-        self.0.observer.as_ref().map_or(0, QueryObserver::arrival)
+    pub(super) fn arrival_time(&self) -> u64 {
+        self.0.observer.as_ref().map_or(0, QueryObserver::arrival_time)
     }
 
     /// Makes the response to a query, and counts it.
-    fn respond(&self, query: &Query<'_>, answer: &Answer<'_>, exchange: &Exchange) -> Response {
-        let Exchange { client, arrival, .. } = *exchange;
+    fn build_and_count_response(&self, query: &Query<'_>, answer: &Answer<'_>, exchange: &RequestContext) -> DnsResponse {
+        let RequestContext { client, arrival, .. } = *exchange;
         let options = self.options(query, client);
-        let response = Response::new(query, answer, client.transport, &options)
+        let response = DnsResponse::new(query, answer, client.transport, &options)
             // A credential reads its page whether or not the page is trusted.
-            .with_ad(answer.has_ad(query, exchange.wants_ad) && exchange.reader.is_none());
+            .with_ad_flag(answer.has_ad_flag(query, exchange.wants_ad) && exchange.reader.is_none());
         if let Some(observer) = &self.0.observer {
-            observer.answered(query, answer, client, response.is_truncated(), arrival);
+            observer.record_answer(query, answer, client, response.is_truncated(), arrival);
         }
         response
     }
 
     /// Writes and signs a response. If the TSIG record does not fit, the response is truncated (RFC 8945 section 5.3).
-    fn write(
+    fn encode_and_sign(
         &self,
         query: &Query<'_>,
-        response: &Response,
+        response: &DnsResponse,
         client: Client,
-        signing: &Signing,
+        signing: &ResponseSigner,
     ) -> Vec<u8> {
-        let mut bytes = response.write(query);
-        if matches!(signing, Signing::None) {
+        let mut bytes = response.to_wire(query);
+        if matches!(signing, ResponseSigner::None) {
             return bytes;
         }
 
-        if bytes.len() + signing.octets() > client.transport.answer_bytes_max(query) {
+        if bytes.len() + signing.max_overhead_bytes() > client.transport.answer_bytes_max(query) {
             let question = query.question.as_ref();
             wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
         }
 
         match (&self.0.signed_handler, &self.0.transfers) {
-            (Some(handler), _) => signing.apply(&mut bytes, handler.time()),
-            (None, Some(transfers)) => signing.apply(&mut bytes, transfers.now()),
+            (Some(handler), _) => signing.sign_response(&mut bytes, handler.signing_time()),
+            (None, Some(transfers)) => signing.sign_response(&mut bytes, transfers.now()),
             // Without both there are no keys.
             (None, None) => {}
         }
@@ -653,20 +653,20 @@ impl Service {
     }
 }
 
-impl Begun {
+impl MessageDispatch {
     fn into_reply(self) -> Result<Reply, Box<Transfer>> {
         match self {
-            Begun::Silence(_) => Ok(Reply::Silence),
-            Begun::Now(answer, _) => Ok(Reply::Now(answer)),
-            Begun::WouldBlock(_) => Ok(Reply::Later),
-            Begun::Transfer(transfer) => Err(transfer),
+            MessageDispatch::Silence(_) => Ok(Reply::Silence),
+            MessageDispatch::Now(answer, _) => Ok(Reply::Now(answer)),
+            MessageDispatch::WouldBlock(_) => Ok(Reply::Later),
+            MessageDispatch::Transfer(transfer) => Err(transfer),
         }
     }
 }
 
 impl Answer<'_> {
     /// Whether the answer depends on the hosts file, which is still being loaded.
-    fn needs_hosts(&self) -> bool {
+    fn needs_hosts_file(&self) -> bool {
         // An answer that waits for a page has the same code.
         self.lacking.is_none() && self.errors.iter().any(|error| error.code == EDE_NOT_READY)
     }
@@ -679,7 +679,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_outside_names_wait_for_the_hosts_file() {
-        let views = Arc::new(ArcSwap::from_pointee(View::new().awaiting_hosts()));
+        let views = Arc::new(ArcSwap::from_pointee(View::new().with_hosts_file_pending()));
         let service = Service::new(views.clone(), None);
         let client = Client { address: [127, 0, 0, 1].into(), transport: Transport::Udp };
         let name = |text: &str| Name::parse(text).unwrap();
@@ -694,7 +694,7 @@ mod tests {
             sleep(HOSTS_PATIENCE / 2).await;
             let mut hosts = Overrides::default();
             hosts.add(&name("ads.example"), [127, 0, 0, 9].into(), true);
-            views.store(Arc::new(View::new().with_own_names(Arc::new(hosts))));
+            views.store(Arc::new(View::new().with_local_overrides(Arc::new(hosts))));
         };
         let (response, ()) = tokio::join!(service.outside(&blocked, client), load);
         assert!(response.ends_with(&[127, 0, 0, 9]), "{response:?}");

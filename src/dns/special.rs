@@ -35,12 +35,12 @@ pub struct Local {
 
 /// Which names a special zone has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Rule {
+enum SpecialZoneKind {
     /// None: even the zone's own name does not exist.
     Absent,
     /// Nothing but the zone's SOA and NS (RFC 6303 section 3).
     Empty,
-    /// As [`Rule::Empty`], but a DS query is forwarded to the parent zone.
+    /// As [`SpecialZoneKind::Empty`], but a DS query is forwarded to the parent zone.
     Unsigned,
     /// Every name exists, without records.
     Bare,
@@ -65,14 +65,14 @@ impl Special {
             return None;
         }
         // The parent zone arpa. has to prove that home.arpa. is unsigned (RFC 8375 section 4).
-        if *rule == Rule::Unsigned && zone == 0 && qtype == RecordType::DS {
+        if *rule == SpecialZoneKind::Unsigned && zone == 0 && qtype == RecordType::DS {
             return None;
         }
-        let record = at(name, zone == 0 && *rule != Rule::Absent, qtype);
+        let record = special_record_at(name, zone == 0 && *rule != SpecialZoneKind::Absent, qtype);
         let exists = match rule {
-            Rule::Absent => false,
-            Rule::Empty | Rule::Unsigned => zone == 0 || is_loopback(name),
-            Rule::Bare => true,
+            SpecialZoneKind::Absent => false,
+            SpecialZoneKind::Empty | SpecialZoneKind::Unsigned => zone == 0 || is_loopback_reverse_name(name),
+            SpecialZoneKind::Bare => true,
         };
         let rcode = if exists { Rcode::NOERROR } else { Rcode::NXDOMAIN };
         Some(Local { zone, rcode, record, why })
@@ -84,15 +84,15 @@ pub(super) const HOME_DOMAINS: [&str; 5] = ["corp", "home", "internal", "lan", "
 
 /// The special zones that the resolver of a home or company network answers itself: `home.arpa.` and the reverse zones
 /// of private, shared and link-local addresses.
-pub(crate) fn of_networks() -> impl Iterator<Item = Name> {
+pub(crate) fn local_network_zones() -> impl Iterator<Item = Name> {
     let zones =
-        ZONES.keys().filter(|zone| NETWORKS.iter().any(|above| zone.ends_with(&wire(above))));
+        ZONES.keys().filter(|zone| LOCAL_NETWORK_SUFFIXES.iter().any(|above| zone.ends_with(&name_to_wire(above))));
     zones.filter_map(|zone| Name::from_wire(zone).ok())
 }
 
 /// Whether an address belongs to a home or company network: private (RFC 1918, RFC 4193), shared (RFC 6598) or
 /// link-local. Loopback addresses do not.
-pub(crate) fn is_private(address: IpAddr) -> bool {
+pub(crate) fn is_private_address(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(ip) => {
             let [first, second, ..] = ip.octets();
@@ -109,9 +109,9 @@ pub fn soa() -> Vec<u8> {
 }
 
 /// The record at this name, if there is one.
-fn at(name: &QueryName, is_apex: bool, qtype: RecordType) -> Option<(RecordType, Vec<u8>)> {
+fn special_record_at(name: &QueryName, is_apex: bool, qtype: RecordType) -> Option<(RecordType, Vec<u8>)> {
     let is = |wanted: RecordType| qtype == wanted || qtype == RecordType::ANY;
-    if LOOPBACK.iter().any(|loopback| **loopback == *name.wire()) && is(RecordType::PTR) {
+    if LOOPBACK_REVERSE_NAMES.iter().any(|loopback| **loopback == *name.wire()) && is(RecordType::PTR) {
         Some((RecordType::PTR, apex::SERVER.to_vec()))
     } else if is_apex && is(RecordType::SOA) {
         Some((RecordType::SOA, soa()))
@@ -123,47 +123,47 @@ fn at(name: &QueryName, is_apex: bool, qtype: RecordType) -> Option<(RecordType,
 }
 
 /// Whether this is the reverse name of a loopback address, or an empty non-terminal above one (RFC 8020).
-fn is_loopback(name: &QueryName) -> bool {
-    LOOPBACK.iter().any(|loopback| loopback.ends_with(name.wire()))
+fn is_loopback_reverse_name(name: &QueryName) -> bool {
+    LOOPBACK_REVERSE_NAMES.iter().any(|loopback| loopback.ends_with(name.wire()))
 }
 
 /// Reverse names of 127.0.0.1 and ::1 (RFC 1912 section 4.1, RFC 6303 section 4.4).
-static LOOPBACK: LazyLock<[Box<[u8]>; 2]> =
-    LazyLock::new(|| ["1.0.0.127.in-addr.arpa", IP6_LOOPBACK].map(wire));
+static LOOPBACK_REVERSE_NAMES: LazyLock<[Box<[u8]>; 2]> =
+    LazyLock::new(|| ["1.0.0.127.in-addr.arpa", IP6_LOOPBACK].map(name_to_wire));
 
 const IP6_LOOPBACK: &str =
     "1.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.ip6.arpa";
 const IP6_UNSPECIFIED: &str =
     "0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.ip6.arpa";
 
-const LOCAL: &str = "names below local. belong to multicast DNS (RFC 6762 section 22.1)";
-const ONION: &str = "names below onion. exist only in Tor (RFC 7686 section 2)";
-const INVALID: &str = "names below invalid. never exist (RFC 6761 section 6.4)";
-const TEST: &str = "names below test. are not in the public DNS (RFC 6761 section 6.2)";
-const ALT: &str = "names below alt. are not in the DNS (RFC 9476 section 2)";
-const HOME: &str = "names below home.arpa. belong to the local home network (RFC 8375)";
-const SERVICE: &str = "names below service.arpa. belong to the local network (RFC 9665)";
-const RESOLVER: &str = "this server advertises no encrypted DNS resolver (RFC 9462 section 4)";
-const CANARY: &str = "this name is blocked so that browsers use djdns, not their own secure DNS";
-const PRIVATE: &str = "private or reserved address: no public reverse name (RFC 6303)";
-const SHARED: &str = "carrier-grade NAT address: no public reverse name (RFC 7793)";
+const LOCAL_REASON: &str = "names below local. belong to multicast DNS (RFC 6762 section 22.1)";
+const ONION_REASON: &str = "names below onion. exist only in Tor (RFC 7686 section 2)";
+const INVALID_REASON: &str = "names below invalid. never exist (RFC 6761 section 6.4)";
+const TEST_REASON: &str = "names below test. are not in the public DNS (RFC 6761 section 6.2)";
+const ALT_REASON: &str = "names below alt. are not in the DNS (RFC 9476 section 2)";
+const HOME_ARPA_REASON: &str = "names below home.arpa. belong to the local home network (RFC 8375)";
+const SERVICE_ARPA_REASON: &str = "names below service.arpa. belong to the local network (RFC 9665)";
+const RESOLVER_ARPA_REASON: &str = "this server advertises no encrypted DNS resolver (RFC 9462 section 4)";
+const CANARY_REASON: &str = "this name is blocked so that browsers use djdns, not their own secure DNS";
+const PRIVATE_ADDRESS_REASON: &str = "private or reserved address: no public reverse name (RFC 6303)";
+const CGNAT_ADDRESS_REASON: &str = "carrier-grade NAT address: no public reverse name (RFC 7793)";
 
 /// Special zones with a rule of their own.
-const NAMED: [(&str, Rule, &str); 9] = [
-    ("local", Rule::Absent, LOCAL),
-    ("onion", Rule::Absent, ONION),
-    ("invalid", Rule::Absent, INVALID),
-    ("test", Rule::Absent, TEST),
-    ("alt", Rule::Absent, ALT),
-    ("home.arpa", Rule::Unsigned, HOME),
-    ("service.arpa", Rule::Unsigned, SERVICE),
-    ("resolver.arpa", Rule::Bare, RESOLVER),
+const NAMED_ZONES: [(&str, SpecialZoneKind, &str); 9] = [
+    ("local", SpecialZoneKind::Absent, LOCAL_REASON),
+    ("onion", SpecialZoneKind::Absent, ONION_REASON),
+    ("invalid", SpecialZoneKind::Absent, INVALID_REASON),
+    ("test", SpecialZoneKind::Absent, TEST_REASON),
+    ("alt", SpecialZoneKind::Absent, ALT_REASON),
+    ("home.arpa", SpecialZoneKind::Unsigned, HOME_ARPA_REASON),
+    ("service.arpa", SpecialZoneKind::Unsigned, SERVICE_ARPA_REASON),
+    ("resolver.arpa", SpecialZoneKind::Bare, RESOLVER_ARPA_REASON),
     // Canary domain of Firefox. NXDOMAIN keeps the browser from using its own DNS over HTTPS resolver.
-    ("use-application-dns.net", Rule::Absent, CANARY),
+    ("use-application-dns.net", SpecialZoneKind::Absent, CANARY_REASON),
 ];
 
 /// Reverse zones of RFC 6303 sections 4.1 to 4.6, without the ranges that [`ZONES`] generates.
-const REVERSE: [&str; 17] = [
+const REVERSE_ZONES: [&str; 17] = [
     "10.in-addr.arpa",
     "168.192.in-addr.arpa",
     "0.in-addr.arpa",
@@ -183,8 +183,8 @@ const REVERSE: [&str; 17] = [
     "8.b.d.0.1.0.0.2.ip6.arpa",
 ];
 
-/// Names at or above the zones of [`of_networks`] among the special zones.
-const NETWORKS: [&str; 10] = [
+/// Names at or above the zones of [`local_network_zones`] among the special zones.
+const LOCAL_NETWORK_SUFFIXES: [&str; 10] = [
     "home.arpa",
     "10.in-addr.arpa",
     "172.in-addr.arpa",
@@ -198,21 +198,21 @@ const NETWORKS: [&str; 10] = [
 ];
 
 /// The rule of a zone, and the text of the extended error.
-type ZoneRule = (Rule, &'static str);
+type ZoneKindAndReason = (SpecialZoneKind, &'static str);
 
 /// All special zones by their names in wire form.
-static ZONES: LazyLock<HashMap<Box<[u8]>, ZoneRule, RandomState>> = LazyLock::new(|| {
-    let named = NAMED.into_iter().map(|(zone, rule, why)| (wire(zone), (rule, why)));
-    let reverse = REVERSE.into_iter().map(|zone| (wire(zone), (Rule::Empty, PRIVATE)));
+static ZONES: LazyLock<HashMap<Box<[u8]>, ZoneKindAndReason, RandomState>> = LazyLock::new(|| {
+    let named = NAMED_ZONES.into_iter().map(|(zone, rule, why)| (name_to_wire(zone), (rule, why)));
+    let reverse = REVERSE_ZONES.into_iter().map(|zone| (name_to_wire(zone), (SpecialZoneKind::Empty, PRIVATE_ADDRESS_REASON)));
     let counted = |range: std::ops::RangeInclusive<u8>, above: &'static str, why| {
-        range.map(move |n| (wire(&format!("{n}.{above}.in-addr.arpa")), (Rule::Empty, why)))
+        range.map(move |n| (name_to_wire(&format!("{n}.{above}.in-addr.arpa")), (SpecialZoneKind::Empty, why)))
     };
-    let rfc1918 = counted(16..=31, "172", PRIVATE);
-    let shared = counted(64..=127, "100", SHARED);
+    let rfc1918 = counted(16..=31, "172", PRIVATE_ADDRESS_REASON);
+    let shared = counted(64..=127, "100", CGNAT_ADDRESS_REASON);
     named.chain(reverse).chain(rfc1918).chain(shared).collect()
 });
 
-fn wire(name: &str) -> Box<[u8]> {
+fn name_to_wire(name: &str) -> Box<[u8]> {
     let labels = parse_labels(name).expect("the names in this file are valid");
     [&labels[..], &[0]].concat().into()
 }

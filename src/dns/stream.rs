@@ -19,10 +19,10 @@ use tokio::{
 use super::{
     Service,
     connection_limit::ConnectionLimit,
-    encrypted::{Handshaker, Session, TcpProtocol, doh},
+    encrypted::{Handshaker, ClientSession, TcpProtocol, doh},
     options::Client,
-    service::{Begun, Finished, Started, Via},
-    shutdown::Shutdown,
+    service::{MessageDispatch, CompletedResponse, QueryStartOutcome, TransportKind},
+    shutdown::ShutdownSignal,
     transfer::Transfer,
 };
 use crate::limits::{
@@ -33,7 +33,7 @@ use crate::limits::{
 /// Octets per read: a few dozen queries in one system call (choice).
 const READ_BYTES: usize = 4096;
 /// Octets of the length before each message.
-const LENGTH: usize = 2;
+const LENGTH_PREFIX_BYTES: usize = 2;
 
 /// A listening TCP socket.
 pub(super) struct StreamListener {
@@ -47,14 +47,14 @@ pub(super) struct StreamListener {
 
 impl StreamListener {
     /// Accepts connections until the server shuts down, then finishes open queries.
-    pub(super) async fn answer(self, mut shutdown: Shutdown) {
+    pub(super) async fn accept_connections(self, mut shutdown: ShutdownSignal) {
         let mut connections = JoinSet::new();
         let mut refusals = 0;
         loop {
             let accepted = tokio::select! {
                 accepted = self.listener.accept() => accepted,
                 Some(_) = connections.join_next() => continue,
-                () = shutdown.begun() => break,
+                () = shutdown.wait_for_start() => break,
             };
             match accepted {
                 Ok((stream, from)) => {
@@ -80,25 +80,25 @@ impl StreamListener {
         connections: &mut JoinSet<()>,
         stream: TcpStream,
         from: SocketAddr,
-        shutdown: &Shutdown,
+        shutdown: &ShutdownSignal,
     ) {
         // Each answer is written whole, so Nagle's algorithm would only delay it.
         let _ = stream.set_nodelay(true);
-        let session = Session {
+        let session = ClientSession {
             service: self.service.clone(),
             client: Client { address: from.ip(), transport: self.protocol.transport() },
-            slot: self.connection_limit.enter(),
+            slot: self.connection_limit.acquire_slot(),
             waiting: self.waiting.clone(),
             shutdown: shutdown.clone(),
         };
 
         match &self.protocol {
-            TcpProtocol::Dns => connections.spawn(serve(session, stream)),
+            TcpProtocol::Dns => connections.spawn(serve_tcp(session, stream)),
             TcpProtocol::Tls(handshaker) => {
-                connections.spawn(serve_by_tls(session, stream, handshaker.clone()))
+                connections.spawn(serve_tls(session, stream, handshaker.clone()))
             }
             TcpProtocol::Https(handshaker) => {
-                connections.spawn(doh::serve(session, stream, handshaker.clone()))
+                connections.spawn(doh::serve_connection(session, stream, handshaker.clone()))
             }
         };
     }
@@ -110,7 +110,7 @@ impl StreamListener {
         if refusals.is_power_of_two() {
             tracing::warn!(%error, refusals, "could not accept a TCP connection");
         }
-        self.connection_limit.dismiss();
+        self.connection_limit.evict_one();
         sleep(DNS_TCP_ACCEPT_PAUSE).await;
     }
 }
@@ -122,21 +122,21 @@ fn is_client_error(error: &io::Error) -> bool {
 }
 
 /// Serves a TCP connection.
-async fn serve(session: Session, mut stream: TcpStream) {
+async fn serve_tcp(session: ClientSession, mut stream: TcpStream) {
     let (read, write) = stream.split();
-    Connection::new(session, false).serve(read, write).await;
+    StreamConnection::new(session, false).serve(read, write).await;
 }
 
 /// Does the TLS handshake, and serves the connection.
-async fn serve_by_tls(session: Session, stream: TcpStream, handshaker: Handshaker) {
-    if let Some(stream) = handshaker.accept_tls(stream, handshaker.tls.dot(), &session).await {
+async fn serve_tls(session: ClientSession, stream: TcpStream, handshaker: Handshaker) {
+    if let Some(stream) = handshaker.accept_tls(stream, handshaker.tls.dot_config(), &session).await {
         let (read, write) = tokio_io::split(stream);
-        Connection::new(session, true).serve(read, write).await;
+        StreamConnection::new(session, true).serve(read, write).await;
     }
 }
 
-struct Connection {
-    session: Session,
+struct StreamConnection {
+    session: ClientSession,
     /// The writer buffers, and sends only after a flush.
     is_buffered: bool,
     /// The writer has data that is not flushed.
@@ -147,25 +147,25 @@ struct Connection {
     unread: BytesMut,
     /// Octets of `unread` that the client must take before its deadline; 0: there is no deadline.
     due: usize,
-    in_flight: JoinSet<Finished>,
+    in_flight: JoinSet<CompletedResponse>,
     /// The zone transfer that is being sent. No query is read until it ends.
     transfer: Option<Box<Transfer>>,
     /// No more queries are read: the client closed its side, or the server is closing.
     is_closing: bool,
-    state: State,
+    state: DeadlineState,
 }
 
 /// State of a connection that its deadlines and its eviction depend on.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct State {
-    expecting: Expecting,
+struct DeadlineState {
+    expecting: ExpectedInput,
     /// The client is waiting for an answer.
     owed: bool,
 }
 
 /// The server's expectation of the client.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Expecting {
+enum ExpectedInput {
     /// The client is waiting for an answer, or no more queries are read.
     Nothing,
     /// The rest of a message.
@@ -174,30 +174,30 @@ enum Expecting {
     Query,
 }
 
-impl Expecting {
+impl ExpectedInput {
     fn timeout(self) -> Duration {
         match self {
-            Expecting::Message => DNS_TCP_MESSAGE,
-            Expecting::Nothing | Expecting::Query => DNS_TCP_IDLE,
+            ExpectedInput::Message => DNS_TCP_MESSAGE,
+            ExpectedInput::Nothing | ExpectedInput::Query => DNS_TCP_IDLE,
         }
     }
 }
 
 /// An event on a connection.
-enum Event {
+enum StreamEvent {
     Written(io::Result<usize>),
     /// All buffered data is flushed.
     Flushed(io::Result<()>),
-    Resolved(Option<Finished>),
+    Resolved(Option<CompletedResponse>),
     Received(io::Result<usize>),
     Stopping,
     /// A deadline has passed, or the connection is evicted.
     Close,
 }
 
-impl Connection {
-    fn new(session: Session, is_buffered: bool) -> Connection {
-        Connection {
+impl StreamConnection {
+    fn new(session: ClientSession, is_buffered: bool) -> StreamConnection {
+        StreamConnection {
             session,
             is_buffered,
             needs_flush: false,
@@ -207,7 +207,7 @@ impl Connection {
             in_flight: JoinSet::new(),
             transfer: None,
             is_closing: false,
-            state: State { expecting: Expecting::Query, owed: false },
+            state: DeadlineState { expecting: ExpectedInput::Query, owed: false },
         }
     }
 
@@ -216,11 +216,11 @@ impl Connection {
         let read_timer = sleep(DNS_TCP_IDLE);
         let write_timer = sleep(DNS_TCP_MESSAGE);
         let mut shutdown = self.session.shutdown.clone();
-        let stop = shutdown.begun();
+        let stop = shutdown.wait_for_start();
         tokio::pin!(read_timer, write_timer, stop);
 
         loop {
-            let has_received = self.answer_received();
+            let has_received = self.answer_buffered_messages();
             let is_sending = self.continue_transfer();
             self.set_deadlines(has_received, read_timer.as_mut(), write_timer.as_mut());
             if self.is_closing && !self.state.owed {
@@ -236,23 +236,23 @@ impl Connection {
                 continue;
             }
 
-            let open = !self.is_closing && self.may_write();
-            let may_finish = self.may_write() && self.transfer.is_none();
+            let open = !self.is_closing && self.has_room_for_answer();
+            let may_finish = self.has_room_for_answer() && self.transfer.is_none();
             let has_unsent = self.has_unsent();
             let event = tokio::select! {
                 event = write_or_flush(&mut write, &self.unread), if has_unsent => event,
                 Some(resolved) = self.in_flight.join_next(), if may_finish => {
-                    Event::Resolved(resolved.ok())
+                    StreamEvent::Resolved(resolved.ok())
                 }
                 received = receive(&mut read, &mut self.received), if open => {
-                    Event::Received(received)
+                    StreamEvent::Received(received)
                 }
-                () = &mut read_timer, if self.state.expecting != Expecting::Nothing => Event::Close,
-                () = &mut write_timer, if self.due > 0 => Event::Close,
-                () = self.session.slot.dismissed() => Event::Close,
-                () = &mut stop, if !self.is_closing => Event::Stopping,
+                () = &mut read_timer, if self.state.expecting != ExpectedInput::Nothing => StreamEvent::Close,
+                () = &mut write_timer, if self.due > 0 => StreamEvent::Close,
+                () = self.session.slot.wait_for_eviction() => StreamEvent::Close,
+                () = &mut stop, if !self.is_closing => StreamEvent::Stopping,
             };
-            if self.handle(event).is_break() {
+            if self.handle_event(event).is_break() {
                 return;
             }
         }
@@ -271,22 +271,22 @@ impl Connection {
     ) {
         let has_unsent = self.has_unsent();
         let owed = has_unsent || !self.in_flight.is_empty();
-        let open = !self.is_closing && self.may_write();
+        let open = !self.is_closing && self.has_room_for_answer();
         let expecting = match (open, self.received.is_empty(), owed) {
-            (true, false, _) => Expecting::Message,
-            (true, true, false) => Expecting::Query,
-            _ => Expecting::Nothing,
+            (true, false, _) => ExpectedInput::Message,
+            (true, true, false) => ExpectedInput::Query,
+            _ => ExpectedInput::Nothing,
         };
-        let state = State { expecting, owed };
+        let state = DeadlineState { expecting, owed };
 
         if has_received || state.expecting != self.state.expecting {
             read_timer.set(sleep(expecting.timeout()));
         }
         if has_received || state != self.state {
-            self.session.slot.active(owed);
+            self.session.slot.record_activity(owed);
         }
 
-        if expecting == Expecting::Query {
+        if expecting == ExpectedInput::Query {
             // Frees the buffers, since most connections are idle most of the time.
             self.received = BytesMut::new();
             self.unread = BytesMut::new();
@@ -299,21 +299,21 @@ impl Connection {
     }
 
     /// Handles an event. Breaks when the connection must be closed.
-    fn handle(&mut self, event: Event) -> ControlFlow<()> {
+    fn handle_event(&mut self, event: StreamEvent) -> ControlFlow<()> {
         match event {
-            Event::Written(Ok(len @ 1..)) => {
+            StreamEvent::Written(Ok(len @ 1..)) => {
                 self.unread.advance(len);
                 self.due = self.due.saturating_sub(len);
                 self.needs_flush = self.is_buffered;
             }
-            Event::Flushed(Ok(())) => {
+            StreamEvent::Flushed(Ok(())) => {
                 self.needs_flush = false;
                 self.due = 0;
             }
-            Event::Resolved(Some(finished)) => self.send(finished),
-            Event::Received(Ok(0)) | Event::Stopping => self.is_closing = true,
-            Event::Received(Ok(_)) | Event::Resolved(None) => {}
-            Event::Written(_) | Event::Flushed(Err(_)) | Event::Received(Err(_)) | Event::Close => {
+            StreamEvent::Resolved(Some(finished)) => self.queue_response(finished),
+            StreamEvent::Received(Ok(0)) | StreamEvent::Stopping => self.is_closing = true,
+            StreamEvent::Received(Ok(_)) | StreamEvent::Resolved(None) => {}
+            StreamEvent::Written(_) | StreamEvent::Flushed(Err(_)) | StreamEvent::Received(Err(_)) | StreamEvent::Close => {
                 return ControlFlow::Break(());
             }
         }
@@ -321,14 +321,14 @@ impl Connection {
     }
 
     /// Answers complete messages while there is space for answers. True if there was one.
-    fn answer_received(&mut self) -> bool {
+    fn answer_buffered_messages(&mut self) -> bool {
         let mut has_received = false;
-        while self.may_write()
+        while self.has_room_for_answer()
             && self.transfer.is_none()
-            && let Some(message) = next_message(&mut self.received)
+            && let Some(message) = take_next_message(&mut self.received)
         {
             has_received = true;
-            self.answer(&message);
+            self.answer_message(&message);
         }
         has_received
     }
@@ -336,9 +336,9 @@ impl Connection {
     /// Writes more messages of the current zone transfer while there is space. True if there was one.
     fn continue_transfer(&mut self) -> bool {
         let Some(mut transfer) = self.transfer.take() else { return false };
-        while self.may_write() {
+        while self.has_room_for_answer() {
             let Some(message) = self.session.service.next_of(&mut transfer) else { return true };
-            push(&mut self.unread, &message);
+            push_with_length_prefix(&mut self.unread, &message);
         }
         self.transfer = Some(transfer);
         true
@@ -346,31 +346,31 @@ impl Connection {
 
     /// Answers a query at once, or as a task. If too many are waiting, the answer is SERVFAIL. Queries behind it are read
     /// in either case.
-    fn answer(&mut self, message: &[u8]) {
-        let Session { service, client, waiting, shutdown, .. } = &self.session;
-        if let Some(answer) = service.answer_fast(message, *client) {
-            return push(&mut self.unread, &answer);
+    fn answer_message(&mut self, message: &[u8]) {
+        let ClientSession { service, client, waiting, shutdown, .. } = &self.session;
+        if let Some(answer) = service.answer_by_fast_path(message, *client) {
+            return push_with_length_prefix(&mut self.unread, &answer);
         }
 
-        match service.begin(message, *client, Via::Stream) {
-            Begun::Silence(_) => {}
-            Begun::Now(answer, _) => push(&mut self.unread, &answer),
-            Begun::Transfer(transfer) => self.transfer = Some(transfer),
-            Begun::WouldBlock(blocked) => {
+        match service.dispatch_message(message, *client, TransportKind::Stream) {
+            MessageDispatch::Silence(_) => {}
+            MessageDispatch::Now(answer, _) => push_with_length_prefix(&mut self.unread, &answer),
+            MessageDispatch::Transfer(transfer) => self.transfer = Some(transfer),
+            MessageDispatch::WouldBlock(blocked) => {
                 let may_wait = self.in_flight.len() < DNS_TCP_IN_FLIGHT_MAX;
                 let permit = if may_wait { waiting.clone().try_acquire_owned().ok() } else { None };
                 match blocked.start(permit, shutdown) {
-                    Started::Now(finished) => self.send(finished),
-                    Started::Later(answering) => drop(self.in_flight.spawn(answering)),
+                    QueryStartOutcome::Now(finished) => self.queue_response(finished),
+                    QueryStartOutcome::Later(answering) => drop(self.in_flight.spawn(answering)),
                 }
             }
         }
     }
 
-    fn send(&mut self, finished: Finished) {
+    fn queue_response(&mut self, finished: CompletedResponse) {
         match finished {
-            Finished::Response(answer, _) => push(&mut self.unread, &answer),
-            Finished::Transfer(transfer) => self.transfer = Some(transfer),
+            CompletedResponse::Response(answer, _) => push_with_length_prefix(&mut self.unread, &answer),
+            CompletedResponse::Transfer(transfer) => self.transfer = Some(transfer),
         }
     }
 
@@ -380,23 +380,23 @@ impl Connection {
     }
 
     /// Whether there is space for one more answer.
-    fn may_write(&self) -> bool {
+    fn has_room_for_answer(&self) -> bool {
         self.unread.len() < DNS_TCP_UNREAD_BYTES
     }
 }
 
 /// Removes one complete message from the received octets.
-fn next_message(received: &mut BytesMut) -> Option<BytesMut> {
-    let length = usize::from(u16::from_be_bytes(*received.first_chunk::<LENGTH>()?));
-    if received.len() < LENGTH + length {
+fn take_next_message(received: &mut BytesMut) -> Option<BytesMut> {
+    let length = usize::from(u16::from_be_bytes(*received.first_chunk::<LENGTH_PREFIX_BYTES>()?));
+    if received.len() < LENGTH_PREFIX_BYTES + length {
         return None;
     }
-    received.advance(LENGTH);
+    received.advance(LENGTH_PREFIX_BYTES);
     Some(received.split_to(length))
 }
 
 /// Appends an answer with its length. An answer never exceeds 65535 octets.
-fn push(unread: &mut BytesMut, answer: &[u8]) {
+fn push_with_length_prefix(unread: &mut BytesMut, answer: &[u8]) {
     if let Ok(length @ 1..) = u16::try_from(answer.len()) {
         unread.extend_from_slice(&length.to_be_bytes());
         unread.extend_from_slice(answer);
@@ -404,10 +404,10 @@ fn push(unread: &mut BytesMut, answer: &[u8]) {
 }
 
 /// Writes data, or flushes when all is written.
-async fn write_or_flush(write: &mut (impl AsyncWrite + Unpin), unread: &[u8]) -> Event {
+async fn write_or_flush(write: &mut (impl AsyncWrite + Unpin), unread: &[u8]) -> StreamEvent {
     match unread {
-        [] => Event::Flushed(write.flush().await),
-        unread => Event::Written(write.write(unread).await),
+        [] => StreamEvent::Flushed(write.flush().await),
+        unread => StreamEvent::Written(write.write(unread).await),
     }
 }
 

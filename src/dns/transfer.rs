@@ -63,10 +63,10 @@ pub use self::{
     ixfr::Zone, metrics as seen, metrics::Seen, secondaries as told, secondaries::Told,
 };
 
-use ixfr::Diff;
-use metrics::{Event, RunningTransfer};
+use ixfr::IxfrDiff;
+use metrics::{TransferEvent, RunningTransfer};
 use refusal::Refusal;
-use tsig::{Fault, Malformed, Signed, Signer, Signing};
+use tsig::{Fault, Malformed, Signed, Signer, ResponseSigner};
 
 /// Which clients may transfer pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,21 +101,21 @@ impl Rules {
     }
 
     /// Whether the key may transfer this page.
-    pub(crate) fn covers(&self, page: &Name) -> bool {
+    pub(crate) fn allows_page(&self, page: &Name) -> bool {
         self.pages.as_ref().is_none_or(|pages| pages.contains(page))
     }
 
     /// The public domains that the key may transfer.
-    pub(crate) fn domains(&self) -> impl Iterator<Item = (&Name, &Nameservers)> {
-        self.public.iter().filter(|(name, _)| self.covers(name))
+    pub(crate) fn public_domains(&self) -> impl Iterator<Item = (&Name, &Nameservers)> {
+        self.public.iter().filter(|(name, _)| self.allows_page(name))
     }
 
-    pub(crate) fn is_domain(&self, page: &Name) -> bool {
-        self.public.contains_key(page) && self.covers(page)
+    pub(crate) fn is_public_domain(&self, page: &Name) -> bool {
+        self.public.contains_key(page) && self.allows_page(page)
     }
 
     /// The setting in which other rules differ, as a reload names it.
-    pub(crate) fn difference(&self, other: &Rules) -> Option<&'static str> {
+    pub(crate) fn find_differing_setting(&self, other: &Rules) -> Option<&'static str> {
         let rows = [
             ("the secret of [transfer]", self.key != other.key),
             ("transfer", self.pages != other.pages),
@@ -125,7 +125,7 @@ impl Rules {
     }
 
     /// The nameservers of the closest public domain at or above a zone.
-    fn servers(&self, zone: &ZoneHistory) -> Nameservers {
+    fn nameservers_for_zone(&self, zone: &ZoneHistory) -> Nameservers {
         let mut above = std::iter::successors(Some(zone.name().clone()), Name::parent);
         above.find_map(|name| self.public.get(&name)).cloned().unwrap_or_default()
     }
@@ -139,7 +139,7 @@ impl Rules {
 /// The pages as secondaries see them. Clones share their state.
 #[derive(Clone)]
 pub struct Transfers {
-    shared: Arc<Shared>,
+    shared: Arc<TransfersState>,
     /// One permit per running transfer.
     slots: Arc<Semaphore>,
     seen: Arc<TransferMetrics>,
@@ -148,18 +148,18 @@ pub struct Transfers {
 }
 
 #[derive(Default)]
-struct Shared {
+struct TransfersState {
     rules: ArcSwap<Option<Rules>>,
     zones: ArcSwap<OrdMap<Id, Arc<ZoneHistory>>>,
 }
 
 /// How transfers and TSIG handle a message.
-pub(super) enum Handled {
+pub(super) enum TransferAction {
     /// No key is configured, or the message needs none.
     Not,
     /// A signed query that is answered like any other. The answer is signed as well.
     Signed(Signer),
-    Answer(Box<Answer<'static>>, Signing),
+    Answer(Box<Answer<'static>>, ResponseSigner),
     /// A zone transfer, answered with several messages.
     Transfer(Box<Transfer>),
 }
@@ -200,15 +200,15 @@ impl Transfers {
     }
 
     /// The key under which the daemon puts the one zone that has this name.
-    pub(crate) fn key_of(name: &Name) -> Id {
+    pub(crate) fn zone_key(name: &Name) -> Id {
         Id::hash(&[b"zone/", name.wire()])
     }
 
     /// Sets the newest state of a public domain, which has the names of its subpages. Unless the state `continues` the
     /// earlier states, every secondary gets the whole zone.
-    pub(crate) fn put_domain(&self, name: &Name, now: Sealed, continues: bool) {
+    pub(crate) fn update_public_domain(&self, name: &Name, now: Sealed, continues: bool) {
         let zones = self.shared.zones.load();
-        let key = Transfers::key_of(name);
+        let key = Transfers::zone_key(name);
         let mut zone = match zones.get(&key).filter(|_| continues) {
             Some(zone) => zone.sealed(now),
             None => ZoneHistory::new(name.clone(), now),
@@ -217,9 +217,9 @@ impl Transfers {
         self.shared.zones.store(Arc::new(zones.update(key, Arc::new(zone))));
     }
 
-    /// Drops the zone under [`Transfers::key_of`]. Returns whether there was one.
-    pub(crate) fn remove(&self, name: &Name) -> bool {
-        let rest = self.shared.zones.load().extract(&Transfers::key_of(name));
+    /// Drops the zone under [`Transfers::zone_key`]. Returns whether there was one.
+    pub(crate) fn remove_zone(&self, name: &Name) -> bool {
+        let rest = self.shared.zones.load().extract(&Transfers::zone_key(name));
         rest.map(|(_, rest)| self.shared.zones.store(Arc::new(rest))).is_some()
     }
 
@@ -246,7 +246,7 @@ impl Transfers {
     }
 
     /// Returns the next message of a transfer, or `None` after the last.
-    pub(super) fn next(&self, transfer: &mut Transfer) -> Option<Vec<u8>> {
+    pub(super) fn next_message(&self, transfer: &mut Transfer) -> Option<Vec<u8>> {
         transfer.next(self.now())
     }
 
@@ -255,61 +255,61 @@ impl Transfers {
     }
 
     /// Whether transfers are enabled, and this holds for their rules.
-    pub(super) fn has_rules(&self, check: impl FnOnce(&Rules) -> bool) -> bool {
+    pub(super) fn rules_satisfy(&self, check: impl FnOnce(&Rules) -> bool) -> bool {
         self.shared.rules.load().as_ref().as_ref().is_some_and(check)
     }
 
     /// Handles a signed message, or a request for a transfer. `serial` is the serial of an IXFR client.
-    pub(super) fn handle(
+    pub(super) fn handle_message(
         &self,
         view: &View,
         query: &Query<'_>,
         taken: Result<Option<Signed>, Malformed>,
         serial: Option<u32>,
         client: Client,
-    ) -> Handled {
+    ) -> TransferAction {
         let rules = self.shared.rules.load();
-        let Some(rules) = rules.as_ref() else { return Handled::Not };
+        let Some(rules) = rules.as_ref() else { return TransferAction::Not };
         let key = rules.key.clone();
-        if !rules.allows(client.address) {
-            self.refuse(client, query, &Refusal::NotAllowed);
+        if !rules.allows_address(client.address) {
+            self.record_refusal(client, query, &Refusal::NotAllowed);
             // Such a client learns nothing about the key, unless it has the key.
             let valid = taken.ok().flatten().filter(|signed| signed.check(&key, &[], self.now()).is_ok());
-            let signing = valid.map_or(Signing::None, |signed| Signing::Signer(signed.signer(key)));
-            let answer = refused("zone transfers are not allowed from this address");
-            return Handled::Answer(answer.into(), signing);
+            let signing = valid.map_or(ResponseSigner::None, |signed| ResponseSigner::Signer(signed.signer(key)));
+            let answer = refused_answer("zone transfers are not allowed from this address");
+            return TransferAction::Answer(answer.into(), signing);
         }
         let signed = match taken {
             Err(error) => {
-                self.refuse(client, query, &Refusal::Malformed);
-                return unsigned(Answer::failed(Rcode::FORMERR, EDE_OTHER, error.to_string()));
+                self.record_refusal(client, query, &Refusal::Malformed);
+                return reply_unsigned(Answer::failed(Rcode::FORMERR, EDE_OTHER, error.to_string()));
             }
             Ok(None) => {
-                self.refuse(client, query, &Refusal::unsigned(&key));
-                return unsigned(refused("zone transfers require a TSIG signature"));
+                self.record_refusal(client, query, &Refusal::unsigned(&key));
+                return reply_unsigned(refused_answer("zone transfers require a TSIG signature"));
             }
             Ok(Some(signed)) => signed,
         };
         if let Err(fault) = signed.check(&key, &[], self.now()) {
             let refusal = Refusal::of(fault, &signed, &key, self.now());
-            self.refuse(client, query, &refusal);
-            return faulty(signed, fault, key);
+            self.record_refusal(client, query, &refusal);
+            return reply_with_tsig_error(signed, fault, key);
         }
         let signer = signed.signer(key);
-        self.authorized(view, serial, query, client, signer)
+        self.handle_authorized(view, serial, query, client, signer)
     }
 
     /// Takes one of the limited slots for a transfer.
     ///
     /// # Errors
     /// The answer, if no slot is free.
-    pub(crate) fn reserve(
+    pub(crate) fn reserve_slot(
         &self,
         query: &Query<'_>,
         client: Client,
     ) -> Result<RunningTransfer, Box<Answer<'static>>> {
         let slot = self.slots.clone().try_acquire_owned().map_err(|_| {
-            self.refuse(client, query, &Refusal::Busy);
+            self.record_refusal(client, query, &Refusal::Busy);
             Answer::failed(Rcode::SERVFAIL, EDE_OTHER, "too many transfers: try again later")
         })?;
         Ok(RunningTransfer::new(self.seen.clone(), client.address, slot))
@@ -317,7 +317,7 @@ impl Transfers {
 
     /// Starts the transfer of the records of `page` that a credential may change. IXFR gets the whole page too, because
     /// changes that are not sealed have no serial of their own.
-    pub(crate) fn for_credential(
+    pub(crate) fn start_for_credential(
         &self,
         query: &Query<'_>,
         page: &Page,
@@ -328,69 +328,69 @@ impl Transfers {
         // A zone's serial has 32 bits and wraps around (RFC 1982).
         let state = Sealed { serial: page.height() as u32, state: page.state().clone() };
         let zone = Arc::new(ZoneHistory::new(page.name().clone(), state));
-        let servers = self.servers(&zone);
-        Transfer::whole(query, (zone, servers), signer, running).limited_to(credential)
+        let servers = self.nameservers_for_zone(&zone);
+        Transfer::start_axfr(query, (zone, servers), signer, running).restrict_to_credential(credential)
     }
 
     /// Counts and reports a refused request.
-    fn refuse(&self, client: Client, query: &Query<'_>, refusal: &Refusal) {
+    fn record_refusal(&self, client: Client, query: &Query<'_>, refusal: &Refusal) {
         let of_page = [RecordType::AXFR, RecordType::IXFR, RecordType::SOA];
         // Other signed queries do not come from secondaries.
         let question = query.question.as_ref().filter(|_| query.is_question());
         let question = question.filter(|question| of_page.contains(&question.qtype));
-        question.inspect(|question| self.refuse_page(client, question, refusal));
+        question.inspect(|question| self.record_page_refusal(client, question, refusal));
     }
 
-    fn refuse_page(&self, client: Client, question: &Question<'_>, refusal: &Refusal) {
-        self.seen.refused(client, &question.path.to_name(), refusal, self.now());
+    fn record_page_refusal(&self, client: Client, question: &Question<'_>, refusal: &Refusal) {
+        self.seen.record_refusal(client, &question.path.to_name(), refusal, self.now());
     }
 
     /// Handles a message with a valid signature.
-    fn authorized(
+    fn handle_authorized(
         &self,
         view: &View,
         serial: Option<u32>,
         query: &Query<'_>,
         client: Client,
         signer: Signer,
-    ) -> Handled {
+    ) -> TransferAction {
         let Some(question) = query.question.as_ref().filter(|_| query.fault.is_none()) else {
-            return Handled::Signed(signer);
+            return TransferAction::Signed(signer);
         };
         let is_transfer = [RecordType::AXFR, RecordType::IXFR].contains(&question.qtype);
         if !is_transfer && question.qtype != RecordType::SOA {
-            return Handled::Signed(signer);
+            return TransferAction::Signed(signer);
         }
-        let Some(zone) = self.zone(view, question).filter(|_| question.class == 1) else {
+        let Some(zone) = self.find_zone(view, question).filter(|_| question.class == 1) else {
             // The page's own SOA has a lower serial.
-            if self.has_rules(|rules| rules.is_domain(&question.path.to_name())) {
-                let answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, NOT_READY);
-                return Handled::Answer(answer.into(), Signing::Signer(signer));
+            if self.rules_satisfy(|rules| rules.is_public_domain(&question.path.to_name())) {
+                let answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, NOT_READY_TEXT);
+                return TransferAction::Answer(answer.into(), ResponseSigner::Signer(signer));
             }
-            self.refuse_page(client, question, &Refusal::NoPage);
+            self.record_page_refusal(client, question, &Refusal::NoPage);
             if !is_transfer {
-                return Handled::Signed(signer);
+                return TransferAction::Signed(signer);
             }
-            let answer = Answer::failed(Rcode::NOTAUTH, EDE_OTHER, NO_PAGE);
-            return Handled::Answer(answer.into(), Signing::Signer(signer));
+            let answer = Answer::failed(Rcode::NOTAUTH, EDE_OTHER, NO_PAGE_TEXT);
+            return TransferAction::Answer(answer.into(), ResponseSigner::Signer(signer));
         };
-        self.seen.report(client.address, zone.name(), Event::Asked(zone.now().serial));
+        self.seen.notify_observer(client.address, zone.name(), TransferEvent::Asked(zone.now().serial));
         let answer = match (question.qtype, client.transport) {
             (RecordType::AXFR, Transport::Udp) => {
-                self.refuse_page(client, question, &Refusal::Malformed);
+                self.record_page_refusal(client, question, &Refusal::Malformed);
                 Answer::failed(Rcode::FORMERR, EDE_NOT_SUPPORTED, "AXFR requires TCP")
             }
             // A client with an older serial retries over TCP (RFC 1995 section 4).
-            (RecordType::SOA, _) | (_, Transport::Udp) => self.soa(client, &zone),
-            _ => match self.transfer(serial, query, zone, client, &signer) {
-                Ok(transfer) => return Handled::Transfer(Box::new(transfer)),
+            (RecordType::SOA, _) | (_, Transport::Udp) => self.answer_with_soa(client, &zone),
+            _ => match self.start_transfer(serial, query, zone, client, &signer) {
+                Ok(transfer) => return TransferAction::Transfer(Box::new(transfer)),
                 Err(answer) => *answer,
             },
         };
-        Handled::Answer(answer.into(), Signing::Signer(signer))
+        TransferAction::Answer(answer.into(), ResponseSigner::Signer(signer))
     }
 
-    fn transfer(
+    fn start_transfer(
         &self,
         serial: Option<u32>,
         query: &Query<'_>,
@@ -399,7 +399,7 @@ impl Transfers {
         signer: &Signer,
     ) -> Result<Transfer, Box<Answer<'static>>> {
         let malformed = || {
-            self.refuse(client, query, &Refusal::Malformed);
+            self.record_refusal(client, query, &Refusal::Malformed);
             Answer::failed(
                 Rcode::FORMERR,
                 EDE_OTHER,
@@ -408,32 +408,32 @@ impl Transfers {
         };
         let is_whole = query.question.as_ref().is_some_and(|q| q.qtype == RecordType::AXFR);
         let lacking = match is_whole {
-            true => Diff::Everything,
+            true => IxfrDiff::Everything,
             false => zone.since(serial.ok_or_else(malformed)?),
         };
-        if let Diff::Nothing = lacking {
-            return Err(self.soa(client, &zone).into());
+        if let IxfrDiff::Nothing = lacking {
+            return Err(self.answer_with_soa(client, &zone).into());
         }
-        let running = self.reserve(query, client)?;
-        let servers = self.servers(&zone);
+        let running = self.reserve_slot(query, client)?;
+        let servers = self.nameservers_for_zone(&zone);
         let zone = (zone, servers);
         Ok(match lacking {
-            Diff::Changes(old, keys) => {
-                Transfer::since(query, zone, (old, keys), signer.clone(), running)
+            IxfrDiff::Changes(old, keys) => {
+                Transfer::start_ixfr(query, zone, (old, keys), signer.clone(), running)
             }
-            _ => Transfer::whole(query, zone, signer.clone(), running),
+            _ => Transfer::start_axfr(query, zone, signer.clone(), running),
         })
     }
 
-    fn servers(&self, zone: &ZoneHistory) -> Nameservers {
+    fn nameservers_for_zone(&self, zone: &ZoneHistory) -> Nameservers {
         let rules = self.shared.rules.load();
-        rules.as_ref().as_ref().map(|rules| rules.servers(zone)).unwrap_or_default()
+        rules.as_ref().as_ref().map(|rules| rules.nameservers_for_zone(zone)).unwrap_or_default()
     }
 
     /// Answers with the newest SOA alone.
-    fn soa(&self, client: Client, zone: &ZoneHistory) -> Answer<'static> {
-        self.seen.count_serial_answer(client.address, zone.name(), zone.now().serial);
-        let servers = self.servers(zone);
+    fn answer_with_soa(&self, client: Client, zone: &ZoneHistory) -> Answer<'static> {
+        self.seen.count_soa_only_answer(client.address, zone.name(), zone.now().serial);
+        let servers = self.nameservers_for_zone(zone);
         let rdata = servers.soa_rdata(zone.name(), zone.now().serial);
         let part = Part::made(None, RecordType::SOA, apex::MADE_TTL, &rdata);
         Answer {
@@ -445,14 +445,14 @@ impl Transfers {
     }
 
     /// Finds the page of this name: the one that is served under it, otherwise the only one that is stored.
-    fn zone(&self, view: &View, question: &Question<'_>) -> Option<Arc<ZoneHistory>> {
+    fn find_zone(&self, view: &View, question: &Question<'_>) -> Option<Arc<ZoneHistory>> {
         let name = question.path.to_name();
-        if !self.has_rules(|rules| rules.covers(&name)) {
+        if !self.rules_satisfy(|rules| rules.allows_page(&name)) {
             return None;
         }
         let zones = self.shared.zones.load();
         // Marks the page as used: it may have no other queries here.
-        let _ = view.place(&question.path, RecordType::SOA);
+        let _ = view.find_authority(&question.path, RecordType::SOA);
         let served = view.walk(&name).last().map(|page| page.meta().id);
         let served = served.and_then(|id| zones.get(&id)).filter(|zone| *zone.name() == name);
         let mut stored = zones.values().filter(|zone| *zone.name() == name);
@@ -462,28 +462,28 @@ impl Transfers {
 }
 
 impl Rules {
-    pub(super) fn allows(&self, client: IpAddr) -> bool {
+    pub(super) fn allows_address(&self, client: IpAddr) -> bool {
         self.access.allows(client)
     }
 }
 
 /// Text of the extended error for a name without a page.
-const NO_PAGE: &str =
+const NO_PAGE_TEXT: &str =
     "no page of this name is trusted or chosen here, or the key may not transfer it";
 /// The same for a public domain.
-const NOT_READY: &str = "the page of this domain is missing, or may be out of date";
+const NOT_READY_TEXT: &str = "the page of this domain is missing, or may be out of date";
 
-fn refused(text: &'static str) -> Answer<'static> {
+fn refused_answer(text: &'static str) -> Answer<'static> {
     Answer::failed(Rcode::REFUSED, EDE_PROHIBITED, text)
 }
 
 /// An answer without a signature.
-fn unsigned(answer: Answer<'static>) -> Handled {
-    Handled::Answer(answer.into(), Signing::None)
+fn reply_unsigned(answer: Answer<'static>) -> TransferAction {
+    TransferAction::Answer(answer.into(), ResponseSigner::None)
 }
 
-fn faulty(signed: Signed, fault: Fault, key: Arc<Key>) -> Handled {
+fn reply_with_tsig_error(signed: Signed, fault: Fault, key: Arc<Key>) -> TransferAction {
     let rcode = if fault == Fault::Form { Rcode::FORMERR } else { Rcode::NOTAUTH };
     let answer = Answer::failed(rcode, EDE_OTHER, fault.to_string());
-    Handled::Answer(answer.into(), Signing::Fault(signed.into(), fault, Some(key)))
+    TransferAction::Answer(answer.into(), ResponseSigner::Fault(signed.into(), fault, Some(key)))
 }

@@ -13,7 +13,7 @@ use std::{
 use foldhash::quality::RandomState;
 use serde::Deserialize;
 
-use super::{address_table::AddressTable, forward::dnssec::Validation};
+use super::{address_table::AddressTable, forward::dnssec::ValidationSettings};
 use crate::{
     limits::OWN_REVERSE_NAMES_MAX,
     page::{name::Name, record::RecordType},
@@ -54,7 +54,7 @@ const TLS_PORT: u16 = 853;
 /// The port of https (RFC 9110 section 4.2.2).
 const HTTPS_PORT: u16 = 443;
 /// Default path of a URL (RFC 8484 names none, but public resolvers use this one).
-const HTTPS_PATH: &str = "/dns-query";
+const DEFAULT_DOH_PATH: &str = "/dns-query";
 
 /// Why a text is not an upstream resolver.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -86,12 +86,12 @@ impl Upstream {
         }
     }
 
-    fn read(text: &str) -> Result<Upstream, &'static str> {
+    fn parse_spec(text: &str) -> Result<Upstream, &'static str> {
         if let Some(rest) = text.strip_prefix("tls://") {
-            return read_tls(rest);
+            return parse_dot_upstream(rest);
         }
         if let Some(rest) = text.strip_prefix("https://") {
-            return read_https(rest);
+            return parse_doh_upstream(rest);
         }
         if text.contains("://") {
             return Err("the scheme must be tls:// or https://");
@@ -99,23 +99,23 @@ impl Upstream {
 
         let address = match text.split_once('#') {
             // dnsmasq and Pi-hole write the port so.
-            Some((ip, port)) => SocketAddr::new(bare_ip(ip)?, read_port(port)?),
-            None => read_address(text, PLAIN_PORT)?,
+            Some((ip, port)) => SocketAddr::new(parse_ip_without_port(ip)?, parse_port(port)?),
+            None => parse_socket_address(text, PLAIN_PORT)?,
         };
         Ok(Upstream { address, transport: Transport::Plain })
     }
 }
 
 /// Reads `address[:port][#name]` or `host[:port][#address]`.
-fn read_tls(rest: &str) -> Result<Upstream, &'static str> {
+fn parse_dot_upstream(rest: &str) -> Result<Upstream, &'static str> {
     let (authority, fragment) = split_fragment(rest);
     let authority = authority.strip_suffix('/').unwrap_or(authority);
-    if let Ok(address) = read_address(authority, TLS_PORT) {
-        let name = fragment.map_or_else(|| Ok(address.ip().to_string()), host)?;
+    if let Ok(address) = parse_socket_address(authority, TLS_PORT) {
+        let name = fragment.map_or_else(|| Ok(address.ip().to_string()), parse_host_name)?;
         return Ok(Upstream { address, transport: Transport::Tls { name } });
     }
 
-    let (name, address) = read_host(authority, fragment, TLS_PORT)?;
+    let (name, address) = parse_host_and_port(authority, fragment, TLS_PORT)?;
     Ok(Upstream { address, transport: Transport::Tls { name } })
 }
 
@@ -124,20 +124,20 @@ fn split_fragment(text: &str) -> (&str, Option<&str>) {
 }
 
 /// Reads `host[:port]`, and the host's address if it is given.
-fn read_host(
+fn parse_host_and_port(
     authority: &str,
     address: Option<&str>,
     default_port: u16,
 ) -> Result<(String, SocketAddr), &'static str> {
     let (name, port) = match authority.split_once(':') {
-        Some((name, port)) => (name, read_port(port)?),
+        Some((name, port)) => (name, parse_port(port)?),
         None => (authority, default_port),
     };
-    let name = host(name)?;
+    let name = parse_host_name(name)?;
 
     let top_label = name.rsplit('.').next().unwrap_or_default();
     let ip = match address {
-        Some(address) => bare_ip(address)?,
+        Some(address) => parse_ip_without_port(address)?,
         // A mistyped address is not looked up.
         None if top_label.bytes().all(|byte| byte.is_ascii_digit()) => {
             return Err("a host name or a server's IP address is expected");
@@ -148,13 +148,13 @@ fn read_host(
 }
 
 /// Reads `host[:port][/path][#address]`.
-fn read_https(rest: &str) -> Result<Upstream, &'static str> {
+fn parse_doh_upstream(rest: &str) -> Result<Upstream, &'static str> {
     let (url, bootstrap) = split_fragment(rest);
     // Providers publish a template (RFC 8484 section 4.1), whose variable is only for GET.
     let url = url.strip_suffix("{?dns}").unwrap_or(url);
     let (authority, path) = match url.find('/') {
         Some(at) => url.split_at(at),
-        None => (url, HTTPS_PATH),
+        None => (url, DEFAULT_DOH_PATH),
     };
     if !path.bytes().all(|byte| byte.is_ascii_graphic()) || path.contains('{') {
         return Err("the path of the URL is not plain ASCII");
@@ -163,59 +163,59 @@ fn read_https(rest: &str) -> Result<Upstream, &'static str> {
         return Err("the path of the URL is invalid");
     }
     let path = path.to_owned();
-    if let Ok(address) = read_address(authority, HTTPS_PORT) {
+    if let Ok(address) = parse_socket_address(authority, HTTPS_PORT) {
         let ip = match bootstrap {
-            Some(text) => bare_ip(text)?,
+            Some(text) => parse_ip_without_port(text)?,
             None => address.ip(),
         };
         let host = address.ip().to_string();
         let address = SocketAddr::new(ip, address.port());
         return Ok(Upstream { address, transport: Transport::Https { host, path } });
     }
-    let (host, address) = read_host(authority, bootstrap, HTTPS_PORT)?;
+    let (host, address) = parse_host_and_port(authority, bootstrap, HTTPS_PORT)?;
     Ok(Upstream { address, transport: Transport::Https { host, path } })
 }
 
 /// Parses an address with an optional port. An IPv6 address without a port may have brackets.
-fn read_address(text: &str, port: u16) -> Result<SocketAddr, &'static str> {
+fn parse_socket_address(text: &str, port: u16) -> Result<SocketAddr, &'static str> {
     let address = match text.parse::<SocketAddr>() {
         Ok(address) => address,
-        Err(_) => SocketAddr::new(bare_ip(text)?, port),
+        Err(_) => SocketAddr::new(parse_ip_without_port(text)?, port),
     };
     if address.port() == 0 {
         return Err("port 0 is invalid");
     }
-    if is_no_server(address.ip()) {
+    if is_invalid_server_address(address.ip()) {
         return Err("a server cannot have this address");
     }
     Ok(address)
 }
 
-fn bare_ip(text: &str) -> Result<IpAddr, &'static str> {
+fn parse_ip_without_port(text: &str) -> Result<IpAddr, &'static str> {
     let inside = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     let ip: IpAddr = match inside {
         Some(text) => text.parse().map(IpAddr::V6),
         None => text.parse(),
     }
     .map_err(|_| "an IP address is expected")?;
-    if is_no_server(ip) {
+    if is_invalid_server_address(ip) {
         return Err("a server cannot have this address");
     }
     Ok(ip)
 }
 
 /// Whether no server can have this address.
-pub(super) fn is_no_server(ip: IpAddr) -> bool {
+pub(super) fn is_invalid_server_address(ip: IpAddr) -> bool {
     let broadcast = IpAddr::V4(Ipv4Addr::BROADCAST);
     ip.is_unspecified() || ip.is_multicast() || ip.to_canonical() == broadcast
 }
 
-fn read_port(text: &str) -> Result<u16, &'static str> {
+fn parse_port(text: &str) -> Result<u16, &'static str> {
     text.parse().ok().filter(|port| *port > 0).ok_or("the port is not a number from 1 to 65535")
 }
 
 /// Parses a host name, and returns it as certificates have it: lower case, without the final dot.
-fn host(text: &str) -> Result<String, &'static str> {
+fn parse_host_name(text: &str) -> Result<String, &'static str> {
     let text = text.strip_suffix('.').unwrap_or(text);
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
     if text.parse::<IpAddr>().is_ok() {
@@ -231,7 +231,7 @@ impl FromStr for Upstream {
     type Err = UpstreamRefusal;
 
     fn from_str(text: &str) -> Result<Upstream, UpstreamRefusal> {
-        Upstream::read(text).map_err(|why| UpstreamRefusal { text: text.to_owned(), why })
+        Upstream::parse_spec(text).map_err(|why| UpstreamRefusal { text: text.to_owned(), why })
     }
 }
 
@@ -285,7 +285,7 @@ pub(crate) enum UpstreamOrder {
 
 impl UpstreamOrder {
     /// The value in the configuration.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn config_value(self) -> &'static str {
         match self {
             UpstreamOrder::Fastest => "fastest",
             UpstreamOrder::Listed => "listed",
@@ -298,7 +298,7 @@ impl TryFrom<String> for UpstreamOrder {
 
     fn try_from(text: String) -> Result<UpstreamOrder, String> {
         let all = [UpstreamOrder::Fastest, UpstreamOrder::Listed];
-        all.into_iter().find(|order| order.word() == text).ok_or_else(|| {
+        all.into_iter().find(|order| order.config_value() == text).ok_or_else(|| {
             format!("`{text}` is not an order of upstreams. Write \"fastest\" or \"listed\"")
         })
     }
@@ -313,7 +313,7 @@ pub struct Upstreams {
     /// Whether AD is believed on every path.
     trusts_ad: bool,
     /// Whether and how the answers of the default resolvers are validated.
-    pub(crate) validation: Option<Validation>,
+    pub(crate) validation: Option<ValidationSettings>,
     /// The order within the default resolvers, and within each rule.
     pub(crate) order: UpstreamOrder,
     /// The addresses that this machine's own entries give to the host names of encrypted resolvers.
@@ -343,16 +343,16 @@ impl Upstreams {
     }
 
     /// Sets whether the AD bit of every resolver is passed on, as with `options trust-ad` in resolv.conf(5).
-    pub(crate) fn trust_ad(&mut self, trusts_ad: bool) {
+    pub(crate) fn set_trust_ad(&mut self, trusts_ad: bool) {
         self.trusts_ad = trusts_ad;
     }
 
     /// Takes the addresses for the host names of encrypted resolvers from the overrides and the hosts file.
     pub(crate) fn set_host_addresses(&mut self, overrides: &Overrides) {
         let mut found = Vec::new();
-        for host in self.all().into_iter().filter_map(Upstream::host_to_look_up) {
+        for host in self.all_resolvers().into_iter().filter_map(Upstream::host_to_look_up) {
             let addresses = overrides.addresses(host.wire()).unwrap_or_default();
-            let usable = addresses.iter().filter(|ip| !is_no_server(**ip));
+            let usable = addresses.iter().filter(|ip| !is_invalid_server_address(**ip));
             found.extend(usable.map(|ip| (host.clone(), *ip)));
         }
 
@@ -362,14 +362,14 @@ impl Upstreams {
     }
 
     /// Whether any resolver is asked with encryption, or answers are validated.
-    pub(crate) fn is_protected(&self) -> bool {
+    pub(crate) fn uses_encryption_or_dnssec(&self) -> bool {
         let is_encrypted = |upstream: &Upstream| upstream.transport != Transport::Plain;
-        self.validation.is_some() || self.all().into_iter().any(is_encrypted)
+        self.validation.is_some() || self.all_resolvers().into_iter().any(is_encrypted)
     }
 
     /// Whether the path to a resolver is secure, so that its AD bit means something (RFC 6840 section 5.8, RFC 4035
     /// section 4.9.3).
-    pub(super) fn trusts(&self, upstream: &Upstream) -> bool {
+    pub(super) fn trusts_ad_from(&self, upstream: &Upstream) -> bool {
         let is_plain = upstream.transport == Transport::Plain;
         self.trusts_ad || !is_plain || upstream.address.ip().to_canonical().is_loopback()
     }
@@ -379,7 +379,7 @@ impl Upstreams {
         if self.rules.is_empty() {
             return &self.default;
         }
-        suffixes(wire_lowercase_name)
+        name_suffixes(wire_lowercase_name)
             .find_map(|suffix| self.rules.get(suffix))
             .unwrap_or(&self.default)
     }
@@ -395,23 +395,23 @@ impl Upstreams {
     }
 
     /// Every resolver once, including those of rules.
-    pub(crate) fn all(&self) -> Vec<&Upstream> {
+    pub(crate) fn all_resolvers(&self) -> Vec<&Upstream> {
         let mut seen = HashSet::new();
         self.default
             .iter()
-            .chain(self.of_rules())
+            .chain(self.rule_resolvers())
             .filter(|upstream| seen.insert(*upstream))
             .collect()
     }
 
     /// The resolvers of all rules.
-    pub(super) fn of_rules(&self) -> impl Iterator<Item = &Upstream> {
+    pub(super) fn rule_resolvers(&self) -> impl Iterator<Item = &Upstream> {
         self.rules.values().flatten()
     }
 }
 
 /// The name and every name above it, the root last; empty for an invalid name.
-fn suffixes(wire: &[u8]) -> impl Iterator<Item = &[u8]> {
+fn name_suffixes(wire: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = Some(wire).filter(|wire| !wire.is_empty());
     std::iter::from_fn(move || {
         let now = rest?;
@@ -444,7 +444,7 @@ impl Overrides {
     /// few names of its address, that of a loopback address only the first: blocklists use loopback addresses too.
     pub fn add(&mut self, name: &Name, address: IpAddr, pointed_at: bool) {
         Arc::make_mut(&mut self.addresses).add(name.wire(), &[address]);
-        if !self.note_wildcard(name) && pointed_at && !address.is_unspecified() {
+        if !self.index_if_wildcard(name) && pointed_at && !address.is_unspecified() {
             let most = if address.is_loopback() { 1 } else { OWN_REVERSE_NAMES_MAX };
             let names = self.names.entry(reverse_name(address)).or_default();
             if names.len() < most && !names.contains(name) {
@@ -454,35 +454,35 @@ impl Overrides {
     }
 
     /// Notes that a name has no records but its addresses.
-    pub(crate) fn add_only(&mut self, name: &Name) {
+    pub(crate) fn mark_addresses_only(&mut self, name: &Name) {
         Arc::make_mut(&mut self.addresses).add(name.wire(), &[]);
         self.only.insert(name.wire().into());
-        self.note_wildcard(name);
+        self.index_if_wildcard(name);
     }
 
     /// Indexes a name if it is a wildcard, and returns whether it is.
-    fn note_wildcard(&mut self, name: &Name) -> bool {
+    fn index_if_wildcard(&mut self, name: &Name) -> bool {
         let domain = name.wire().strip_prefix(b"\x01*").filter(|domain| domain.len() > 1);
         domain.map(|domain| self.wildcards.insert(domain.into(), name.clone())).is_some()
     }
 
     /// The name whose addresses count: the name itself, or else the closest wildcard above it.
-    fn owner<'a>(&'a self, name: &'a [u8]) -> &'a [u8] {
+    fn find_matching_owner<'a>(&'a self, name: &'a [u8]) -> &'a [u8] {
         if self.wildcards.is_empty() || self.addresses(name).is_some() {
             return name;
         }
-        let wildcard = suffixes(name).skip(1).find_map(|domain| self.wildcards.get(domain));
+        let wildcard = name_suffixes(name).skip(1).find_map(|domain| self.wildcards.get(domain));
         wildcard.map_or(name, Name::wire)
     }
 
     /// The data of the records that a name in lower-case wire form has of this type, and their type. `None`: they are to
     /// be looked up elsewhere.
-    pub(crate) fn records(
+    pub(crate) fn find_records(
         &self,
         wire_lowercase_name: &[u8],
         qtype: RecordType,
     ) -> Option<(RecordType, Vec<Vec<u8>>)> {
-        let wire_lowercase_name = self.owner(wire_lowercase_name);
+        let wire_lowercase_name = self.find_matching_owner(wire_lowercase_name);
         let is_any = qtype == RecordType::ANY;
         if let Some(addresses) = self.addresses(wire_lowercase_name) {
             // With 0.0.0.0 or `::` a name is blocked.
@@ -493,10 +493,10 @@ impl Overrides {
             let (v4, v6): (Vec<&IpAddr>, Vec<&IpAddr>) =
                 addresses.iter().partition(|address| address.is_ipv4());
             return match qtype {
-                RecordType::AAAA => Some((qtype, octets(&v6))),
-                RecordType::A => Some((qtype, octets(&v4))),
-                _ if is_any && v4.is_empty() => Some((RecordType::AAAA, octets(&v6))),
-                _ if is_any => Some((RecordType::A, octets(&v4))),
+                RecordType::AAAA => Some((qtype, addresses_to_rdata(&v6))),
+                RecordType::A => Some((qtype, addresses_to_rdata(&v4))),
+                _ if is_any && v4.is_empty() => Some((RecordType::AAAA, addresses_to_rdata(&v6))),
+                _ if is_any => Some((RecordType::A, addresses_to_rdata(&v4))),
                 _ => is_only().then(|| (qtype, Vec::new())),
             };
         }
@@ -505,8 +505,8 @@ impl Overrides {
     }
 
     /// Whether this machine gives the name an address, or a host name to the reverse name.
-    pub(crate) fn has(&self, wire_lowercase_name: &[u8]) -> bool {
-        self.addresses.get(self.owner(wire_lowercase_name)).is_some()
+    pub(crate) fn contains_name(&self, wire_lowercase_name: &[u8]) -> bool {
+        self.addresses.get(self.find_matching_owner(wire_lowercase_name)).is_some()
             || self.names.contains_key(wire_lowercase_name)
     }
 
@@ -557,7 +557,7 @@ impl Overrides {
     }
 }
 
-fn octets(addresses: &[&IpAddr]) -> Vec<Vec<u8>> {
+fn addresses_to_rdata(addresses: &[&IpAddr]) -> Vec<Vec<u8>> {
     addresses.iter().map(|address| octets::of_ip(**address)).collect()
 }
 
@@ -693,7 +693,7 @@ mod tests {
         check("uncorp.example", "192.0.2.1");
         check("lab.corp.example", "10.0.0.2");
         check("x.lab.corp.example", "10.0.0.2");
-        assert_eq!(upstreams.all().len(), 3);
+        assert_eq!(upstreams.all_resolvers().len(), 3);
         let root = Upstreams::new(of("192.0.2.1"), vec![(Name::root(), of("10.0.0.1"))]);
         assert_eq!(root.for_name(name("a.b").wire()), of("10.0.0.1"));
         assert!(Upstreams::default().for_name(name("a").wire()).is_empty());

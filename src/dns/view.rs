@@ -25,10 +25,10 @@ mod nameservers;
 mod root_names;
 mod search_domains;
 
-pub(crate) use authentic::PageKind;
-use authentic::Trust;
-pub(super) use authentic::UNTRUSTED_WAY;
-pub(super) use group::Group;
+pub(crate) use authentic::PageProvenance;
+use authentic::PageTrustState;
+pub(super) use authentic::UNTRUSTED_PATH_TTL;
+pub(super) use group::BatchLookup;
 pub use image::{Image, ImageFault};
 pub(crate) use root_names::ReverseConsent;
 pub(crate) use search_domains::SearchDomains;
@@ -39,7 +39,7 @@ use super::{
     query_name::QueryName,
     special::Special,
     suffix,
-    table::{self, Table},
+    table::{self, PackedNameTable},
 };
 use crate::{
     id::Id,
@@ -57,13 +57,13 @@ use crate::{
 /// Names come from other people, so each process hashes them with a random seed.
 type HashMap<K, V> = GenericHashMap<K, V, RandomState, DefaultSharedPtr>;
 /// Ids are hashes already.
-type IdMap<V> = GenericHashMap<Id, V, BuildHasherDefault<FirstOctets>, DefaultSharedPtr>;
+type IdMap<V> = GenericHashMap<Id, V, BuildHasherDefault<IdPrefixHasher>, DefaultSharedPtr>;
 
 /// Uses the first octets of an id as its hash.
 #[derive(Clone, Default)]
-struct FirstOctets(u64);
+struct IdPrefixHasher(u64);
 
-impl Hasher for FirstOctets {
+impl Hasher for IdPrefixHasher {
     #[inline]
     fn write(&mut self, bytes: &[u8]) {
         if let Some(first) = bytes.first_chunk() {
@@ -147,12 +147,12 @@ pub struct PageMeta {
 pub struct PageView {
     meta: PageMeta,
     /// Every existing name, except an apex without records, which always exists.
-    nodes: Table,
+    nodes: PackedNameTable,
     /// Whether a query used this page since the flag was last cleared. All versions of a page share it.
     asked: Arc<AtomicBool>,
     /// The buckets of a light copy, whose names are `nodes` (N12). None for a whole page.
     buckets: Option<Arc<Buckets>>,
-    trust: Trust,
+    trust: PageTrustState,
 }
 
 /// Result of a walk from the anchor down to a name.
@@ -225,7 +225,7 @@ impl View {
 
     /// Sets the names of the configuration and the hosts file. They are answered if no page has them.
     #[must_use]
-    pub(crate) fn with_own_names(&self, own_names: Arc<Overrides>) -> View {
+    pub(crate) fn with_local_overrides(&self, own_names: Arc<Overrides>) -> View {
         View { own_names, awaits_hosts: false, ..self.clone() }
     }
 
@@ -238,11 +238,11 @@ impl View {
 
     /// Sets whether only web names without an address get the gateway's address.
     #[must_use]
-    pub(crate) fn keeping_addresses(self, keeps_addresses: bool) -> View {
+    pub(crate) fn with_web_addresses_kept(self, keeps_addresses: bool) -> View {
         View { keeps_addresses, ..self }
     }
 
-    pub(crate) fn keeps_addresses(&self) -> bool {
+    pub(crate) fn keeps_web_addresses(&self) -> bool {
         self.keeps_addresses
     }
 
@@ -252,9 +252,9 @@ impl View {
         self.gateway.as_ref().map(|(address, labels)| (*address, &labels[..]))
     }
 
-    /// Holds back names outside the pages until [`View::with_own_names`], because the hosts file may block them.
+    /// Holds back names outside the pages until [`View::with_local_overrides`], because the hosts file may block them.
     #[must_use]
-    pub(crate) fn awaiting_hosts(&self) -> View {
+    pub(crate) fn with_hosts_file_pending(&self) -> View {
         View { awaits_hosts: true, ..self.clone() }
     }
 
@@ -273,7 +273,7 @@ impl View {
     /// operator chose that name.
     pub fn collides(&self, name: &Name) -> bool {
         let path = QueryName::from(name);
-        self.anchor(&path).is_some_and(|(label, _)| self.is_hidden(&path, label))
+        self.find_deepest_anchor(&path).is_some_and(|(label, _)| self.is_hidden_by_public_dns(&path, label))
     }
 
     /// Adds an anchor: trusts `page` for `name` and everything below it (T2).
@@ -327,7 +327,7 @@ impl View {
         sets: &RecordSets,
         ttl_cap: Option<u32>,
     ) -> View {
-        self.changed(page, |page| page.put(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX)))
+        self.with_page_modified(page, |page| page.put_entry(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX)))
     }
 
     /// Does the same as [`View::with_entry`] for many entries of one page.
@@ -337,43 +337,43 @@ impl View {
         page: &Id,
         entries: impl IntoIterator<Item = (&'e Owner, &'e RecordSets, Option<u32>)>,
     ) -> View {
-        self.changed(page, |page| {
+        self.with_page_modified(page, |page| {
             for (owner, sets, ttl_cap) in entries {
-                page.put(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX));
+                page.put_entry(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX));
             }
         })
     }
 
     /// Adds a light copy, or updates it with the entries that have changed (N12). Empty sets delete a name.
     #[must_use]
-    pub(crate) fn with_light(
+    pub(crate) fn with_light_copy(
         &self,
         meta: PageMeta,
         buckets: Arc<Buckets>,
         entries: &[(Owner, RecordSets)],
     ) -> View {
-        let mut page = match self.page(&meta.id).filter(|page| page.is_light()) {
+        let mut page = match self.page(&meta.id).filter(|page| page.is_light_copy()) {
             Some(before) => PageView { meta, ..before.clone() },
-            None => PageView::new(meta, Table::new()),
+            None => PageView::new(meta, PackedNameTable::new()),
         };
         // A demonstration is never fetched (P6).
-        (page.buckets, page.trust.kind) = (Some(buckets), PageKind::Real);
+        (page.buckets, page.trust.kind) = (Some(buckets), PageProvenance::Real);
         for (owner, sets) in entries {
-            page.put(owner.wire(), sets, u32::MAX);
+            page.put_entry(owner.wire(), sets, u32::MAX);
         }
         self.with_built(page)
     }
 
     /// Whether a page is a light copy.
-    pub(crate) fn is_light(&self, page: &Id) -> bool {
-        self.page(page).is_some_and(PageView::is_light)
+    pub(crate) fn is_light_copy(&self, page: &Id) -> bool {
+        self.page(page).is_some_and(PageView::is_light_copy)
     }
 
     /// Updates a page to a new seal: its SOA serial, and the maximum TTL of negative answers, which a seal
     /// may change (G4).
     #[must_use]
     pub fn with_seal(&self, page: &Id, serial: u32, absence_ttl: u32) -> View {
-        self.changed(page, |page| {
+        self.with_page_modified(page, |page| {
             page.meta.serial = serial;
             page.meta.absence_ttl = absence_ttl;
         })
@@ -382,7 +382,7 @@ impl View {
     /// Marks the page as fresh or as possibly outdated (T6).
     #[must_use]
     pub fn with_fresh(&self, page: &Id, fresh: bool) -> View {
-        self.changed(page, |page| page.meta.fresh = fresh)
+        self.with_page_modified(page, |page| page.meta.fresh = fresh)
     }
 
     /// Records a problem with a page, whether it is held or not.
@@ -430,15 +430,15 @@ impl View {
     /// unless a page on the way is missing.
     pub fn walk(&self, name: &Name) -> Vec<&PageView> {
         let mut pages = Vec::new();
-        self.find(&QueryName::from(name), RecordType::A, |page| pages.push(page));
+        self.walk_to_authority(&QueryName::from(name), RecordType::A, |page| pages.push(page));
         pages
     }
 
     /// Finds the page that is authoritative for `qtype` at `path`, and marks all pages on the way as used.
     /// Labels are counted in `path`, including the suffix.
-    pub(crate) fn place(&self, path: &QueryName, qtype: RecordType) -> Authority<'_> {
-        let place = self.find(path, qtype, PageView::note_asked);
-        if self.arriving.is_empty() { place } else { self.hold_back(place) }
+    pub(crate) fn find_authority(&self, path: &QueryName, qtype: RecordType) -> Authority<'_> {
+        let place = self.walk_to_authority(path, qtype, PageView::mark_queried);
+        if self.arriving.is_empty() { place } else { self.treat_held_page_as_missing(place) }
     }
 
     /// The pages that queries used since the last call.
@@ -447,7 +447,7 @@ impl View {
         asked.map(|page| page.meta.id).collect()
     }
 
-    pub(crate) fn own_names(&self) -> &Overrides {
+    pub(crate) fn local_overrides(&self) -> &Overrides {
         &self.own_names
     }
 
@@ -463,29 +463,29 @@ impl View {
             && !icann::is_delegated(top().strip_suffix(&[0]).unwrap_or_default())
     }
 
-    pub(super) fn awaits_hosts(&self) -> bool {
+    pub(super) fn is_hosts_file_pending(&self) -> bool {
         self.awaits_hosts
     }
 
-    pub(super) fn is_of_network(&self, name: &QueryName) -> bool {
+    pub(super) fn is_in_network_zone(&self, name: &QueryName) -> bool {
         self.network_zones.iter().any(|zone| name.cut_at(zone.wire()).is_some())
     }
 
-    pub(super) fn special(&self) -> &Special {
+    pub(super) fn special_names(&self) -> &Special {
         &self.special
     }
 
     /// Whether a name is hidden, and the root page has its top-level domain. Only then an answer needs an
     /// explanation.
-    pub(crate) fn hides(&self, path: &QueryName) -> bool {
-        let Some((label, id)) = self.anchor(path) else { return false };
+    pub(crate) fn hides_root_page_name(&self, path: &QueryName) -> bool {
+        let Some((label, id)) = self.find_deepest_anchor(path) else { return false };
         let known = |page: &PageView| page.node(path.owner(label - 1, label)).is_some();
-        self.is_hidden(path, label) && self.page(&id).is_some_and(known)
+        self.is_hidden_by_public_dns(path, label) && self.page(&id).is_some_and(known)
     }
 
     /// The deepest anchor at or above the name, and the label at which its name begins.
     #[inline]
-    fn anchor(&self, path: &QueryName) -> Option<(usize, Id)> {
+    fn find_deepest_anchor(&self, path: &QueryName) -> Option<(usize, Id)> {
         let labels = path.labels();
         let is_depth = |label: &usize| self.anchor_depths >> (labels - label) & 1 == 1;
         let anchor = |label| match label == labels {
@@ -497,15 +497,15 @@ impl View {
 
     /// Whether the public DNS hides the name; `label` is that of the anchor.
     #[inline]
-    fn is_hidden(&self, path: &QueryName, label: usize) -> bool {
+    fn is_hidden_by_public_dns(&self, path: &QueryName, label: usize) -> bool {
         if label == 0 || label != path.labels() {
             return false;
         }
         let tld = path.owner(label - 1, label);
-        icann::is_delegated(&tld[1..]) && !self.is_given_to_root(path)
+        icann::is_delegated(&tld[1..]) && !self.is_answered_by_root_page(path)
     }
 
-    fn find<'v>(
+    fn walk_to_authority<'v>(
         &'v self,
         path: &QueryName,
         qtype: RecordType,
@@ -523,8 +523,8 @@ impl View {
                 first: None,
             });
         }
-        let Some((mut label, mut id)) = self.anchor(path) else { return Authority::Nowhere };
-        if real.is_none() && self.is_hidden(path, label) {
+        let Some((mut label, mut id)) = self.find_deepest_anchor(path) else { return Authority::Nowhere };
+        if real.is_none() && self.is_hidden_by_public_dns(path, label) {
             self.page(&id).into_iter().for_each(passing);
             return Authority::Nowhere;
         }
@@ -534,7 +534,7 @@ impl View {
             let page = self.page(&id).filter(|page| page.meta.name.wire() == path.suffix(label));
             if let Some((above, ttl_max)) = above
                 && label == 0
-                && speaks_above(qtype, page)
+                && is_answered_by_parent(qtype, page)
             {
                 return Authority::Page(AuthoritativePage {
                     page: above,
@@ -553,14 +553,14 @@ impl View {
                 return Authority::Page(AuthoritativePage { page, cut: label, ttl_max, first });
             };
             // A light copy keeps the bucket of a link that is in use.
-            page.knows(path.owner(label - 1, label));
-            let of_page = if page.is_trusted() { u32::MAX } else { UNTRUSTED_WAY };
+            page.has_data_for_owner(path.owner(label - 1, label));
+            let of_page = if page.is_trusted() { u32::MAX } else { UNTRUSTED_PATH_TTL };
             soft_ttl = soft_ttl.min(link.soft_ttl).min(of_page);
             (above, id, label) = (Some((page, ttl_max)), link.page, label - 1);
         }
     }
 
-    fn changed(&self, page: &Id, change: impl FnOnce(&mut PageView)) -> View {
+    fn with_page_modified(&self, page: &Id, change: impl FnOnce(&mut PageView)) -> View {
         let mut view = self.clone();
         if let Some(page) = view.pages.get_mut(page) {
             change(Arc::make_mut(page));
@@ -574,11 +574,11 @@ impl View {
 /// PAGE records exist only above the zone cut, as DS does (RFC 4035 section 3.1.4.1). A BEACON may exist on
 /// both sides. The one in the page below is newer, so the record next to the link is used only where the other is
 /// missing.
-fn speaks_above(qtype: RecordType, below: Option<&PageView>) -> bool {
+fn is_answered_by_parent(qtype: RecordType, below: Option<&PageView>) -> bool {
     match qtype {
         RecordType::PAGE | RecordType::DS => true,
         RecordType::BEACON => {
-            below.is_none_or(|page| page.knows(b""))
+            below.is_none_or(|page| page.has_data_for_owner(b""))
                 && below.and_then(|page| page.node(b"")?.get(RecordType::BEACON)).is_none()
         }
         _ => false,
@@ -592,8 +592,8 @@ impl Default for View {
 }
 
 impl PageView {
-    fn new(meta: PageMeta, nodes: Table) -> PageView {
-        PageView { meta, nodes, asked: Arc::default(), buckets: None, trust: Trust::default() }
+    fn new(meta: PageMeta, nodes: PackedNameTable) -> PageView {
+        PageView { meta, nodes, asked: Arc::default(), buckets: None, trust: PageTrustState::default() }
     }
 
     /// Builds a page. Later entries with the same owner replace earlier ones.
@@ -603,14 +603,14 @@ impl PageView {
     ) -> PageView {
         // Children are counted separately, since looking up each name and its parent before inserting it
         // takes longer than inserting.
-        let mut counts = Counts::default();
+        let mut counts = ChildCounts::default();
         let present = entries.into_iter().filter(|(_, sets)| !sets.is_empty());
-        let nodes = Table::gather(present.map(|(owner, sets)| {
-            count_below(&mut counts, owner.wire());
+        let nodes = PackedNameTable::from_packed_names(present.map(|(owner, sets)| {
+            count_at_parent(&mut counts, owner.wire());
             PackedName::build(owner.wire(), 0, &sets, u32::MAX)
         }));
         let mut page = PageView::new(meta, nodes);
-        page.count_children(counts);
+        page.store_child_counts(counts);
         page
     }
 
@@ -620,32 +620,32 @@ impl PageView {
         names: usize,
         entries: impl Iterator<Item = EntryRef<'e>>,
     ) -> PageView {
-        let mut counts = Counts::default();
-        let mut nodes = table::Builder::new(names);
+        let mut counts = ChildCounts::default();
+        let mut nodes = table::NameTableBuilder::new(names);
         for entry in entries.filter(|entry| !entry.is_empty()) {
-            count_below(&mut counts, entry.owner);
+            count_at_parent(&mut counts, entry.owner);
             nodes.push(entry.owner, |octets| {
-                PackedName::build_in(octets, entry.owner, 0, &entry, u32::MAX);
+                PackedName::build_into(octets, entry.owner, 0, &entry, u32::MAX);
             });
         }
         let mut page = PageView::new(meta, nodes.finish());
-        page.count_children(counts);
+        page.store_child_counts(counts);
         page
     }
 
     /// Stores the number of children of each parent, and creates empty non-terminals.
-    fn count_children(&mut self, counts: Counts) {
-        climb(counts, |owner, count| {
-            let is_made = !self.nodes.set_children(owner, count);
+    fn store_child_counts(&mut self, counts: ChildCounts) {
+        visit_parents_bottom_up(counts, |owner, count| {
+            let is_made = !self.nodes.set_child_count(owner, count);
             if is_made {
-                self.nodes.put(&PackedName::build(owner, count, &RecordSets::NONE, 0));
+                self.nodes.insert(&PackedName::build(owner, count, &RecordSets::NONE, 0));
             }
             Some(is_made)
         });
     }
 
     /// Written only if it changes, because other processors read the same cache line.
-    fn note_asked(&self) {
+    fn mark_queried(&self) {
         if !self.asked.load(Ordering::Relaxed) {
             self.asked.store(true, Ordering::Relaxed);
         }
@@ -663,13 +663,13 @@ impl PageView {
     }
 
     #[inline]
-    pub(crate) fn is_light(&self) -> bool {
+    pub(crate) fn is_light_copy(&self) -> bool {
         self.buckets.is_some()
     }
 
     /// Whether the page knows if this owner has an entry. A light copy marks the owner's bucket as used.
     #[inline]
-    pub(super) fn knows(&self, owner: &[u8]) -> bool {
+    pub(super) fn has_data_for_owner(&self, owner: &[u8]) -> bool {
         self.buckets().is_none_or(|buckets| buckets.use_key(&owner_key(owner)))
     }
 
@@ -693,42 +693,42 @@ impl PageView {
         self.nodes.iter()
     }
 
-    fn put(&mut self, owner: &[u8], sets: &RecordSets, ttl_cap: u32) {
-        self.trust.mark(owner, ttl_cap < u32::MAX);
+    fn put_entry(&mut self, owner: &[u8], sets: &RecordSets, ttl_cap: u32) {
+        self.trust.mark_unsealed(owner, ttl_cap < u32::MAX);
         let children = self.node(owner).map(PackedName::children);
         if !sets.is_empty() || children.is_some_and(|count| count > 0) {
-            self.nodes.put(&PackedName::build(owner, children.unwrap_or(0), sets, ttl_cap));
+            self.nodes.insert(&PackedName::build(owner, children.unwrap_or(0), sets, ttl_cap));
             if children.is_none() {
-                self.adopt(owner);
+                self.add_to_parent_count(owner);
             }
         } else if children.is_some() {
             self.nodes.remove(owner);
-            self.disown(owner);
+            self.remove_from_parent_count(owner);
         }
     }
 
     /// Counts a new name at its parent, and creates the parent if necessary.
-    fn adopt(&mut self, owner: &[u8]) {
-        let Some(parent) = parent(owner) else { return };
+    fn add_to_parent_count(&mut self, owner: &[u8]) {
+        let Some(parent) = parent_owner(owner) else { return };
         match self.node(parent).map(PackedName::children) {
-            Some(children) => drop(self.nodes.set_children(parent, children + 1)),
+            Some(children) => drop(self.nodes.set_child_count(parent, children + 1)),
             None => {
-                self.nodes.put(&PackedName::build(parent, 1, &RecordSets::NONE, 0));
-                self.adopt(parent);
+                self.nodes.insert(&PackedName::build(parent, 1, &RecordSets::NONE, 0));
+                self.add_to_parent_count(parent);
             }
         }
     }
 
     /// Removes a name from its parent's count, and removes a parent that is empty now.
-    fn disown(&mut self, owner: &[u8]) {
-        let Some(parent) = parent(owner) else { return };
+    fn remove_from_parent_count(&mut self, owner: &[u8]) {
+        let Some(parent) = parent_owner(owner) else { return };
         let Some(node) = self.node(parent) else { return };
         if node.children() == 1 && node.is_empty() {
             self.nodes.remove(parent);
-            self.disown(parent);
+            self.remove_from_parent_count(parent);
         } else {
             let left = node.children().saturating_sub(1);
-            self.nodes.set_children(parent, left);
+            self.nodes.set_child_count(parent, left);
         }
     }
 
@@ -739,23 +739,23 @@ impl PageView {
         v6[15] = 1;
         let records = [(RecordType::A, ttl, vec![127, 0, 0, 1]), (RecordType::AAAA, ttl, v6)];
         let meta = PageMeta { name, id: Id::ZERO, serial: 0, fresh: true, absence_ttl: u32::MAX };
-        let mut page = PageView::new(meta, Table::new());
+        let mut page = PageView::new(meta, PackedNameTable::new());
         for owner in ["@", "*"] {
             let owner = Owner::parse(owner, &page.meta.name).expect("a valid owner");
             let sets = RecordSets::gather(records.clone(), &owner, &page.meta.name)
                 .expect("addresses are valid at any owner");
-            page.put(owner.wire(), &sets, u32::MAX);
+            page.put_entry(owner.wire(), &sets, u32::MAX);
         }
         page
     }
 }
 
 /// Number of children, by owner name.
-type Counts = std::collections::HashMap<Box<[u8]>, u32>;
+type ChildCounts = std::collections::HashMap<Box<[u8]>, u32>;
 
 /// Counts a name at its parent.
-fn count_below(counts: &mut Counts, owner: &[u8]) {
-    let Some(above) = parent(owner) else { return };
+fn count_at_parent(counts: &mut ChildCounts, owner: &[u8]) {
+    let Some(above) = parent_owner(owner) else { return };
     match counts.get_mut(above) {
         Some(count) => *count += 1,
         None => drop(counts.insert(above.into(), 1)),
@@ -765,12 +765,12 @@ fn count_below(counts: &mut Counts, owner: &[u8]) {
 /// Calls `look` for each parent with the number of its children, longest names first, because a parent is
 /// shorter than its children. `look` returns true if the parent is a new empty non-terminal, which then
 /// counts as a child itself; `None` stops.
-fn climb(counts: Counts, mut look: impl FnMut(&[u8], u32) -> Option<bool>) -> Option<()> {
+fn visit_parents_bottom_up(counts: ChildCounts, mut look: impl FnMut(&[u8], u32) -> Option<bool>) -> Option<()> {
     let rows = counts.into_iter().map(|(owner, count)| ((owner.len(), owner), count));
     let mut rows: BTreeMap<(usize, Box<[u8]>), u32> = rows.collect();
     while let Some(((_, owner), count)) = rows.pop_last() {
         if look(&owner, count)?
-            && let Some(above) = parent(&owner)
+            && let Some(above) = parent_owner(&owner)
         {
             *rows.entry((above.len(), above.into())).or_default() += 1;
         }
@@ -780,7 +780,7 @@ fn climb(counts: Counts, mut look: impl FnMut(&[u8], u32) -> Option<bool>) -> Op
 
 /// The owner without its leftmost label. `None` when the parent is the apex, whose children are not counted:
 /// it always exists, and building a page would update it a million times.
-fn parent(owner: &[u8]) -> Option<&[u8]> {
+fn parent_owner(owner: &[u8]) -> Option<&[u8]> {
     let (&len, rest) = owner.split_first()?;
     rest.get(usize::from(len)..).filter(|parent| !parent.is_empty())
 }

@@ -2,7 +2,7 @@
 
 pub use super::response::{write, write_with};
 use super::{
-    layout::{ANCOUNT, ARCOUNT, HEADER, NSCOUNT, count, has_type, question_end, skip_name, ttl_at},
+    layout::{ANCOUNT_OFFSET, ARCOUNT_OFFSET, HEADER_BYTES, NSCOUNT_OFFSET, read_record_count, has_type, question_end, skip_name, ttl_at},
     query::Query,
 };
 use crate::{
@@ -73,15 +73,15 @@ pub struct EdnsOption {
 
 /// Truncates a response: only the header, with TC set, and the question of `question` octets stay.
 pub(super) fn truncate(response: &mut Vec<u8>, question: usize) {
-    response.truncate(HEADER + question);
-    if let Some(counts) = response.get_mut(ANCOUNT..HEADER) {
+    response.truncate(HEADER_BYTES + question);
+    if let Some(counts) = response.get_mut(ANCOUNT_OFFSET..HEADER_BYTES) {
         counts.fill(0);
-        response[FLAGS] |= TC;
+        response[FLAGS_OFFSET] |= FLAG_TC;
     }
 }
 
-const FLAGS: usize = 2;
-const TC: u8 = 0x02;
+const FLAGS_OFFSET: usize = 2;
+const FLAG_TC: u8 = 0x02;
 /// The code of extended errors (RFC 8914 section 2).
 pub(super) const EDE_OPTION: u16 = 15;
 
@@ -89,9 +89,9 @@ pub(super) const EDE_OPTION: u16 = 15;
 /// SOA's TTL and MINIMUM (RFC 8484 section 5.1, RFC 2308 section 5). 0 without either.
 pub fn smallest_ttl(response: &[u8]) -> u32 {
     let Some(mut at) = question_end(response) else { return 0 };
-    for counter in [ANCOUNT, NSCOUNT] {
+    for counter in [ANCOUNT_OFFSET, NSCOUNT_OFFSET] {
         let mut smallest = None;
-        for _ in 0..count(response, counter) {
+        for _ in 0..read_record_count(response, counter) {
             let Some((mut ttl, end)) = ttl_at(response, at) else { return 0 };
             if has_type(response, at, RecordType::SOA)
                 && let Some(minimum) = response[..end].last_chunk()
@@ -109,9 +109,9 @@ pub fn smallest_ttl(response: &[u8]) -> u32 {
 }
 
 /// Offset of the last record.
-pub(super) fn last_record(response: &[u8]) -> Option<usize> {
+pub(super) fn last_record_offset(response: &[u8]) -> Option<usize> {
     let mut at = question_end(response)?;
-    let counts = [ANCOUNT, NSCOUNT, ARCOUNT].map(|counter| u32::from(count(response, counter)));
+    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET].map(|counter| u32::from(read_record_count(response, counter)));
     let records: u32 = counts.iter().sum();
     for _ in 1..records {
         (_, at) = ttl_at(response, at)?;
@@ -121,10 +121,10 @@ pub(super) fn last_record(response: &[u8]) -> Option<usize> {
 
 /// Offset of the TSIG record, if the message has one. The outer `None`: the records do not fill the message exactly, or
 /// a TSIG record is not the last additional record (RFC 8945 section 5.2).
-pub(super) fn tsig_record(message: &[u8]) -> Option<Option<usize>> {
-    message.get(..HEADER)?;
+pub(super) fn find_tsig_offset(message: &[u8]) -> Option<Option<usize>> {
+    message.get(..HEADER_BYTES)?;
     let mut at = question_end(message)?;
-    let counts = [ANCOUNT, NSCOUNT, ARCOUNT].map(|counter| u32::from(count(message, counter)));
+    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET].map(|counter| u32::from(read_record_count(message, counter)));
     let mut found = None;
     for _ in 0..counts.iter().sum::<u32>() {
         if found.is_some() {
@@ -137,15 +137,15 @@ pub(super) fn tsig_record(message: &[u8]) -> Option<Option<usize>> {
 }
 
 /// Adds `change` to the number of additional records.
-pub(super) fn count_additional(message: &mut [u8], change: i16) {
-    let changed = count(message, ARCOUNT).saturating_add_signed(change);
-    if let Some(field) = message.get_mut(ARCOUNT..HEADER) {
+pub(super) fn adjust_additional_count(message: &mut [u8], change: i16) {
+    let changed = read_record_count(message, ARCOUNT_OFFSET).saturating_add_signed(change);
+    if let Some(field) = message.get_mut(ARCOUNT_OFFSET..HEADER_BYTES) {
         field.copy_from_slice(&changed.to_be_bytes());
     }
 }
 
 /// Offsets of the TTLs of all records but an OPT.
-pub(super) fn ttls(response: &[u8]) -> Option<Box<[u16]>> {
+pub(super) fn ttl_offsets(response: &[u8]) -> Option<Box<[u16]>> {
     let mut at = question_end(response)?;
     let mut offsets = Vec::new();
     while at < response.len() {
@@ -159,6 +159,6 @@ pub(super) fn ttls(response: &[u8]) -> Option<Box<[u16]>> {
 }
 
 /// Whether a message has the AD flag.
-pub(super) fn has_ad(message: &[u8]) -> bool {
+pub(super) fn has_ad_flag(message: &[u8]) -> bool {
     message.get(3).is_some_and(|flags| flags & 0x20 != 0)
 }

@@ -33,11 +33,11 @@ use tokio::{
 use super::{
     Service,
     batch::{Batch, ReturnPath},
-    batch_context::{BatchContext, Paths},
+    batch_context::{BatchContext, NameBuffers},
     query_name::QueryName,
     response_cache::ResponseCache,
-    service::Answering,
-    shutdown::Shutdown,
+    service::PendingResponseFuture,
+    shutdown::ShutdownSignal,
 };
 use crate::{
     limits::{DNS_UDP_BATCH, DNS_WORKERS_MAX},
@@ -50,7 +50,7 @@ use crate::{
 };
 
 /// Number of workers: one for each processor that this process may use.
-pub(super) fn count() -> usize {
+pub(super) fn worker_count() -> usize {
     thread::available_parallelism().map_or(1, usize::from).min(DNS_WORKERS_MAX)
 }
 
@@ -60,11 +60,11 @@ pub(super) struct WorkerContext {
     pub(super) service: Service,
     /// Permits for queries that are forwarded.
     pub(super) waiting: Arc<Semaphore>,
-    pub(super) shutdown: Shutdown,
+    pub(super) shutdown: ShutdownSignal,
 }
 
 /// The worker threads. Dropping this stops them.
-pub(super) struct Workers {
+pub(super) struct UdpWorkers {
     /// The workers stop immediately when this is dropped.
     end: Option<watch::Sender<()>>,
     /// Dropping this hands the workers that wait for their sockets back to their runtimes.
@@ -74,7 +74,7 @@ pub(super) struct Workers {
     threads: Vec<JoinHandle<()>>,
 }
 
-impl Workers {
+impl UdpWorkers {
     /// Starts one thread for each list of sockets.
     ///
     /// # Errors
@@ -82,20 +82,20 @@ impl Workers {
     pub(super) fn start(
         sockets: Vec<Vec<UdpSocket>>,
         context: &WorkerContext,
-    ) -> io::Result<Workers> {
+    ) -> io::Result<UdpWorkers> {
         let (end, ending) = watch::channel(());
         let (alive, ended) = mpsc::channel(1);
         let (waker, waiter) = waker::pair()?;
         let waiter = Arc::new(waiter);
         let mut workers =
-            Workers { end: Some(end), waker: Some(waker), ended, threads: Vec::new() };
+            UdpWorkers { end: Some(end), waker: Some(waker), ended, threads: Vec::new() };
 
         for (n, sockets) in sockets.into_iter().enumerate() {
             let runtime = runtime::Builder::new_current_thread()
                 .enable_all()
                 .event_interval(EVENT_INTERVAL)
                 .build()?;
-            let sockets = sockets.into_iter().map(Source::new).collect::<io::Result<_>>()?;
+            let sockets = sockets.into_iter().map(WorkerSocket::new).collect::<io::Result<_>>()?;
             let waiter = waiter.clone();
             let context = context.clone();
             let alive = alive.clone();
@@ -103,10 +103,10 @@ impl Workers {
             let thread = thread::Builder::new().name(format!("dns-udp-{n}"));
             workers.threads.push(thread.spawn(move || {
                 scheduling::claim_processor(n);
-                let worker = Worker { context };
+                let worker = UdpWorker { context };
                 runtime.block_on(async {
                     tokio::select! {
-                        () = worker.answer(sockets, waiter) => {}
+                        () = worker.serve_until_shutdown(sockets, waiter) => {}
                         _ = ending.changed() => {}
                     }
                 });
@@ -117,14 +117,14 @@ impl Workers {
     }
 
     /// Returns when all answers are sent. The shutdown must have begun.
-    pub(super) async fn ended(&mut self) {
+    pub(super) async fn wait_until_finished(&mut self) {
         self.waker = None;
         // Nothing is ever sent.
         let _ = self.ended.recv().await;
     }
 }
 
-impl Drop for Workers {
+impl Drop for UdpWorkers {
     fn drop(&mut self) {
         self.end = None;
         self.waker = None;
@@ -138,21 +138,21 @@ impl Drop for Workers {
 const EVENT_INTERVAL: u32 = 8;
 
 /// A socket of a worker.
-struct Source {
-    outbox: Arc<Outbox>,
+struct WorkerSocket {
+    outbox: Arc<DeferredResponseQueue>,
     /// Stopped while the socket is too busy for it or the worker has no tasks: for a socket in an epoll, the kernel
     /// takes a lock and calls the epoll after each answer that it has sent, which is a twentieth of the time per answer.
     watch: ReadWatch,
 }
 
-impl Source {
-    fn new(socket: UdpSocket) -> io::Result<Source> {
+impl WorkerSocket {
+    fn new(socket: UdpSocket) -> io::Result<WorkerSocket> {
         let socket = Arc::new(socket);
-        Ok(Source { watch: ReadWatch::new(&socket)?, outbox: Arc::new(Outbox::new(socket)) })
+        Ok(WorkerSocket { watch: ReadWatch::new(&socket)?, outbox: Arc::new(DeferredResponseQueue::new(socket)) })
     }
 
     /// Hands a busy socket back to the runtime.
-    async fn wait_again(&mut self) {
+    async fn return_to_runtime(&mut self) {
         while let Err(error) = self.watch.start() {
             tracing::warn!(%error, "cannot wait for UDP queries; trying again");
             sleep(100 * RETRY_PAUSE).await;
@@ -160,35 +160,35 @@ impl Source {
     }
 }
 
-struct Worker {
+struct UdpWorker {
     context: WorkerContext,
 }
 
 /// The memory that a worker uses for every batch.
-struct Buffers {
+struct BatchBuffers {
     batch: Batch,
-    paths: Box<Paths>,
+    paths: Box<NameBuffers>,
     replies: ResponseCache,
     /// Whether the last batch may have started a task.
     may_have_task: bool,
 }
 
 /// Each query that waits holds a clone.
-type Alive = mpsc::Sender<()>;
+type PendingQueryGuard = mpsc::Sender<()>;
 
-impl Worker {
+impl UdpWorker {
     /// Answers queries until the server shuts down, and then finishes the pending queries.
-    async fn answer(self, mut sources: Vec<Source>, waiter: Arc<Waiter>) {
+    async fn serve_until_shutdown(self, mut sources: Vec<WorkerSocket>, waiter: Arc<Waiter>) {
         let (alive, mut answered) = mpsc::channel(1);
         let paths = Box::new([QueryName::ROOT; _]);
-        let mut buffers = Buffers {
+        let mut buffers = BatchBuffers {
             batch: Batch::new(),
             paths,
             replies: ResponseCache::new(),
             may_have_task: false,
         };
         let mut shutdown = self.context.shutdown.clone();
-        let mut stop = std::pin::pin!(shutdown.begun());
+        let mut stop = std::pin::pin!(shutdown.wait_for_start());
         let runtime = Handle::current().metrics();
         let mut waiter = Some(waiter);
         let mut next = 0;
@@ -196,20 +196,20 @@ impl Worker {
             if runtime.num_alive_tasks() == 0 {
                 waiter.take_if(|waiter| {
                     sources.iter_mut().for_each(|source| source.watch.stop());
-                    !self.answer_until_task(&sources, waiter, &runtime, &mut buffers, &alive)
+                    !self.serve_blocking_until_task(&sources, waiter, &runtime, &mut buffers, &alive)
                 });
             }
 
             let at = tokio::select! {
                 biased;
-                at = poll_fn(|context| poll_ready(&sources, next, context)) => at,
+                at = poll_fn(|context| poll_readable_socket(&sources, next, context)) => at,
                 () = &mut stop => break,
             };
             // The other sockets come first in the next turn.
             next = at + 1;
-            let is_busy = self.turn(&mut sources[at], &mut buffers, &alive);
+            let is_busy = self.serve_socket_batches(&mut sources[at], &mut buffers, &alive);
             if !is_busy {
-                sources[at].wait_again().await;
+                sources[at].return_to_runtime().await;
             } else if stop.as_mut().now_or_never().is_some() {
                 break;
             }
@@ -227,24 +227,24 @@ impl Worker {
 
     /// Blocks the runtime and answers queries, until a query starts a task. Returns false if the waiter was stopped instead.
     #[inline(never)]
-    fn answer_until_task(
+    fn serve_blocking_until_task(
         &self,
-        sources: &[Source],
+        sources: &[WorkerSocket],
         waiter: &Waiter,
         runtime: &RuntimeMetrics,
-        buffers: &mut Buffers,
-        alive: &Alive,
+        buffers: &mut BatchBuffers,
+        alive: &PendingQueryGuard,
     ) -> bool {
         let mut set = waiter.with(&mut sources.iter().map(|source| &*source.outbox.socket));
-        let mut batch_size = FEW;
+        let mut batch_size = BUFFERS_PER_DATAGRAM;
         while set.wait() {
             for (n, source) in sources.iter().enumerate() {
                 if !set.is_ready(n) {
                     continue;
                 }
-                for _ in 0..TURN {
+                for _ in 0..BATCHES_PER_SOCKET_MAX {
                     let Ok(received) =
-                        self.answer_batch(&source.outbox, batch_size, buffers, alive)
+                        self.receive_and_answer_batch(&source.outbox, batch_size, buffers, alive)
                     else {
                         break;
                     };
@@ -253,7 +253,7 @@ impl Worker {
                     }
 
                     let is_drained = received < batch_size;
-                    batch_size = (received * FEW).clamp(FEW, DNS_UDP_BATCH);
+                    batch_size = (received * BUFFERS_PER_DATAGRAM).clamp(BUFFERS_PER_DATAGRAM, DNS_UDP_BATCH);
                     if is_drained {
                         break;
                     }
@@ -264,9 +264,9 @@ impl Worker {
     }
 
     /// Answers a limited number of batches from one socket. Returns whether it may have more.
-    fn turn(&self, source: &mut Source, buffers: &mut Buffers, alive: &Alive) -> bool {
+    fn serve_socket_batches(&self, source: &mut WorkerSocket, buffers: &mut BatchBuffers, alive: &PendingQueryGuard) -> bool {
         let outbox = source.outbox.clone();
-        let mut answer_batch = || self.answer_batch(&outbox, DNS_UDP_BATCH, buffers, alive);
+        let mut answer_batch = || self.receive_and_answer_batch(&outbox, DNS_UDP_BATCH, buffers, alive);
         let have_tasks = || alive.strong_count() > 1;
 
         if source.watch.is_started() {
@@ -276,7 +276,7 @@ impl Worker {
                 loop {
                     let received = answer_batch()?;
                     total += received;
-                    if received == 0 || total >= MANY {
+                    if received == 0 || total >= BUSY_SOCKET_DATAGRAMS {
                         return Ok(());
                     }
                     // Several datagrams at once are likely followed by more.
@@ -291,10 +291,10 @@ impl Worker {
             source.watch.stop();
         }
 
-        for round in 1..=TURN {
+        for round in 1..=BATCHES_PER_SOCKET_MAX {
             match answer_batch() {
                 Err(_) => return false,
-                Ok(received) if have_tasks() && (received < DNS_UDP_BATCH || round >= ROUNDS) => {
+                Ok(received) if have_tasks() && (received < DNS_UDP_BATCH || round >= BATCHES_BEFORE_YIELD_MAX) => {
                     break;
                 }
                 Ok(_) => {}
@@ -304,34 +304,34 @@ impl Worker {
     }
 
     /// Receives at most `batch_size` datagrams, answers them, and returns their number.
-    fn answer_batch(
+    fn receive_and_answer_batch(
         &self,
-        outbox: &Arc<Outbox>,
+        outbox: &Arc<DeferredResponseQueue>,
         batch_size: usize,
-        buffers: &mut Buffers,
-        alive: &Alive,
+        buffers: &mut BatchBuffers,
+        alive: &PendingQueryGuard,
     ) -> io::Result<usize> {
-        let received = receive(&outbox.socket, &mut buffers.batch, batch_size)?;
+        let received = receive_batch(&outbox.socket, &mut buffers.batch, batch_size)?;
         // A panic in one query must not stop the worker.
-        if catch_unwind(AssertUnwindSafe(|| self.answer_all(outbox, buffers, alive))).is_err() {
+        if catch_unwind(AssertUnwindSafe(|| self.answer_received_batch(outbox, buffers, alive))).is_err() {
             tracing::error!("a UDP query was not answered because of a bug in djdns");
             buffers.may_have_task = true;
         }
         Ok(received)
     }
 
-    fn answer_all(
+    fn answer_received_batch(
         &self,
-        outbox: &Arc<Outbox>,
-        Buffers { batch, paths, replies, may_have_task }: &mut Buffers,
-        alive: &Alive,
+        outbox: &Arc<DeferredResponseQueue>,
+        BatchBuffers { batch, paths, replies, may_have_task }: &mut BatchBuffers,
+        alive: &PendingQueryGuard,
     ) {
         let WorkerContext { service, waiting, shutdown } = &self.context;
         let mut batch_context = BatchContext::new(service, replies, waiting, shutdown);
         batch_context.answer_all(batch, paths, &mut |answering, path| {
-            answer_later(answering, path, outbox.clone(), alive.clone());
+            send_when_ready(answering, path, outbox.clone(), alive.clone());
         });
-        *may_have_task = batch_context.finish();
+        *may_have_task = batch_context.finish_and_count();
 
         let lost = batch.send_on(&outbox.socket);
         if lost > 0 {
@@ -341,27 +341,27 @@ impl Worker {
 }
 
 /// Sends the response to a query when it is ready.
-fn answer_later(answering: Answering, path: ReturnPath, outbox: Arc<Outbox>, alive: Alive) {
+fn send_when_ready(answering: PendingResponseFuture, path: ReturnPath, outbox: Arc<DeferredResponseQueue>, alive: PendingQueryGuard) {
     tokio::spawn(async move {
         let (answer, _) = answering.await.into_response();
-        outbox.send(path, answer).await;
+        outbox.queue_response(path, answer).await;
         drop(alive);
     });
 }
 
 /// A socket, with the responses to queries that have waited. Responses that are ready together leave with one system call.
-struct Outbox {
+struct DeferredResponseQueue {
     socket: Arc<UdpSocket>,
     ready: Mutex<Vec<(ReturnPath, Vec<u8>)>>,
 }
 
-impl Outbox {
-    fn new(socket: Arc<UdpSocket>) -> Outbox {
-        Outbox { socket, ready: Mutex::default() }
+impl DeferredResponseQueue {
+    fn new(socket: Arc<UdpSocket>) -> DeferredResponseQueue {
+        DeferredResponseQueue { socket, ready: Mutex::default() }
     }
 
     /// Adds a response. The task with the first one lets the other ready tasks run, and then sends all.
-    async fn send(&self, path: ReturnPath, answer: Vec<u8>) {
+    async fn queue_response(&self, path: ReturnPath, answer: Vec<u8>) {
         {
             let mut ready = lock(&self.ready);
             ready.push((path, answer));
@@ -385,7 +385,7 @@ impl Outbox {
 }
 
 /// The first socket from `next` on that has datagrams.
-fn poll_ready(sources: &[Source], next: usize, context: &mut Context<'_>) -> Poll<usize> {
+fn poll_readable_socket(sources: &[WorkerSocket], next: usize, context: &mut Context<'_>) -> Poll<usize> {
     let count = sources.len();
     let mut places = (next..next + count).map(|n| n % count);
     let ready = places.find(|n| sources[*n].watch.poll_ready(context).is_ready());
@@ -396,8 +396,8 @@ fn poll_ready(sources: &[Source], next: usize, context: &mut Context<'_>) -> Pol
 ///
 /// # Errors
 /// `WouldBlock`, when there is none.
-fn receive(socket: &UdpSocket, batch: &mut Batch, batch_size: usize) -> io::Result<usize> {
-    for _ in 0..ROUNDS {
+fn receive_batch(socket: &UdpSocket, batch: &mut Batch, batch_size: usize) -> io::Result<usize> {
+    for _ in 0..BATCHES_BEFORE_YIELD_MAX {
         match batch.receive_on(socket, batch_size) {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
                 // An ICMP error of an earlier answer. The next call returns the datagrams.
@@ -411,17 +411,17 @@ fn receive(socket: &UdpSocket, batch: &mut Batch, batch_size: usize) -> io::Resu
 
 /// Number of datagrams in a row that makes a socket count as busy (choice: a runtime takes a socket back in the
 /// time of some ten calls of an epoll).
-const MANY: usize = 16;
+const BUSY_SOCKET_DATAGRAMS: usize = 16;
 
 /// Buffers that are prepared for a batch, per datagram of the last batch (choice: a burst gets full batches after two calls,
 /// and a single query touches little memory).
-const FEW: usize = 4;
+const BUFFERS_PER_DATAGRAM: usize = 4;
 
 /// The pause before a retry when the system is short of buffers or descriptors.
 const RETRY_PAUSE: Duration = Duration::from_millis(1);
 
 /// Maximum of batches from one socket before the next socket's turn (choice: about what its buffer holds).
-const TURN: usize = 32;
+const BATCHES_PER_SOCKET_MAX: usize = 32;
 
 /// Maximum of batches while forwarded queries wait (choice: a millisecond or two).
-const ROUNDS: usize = 8;
+const BATCHES_BEFORE_YIELD_MAX: usize = 8;

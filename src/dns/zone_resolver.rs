@@ -21,7 +21,7 @@ use crate::id::Id;
 
 /// A delegated zone.
 #[derive(Clone)]
-pub struct Zone {
+pub struct DelegatedZone {
     pub name: QueryName,
     /// A hash of the delegations that lead to the zone. Responses are cached under it, so they end when one of these
     /// delegations changes.
@@ -34,18 +34,18 @@ pub struct Zone {
 /// records and glue in its authority section.
 pub trait ZoneResolver: Sync {
     /// Whether a forwarding rule replaces the delegation for this name.
-    fn has_rule(&self, name: &QueryName) -> bool;
+    fn has_forwarding_rule(&self, name: &QueryName) -> bool;
 
     /// The cached response, which may be stale.
-    fn cached(&self, wanted: &Wanted, zone: &Zone) -> Option<Answer<'static>>;
+    fn cached_response(&self, wanted: &Wanted, zone: &DelegatedZone) -> Option<Answer<'static>>;
 
     /// Queries these servers, and spends one of `queries` on each attempt.
-    fn ask<'a>(
+    fn query_servers<'a>(
         &'a self,
         wanted: &'a Wanted,
-        zone: &'a Zone,
+        zone: &'a DelegatedZone,
         servers: &'a [SocketAddr],
-        queries: &'a Budget,
+        queries: &'a AttemptBudget,
     ) -> BoxFuture<'a, Result<Answer<'static>, ZoneError>>;
 }
 
@@ -64,11 +64,11 @@ pub enum ZoneError {
 
 /// How often something may still be done for one query. Clones share the count.
 #[derive(Clone)]
-pub struct Budget(Arc<AtomicUsize>);
+pub struct AttemptBudget(Arc<AtomicUsize>);
 
-impl Budget {
-    pub fn new(count: usize) -> Budget {
-        Budget(Arc::new(AtomicUsize::new(count)))
+impl AttemptBudget {
+    pub fn new(count: usize) -> AttemptBudget {
+        AttemptBudget(Arc::new(AtomicUsize::new(count)))
     }
 
     /// Takes one. Returns false if none is left.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::{Node, State, sealing::Sealer};
 use crate::{
-    dns::view::PageKind,
+    dns::view::PageProvenance,
     governance::{
         Governance,
         attestations::{Attestations, Picture},
@@ -117,9 +117,9 @@ impl Node {
         let fresh = freshness.is_fresh() && !is_stale;
         // The kind is set only here, so that no answer has AD before the freshness is known (T8).
         let is_real = !page.page().is_demonstration();
-        let kind = if is_real { PageKind::Real } else { PageKind::Demonstration };
-        if state.is_shown && (shown.meta().fresh, shown.kind()) != (fresh, kind) {
-            self.view.store(Arc::new(view.with_fresh(id, fresh).with_kind(id, kind)));
+        let kind = if is_real { PageProvenance::Real } else { PageProvenance::Demonstration };
+        if state.is_shown && (shown.meta().fresh, shown.provenance()) != (fresh, kind) {
+            self.view.store(Arc::new(view.with_fresh(id, fresh).with_page_provenance(id, kind)));
         }
     }
 }

@@ -263,7 +263,7 @@ impl Node {
         let mut state = self.state();
         let Some(copy) = state.light.copies.remove(id) else { return false };
         state.known_seals.compared.remove(id);
-        if state.is_shown && self.view.load().page(id).is_some_and(PageView::is_light) {
+        if state.is_shown && self.view.load().page(id).is_some_and(PageView::is_light_copy) {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         } else if state.is_shown && copy.forked.is_some() {
             // The whole page has arrived, and finds the fork by itself.
@@ -349,7 +349,7 @@ impl Node {
     fn show_light_copy(&self, state: &mut State, copy: LightCopy, now: Timestamp) {
         if state.is_shown {
             let view = self.view.load();
-            let before = state.light.copies.get(&copy.id()).filter(|_| view.is_light(&copy.id()));
+            let before = state.light.copies.get(&copy.id()).filter(|_| view.is_light_copy(&copy.id()));
             self.view.store(Arc::new(with_copy(&view, before, &copy, now)));
         }
         state.light.copies.insert(copy.id(), copy);
@@ -420,7 +420,7 @@ impl Node {
         for (id, copy) in state.light.copies.iter().filter(|_| state.is_shown) {
             let view = self.view.load();
             let fresh = copy.staleness(now).is_none();
-            if view.page(id).is_some_and(|page| page.is_light() && page.meta().fresh != fresh) {
+            if view.page(id).is_some_and(|page| page.is_light_copy() && page.meta().fresh != fresh) {
                 self.view.store(Arc::new(view.with_fresh(id, fresh)));
             }
         }
@@ -494,7 +494,7 @@ pub(super) fn with_copy(
         fresh: copy.staleness(now).is_none(),
         absence_ttl: copy.seal.parameters.soft_ttl_max,
     };
-    let view = view.with_light(meta, copy.buckets.clone(), &entries);
+    let view = view.with_light_copy(meta, copy.buckets.clone(), &entries);
     match copy.forked {
         Some(height) => view.with_trouble(&copy.id(), Trouble::Forked(height)),
         None => view,

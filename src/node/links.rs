@@ -35,7 +35,7 @@ impl Node {
     /// Holds back the answers of a page until its open statements have arrived, or releases them (N2).
     pub(crate) fn set_arriving(&self, page: &Id, is_arriving: bool) {
         let _state = self.state();
-        self.view.store(Arc::new(self.view.load().with_arriving(page, is_arriving)));
+        self.view.store(Arc::new(self.view.load().with_page_held_back(page, is_arriving)));
     }
 }
 

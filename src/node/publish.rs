@@ -55,25 +55,25 @@ impl Node {
     /// Sets the gateway's address, and the labels whose web names get it (W5). With `keeps`, names that have addresses keep them.
     pub(crate) fn set_gateway(&self, address: std::net::IpAddr, labels: &[Name], keeps: bool) {
         let _alone = self.state();
-        self.view.rcu(|view| view.with_gateway(address, labels).keeping_addresses(keeps));
+        self.view.rcu(|view| view.with_gateway(address, labels).with_web_addresses_kept(keeps));
     }
 
     /// Sets the names that this machine gives itself, in the configuration and the hosts file.
     pub(crate) fn set_own_names(&self, own_names: Overrides) {
         let own_names = Arc::new(own_names);
         let _alone = self.state();
-        self.view.rcu(|view| view.with_own_names(own_names.clone()));
+        self.view.rcu(|view| view.with_local_overrides(own_names.clone()));
     }
 
     /// Holds back names outside the pages until the next [`Node::set_own_names`].
     pub(crate) fn await_hosts_file(&self) {
         let _alone = self.state();
-        self.view.rcu(|view| view.awaiting_hosts());
+        self.view.rcu(|view| view.with_hosts_file_pending());
     }
 
     /// Names of the configuration and the hosts file that a page has too, so that they are not used.
     pub(crate) fn own_names_in_pages(&self) -> Vec<Name> {
-        lookup::own_names_in_pages(&self.view.load())
+        lookup::local_names_shadowed_by_pages(&self.view.load())
     }
 
     /// Whether a page answers a domain itself, so that a forwarding rule for it is not used.

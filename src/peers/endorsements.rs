@@ -116,7 +116,7 @@ impl Peers {
     pub(crate) fn fetch_for_review(&self, lacking: &Lacking) {
         let is_here = || {
             let view = self.shared.view.load();
-            view.page(&lacking.page).is_some() && !view.is_arriving(&lacking.page)
+            view.page(&lacking.page).is_some() && !view.is_page_held_back(&lacking.page)
         };
         if is_here() || !self.is_worth_waiting(lacking) {
             return;

@@ -25,7 +25,7 @@ use crate::{
 
 impl Fetch for Peers {
     fn is_worth_waiting(&self, lacking: &Lacking) -> bool {
-        if self.shared.view.load().is_light(&lacking.page) {
+        if self.shared.view.load().is_light_copy(&lacking.page) {
             return self.shared.want_bucket(lacking);
         }
         // A stored page lacks at most its open statements. Under another name it is not fetched (P6).
@@ -36,7 +36,7 @@ impl Fetch for Peers {
     }
 
     fn wait(&self, lacking: Lacking) -> Waiting<'_> {
-        if self.shared.view.load().is_light(&lacking.page) {
+        if self.shared.view.load().is_light_copy(&lacking.page) {
             return Box::pin(async move { self.shared.wait_for_bucket(&lacking).await });
         }
         Box::pin(self.shared.wait_for_page(lacking.page))
@@ -126,7 +126,7 @@ impl Peers {
 
         let deadline = clock::tick() + JOIN_PATIENCE;
         let is_stored = || shared.node.page(&successor).is_some();
-        let is_complete = || is_stored() && !shared.view.load().is_arriving(&successor);
+        let is_complete = || is_stored() && !shared.view.load().is_page_held_back(&successor);
         while !is_complete() && clock::tick() < deadline {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
@@ -289,7 +289,7 @@ impl Shared {
             let is_searching = self.wanted().is_searching(&page, Reason::Query);
             let is_stored = self.view.load().page(&page).is_some();
             let is_pending =
-                if is_stored { self.view.load().is_arriving(&page) } else { is_searching };
+                if is_stored { self.view.load().is_page_held_back(&page) } else { is_searching };
             if !is_pending {
                 return is_stored;
             }

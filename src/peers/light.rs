@@ -105,7 +105,7 @@ impl Shared {
         let page = lacking.page;
         let Some(key) = missing_key(&view, lacking) else {
             // The bucket may have arrived since the query was looked up.
-            let meta = view.page(&page).filter(|page| page.is_light()).map(PageView::meta);
+            let meta = view.page(&page).filter(|page| page.is_light_copy()).map(PageView::meta);
             return meta.is_some_and(|meta| lacking.name.is_at_or_below(&meta.name));
         };
         if self.node.wishes.of(&page).pace == Pace::Paused {

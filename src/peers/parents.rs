@@ -74,7 +74,7 @@ impl Shared {
 
     /// A light copy of the parent shows the link only with its bucket (N12).
     fn watch_link(&self, ParentReport { page, parent }: ParentReport) {
-        if self.view.load().is_light(&parent)
+        if self.view.load().is_light_copy(&parent)
             && let Some(name) = stored_name(&self.node, &page)
         {
             self.want_bucket(&Lacking { page: parent, name });

@@ -2,7 +2,7 @@
 
 use crate::{
     api::lookup::{Forwarded, Lookup, Origin},
-    dns::upstream::local_entry::{LocalData, LocalEntry},
+    dns::upstream::local_entry::{LocalEntryData, LocalEntry},
     page::name::Name,
 };
 
@@ -20,17 +20,17 @@ pub(crate) fn local_entry(name: &Name, entry: &LocalEntry) -> String {
     };
 
     match &entry.data {
-        LocalData::Blocked => {
+        LocalEntryData::Blocked => {
             format!("the name is blocked by {place}\nNo upstream resolver is queried")
         }
-        LocalData::Addresses(addresses) if addresses.is_empty() => {
+        LocalEntryData::Addresses(addresses) if addresses.is_empty() => {
             format!("the name has no records, because of {place}")
         }
-        LocalData::Addresses(addresses) => {
+        LocalEntryData::Addresses(addresses) => {
             let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
             format!("the answer comes from {place}: {}", addresses.join(", "))
         }
-        LocalData::Hosts(hosts) => {
+        LocalEntryData::Hosts(hosts) => {
             let hosts: Vec<String> = hosts.iter().map(Name::to_host).collect();
             format!("the answer comes from {place}: {}", hosts.join(", "))
         }

@@ -12,7 +12,7 @@ use crate::{
         transfer::{
             secondary::{
                 Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState,
-                is_newer,
+                is_newer_serial,
             },
             tsig::Fault,
         },
@@ -59,7 +59,7 @@ impl SecondaryProblem {
                 Rcode(*rcode)
             ),
             OtherSerial { page, more, serial: Some(serial), newest }
-                if is_newer(*serial, *newest) =>
+                if is_newer_serial(*serial, *newest) =>
             {
                 advice!(
                     "ignores changes of {}{since}: its serial {serial} is higher than this machine's serial {newest}",

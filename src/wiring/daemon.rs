@@ -19,7 +19,7 @@ use crate::{
         live_config::LiveConfig,
         ports::{Ports, Transport},
     },
-    dns::{Access, service::SignedHandler},
+    dns::{Access, service::SignedMessageHandler},
     features::{
         agents,
         gateway::{self, daemon::https::Https},
@@ -75,7 +75,7 @@ impl DaemonHooks for Features {
     fn extend_listeners(
         runtime: &Spawner,
         node: &Arc<Node>,
-    ) -> anyhow::Result<(Arc<dyn SignedHandler>, Arc<dyn Endpoint>)> {
+    ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn Endpoint>)> {
         let (dns, http) = updates::daemon::start(runtime, node)?;
         Ok((Arc::new(Arc::new(dns)), Arc::new(http)))
     }

@@ -19,7 +19,7 @@ use tokio::{
 
 use crate::{
     client::{ClientError, Result},
-    dns::forward::secure::{Dates, Meeting, Roots},
+    dns::forward::secure::{CertificateDateCheck, UpstreamTlsClient, Roots},
     text::news::Notice,
 };
 
@@ -80,7 +80,7 @@ pub(super) fn post(topic: &Topic, notice: &Notice) -> anyhow::Result<()> {
     let port = url.port_u16().unwrap_or(if is_https { 443 } else { 80 });
     let addresses = (host, port).to_socket_addrs().context("its name does not resolve")?;
     let protocols: [&[u8]; 1] = [b"http/1.1"];
-    let tls = is_https.then(|| Meeting::new(host, &protocols, &Roots::of_system(), Dates::Checked));
+    let tls = is_https.then(|| UpstreamTlsClient::new(host, &protocols, &Roots::of_system(), CertificateDateCheck::Checked));
     let mut request = Request::post(url.path_and_query().map_or("/", |path| path.as_str()))
         .header(header::HOST, url.authority().map_or("", |server| server.as_str()))
         .header(header::CONNECTION, "close")
@@ -111,7 +111,7 @@ pub(super) fn post(topic: &Topic, notice: &Notice) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn connect(address: SocketAddr, tls: Option<&Meeting>) -> anyhow::Result<Box<dyn Stream>> {
+async fn connect(address: SocketAddr, tls: Option<&UpstreamTlsClient>) -> anyhow::Result<Box<dyn Stream>> {
     let stream: Box<dyn Stream> = match tls {
         Some(tls) => Box::new(tls.connect(address).await?),
         None => Box::new(TcpStream::connect(address).await?),

@@ -15,12 +15,12 @@ impl DaemonHandle {
     pub(super) fn home_network_problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
 
-        let resolvers = texts(self.forward.dns64_awaiting_consent());
+        let resolvers = texts(self.forward.dns64_resolvers_needing_consent());
         if !resolvers.is_empty() {
             problems.push(problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }));
         }
 
-        let resolvers = texts(self.forward.silent_home_resolvers());
+        let resolvers = texts(self.forward.unresponsive_home_resolvers());
         if !resolvers.is_empty() {
             problems.push(problem(HomeNetworkProblem::Silent { resolvers }));
         }
@@ -38,7 +38,7 @@ impl DaemonHandle {
 
     /// Says how to give consent, if the network's resolver would then get this name.
     pub(crate) fn consent_reason(&self, name: &QueryName) -> Option<Reason> {
-        let resolvers = texts(self.forward.awaiting_consent_for(name));
+        let resolvers = texts(self.forward.resolvers_needing_consent_for(name));
         if resolvers.is_empty() {
             return None;
         }
@@ -47,7 +47,7 @@ impl DaemonHandle {
 
     /// Says whether DNS64 makes the IPv6 addresses of a name. Blocks as [`DaemonHandle::follow`] does.
     pub(crate) fn dns64_reason(&self, name: &QueryName) -> Option<Reason> {
-        Some(match self.dns_runtime.block_on(self.forward.dns64_use(name))? {
+        Some(match self.dns_runtime.block_on(self.forward.check_dns64_use(name))? {
             Dns64Use::Synthesized(nat64) => {
                 let prefixes = texts(&nat64.prefixes);
                 Reason::Extended(answer_source::dns64(&prefixes, nat64.from.as_deref()))

@@ -29,7 +29,7 @@ impl DaemonHandle {
         match request {
             PortalRequest::Start(duration) => self.start_portal(duration)?,
             PortalRequest::End => {
-                if self.forward.end_portal(|_| true) {
+                if self.forward.end_portal_mode_if(|_| true) {
                     tracing::info!("{ENDED}");
                     self.find_loops();
                 }
@@ -39,7 +39,7 @@ impl DaemonHandle {
     }
 
     pub(super) fn portal_mode(&self) -> Option<PortalMode> {
-        let (resolvers, until) = self.forward.portal()?;
+        let (resolvers, until) = self.forward.portal_mode_status()?;
         let time_left = until.since(clock::tick_since_boot());
         Some(PortalMode { resolvers: texts(&resolvers), time_left })
     }
@@ -52,7 +52,7 @@ impl DaemonHandle {
         // This clock includes sleep, and cannot be set from the network.
         let until = clock::tick_since_boot() + duration;
         let routes = default_routes();
-        self.forward.start_portal(until).map_err(|reason| match reason {
+        self.forward.start_portal_mode(until).map_err(|reason| match reason {
             PortalUnavailable::NoResolver => PortalError::NoResolver,
             PortalUnavailable::NotNeeded => PortalError::NotNeeded,
         })?;
@@ -76,7 +76,7 @@ async fn end_when_due(forward: Forward, until: Tick, routes: [Option<Route>; 2])
         }
 
         sleep(time_left.min(PORTAL_CHECK_INTERVAL)).await;
-        if forward.portal().is_none_or(|(_, deadline)| deadline != until) {
+        if forward.portal_mode_status().is_none_or(|(_, deadline)| deadline != until) {
             return;
         }
         if spawn_blocking(default_routes).await.ok() != Some(routes) {
@@ -84,7 +84,7 @@ async fn end_when_due(forward: Forward, until: Tick, routes: [Option<Route>; 2])
         }
     }
 
-    if forward.end_portal(|deadline| deadline == until) {
+    if forward.end_portal_mode_if(|deadline| deadline == until) {
         tracing::info!("{ENDED}");
         forward.find_loops().await;
     }

@@ -47,7 +47,7 @@ impl DaemonHandle {
     /// The configured upstreams, or their replacement in portal mode.
     pub(super) fn upstreams_in_use(&self) -> Arc<UpstreamSettings> {
         let configured = self.asked.load_full();
-        let Some((defaults, _)) = self.forward.portal() else { return configured };
+        let Some((defaults, _)) = self.forward.portal_mode_status() else { return configured };
 
         Arc::new(UpstreamSettings {
             defaults,
@@ -98,7 +98,7 @@ fn diagnose(
     if let Some(bogus) = faults.root_failure.as_ref().filter(|_| !are_keys_unsigned) {
         problems.push(Problem::new(ProblemKind::RootKeysRejected {
             cause: bogus.to_string(),
-            is_of_dates: bogus.is_of_dates(),
+            is_of_dates: bogus.may_be_clock_error(),
         }));
     }
     problems
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
     use crate::{
         dns::forward::{
-            dnssec::{Bogus, Fault},
+            dnssec::{BogusError, ValidationFault},
             pool::Pool,
         },
         page::{name::Name, record::RecordType},
@@ -215,7 +215,7 @@ mod tests {
     fn unsigned_root_keys_are_no_reason_to_update() {
         let pool = Pool::new(upstreams(&["192.0.2.1"]));
         let bogus =
-            Bogus { name: Name::root(), rtype: RecordType::DNSKEY, fault: Fault::NoTrustedKey };
+            BogusError { name: Name::root(), rtype: RecordType::DNSKEY, fault: ValidationFault::NoTrustedKey };
         let mut faults = ValidationFaults { root_failure: Some(bogus), ..Default::default() };
         let (text, may_be_portal) = report(&pool, &faults);
         assert!(text.starts_with(CUT_OFF) && text.contains("update djdns"), "{text}");

@@ -149,8 +149,8 @@ fn bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
         found.extend(unclaimed.map(|name| Binding::ClaimedName { name: name.clone() }));
 
         if let Some(rules) = api.daemon.and_then(|daemon| daemon.notifier()?.transfers.rules())
-            && (rules.covers(&old.name) && !rules.covers(&new.name)
-                || rules.is_domain(&old.name) && !rules.is_domain(&new.name))
+            && (rules.allows_page(&old.name) && !rules.allows_page(&new.name)
+                || rules.is_public_domain(&old.name) && !rules.is_public_domain(&new.name))
         {
             found.push(Binding::TransferSetting);
         }

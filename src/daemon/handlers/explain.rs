@@ -17,9 +17,9 @@ use crate::{
     dns::{
         Answer, Lacking, Rcode, Source, Wanted,
         answer::NOT_ASKED,
-        forward::dnssec::{self, Chain},
+        forward::dnssec::{self, TrustChain},
         query_name::QueryName,
-        referral::delegation,
+        referral::extract_delegation,
         suffix,
     },
     governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register},
@@ -52,7 +52,7 @@ fn missing_consent(api: Api<'_>, name: &Name) -> Option<Reason> {
     let would_be_forwarded = match Answer::look_up(&view, &name, RecordType::A).source {
         Source::Nowhere => true,
         // A special single label, such as `localhost`, belongs to no network.
-        Source::Special => name.labels() > 1 && !view.is_searched_page_name(&name, RecordType::A),
+        Source::Special => name.labels() > 1 && !view.is_page_name_with_search_domain(&name, RecordType::A),
         _ => false,
     };
     would_be_forwarded.then_some(reason)
@@ -64,7 +64,7 @@ fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
     let view = api.node.view().load_full();
     let begun = Answer::look_up(&view, &name, RecordType::A);
     let Some(daemon) = api.daemon else { return };
-    let Some((zone, servers)) = delegation(&begun, &name) else { return };
+    let Some((zone, servers)) = extract_delegation(&begun, &name) else { return };
 
     let of_pages = begun.errors.clone();
     let wanted = Wanted { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false };
@@ -90,7 +90,7 @@ fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
 /// Says first if the root page has an entry for the name that is not served.
 fn explain_hidden(node: &Node, explained: &mut Explained) {
     let name = QueryName::from(&explained.name);
-    if !node.view().load().hides(&name) {
+    if !node.view().load().hides_root_page_name(&name) {
         return;
     }
 
@@ -132,7 +132,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
         return Explained { reasons, ..outside };
     }
     if answer.source == Source::Override
-        && let Some(entry) = view.own_names().entry(&outside.name)
+        && let Some(entry) = view.local_overrides().find_entry(&outside.name)
     {
         let reasons = vec![Reason::Extended(answer_source::local_entry(&outside.name, &entry))];
         return Explained { code: Some(code(answer.rcode)), reasons, ..outside };
@@ -303,15 +303,15 @@ fn upstreams_of(daemon: &DaemonHandle, name: &Name) -> Option<Reason> {
     (!upstreams.is_empty()).then_some(Reason::Upstreams { upstreams, from })
 }
 
-fn validation(Chain { links, verdict }: Chain) -> Reason {
+fn validation(TrustChain { links, verdict }: TrustChain) -> Reason {
     let verdict = match verdict {
-        dnssec::Verdict::Secure => Verdict::Secure,
-        dnssec::Verdict::Insecure => Verdict::Insecure,
-        dnssec::Verdict::Ruled => Verdict::Ruled,
-        dnssec::Verdict::Exempt => Verdict::Exempt,
-        dnssec::Verdict::Private => Verdict::Private,
-        dnssec::Verdict::Bogus(bogus) => Verdict::Bogus { cause: bogus.to_string() },
-        dnssec::Verdict::Unanswered => Verdict::Unanswered,
+        dnssec::ValidationVerdict::Secure => Verdict::Secure,
+        dnssec::ValidationVerdict::Insecure => Verdict::Insecure,
+        dnssec::ValidationVerdict::Ruled => Verdict::Ruled,
+        dnssec::ValidationVerdict::Exempt => Verdict::Exempt,
+        dnssec::ValidationVerdict::Private => Verdict::Private,
+        dnssec::ValidationVerdict::Bogus(bogus) => Verdict::Bogus { cause: bogus.to_string() },
+        dnssec::ValidationVerdict::Unanswered => Verdict::Unanswered,
     };
     Reason::Dnssec {
         verdict,

@@ -61,7 +61,7 @@ impl Api<'_> {
 /// The next page or bucket that is missing on the way to the page of a name. A missing anchor has a search of its own.
 fn next_link(view: &View, name: &Name) -> Option<Lacking> {
     let last = view.walk(name).pop()?;
-    if last.meta().name == *name && !view.is_arriving(&last.meta().id) {
+    if last.meta().name == *name && !view.is_page_held_back(&last.meta().id) {
         return None;
     }
 

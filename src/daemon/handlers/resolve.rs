@@ -8,7 +8,7 @@ use crate::{
     dns::{
         Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
         answer::{ExtendedError, NOT_ASKED, Part},
-        follow::{self, PageSource},
+        follow::{self, ServerPageFetcher},
         query_name::QueryName,
         service::Wanted,
     },
@@ -33,7 +33,7 @@ pub(crate) fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: boo
     let answer = Answer::look_up(&view, &path, rtype);
     let running = api.daemon;
     let (answer, is_left) = match running {
-        Some(running) if !offline && follow::leads_out(&answer, &path) => {
+        Some(running) if !offline && follow::continues_outside_pages(&answer, &path) => {
             let dnssec_ok = false;
             let checking_disabled = false;
             let wanted = Wanted { name: path, qtype: rtype, dnssec_ok, checking_disabled };
@@ -128,8 +128,8 @@ pub(super) fn fetch(api: Api<'_>, path: &QueryName, rtype: RecordType) {
 }
 
 /// The peers, as a source of the pages that have the names of delegated servers.
-pub(super) fn page_source(api: Api<'_>) -> Option<PageSource<'_>> {
-    Some(PageSource { fetch: api.peers()?, views: api.node.view() })
+pub(super) fn page_source(api: Api<'_>) -> Option<ServerPageFetcher<'_>> {
+    Some(ServerPageFetcher { fetch: api.peers()?, views: api.node.view() })
 }
 
 /// The upstream resolver or cache that answered, if the pages did not.

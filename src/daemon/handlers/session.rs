@@ -142,7 +142,7 @@ impl NodeSession {
                 Answer::Log(running(api)?.recent.read(from, patience))
             }
             Request::FlushCache => {
-                Answer::CacheFlushed { removed: running(api)?.forward().flush() as u64 }
+                Answer::CacheFlushed { removed: running(api)?.forward().flush_cache() as u64 }
             }
             Request::Pages => Answer::PageRows(api.page_rows()),
             Request::Page { page } => {

@@ -13,8 +13,8 @@ use crate::{
         Fetch, Lacking,
         transfer::{
             Rules, Sealed,
-            public_serial::Serial,
-            public_zone::{self, Absence, PublicZone},
+            public_serial::PublishedSerial,
+            public_zone::{self, SubpageAbsenceReason, PublicZone},
         },
     },
     limits::{NOTE_BYTES_MAX, PUBLIC_FETCHES_MAX, PUBLIC_SAVED_BYTES_MAX},
@@ -33,7 +33,7 @@ pub(super) struct Domains {
 
 struct Domain {
     zone: PublicZone,
-    serial: Option<Serial>,
+    serial: Option<PublishedSerial>,
     /// The SOA and NS with which the zone is offered. `None` while it is not offered.
     offered: Option<Nameservers>,
     /// Why the domain's page was not read.
@@ -50,32 +50,32 @@ impl Domains {
         touched: &BTreeSet<Name>,
         changed: &Changed,
     ) {
-        for (name, _) in self.all.extract_if(.., |name, _| !rules.is_domain(name)) {
+        for (name, _) in self.all.extract_if(.., |name, _| !rules.is_public_domain(name)) {
             notifier.withdraw(&name);
         }
         let mut offers = Vec::new();
         let mut has_new_names = false;
-        for (name, servers) in rules.domains() {
+        for (name, servers) in rules.public_domains() {
             let domain = self.all.entry(name.clone()).or_insert_with(|| Domain::load(node, name));
             let is_related =
                 |other: &Name| other.is_at_or_below(name) || name.is_at_or_below(other);
-            let mut change = public_zone::Changed::Nothing;
+            let mut change = public_zone::ZoneChangeScope::Nothing;
             if changed.all || domain.is_waiting() || touched.iter().any(is_related) {
                 change = domain.read(node, notifier, name);
             }
-            has_new_names |= change == public_zone::Changed::Subpages;
+            has_new_names |= change == public_zone::ZoneChangeScope::Subpages;
             // An incremental transfer has no changes of the NS records.
             let continues = domain.offered.as_ref() == Some(servers);
             let now = node.timestamp();
             let before = domain.serial;
-            if change != public_zone::Changed::Nothing || domain.offered.is_some() && !continues {
-                domain.serial = Some(before.map_or(Serial::first(now), |serial| serial.next(now)));
+            if change != public_zone::ZoneChangeScope::Nothing || domain.offered.is_some() && !continues {
+                domain.serial = Some(before.map_or(PublishedSerial::initial(now), |serial| serial.next(now)));
                 domain.offered = Some(servers.clone());
             }
             let mut is_raised = false;
             for (_, theirs) in changed.higher_serials.iter().filter(|(page, _)| page == name) {
                 let offered = domain.serial.filter(|_| domain.offered.is_some());
-                if let Some(raised) = offered.and_then(|serial| serial.above(*theirs, now)) {
+                if let Some(raised) = offered.and_then(|serial| serial.raise_above(*theirs, now)) {
                     tracing::info!(
                         "a secondary has serial {theirs} of {name}, so the serial is now {}",
                         raised.number
@@ -94,7 +94,7 @@ impl Domains {
         }
         for (name, sealed, continues) in offers {
             let serial = sealed.serial;
-            notifier.transfers.put_domain(name, sealed, continues);
+            notifier.transfers.update_public_domain(name, sealed, continues);
             notifier.begin(name, serial);
         }
         notifier.set_domain_problems(self.all.values().flat_map(Domain::problems).collect());
@@ -108,7 +108,7 @@ impl Domains {
     /// Requests the next few missing subpages. A host keeps only some subpages by itself.
     pub(super) fn request_missing(&mut self, fetch: &dyn Fetch) {
         let missing: Vec<Lacking> =
-            self.all.values().flat_map(|domain| domain.absent(Absence::Missing)).collect();
+            self.all.values().flat_map(|domain| domain.absent(SubpageAbsenceReason::Missing)).collect();
         for _ in 0..missing.len().min(PUBLIC_FETCHES_MAX) {
             self.requests = self.requests.wrapping_add(1);
             fetch.is_worth_waiting(&missing[self.requests % missing.len()]);
@@ -117,7 +117,7 @@ impl Domains {
 
     fn save(&self, node: &Node, has_new_names: bool) {
         let serials = self.all.iter().filter_map(|(name, domain)| {
-            domain.serial.map(|Serial { number, lead }| (name, (number, lead)))
+            domain.serial.map(|PublishedSerial { number, lead }| (name, (number, lead)))
         });
         save(node, files::SERIALS, &serials.collect::<Vec<_>>());
         if !has_new_names {
@@ -139,13 +139,13 @@ impl Domains {
 impl Domain {
     fn load(node: &Node, name: &Name) -> Domain {
         let entries: Option<Vec<Rdata>> = load(node, files::PUBLIC_NAMES, name);
-        let serial = load(node, files::SERIALS, name).map(|(number, lead)| Serial { number, lead });
+        let serial = load(node, files::SERIALS, name).map(|(number, lead)| PublishedSerial { number, lead });
         let zone = PublicZone::new(name.clone(), &entries.unwrap_or_default());
         Domain { zone, serial, offered: None, problem: None }
     }
 
     /// Takes the newest seals into the zone. A zone that is not offered yet counts as changed.
-    fn read(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::Changed {
+    fn read(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::ZoneChangeScope {
         let meant = node.meant_page(name);
         let domain = name.clone();
         let Meant::Page(id) = meant else {
@@ -153,7 +153,7 @@ impl Domain {
                 (meant == Meant::Unclear).then_some(DaemonProblem::DomainAmbiguous { domain });
             self.offered = None;
             notifier.withdraw(name);
-            return public_zone::Changed::Nothing;
+            return public_zone::ZoneChangeScope::Nothing;
         };
         let Some(page) = node.current_page(&id).filter(|page| page.name() == name) else {
             if self.offered.is_none() {
@@ -161,29 +161,29 @@ impl Domain {
                 notifier.withdraw(name);
             }
             self.problem = Some(DaemonProblem::DomainHeldBack { domain });
-            return public_zone::Changed::Nothing;
+            return public_zone::ZoneChangeScope::Nothing;
         };
         self.problem = None;
         let change = self.zone.update(&page, &|id| node.current_page(id));
-        if self.offered.is_some() { change } else { change.max(public_zone::Changed::Page) }
+        if self.offered.is_some() { change } else { change.max(public_zone::ZoneChangeScope::Page) }
     }
 
-    fn absent(&self, absence: Absence) -> impl Iterator<Item = Lacking> {
+    fn absent(&self, absence: SubpageAbsenceReason) -> impl Iterator<Item = Lacking> {
         let is_it =
-            move |(_, other): &(Lacking, Absence)| self.offered.is_some() && *other == absence;
-        self.zone.absent().filter(is_it).map(|(subpage, _)| subpage)
+            move |(_, other): &(Lacking, SubpageAbsenceReason)| self.offered.is_some() && *other == absence;
+        self.zone.missing_subpages().filter(is_it).map(|(subpage, _)| subpage)
     }
 
     fn is_waiting(&self) -> bool {
         matches!(self.problem, Some(DaemonProblem::DomainHeldBack { .. }))
-            || self.absent(Absence::Missing).next().is_some()
+            || self.absent(SubpageAbsenceReason::Missing).next().is_some()
     }
 
     fn problems(&self) -> impl Iterator<Item = DaemonProblem> {
-        let of_subpages = [Absence::Missing, Absence::TooLarge].into_iter().filter_map(|absence| {
+        let of_subpages = [SubpageAbsenceReason::Missing, SubpageAbsenceReason::TooLarge].into_iter().filter_map(|absence| {
             let mut absent = self.absent(absence);
             let subpage = absent.next()?.name;
-            let is_too_large = absence == Absence::TooLarge;
+            let is_too_large = absence == SubpageAbsenceReason::TooLarge;
             Some(DaemonProblem::SubpageNotTransferred {
                 subpage,
                 more: absent.count(),

@@ -21,9 +21,9 @@ use crate::{
     clock,
     dns::transfer::{
         Moment, Rules, Secondaries, Transfers,
-        metrics::Event,
+        metrics::TransferEvent,
         secondary::{SecondaryFault, SecondaryReport, SecondaryState},
-        serial_checks::{Finding, SerialChecks},
+        serial_checks::{SerialCheckResult, SerialChecks},
     },
     page::name::Name,
     random,
@@ -59,7 +59,7 @@ impl Notifier {
         let notifier =
             Arc::new(Notifier { transfers, secondaries, checks, domain_problems, pending, woken });
         let weak = Arc::downgrade(&notifier);
-        notifier.transfers.seen().observe(Box::new(move |from, page, event| {
+        notifier.transfers.seen().set_observer(Box::new(move |from, page, event| {
             weak.upgrade().inspect(|notifier| notifier.record_transfer(from, page, event));
         }));
         notifier
@@ -76,7 +76,7 @@ impl Notifier {
             *secondaries = Secondaries::new(addresses);
             let now = clock::ticks();
             let mut newest = self.transfers.newest();
-            newest.retain(|(page, _)| rules.as_ref().is_some_and(|rules| rules.covers(page)));
+            newest.retain(|(page, _)| rules.as_ref().is_some_and(|rules| rules.allows_page(page)));
             newest.iter().for_each(|(page, serial)| secondaries.begin(page, *serial, now));
         }
         self.woken.notify_one();
@@ -84,7 +84,7 @@ impl Notifier {
 
     /// Announces a new serial of a page.
     pub fn begin(&self, page: &Name, serial: u32) {
-        lock(&self.checks).set_newest(page, serial);
+        lock(&self.checks).set_newest_serial(page, serial);
         self.secondaries().begin(page, serial, clock::ticks());
         self.woken.notify_one();
     }
@@ -93,13 +93,13 @@ impl Notifier {
     pub fn forget(&self, pages: &[Name]) {
         for page in pages {
             self.secondaries().forget(page);
-            lock(&self.checks).forget(page);
+            lock(&self.checks).forget_page(page);
         }
     }
 
     /// Ends the transfers of a page, if it is offered.
     pub(super) fn withdraw(&self, page: &Name) {
-        if self.transfers.remove(page) {
+        if self.transfers.remove_zone(page) {
             self.forget(std::slice::from_ref(page));
         }
     }
@@ -108,15 +108,15 @@ impl Notifier {
         *lock(&self.domain_problems) = problems;
     }
 
-    fn record_transfer(&self, from: IpAddr, page: &Name, event: Event<'_>) {
+    fn record_transfer(&self, from: IpAddr, page: &Name, event: TransferEvent<'_>) {
         let now = clock::tick();
         match event {
-            Event::Asked(serial) => self.secondaries().asked(from, page, serial, now.0),
-            Event::Transferred(serial) => lock(&self.checks).transferred(from, page, serial, now),
-            Event::Refused(refusal) => {
+            TransferEvent::Asked(serial) => self.secondaries().asked(from, page, serial, now.0),
+            TransferEvent::Transferred(serial) => lock(&self.checks).on_transfer_completed(from, page, serial, now),
+            TransferEvent::Refused(refusal) => {
                 let fault =
                     SecondaryFault::Refused { page: page.clone(), from, refusal: refusal.clone() };
-                self.secondaries().note_refusal(from, page, (refusal.index(), fault), now);
+                self.secondaries().record_refusal(from, page, (refusal.index(), fault), now);
             }
         }
         self.woken.notify_one();
@@ -130,9 +130,9 @@ impl Notifier {
     pub(crate) fn states(&self) -> Option<Vec<SecondaryState>> {
         let rules = self.transfers.rules()?;
         let now = moment();
-        let mut states = self.secondaries().all(now, rules.key());
+        let mut states = self.secondaries().all_states(now, rules.key());
         for (address, state) in &mut states {
-            state.problems.extend(lock(&self.checks).problem(*address, now));
+            state.problems.extend(lock(&self.checks).find_lag_problem(*address, now));
         }
         Some(states.into_iter().map(|(_, state)| state).collect())
     }
@@ -173,7 +173,7 @@ impl Notifier {
             }
         };
         loop {
-            let next_check = lock(&self.checks).next().map(|due| due.0);
+            let next_check = lock(&self.checks).next_query_at().map(|due| due.0);
             let due = self.secondaries().next().into_iter().chain(next_check).min();
             let wait = due.map(|due| due.saturating_sub(clock::ticks()));
             let mut one = [0; NOTIFY_ANSWER];
@@ -197,8 +197,8 @@ impl Notifier {
         let now = moment();
         let id = || u16::from_be_bytes(random::bytes());
         let mut messages = self.secondaries().due(now, rules.key(), id);
-        messages.extend(lock(&self.checks).due(now, rules.key(), id));
-        let reports = self.secondaries().reports(now, rules.key());
+        messages.extend(lock(&self.checks).take_due_queries(now, rules.key(), id));
+        let reports = self.secondaries().take_state_changes(now, rules.key());
         for (mirror, message) in messages {
             let socket = if mirror.is_ipv4() { Some(v4) } else { v6 };
             if let Some(socket) = socket {
@@ -218,16 +218,16 @@ impl Notifier {
         let (Ok((len, from)), Some(rules)) = (heard, self.transfers.rules()) else { return };
         let message = buffer.get(..len).unwrap_or_default();
         let now = moment();
-        let accepted = self.secondaries().receive(from, message, now, rules.key());
+        let accepted = self.secondaries().on_notify_response(from, message, now, rules.key());
         if let Some(page) = accepted {
-            return lock(&self.checks).accepted(from, page, clock::tick());
+            return lock(&self.checks).on_notify_accepted(from, page, clock::tick());
         }
-        let finding = lock(&self.checks).receive(from, message, now, rules.key());
+        let finding = lock(&self.checks).on_soa_response(from, message, now, rules.key());
         match finding {
-            Some(Finding::Ahead(page, serial)) => {
+            Some(SerialCheckResult::Ahead(page, serial)) => {
                 self.pending.add(|changed| changed.higher_serials.push((page, serial)));
             }
-            Some(Finding::Problem(problem)) => tracing::warn!("{problem}"),
+            Some(SerialCheckResult::Problem(problem)) => tracing::warn!("{problem}"),
             None => {}
         }
     }

@@ -17,15 +17,15 @@ use tokio::{
 use crate::{os::sockets, util::mutex::lock};
 
 /// Bytes that wait at most (choice: the longest TLS record; a slow client then blocks further answers).
-const HELD_BYTES_MAX: usize = 16 * 1024;
+const BUFFERED_BYTES_MAX: usize = 16 * 1024;
 
-/// A corked TCP stream. Bytes leave it in [`Cork::send_after`] and when there are too many.
-pub(super) struct Corked(Arc<Cork>);
+/// A corked TCP stream. Bytes leave it in [`CorkHandle::run_and_flush`] and when there are too many.
+pub(super) struct CorkedStream(Arc<CorkHandle>);
 
-/// The cork of a [`Corked`] stream.
-pub(super) struct Cork(Mutex<Line>);
+/// The cork of a [`CorkedStream`] stream.
+pub(super) struct CorkHandle(Mutex<CorkBuffer>);
 
-struct Line {
+struct CorkBuffer {
     stream: TcpStream,
     held: Vec<u8>,
     /// Whether writes are held back.
@@ -34,54 +34,54 @@ struct Line {
     owes_ack: bool,
 }
 
-impl Corked {
+impl CorkedStream {
     /// A stream that is not corked yet.
-    pub(super) fn new(stream: TcpStream) -> Corked {
-        let line = Line { stream, held: Vec::new(), is_corked: false, owes_ack: false };
-        Corked(Arc::new(Cork(Mutex::new(line))))
+    pub(super) fn new(stream: TcpStream) -> CorkedStream {
+        let line = CorkBuffer { stream, held: Vec::new(), is_corked: false, owes_ack: false };
+        CorkedStream(Arc::new(CorkHandle(Mutex::new(line))))
     }
 
     /// Its cork, which holds bytes back from now on.
-    pub(super) fn cork(&self) -> Arc<Cork> {
-        self.0.line().is_corked = true;
+    pub(super) fn start_corking(&self) -> Arc<CorkHandle> {
+        self.0.lock_buffer().is_corked = true;
         self.0.clone()
     }
 }
 
-impl Cork {
-    fn line(&self) -> MutexGuard<'_, Line> {
+impl CorkHandle {
+    fn lock_buffer(&self) -> MutexGuard<'_, CorkBuffer> {
         lock(&self.0)
     }
 
     /// Waits for `work`, and sends the held bytes whenever it can write no more.
-    pub(super) async fn send_after<T>(&self, work: impl Future<Output = T>) -> T {
+    pub(super) async fn run_and_flush<T>(&self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         std::future::poll_fn(|context| {
             loop {
-                let before = self.line().held.len();
+                let before = self.lock_buffer().held.len();
                 if let Poll::Ready(done) = work.as_mut().poll(context) {
                     return Poll::Ready(done);
                 }
-                if self.line().held.len() == before {
+                if self.lock_buffer().held.len() == before {
                     break;
                 }
             }
-            let mut line = self.line();
+            let mut line = self.lock_buffer();
             // A broken connection ends the work when it reads.
             let _ = line.poll_send(context);
-            line.acknowledge();
+            line.send_quick_ack();
             Poll::Pending
         })
         .await
     }
 }
 
-impl Line {
+impl CorkBuffer {
     /// Acknowledges received bytes immediately, unless an answer has done so.
     ///
     /// Clients with Nagle's algorithm send the body of a POST only once its headers are acknowledged. Linux would wait
     /// 40 ms for an answer to carry that ACK (RFC 1122 section 4.2.3.2).
-    fn acknowledge(&mut self) {
+    fn send_quick_ack(&mut self) {
         if mem::take(&mut self.owes_ack) {
             sockets::acknowledge_now(&self.stream);
         }
@@ -110,7 +110,7 @@ impl Line {
     }
 }
 
-impl Drop for Cork {
+impl Drop for CorkHandle {
     /// Sends what fits into the system's buffer.
     fn drop(&mut self) {
         let line = self.0.get_mut().unwrap_or_else(PoisonError::into_inner);
@@ -121,30 +121,30 @@ impl Drop for Cork {
     }
 }
 
-impl AsyncRead for Corked {
+impl AsyncRead for CorkedStream {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let mut line = self.0.line();
+        let mut line = self.0.lock_buffer();
         let read = ready!(Pin::new(&mut line.stream).poll_read(context, into));
         line.owes_ack = true;
         Poll::Ready(read)
     }
 }
 
-impl AsyncWrite for Corked {
+impl AsyncWrite for CorkedStream {
     fn poll_write(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let mut line = self.0.line();
+        let mut line = self.0.lock_buffer();
         if !line.is_corked {
             return Pin::new(&mut line.stream).poll_write(context, bytes);
         }
-        if line.held.len() >= HELD_BYTES_MAX {
+        if line.held.len() >= BUFFERED_BYTES_MAX {
             ready!(line.poll_send(context))?;
         }
         line.held.extend_from_slice(bytes);
@@ -157,11 +157,11 @@ impl AsyncWrite for Corked {
         context: &mut Context<'_>,
         parts: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let mut line = self.0.line();
+        let mut line = self.0.lock_buffer();
         if !line.is_corked {
             return Pin::new(&mut line.stream).poll_write_vectored(context, parts);
         }
-        if line.held.len() >= HELD_BYTES_MAX {
+        if line.held.len() >= BUFFERED_BYTES_MAX {
             ready!(line.poll_send(context))?;
         }
         parts.iter().for_each(|part| line.held.extend_from_slice(part));
@@ -177,7 +177,7 @@ impl AsyncWrite for Corked {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut line = self.0.line();
+        let mut line = self.0.lock_buffer();
         ready!(line.poll_send(context))?;
         Pin::new(&mut line.stream).poll_shutdown(context)
     }
@@ -203,11 +203,11 @@ mod tests {
         stream.set_quickack(false).unwrap();
         client.write_all(b"head").await.unwrap();
         stream.readable().await.unwrap();
-        let mut corked = Corked::new(stream);
-        let cork = corked.cork();
+        let mut corked = CorkedStream::new(stream);
+        let cork = corked.start_corking();
         let mut request = [0; 8];
-        assert!(cork.send_after(corked.read_exact(&mut request)).now_or_never().is_none());
+        assert!(cork.run_and_flush(corked.read_exact(&mut request)).now_or_never().is_none());
         assert!(request.starts_with(b"head"));
-        assert!(cork.line().stream.quickack().unwrap());
+        assert!(cork.lock_buffer().stream.quickack().unwrap());
     }
 }

@@ -16,10 +16,10 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Answered, Handshaker, Session, Streams};
+use super::{AnswerWithPermit, Handshaker, ClientSession, StreamContext};
 use crate::{
     dns::{
-        Service, Transport, connection_limit::ConnectionLimit, options::Client, shutdown::Shutdown,
+        Service, Transport, connection_limit::ConnectionLimit, options::Client, shutdown::ShutdownSignal,
     },
     limits::{
         DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_QUIC_IDLE, DNS_QUIC_TURNS, DNS_QUIC_UNREAD_BYTES,
@@ -35,7 +35,7 @@ const PROTOCOL_ERROR: VarInt = VarInt::from_u32(2);
 const EXCESSIVE_LOAD: VarInt = VarInt::from_u32(4);
 
 /// Octets of the length before a message.
-const LENGTH: usize = 2;
+const LENGTH_PREFIX_BYTES: usize = 2;
 
 /// A UDP socket that serves DNS over QUIC.
 pub(in crate::dns) struct QuicListener {
@@ -67,14 +67,14 @@ impl QuicListener {
     }
 
     /// Accepts connections until the server shuts down, then finishes open queries.
-    pub(in crate::dns) async fn answer(self, mut shutdown: Shutdown) {
+    pub(in crate::dns) async fn accept_connections(self, mut shutdown: ShutdownSignal) {
         let mut connections = JoinSet::new();
         let signal = shutdown.clone();
         loop {
             let incoming = tokio::select! {
                 incoming = self.endpoint.accept() => incoming,
                 Some(_) = connections.join_next() => continue,
-                () = shutdown.begun() => break,
+                () = shutdown.wait_for_start() => break,
             };
             let Some(incoming) = incoming else { break };
             // Retry costs an honest client one round trip, and keeps out clients with a forged address.
@@ -87,14 +87,14 @@ impl QuicListener {
                 address: incoming.remote_address().ip().to_canonical(),
                 transport: Transport::Quic,
             };
-            let session = Session {
+            let session = ClientSession {
                 service: self.service.clone(),
                 client,
-                slot: self.connection_limit.enter(),
+                slot: self.connection_limit.acquire_slot(),
                 waiting: self.waiting.clone(),
                 shutdown: signal.clone(),
             };
-            connections.spawn(serve(session, incoming, self.handshaker.clone()));
+            connections.spawn(serve_connection(session, incoming, self.handshaker.clone()));
         }
         self.endpoint.set_server_config(None);
         let ended = async { while connections.join_next().await.is_some() {} };
@@ -113,33 +113,33 @@ fn server_config(handshaker: &Handshaker) -> ServerConfig {
     transport
         .max_concurrent_bidi_streams(DNS_STREAMS_MAX.into())
         .max_concurrent_uni_streams(VarInt::from_u32(0))
-        .stream_receive_window(VarInt::from_u32((LENGTH + DNS_STREAM_QUERY_BYTES_MAX) as u32))
-        .receive_window(VarInt::from_u32(QUERIES_BYTES))
+        .stream_receive_window(VarInt::from_u32((LENGTH_PREFIX_BYTES + DNS_STREAM_QUERY_BYTES_MAX) as u32))
+        .receive_window(VarInt::from_u32(RECEIVE_WINDOW_BYTES))
         .send_window(DNS_QUIC_UNREAD_BYTES)
         .datagram_receive_buffer_size(None)
         .max_idle_timeout(Some(IdleTimeout::from(idle)));
-    let mut config = ServerConfig::with_crypto(handshaker.tls.now().doq.clone());
+    let mut config = ServerConfig::with_crypto(handshaker.tls.current_configs().doq.clone());
     config.transport_config(Arc::new(transport)).max_incoming(DNS_TLS_HANDSHAKES_MAX);
     config
 }
 
 /// Flow control window of a connection: octets of all queries that were not read yet.
-const QUERIES_BYTES: u32 = DNS_STREAMS_MAX * (LENGTH + DNS_STREAM_QUERY_BYTES_MAX) as u32;
+const RECEIVE_WINDOW_BYTES: u32 = DNS_STREAMS_MAX * (LENGTH_PREFIX_BYTES + DNS_STREAM_QUERY_BYTES_MAX) as u32;
 
 /// A violation of RFC 9250, as text for the client's operator.
-struct Violation(&'static str);
+struct ProtocolViolation(&'static str);
 
 /// Serves a connection until the client closes it, it is evicted, or the server shuts down.
-async fn serve(mut session: Session, incoming: Incoming, handshaker: Handshaker) {
+async fn serve_connection(mut session: ClientSession, incoming: Incoming, handshaker: Handshaker) {
     let Ok(connecting) = incoming.accept_with(Arc::new(server_config(&handshaker))) else { return };
     let handshake = timeout(DNS_TLS_HANDSHAKE, connecting);
-    let Some(Ok(Ok(line))) = handshaker.unless_evicted(handshake, &session).await else {
+    let Some(Ok(Ok(line))) = handshaker.await_unless_evicted(handshake, &session).await else {
         return;
     };
-    let streams = Streams::of(&session, DNS_QUIC_TURNS);
+    let streams = StreamContext::for_session(&session, DNS_QUIC_TURNS);
     let mut in_flight = JoinSet::new();
     let mut shutdown = session.shutdown.clone();
-    let stop = shutdown.begun();
+    let stop = shutdown.wait_for_start();
     let idle = sleep(DNS_TCP_IDLE);
     tokio::pin!(stop, idle);
     let mut is_last = false;
@@ -147,42 +147,42 @@ async fn serve(mut session: Session, incoming: Incoming, handshaker: Handshaker)
         tokio::select! {
             opened = line.accept_bi(), if !is_last => {
                 let Ok((send, receive)) = opened else { return };
-                in_flight.spawn(exchange(streams.clone(), send, receive));
-                session.slot.active(true);
+                in_flight.spawn(answer_stream(streams.clone(), send, receive));
+                session.slot.record_activity(true);
             }
             Some(done) = in_flight.join_next() => {
-                if let Ok(Err(Violation(words))) = done {
-                    return close(&line, PROTOCOL_ERROR, words);
+                if let Ok(Err(ProtocolViolation(words))) = done {
+                    return close_connection(&line, PROTOCOL_ERROR, words);
                 }
-                session.slot.active(!in_flight.is_empty());
+                session.slot.record_activity(!in_flight.is_empty());
                 idle.set(sleep(DNS_TCP_IDLE));
             }
-            () = &mut idle, if in_flight.is_empty() => return close(&line, NO_ERROR, ""),
-            () = session.slot.dismissed() => return close(&line, EXCESSIVE_LOAD, "connection limit reached"),
+            () = &mut idle, if in_flight.is_empty() => return close_connection(&line, NO_ERROR, ""),
+            () = session.slot.wait_for_eviction() => return close_connection(&line, EXCESSIVE_LOAD, "connection limit reached"),
             () = &mut stop, if !is_last => is_last = true,
         }
     }
-    close(&line, NO_ERROR, "");
+    close_connection(&line, NO_ERROR, "");
 }
 
-fn close(line: &Connection, code: VarInt, words: &str) {
+fn close_connection(line: &Connection, code: VarInt, words: &str) {
     line.close(code, words.as_bytes());
 }
 
 /// Answers one query. Errors are ignored, because the client has gone or does not read.
-async fn exchange(
-    streams: Streams,
+async fn answer_stream(
+    streams: StreamContext,
     mut send: SendStream,
     mut receive: RecvStream,
-) -> Result<(), Violation> {
-    let reading = receive.read_to_end(LENGTH + DNS_STREAM_QUERY_BYTES_MAX);
+) -> Result<(), ProtocolViolation> {
+    let reading = receive.read_to_end(LENGTH_PREFIX_BYTES + DNS_STREAM_QUERY_BYTES_MAX);
     let Ok(Ok(content)) = timeout(DNS_TCP_MESSAGE, reading).await else {
         // The query is too long or too slow, or the client cancelled it.
         let _ = send.reset(EXCESSIVE_LOAD);
         return Ok(());
     };
-    let answered = match message(&content) {
-        Ok(message) => streams.answer(message).await.map_err(Violation),
+    let answered = match extract_message(&content) {
+        Ok(message) => streams.answer_message(message).await.map_err(ProtocolViolation),
         Err(violation) => Err(violation),
     };
     let answered = match answered {
@@ -193,7 +193,7 @@ async fn exchange(
             return Err(violation);
         }
     };
-    if timeout(DNS_TCP_MESSAGE, write(&mut send, answered)).await.is_err() {
+    if timeout(DNS_TCP_MESSAGE, write_answer(&mut send, answered)).await.is_err() {
         let _ = send.reset(EXCESSIVE_LOAD);
         return Ok(());
     }
@@ -202,7 +202,7 @@ async fn exchange(
     Ok(())
 }
 
-async fn write(send: &mut SendStream, Answered { bytes, turn }: Answered) {
+async fn write_answer(send: &mut SendStream, AnswerWithPermit { bytes, turn }: AnswerWithPermit) {
     let Ok(length) = u16::try_from(bytes.len()) else { return };
     let framed = [&length.to_be_bytes()[..], &bytes].concat();
     let _ = send.write_all(&framed).await;
@@ -211,15 +211,15 @@ async fn write(send: &mut SendStream, Answered { bytes, turn }: Answered) {
 }
 
 /// Reads the only message of a stream (RFC 9250 section 4.2), and checks its id.
-fn message(content: &[u8]) -> Result<&[u8], Violation> {
-    let Some((length, message)) = content.split_first_chunk::<LENGTH>() else {
-        return Err(Violation("the QUIC stream ended without a DNS query"));
+fn extract_message(content: &[u8]) -> Result<&[u8], ProtocolViolation> {
+    let Some((length, message)) = content.split_first_chunk::<LENGTH_PREFIX_BYTES>() else {
+        return Err(ProtocolViolation("the QUIC stream ended without a DNS query"));
     };
     if usize::from(u16::from_be_bytes(*length)) != message.len() {
-        return Err(Violation("each QUIC stream must carry exactly one complete DNS query"));
+        return Err(ProtocolViolation("each QUIC stream must carry exactly one complete DNS query"));
     }
     if message.first_chunk::<2>().is_none_or(|id| *id != [0, 0]) {
-        return Err(Violation("a DNS query over QUIC must have the message ID 0"));
+        return Err(ProtocolViolation("a DNS query over QUIC must have the message ID 0"));
     }
     Ok(message)
 }
@@ -233,7 +233,7 @@ mod tests {
         let query = [&[0, 0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0][..], &[0, 0, 1, 0, 1]].concat();
         let framed = |query: &[u8]| [&(query.len() as u16).to_be_bytes()[..], query].concat();
         let check = |content: &[u8], expect: &str| {
-            let found = message(content).map_or_else(|violation| violation.0, |_| "");
+            let found = extract_message(content).map_or_else(|violation| violation.0, |_| "");
             assert_eq!(found, expect, "{content:02x?}");
         };
         let good = framed(&query);

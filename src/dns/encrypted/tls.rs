@@ -15,17 +15,17 @@ use tokio_rustls::rustls::{
 
 /// The certificate of the encrypted listeners. It can be replaced while they serve, and all clones share it.
 #[derive(Clone, Debug)]
-pub struct Tls(Arc<ArcSwap<Configs>>);
+pub struct Tls(Arc<ArcSwap<ProtocolConfigs>>);
 
 /// One configuration per protocol, so that a client that asks for another protocol fails in the handshake.
-pub(super) struct Configs {
+pub(super) struct ProtocolConfigs {
     chain: Vec<CertificateDer<'static>>,
     pub(super) dot: Arc<ServerConfig>,
     pub(super) doh: Arc<ServerConfig>,
     pub(super) doq: Arc<QuicServerConfig>,
 }
 
-impl std::fmt::Debug for Configs {
+impl std::fmt::Debug for ProtocolConfigs {
     /// Keeps the private key out of logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Configs")
@@ -50,7 +50,7 @@ impl Tls {
         chain: &[CertificateDer<'static>],
         key: &PrivateKeyDer<'static>,
     ) -> Result<Tls, TlsError> {
-        Ok(Tls(Arc::new(ArcSwap::from_pointee(Configs::of(chain, key)?))))
+        Ok(Tls(Arc::new(ArcSwap::from_pointee(ProtocolConfigs::new(chain, key)?))))
     }
 
     /// Replaces the certificate for new connections. Returns whether it differs from the previous one.
@@ -62,27 +62,27 @@ impl Tls {
         chain: &[CertificateDer<'static>],
         key: &PrivateKeyDer<'static>,
     ) -> Result<bool, TlsError> {
-        let configs = Configs::of(chain, key)?;
-        let is_other = configs.chain != self.now().chain;
+        let configs = ProtocolConfigs::new(chain, key)?;
+        let is_other = configs.chain != self.current_configs().chain;
         self.0.store(Arc::new(configs));
         Ok(is_other)
     }
 
-    pub(super) fn now(&self) -> Arc<Configs> {
+    pub(super) fn current_configs(&self) -> Arc<ProtocolConfigs> {
         self.0.load_full()
     }
 
     /// Configuration for DNS over TLS (RFC 7858).
-    pub(in crate::dns) fn dot(&self) -> Arc<ServerConfig> {
-        self.now().dot.clone()
+    pub(in crate::dns) fn dot_config(&self) -> Arc<ServerConfig> {
+        self.current_configs().dot.clone()
     }
 }
 
-impl Configs {
-    fn of(
+impl ProtocolConfigs {
+    fn new(
         chain: &[CertificateDer<'static>],
         key: &PrivateKeyDer<'static>,
-    ) -> Result<Configs, TlsError> {
+    ) -> Result<ProtocolConfigs, TlsError> {
         let provider = Arc::new(ring::default_provider());
         let builder = || ServerConfig::builder_with_provider(provider.clone());
         let both = || builder().with_safe_default_protocol_versions();
@@ -94,7 +94,7 @@ impl Configs {
             Ok::<_, rustls::Error>(config)
         };
         let doq = finish(builder().with_protocol_versions(&[&TLS13])?, b"doq")?;
-        Ok(Configs {
+        Ok(ProtocolConfigs {
             chain: chain.to_vec(),
             dot: Arc::new(finish(both()?, b"dot")?),
             doh: Arc::new(finish(both()?, b"h2")?),

@@ -26,7 +26,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> WriteTimeout<S> {
     }
 
     /// Turns the result of a write into an error when the timer has run out.
-    fn judge<T>(
+    fn apply_timeout<T>(
         &mut self,
         tried: Poll<io::Result<T>>,
         context: &mut Context<'_>,
@@ -60,16 +60,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let tried = Pin::new(&mut self.inner).poll_write(context, bytes);
-        self.judge(tried, context)
+        self.apply_timeout(tried, context)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let tried = Pin::new(&mut self.inner).poll_flush(context);
-        self.judge(tried, context)
+        self.apply_timeout(tried, context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let tried = Pin::new(&mut self.inner).poll_shutdown(context);
-        self.judge(tried, context)
+        self.apply_timeout(tried, context)
     }
 }

@@ -1,6 +1,6 @@
 //! The OPT record of common queries and of their answers (RFC 6891), with at most a cookie (RFC 7873).
 
-use super::{EDE_STALE, EDE_STALE_NXDOMAIN, STALE, Writer};
+use super::{EDE_STALE, EDE_STALE_NXDOMAIN, STALE_PAGE_TEXT, AnswerWriter};
 use crate::{
     dns::{
         Rcode,
@@ -11,19 +11,19 @@ use crate::{
 };
 
 /// Octets of an OPT without options.
-pub(in crate::dns) const OPT: usize = 11;
+pub(in crate::dns) const EMPTY_OPT_BYTES: usize = 11;
 /// Octets of an extended error before its text.
-const EDE_HEAD: usize = 6;
+const EDE_HEADER_BYTES: usize = 6;
 /// Octets of an option before its data.
-const OPTION_HEAD: usize = 4;
-const DO: u8 = 0x80;
+const OPTION_HEADER_BYTES: usize = 4;
+const FLAG_DO: u8 = 0x80;
 
 /// The COOKIE option of a response.
-pub(in crate::dns) type CookieOption = [u8; OPTION_HEAD + cookie::ANSWER];
+pub(in crate::dns) type CookieOption = [u8; OPTION_HEADER_BYTES + cookie::ANSWER];
 
 /// The OPT of a query, and the cookie for its response.
 #[derive(Clone, Copy)]
-pub(in crate::dns) struct Opt {
+pub(in crate::dns) struct QueryOpt {
     pub(super) payload: u16,
     pub(in crate::dns) dnssec_ok: bool,
     /// The client's cookie.
@@ -31,12 +31,12 @@ pub(in crate::dns) struct Opt {
     given: Option<CookieOption>,
 }
 
-impl Opt {
+impl QueryOpt {
     /// Reads the OPT of a common query: version 0 (RFC 6891 section 6.1.3), and the last record of the
     /// message.
     #[inline]
-    pub(super) fn read(record: &[u8]) -> Option<Opt> {
-        let (head, options) = record.split_first_chunk::<OPT>()?;
+    pub(super) fn parse(record: &[u8]) -> Option<QueryOpt> {
+        let (head, options) = record.split_first_chunk::<EMPTY_OPT_BYTES>()?;
         let [0, 0, 41, high, low, _, 0, flags, _, len_high, len_low] = *head else { return None };
         if usize::from(u16::from_be_bytes([len_high, len_low])) != options.len() {
             return None;
@@ -46,45 +46,45 @@ impl Opt {
             _ => Some(read_cookie(options)?),
         };
         let payload = u16::from_be_bytes([high, low]);
-        Some(Opt { payload, dnssec_ok: flags & DO != 0, cookie, given: None })
+        Some(QueryOpt { payload, dnssec_ok: flags & FLAG_DO != 0, cookie, given: None })
     }
 
     /// Sets the cookie for the response.
-    pub(in crate::dns) fn give(&mut self, data: &[u8; cookie::ANSWER]) {
+    pub(in crate::dns) fn set_response_cookie(&mut self, data: &[u8; cookie::ANSWER]) {
         let mut option = [0; size_of::<CookieOption>()];
-        option[..OPTION_HEAD].copy_from_slice(&COOKIE_HEAD);
-        option[OPTION_HEAD..].copy_from_slice(data);
+        option[..OPTION_HEADER_BYTES].copy_from_slice(&COOKIE_OPTION_HEADER);
+        option[OPTION_HEADER_BYTES..].copy_from_slice(data);
         self.given = Some(option);
     }
 
     /// The cookie for the response.
-    pub(in crate::dns) fn given(&self) -> Option<&CookieOption> {
+    pub(in crate::dns) fn response_cookie(&self) -> Option<&CookieOption> {
         self.given.as_ref()
     }
 
     /// Octets of the OPT in the response, with this extended error.
     #[inline]
     pub(super) fn answer_len(&self, stale: Option<u16>) -> usize {
-        OPT + self.options_len(stale)
+        EMPTY_OPT_BYTES + self.options_len(stale)
     }
 
     #[inline]
     fn options_len(&self, stale: Option<u16>) -> usize {
-        self.given.map_or(0, |given| given.len()) + stale.map_or(0, |_| EDE_HEAD + STALE.len())
+        self.given.map_or(0, |given| given.len()) + stale.map_or(0, |_| EDE_HEADER_BYTES + STALE_PAGE_TEXT.len())
     }
 }
 
 /// Reads the only option of an OPT.
 fn read_cookie(option: &[u8]) -> Option<Cookie> {
-    let (head, data) = option.split_first_chunk::<OPTION_HEAD>()?;
+    let (head, data) = option.split_first_chunk::<OPTION_HEADER_BYTES>()?;
     let len = u16::try_from(data.len()).ok()?;
-    (*head == option_head(cookie::OPTION, len)).then(|| Cookie::read(data))?
+    (*head == encode_option_header(cookie::OPTION, len)).then(|| Cookie::read(data))?
 }
 
 /// The first octets of a COOKIE option in a response.
-const COOKIE_HEAD: [u8; OPTION_HEAD] = option_head(cookie::OPTION, cookie::ANSWER as u16);
+const COOKIE_OPTION_HEADER: [u8; OPTION_HEADER_BYTES] = encode_option_header(cookie::OPTION, cookie::ANSWER as u16);
 
-const fn option_head(code: u16, len: u16) -> [u8; OPTION_HEAD] {
+const fn encode_option_header(code: u16, len: u16) -> [u8; OPTION_HEADER_BYTES] {
     let [code_high, code_low] = code.to_be_bytes();
     let [len_high, len_low] = len.to_be_bytes();
     [code_high, code_low, len_high, len_low]
@@ -92,12 +92,12 @@ const fn option_head(code: u16, len: u16) -> [u8; OPTION_HEAD] {
 
 /// Whether the options of a response begin with a cookie.
 pub(in crate::dns) fn begins_with_cookie(options: &[u8]) -> bool {
-    options.len() >= size_of::<CookieOption>() && options.starts_with(&COOKIE_HEAD)
+    options.len() >= size_of::<CookieOption>() && options.starts_with(&COOKIE_OPTION_HEADER)
 }
 
 /// The extended error for an answer that may be outdated (RFC 8914).
 #[inline]
-pub(super) fn stale_code(is_fresh: bool, rcode: Rcode) -> Option<u16> {
+pub(super) fn stale_ede_code(is_fresh: bool, rcode: Rcode) -> Option<u16> {
     match rcode {
         _ if is_fresh => None,
         Rcode::NXDOMAIN => Some(EDE_STALE_NXDOMAIN),
@@ -105,10 +105,10 @@ pub(super) fn stale_code(is_fresh: bool, rcode: Rcode) -> Option<u16> {
     }
 }
 
-impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
+impl<const CAPACITY: usize> AnswerWriter<'_, CAPACITY> {
     /// Appends the OPT: the cookie, then the extended error, in the order of [`super::super::response`].
     #[inline(always)]
-    pub(super) fn opt(&mut self, opt: &Opt, stale: Option<u16>) -> Option<()> {
+    pub(super) fn write_opt(&mut self, opt: &QueryOpt, stale: Option<u16>) -> Option<()> {
         let [high, low] = UDP_ANSWER_BYTES_MAX.to_be_bytes();
         self.push(&[0, 0, 41, high, low, 0, 0, u8::from(opt.dnssec_ok) << 7, 0])?;
         self.push(&(opt.options_len(stale) as u16).to_be_bytes())?;
@@ -116,8 +116,8 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
             self.push(cookie)?;
         }
         let Some(code) = stale else { return Some(()) };
-        let words = STALE.as_bytes();
-        self.push(&option_head(EDE_OPTION, (2 + words.len()) as u16))?;
+        let words = STALE_PAGE_TEXT.as_bytes();
+        self.push(&encode_option_header(EDE_OPTION, (2 + words.len()) as u16))?;
         self.push(&code.to_be_bytes())?;
         self.push(words)
     }

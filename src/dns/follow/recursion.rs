@@ -17,12 +17,12 @@ use arc_swap::ArcSwap;
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
-use super::chase;
+use super::follow_aliases_within_limits;
 use crate::{
     dns::{
         Answer, Fetch, Rcode, Resolver, Source, View, Wanted,
-        referral::{Referral, Target, addresses, is_local},
-        zone_resolver::Budget,
+        referral::{Referral, NameServerTarget, extract_addresses, is_host_or_link_local},
+        zone_resolver::AttemptBudget,
     },
     limits::*,
 };
@@ -33,11 +33,11 @@ use error::DelegationError;
 
 const DNS_PORT: u16 = 53;
 /// How long all steps below one delegation may take.
-const TIMEOUT: Duration = DELEGATED_DEADLINE.saturating_sub(FORWARD_FAREWELL);
+const DELEGATION_TIMEOUT: Duration = DELEGATED_DEADLINE.saturating_sub(FORWARD_FAREWELL);
 
 /// Fetches the pages that have the names of servers.
 #[derive(Clone, Copy)]
-pub(crate) struct PageSource<'a> {
+pub(crate) struct ServerPageFetcher<'a> {
     pub fetch: &'a dyn Fetch,
     /// Where fetched pages appear.
     pub views: &'a ArcSwap<View>,
@@ -45,69 +45,69 @@ pub(crate) struct PageSource<'a> {
 
 /// The sources and the limits of one client's query.
 #[derive(Clone)]
-pub(super) struct Recursion<'a> {
+pub(super) struct RecursionContext<'a> {
     pub resolver: &'a dyn Resolver,
-    pages: Option<PageSource<'a>>,
+    pages: Option<ServerPageFetcher<'a>>,
     pub deadline: Instant,
-    queries: Budget,
-    lookups: Budget,
+    queries: AttemptBudget,
+    lookups: AttemptBudget,
     /// The zones that wait for the address that is being looked up.
     waiting: Vec<&'a Referral>,
 }
 
-impl<'a> Recursion<'a> {
+impl<'a> RecursionContext<'a> {
     pub(crate) fn new(
         resolver: &'a dyn Resolver,
-        pages: Option<PageSource<'a>>,
+        pages: Option<ServerPageFetcher<'a>>,
         deadline: Instant,
-    ) -> Recursion<'a> {
-        Recursion {
+    ) -> RecursionContext<'a> {
+        RecursionContext {
             resolver,
             pages,
             deadline,
-            queries: Budget::new(DELEGATED_QUERIES_MAX),
-            lookups: Budget::new(SERVER_LOOKUPS_MAX),
+            queries: AttemptBudget::new(DELEGATED_QUERIES_MAX),
+            lookups: AttemptBudget::new(SERVER_LOOKUPS_MAX),
             waiting: Vec::new(),
         }
     }
 
     /// The same limits, with the shorter deadline of a delegation that is followed from now on.
-    pub(crate) fn start_delegation(&self) -> Recursion<'a> {
-        Recursion { deadline: self.deadline.min(sleep(TIMEOUT).deadline()), ..self.clone() }
+    pub(crate) fn with_delegation_deadline(&self) -> RecursionContext<'a> {
+        RecursionContext { deadline: self.deadline.min(sleep(DELEGATION_TIMEOUT).deadline()), ..self.clone() }
     }
 
     /// Follows a page's referral down to the zone that answers.
-    pub(crate) async fn resolve(
+    pub(crate) async fn follow_referral(
         &self,
         view: &View,
         wanted: Wanted,
         mut referral: Referral,
     ) -> Answer<'static> {
-        if self.resolver.zones().is_some_and(|zones| zones.has_rule(&wanted.name)) {
+        if self.resolver.zones().is_some_and(|zones| zones.has_forwarding_rule(&wanted.name)) {
             return self.resolver.resolve(wanted).await;
         }
 
         while referral.depth <= REFERRALS_MAX {
-            let response = match self.response(view, &wanted, &referral).await {
+            let response = match self.query_zone_or_use_stale(view, &wanted, &referral).await {
                 Ok(response) => response,
-                Err(error) => return error.into_answer(&referral.zone),
+                Err(error) => return error.into_servfail(&referral.zone),
             };
-            match referral.next(view, &response) {
+            match referral.next_referral(view, &response) {
                 Some(next) => referral = next,
-                None => return referral.finish(response),
+                None => return referral.finalize_answer(response),
             }
         }
-        DelegationError::TooDeep.into_answer(&referral.zone)
+        DelegationError::TooDeep.into_servfail(&referral.zone)
     }
 
     /// The response of one zone. A stale response is used if no new response comes soon (RFC 8767).
-    async fn response(
+    async fn query_zone_or_use_stale(
         &self,
         view: &View,
         wanted: &Wanted,
         referral: &Referral,
     ) -> Result<Answer<'static>, DelegationError> {
-        let asking = Box::pin(self.ask_zone(view, wanted, referral));
+        let asking = Box::pin(self.query_zone(view, wanted, referral));
         let Some(zones) = self.resolver.zones() else {
             return match asking.await {
                 // It may have a rule for the name.
@@ -116,8 +116,8 @@ impl<'a> Recursion<'a> {
             };
         };
 
-        let stale_at = self.deadline - TIMEOUT.saturating_sub(FORWARD_STALE_AFTER);
-        match zones.cached(wanted, &referral.zone) {
+        let stale_at = self.deadline - DELEGATION_TIMEOUT.saturating_sub(FORWARD_STALE_AFTER);
+        match zones.cached_response(wanted, &referral.zone) {
             None => asking.await,
             Some(fresh) if fresh.source != Source::Stale => Ok(fresh),
             Some(stale) => match timeout_at(stale_at, asking).await {
@@ -128,23 +128,23 @@ impl<'a> Recursion<'a> {
     }
 
     /// Queries the servers of a zone as their addresses become known, until one of them responds.
-    async fn ask_zone(
+    async fn query_zone(
         &self,
         view: &View,
         wanted: &Wanted,
         referral: &Referral,
     ) -> Result<Answer<'static>, DelegationError> {
-        let mut search = self.known_servers(view, referral);
+        let mut search = self.start_server_search(view, referral);
         let mut queries = FuturesUnordered::new();
         let mut lookups = FuturesUnordered::new();
         let mut deadline = pin!(sleep_until(self.deadline));
 
         loop {
-            let servers = search.take_new();
+            let servers = search.take_new_addresses();
             if !servers.is_empty() {
-                queries.push(self.ask_servers(wanted, referral, servers));
+                queries.push(self.query_servers(wanted, referral, servers));
             } else if let Some(target) = search.unknown.pop() {
-                lookups.push(self.look_up(view, referral, target));
+                lookups.push(self.resolve_server_addresses(view, referral, target));
             } else if queries.is_empty() && lookups.is_empty() {
                 return Err(search.error);
             }
@@ -153,11 +153,11 @@ impl<'a> Recursion<'a> {
                 biased;
                 Some(result) = queries.next() => match result {
                     Ok(response) => return Ok(response),
-                    Err(error) => search.error.merge(error),
+                    Err(error) => search.error.keep_more_informative(error),
                 },
-                Some(result) = lookups.next() => search.add(result),
+                Some(result) = lookups.next() => search.add_lookup_result(result),
                 () = &mut deadline => {
-                    search.error.merge(DelegationError::Timeout);
+                    search.error.keep_more_informative(DelegationError::Timeout);
                     return Err(search.error);
                 }
                 () = sleep(SERVER_LOOKUP_DELAY), if !search.unknown.is_empty() => {}
@@ -165,32 +165,32 @@ impl<'a> Recursion<'a> {
         }
     }
 
-    async fn ask_servers(
+    async fn query_servers(
         &self,
         wanted: &Wanted,
         referral: &Referral,
         servers: Vec<SocketAddr>,
     ) -> Result<Answer<'static>, DelegationError> {
         match self.resolver.zones() {
-            Some(zones) => Ok(zones.ask(wanted, &referral.zone, &servers, &self.queries).await?),
+            Some(zones) => Ok(zones.query_servers(wanted, &referral.zone, &servers, &self.queries).await?),
             None => Ok(self.resolver.resolve_at(*wanted, servers).await),
         }
     }
 
     /// Starts with the addresses from pages, glue and the cache.
-    fn known_servers<'r>(&self, view: &View, referral: &'r Referral) -> ServerSearch<'r> {
+    fn start_server_search<'r>(&self, view: &View, referral: &'r Referral) -> ServerSearch<'r> {
         let mut search = ServerSearch::new(referral);
         for target in &referral.targets {
-            search.add(Ok(target.addresses.clone()));
+            search.add_lookup_result(Ok(target.addresses.clone()));
             if target.is_final {
                 continue;
             }
 
             let mut zones = self.waiting.iter().copied().chain([referral]);
             if let Some(result) = self.cached_addresses(view, target) {
-                search.add(result);
+                search.add_lookup_result(result);
             } else if zones.any(|zone| zone.is_responsible_for(view, &target.name)) {
-                search.error.merge(DelegationError::Circle(target.name.to_name()));
+                search.error.keep_more_informative(DelegationError::Circle(target.name.to_name()));
             } else {
                 search.unknown.push(target);
             }
@@ -202,17 +202,17 @@ impl<'a> Recursion<'a> {
         search
     }
 
-    /// The result of [`Recursion::look_up`], if it is cached and has no alias to follow.
+    /// The result of [`RecursionContext::resolve_server_addresses`], if it is cached and has no alias to follow.
     fn cached_addresses(
         &self,
         view: &View,
-        target: &Target,
+        target: &NameServerTarget,
     ) -> Option<Result<Vec<IpAddr>, DelegationError>> {
         let wanted = address_query(target);
         let mut begun = Answer::look_up(view, &target.name, target.rtype);
-        let answer = match Referral::take(view, &mut begun, &target.name) {
+        let answer = match Referral::take_from_answer(view, &mut begun, &target.name) {
             Some(referral) => {
-                cached(view, &Wanted { name: referral.name, ..wanted }, referral, self.resolver)?
+                resolve_from_cache(view, &Wanted { name: referral.name, ..wanted }, referral, self.resolver)?
             }
             None => self.resolver.at_once(&Wanted { name: begun.outside?, ..wanted })?,
         };
@@ -220,15 +220,15 @@ impl<'a> Recursion<'a> {
         if answer.answer.iter().any(|part| part.rtype != target.rtype) {
             return None;
         }
-        Some(lookup_result(answer, target))
+        Some(addresses_from_answer(answer, target))
     }
 
     /// Resolves the name of a server like any other name.
-    async fn look_up(
+    async fn resolve_server_addresses(
         &self,
         view: &View,
         referral: &Referral,
-        target: &Target,
+        target: &NameServerTarget,
     ) -> Result<Vec<IpAddr>, DelegationError> {
         if self.waiting.len() >= SERVER_LOOKUP_DEPTH_MAX || !self.lookups.spend() {
             return Err(DelegationError::TooManyLookups);
@@ -236,25 +236,25 @@ impl<'a> Recursion<'a> {
 
         let newer = timeout(MISS_PATIENCE, self.fetch_pages(view, target)).await.ok().flatten();
         let view = newer.as_deref().unwrap_or(view);
-        let fetched = Target::from_pages(view, &target.name, target.rtype).addresses;
+        let fetched = NameServerTarget::from_pages(view, &target.name, target.rtype).addresses;
         if newer.is_some() && !fetched.is_empty() {
             return Ok(fetched);
         }
 
-        let mut nested: Recursion<'_> = self.clone();
+        let mut nested: RecursionContext<'_> = self.clone();
         nested.waiting.push(referral);
         let begun = Answer::look_up(view, &target.name, target.rtype);
-        let answer = chase(view, begun, address_query(target), nested).await;
-        lookup_result(answer, target)
+        let answer = follow_aliases_within_limits(view, begun, address_query(target), nested).await;
+        addresses_from_answer(answer, target)
     }
 
     /// Fetches the missing pages on the way to a server's name. Returns the view that has them, if any were missing.
-    async fn fetch_pages(&self, view: &View, target: &Target) -> Option<Arc<View>> {
-        let PageSource { fetch, views } = self.pages?;
-        target.lacking(view)?;
+    async fn fetch_pages(&self, view: &View, target: &NameServerTarget) -> Option<Arc<View>> {
+        let ServerPageFetcher { fetch, views } = self.pages?;
+        target.find_missing_page(view)?;
 
         for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
-            let Some(lacking) = target.lacking(&views.load_full()) else { break };
+            let Some(lacking) = target.find_missing_page(&views.load_full()) else { break };
             if !fetch.is_worth_waiting(&lacking) || !fetch.wait(lacking).await {
                 break;
             }
@@ -263,39 +263,39 @@ impl<'a> Recursion<'a> {
     }
 }
 
-/// The result of [`Recursion::resolve`], if it needs no waiting.
-pub(super) fn cached(
+/// The result of [`RecursionContext::follow_referral`], if it needs no waiting.
+pub(super) fn resolve_from_cache(
     view: &View,
     wanted: &Wanted,
     mut referral: Referral,
     resolver: &dyn Resolver,
 ) -> Option<Answer<'static>> {
     let zones = resolver.zones()?;
-    if zones.has_rule(&wanted.name) {
+    if zones.has_forwarding_rule(&wanted.name) {
         return resolver.at_once(wanted);
     }
 
     while referral.depth <= REFERRALS_MAX {
         let response =
-            zones.cached(wanted, &referral.zone).filter(|response| response.source != Source::Stale)?;
-        match referral.next(view, &response) {
+            zones.cached_response(wanted, &referral.zone).filter(|response| response.source != Source::Stale)?;
+        match referral.next_referral(view, &response) {
             Some(next) => referral = next,
-            None => return Some(referral.finish(response)),
+            None => return Some(referral.finalize_answer(response)),
         }
     }
     None
 }
 
-fn address_query(target: &Target) -> Wanted {
+fn address_query(target: &NameServerTarget) -> Wanted {
     Wanted { name: target.name, qtype: target.rtype, dnssec_ok: false, checking_disabled: false }
 }
 
-fn lookup_result(mut answer: Answer<'_>, target: &Target) -> Result<Vec<IpAddr>, DelegationError> {
+fn addresses_from_answer(mut answer: Answer<'_>, target: &NameServerTarget) -> Result<Vec<IpAddr>, DelegationError> {
     match answer.rcode {
         Rcode::NOERROR | Rcode::NXDOMAIN => {
             // Another server has answered, and only a page may lead to a local address.
-            let found = addresses(&answer.answer, target.rtype).into_iter();
-            let (local, remote): (Vec<IpAddr>, Vec<IpAddr>) = found.partition(|ip| is_local(*ip));
+            let found = extract_addresses(&answer.answer, target.rtype).into_iter();
+            let (local, remote): (Vec<IpAddr>, Vec<IpAddr>) = found.partition(|ip| is_host_or_link_local(*ip));
             match local.first() {
                 Some(ip) if remote.is_empty() => Err(DelegationError::Forbidden(*ip)),
                 _ => Ok(remote),
@@ -315,7 +315,7 @@ struct ServerSearch<'r> {
     /// How many of the addresses are being queried, or have been.
     taken: usize,
     /// The servers to look up, the next one last.
-    unknown: Vec<&'r Target>,
+    unknown: Vec<&'r NameServerTarget>,
     /// The error to report if no server responds.
     error: DelegationError,
 }
@@ -329,16 +329,16 @@ impl<'r> ServerSearch<'r> {
         ServerSearch { referral, addresses: Vec::new(), taken: 0, unknown: Vec::new(), error }
     }
 
-    fn add(&mut self, lookup: Result<Vec<IpAddr>, DelegationError>) {
+    fn add_lookup_result(&mut self, lookup: Result<Vec<IpAddr>, DelegationError>) {
         let found = match lookup {
             Ok(found) => found,
-            Err(error) => return self.error.merge(error),
+            Err(error) => return self.error.keep_more_informative(error),
         };
 
         for ip in found {
             let address = SocketAddr::new(ip.to_canonical(), DNS_PORT);
-            if !self.referral.allows(ip) {
-                self.error.merge(DelegationError::Forbidden(ip));
+            if !self.referral.allows_address(ip) {
+                self.error.keep_more_informative(DelegationError::Forbidden(ip));
             } else if self.addresses.len() < ZONE_ADDRESSES_MAX
                 && !self.addresses.contains(&address)
             {
@@ -348,7 +348,7 @@ impl<'r> ServerSearch<'r> {
     }
 
     /// The addresses that were added since the last call. They are sorted, so that equal sets share their statistics.
-    fn take_new(&mut self) -> Vec<SocketAddr> {
+    fn take_new_addresses(&mut self) -> Vec<SocketAddr> {
         let mut new = self.addresses[self.taken..].to_vec();
         self.taken = self.addresses.len();
         new.sort();

@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use super::reply::{self, Asked, Fault, Kept, Record, Response, Sections, is_below};
+use super::reply::{self, Asked, Fault, Kept, Record, Response, UncheckedSections, is_below};
 use crate::{
     dns::{Rcode, query_name::QueryName},
     limits::{ZONE_ADDRESSES_MAX, ZONE_SERVERS_MAX},
@@ -23,27 +23,27 @@ impl Bailiwick {
         Bailiwick { zone, foreign: Mutex::default() }
     }
 
-    pub(crate) fn foreign_name(&self) -> Option<Name> {
+    pub(crate) fn out_of_zone_name(&self) -> Option<Name> {
         lock(&self.foreign).clone()
     }
 
     /// [`reply::read`] without records outside the zone. [`Fault::Referral`] is a referral that does not lead down to
     /// the name.
-    pub(crate) fn read(&self, message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
+    pub(crate) fn parse_response(&self, message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
         let answer = match reply::read_with_referrals(message, asked) {
             Ok(Response::Whole(kept)) => Some(kept),
             Err(Fault::Referral) => None,
             other => return other,
         };
-        let sections = Sections::read(message, asked).ok_or(Fault::Malformed)?;
+        let sections = UncheckedSections::parse(message, asked).ok_or(Fault::Malformed)?;
 
         if let Some(record) = sections.answer.iter().find(|record| !self.contains(&record.owner)) {
             *lock(&self.foreign) = Name::from_wire(&record.owner).ok();
         }
 
         match answer {
-            Some(kept) => self.scrub(kept).map(Response::Whole),
-            None => self.referral(sections, asked).map(Response::Whole),
+            Some(kept) => self.remove_out_of_zone_records(kept).map(Response::Whole),
+            None => self.extract_referral(sections, asked).map(Response::Whole),
         }
     }
 
@@ -51,7 +51,7 @@ impl Bailiwick {
         name == self.zone.wire() || is_below(name, self.zone.wire())
     }
 
-    fn scrub(&self, mut kept: Kept) -> Result<Kept, Fault> {
+    fn remove_out_of_zone_records(&self, mut kept: Kept) -> Result<Kept, Fault> {
         let counts =
             |record: &Record| record.rtype != RecordType::OPT && self.contains(&record.owner);
         let had_records = !kept.answer.is_empty();
@@ -73,7 +73,7 @@ impl Bailiwick {
     }
 
     /// Keeps the NS records of one zone between this zone and the name, and their glue.
-    fn referral(&self, sections: Sections, asked: &Asked) -> Result<Kept, Fault> {
+    fn extract_referral(&self, sections: UncheckedSections, asked: &Asked) -> Result<Kept, Fault> {
         let name = QueryName::read(&asked.question).ok_or(Fault::Malformed)?;
         let is_ds =
             asked.question[name.wire().len()..].starts_with(&RecordType::DS.0.to_be_bytes());
@@ -109,13 +109,13 @@ impl Bailiwick {
 pub(crate) mod fuzz {
     use super::*;
 
-    const QUESTION: &[u8] = b"\x03www\x03sub\x03lab\0\0\x01\0\x01";
+    const FUZZ_QUESTION: &[u8] = b"\x03www\x03sub\x03lab\0\0\x01\0\x01";
 
     pub(crate) fn run(bytes: &[u8]) {
         let bailiwick = Bailiwick::new(Name::parse("lab").expect("a valid name"));
-        let asked = Asked { id: 7, question: QUESTION.to_vec() };
+        let asked = Asked { id: 7, question: FUZZ_QUESTION.to_vec() };
 
-        if let Ok(Response::Whole(kept)) = bailiwick.read(&mut bytes.to_vec(), &asked) {
+        if let Ok(Response::Whole(kept)) = bailiwick.parse_response(&mut bytes.to_vec(), &asked) {
             let mut records = kept.answer.iter().chain(&kept.authority);
             assert!(records.all(|record| record.owner.ends_with(b"\x03lab\0")));
         }
@@ -127,8 +127,8 @@ pub(crate) mod fuzz {
         let address = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 192, 0, 2, 1];
         let server = [0xc0, 16, 0, 2, 0, 1, 0, 0, 0, 60, 0, 2, 0xc0, 12];
         vec![
-            [&[0, 7, 0x84, 0, 0, 1, 0, 1, 0, 0, 0, 0], QUESTION, &address].concat(),
-            [&[0, 7, 0x80, 0, 0, 1, 0, 0, 0, 1, 0, 1], QUESTION, &server, &address].concat(),
+            [&[0, 7, 0x84, 0, 0, 1, 0, 1, 0, 0, 0, 0], FUZZ_QUESTION, &address].concat(),
+            [&[0, 7, 0x80, 0, 0, 1, 0, 0, 0, 1, 0, 1], FUZZ_QUESTION, &server, &address].concat(),
         ]
     }
 }

@@ -30,18 +30,18 @@ pub struct Key {
 
 impl Key {
     /// The key of the same question to delegated servers. It equals no key of another scope, or of the upstreams.
-    pub(super) fn scoped(self, scope: &Id) -> Key {
+    pub(super) fn with_scope(self, scope: &Id) -> Key {
         Key { name: [&self.name[..], scope.as_bytes()].concat().into(), ..self }
     }
 
     /// The name without a scope.
-    pub(super) fn bare_name(&self) -> &[u8] {
+    pub(super) fn name_without_scope(&self) -> &[u8] {
         &self.name[..name_len(&self.name).unwrap_or(self.name.len())]
     }
 }
 
 #[derive(Debug)]
-struct Entry {
+struct AnswerCacheEntry {
     kept: Arc<Kept>,
     since: Tick,
     until: Tick,
@@ -60,7 +60,7 @@ pub struct Hit {
 
 /// Why the answer to a question is bogus, or why delegated servers gave none.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Rejection {
+pub(super) struct FailureReason {
     pub error: ExtendedError,
     /// The index of the upstream whose verdict it is. `None` if it was validated here.
     pub by: Option<usize>,
@@ -79,11 +79,11 @@ pub enum Freshness {
 /// Cached answers, limited by their size in bytes.
 #[derive(Debug)]
 pub struct Cache {
-    entries: LruCache<Key, Entry, RandomState>,
+    entries: LruCache<Key, AnswerCacheEntry, RandomState>,
     bytes: usize,
     bytes_max: usize,
     /// Questions without an answer, and until when they are not repeated (RFC 9520).
-    failed: LruCache<Key, (Tick, Option<Arc<Rejection>>), RandomState>,
+    failed: LruCache<Key, (Tick, Option<Arc<FailureReason>>), RandomState>,
 }
 
 impl Cache {
@@ -101,7 +101,7 @@ impl Cache {
         let now = Tick(now);
         let age = now.since(entry.since).as_secs();
         if now >= entry.until + FORWARD_STALE_MAX {
-            self.forget(key);
+            self.remove(key);
             return None;
         }
 
@@ -116,7 +116,7 @@ impl Cache {
     /// Stores an answer, unless its TTL is zero. Either way it replaces the old answer, which must not return in an outage.
     pub fn keep(&mut self, key: Key, kept: Arc<Kept>, now: u64) {
         self.failed.pop(&key);
-        self.forget(&key);
+        self.remove(&key);
 
         let ttl_max = if kept.is_negative() { FORWARD_NEGATIVE_TTL_MAX } else { FORWARD_TTL_MAX };
         let ttl = Duration::from_secs(kept.ttl().into()).min(ttl_max);
@@ -124,15 +124,15 @@ impl Cache {
             return;
         }
 
-        self.bytes += size(&key, &kept);
+        self.bytes += estimate_entry_size(&key, &kept);
         self.entries.put(
             key,
-            Entry { kept, since: Tick(now), until: Tick(now) + ttl, overdue_until: Tick::START },
+            AnswerCacheEntry { kept, since: Tick(now), until: Tick(now) + ttl, overdue_until: Tick::START },
         );
 
         while self.bytes > self.bytes_max {
             match self.entries.pop_lru() {
-                Some((key, entry)) => self.bytes -= size(&key, &entry.kept),
+                Some((key, entry)) => self.bytes -= estimate_entry_size(&key, &entry.kept),
                 None => self.bytes = 0,
             }
         }
@@ -156,12 +156,12 @@ impl Cache {
     }
 
     /// Records a failure with its reason.
-    pub(super) fn reject(&mut self, key: Key, rejection: Arc<Rejection>, now: Tick) {
+    pub(super) fn record_rejection(&mut self, key: Key, rejection: Arc<FailureReason>, now: Tick) {
         self.failed.put(key, (now + FORWARD_FAILURE_TTL, Some(rejection)));
     }
 
     /// Why the last answer to a question was bogus, however long ago.
-    pub(super) fn rejection(&self, key: &Key) -> Option<Arc<Rejection>> {
+    pub(super) fn last_rejection(&self, key: &Key) -> Option<Arc<FailureReason>> {
         self.failed.peek(key)?.1.clone()
     }
 
@@ -178,7 +178,7 @@ impl Cache {
         let dropped: Vec<Key> =
             self.entries.iter().map(|(key, _)| key).filter(|key| !is_kept(key)).cloned().collect();
         for key in &dropped {
-            self.forget(key);
+            self.remove(key);
         }
         for (_, entry) in &mut self.entries {
             entry.until = entry.until.min(Tick(now));
@@ -191,16 +191,16 @@ impl Cache {
         (self.entries.len(), self.bytes)
     }
 
-    fn forget(&mut self, key: &Key) {
+    fn remove(&mut self, key: &Key) {
         if let Some(entry) = self.entries.pop(key) {
-            self.bytes -= size(key, &entry.kept);
+            self.bytes -= estimate_entry_size(key, &entry.kept);
         }
     }
 }
 
 /// Approximate size of an entry: its list node, its slot in a half-empty hash table, the name and the answer.
-fn size(key: &Key, kept: &Kept) -> usize {
-    let node = size_of::<Key>() + size_of::<Entry>() + 2 * size_of::<usize>();
+fn estimate_entry_size(key: &Key, kept: &Kept) -> usize {
+    let node = size_of::<Key>() + size_of::<AnswerCacheEntry>() + 2 * size_of::<usize>();
     let place = 2 * (2 * size_of::<usize>() + 1);
     allocated(node) + place + allocated(key.name.len()) + kept.bytes()
 }
@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn least_recently_used_is_evicted_first() {
-        let one = size(&key(1), &kept(1));
+        let one = estimate_entry_size(&key(1), &kept(1));
         let mut cache = Cache::new(3 * one);
         (1..=3).for_each(|n| cache.keep(key(n), kept(100), 0));
         assert_eq!(cache.size(), (3, 3 * one));
@@ -275,7 +275,7 @@ mod tests {
         assert_eq!(freshness(&mut cache, 5), Some(Freshness::Stale));
         assert!(cache.find(&key(2), 5000).is_none());
         assert!(!cache.has_failed(&key(3), 5000));
-        assert_eq!(cache.size(), (1, size(&key(1), &kept(100))));
+        assert_eq!(cache.size(), (1, estimate_entry_size(&key(1), &kept(100))));
         // A second change does not extend the time of an expired answer.
         let gone = 5 + FORWARD_STALE_MAX.as_secs();
         cache.outdate((gone - 1) * 1000, |_| true);

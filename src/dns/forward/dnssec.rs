@@ -30,64 +30,64 @@ mod tests;
 mod validator;
 mod zone;
 
-use anchors::{AnchorError, Anchors};
+use anchors::{AnchorError, DsRecordsByZone};
 pub(super) use budget::WorkBudget;
-pub(super) use route::{Delegated, Route};
+pub(super) use route::{SignedDelegation, ValidationRoute};
 pub(super) use validator::Validator;
 
 /// The settings of validation.
 #[derive(Clone)]
-pub(crate) struct Validation {
+pub(crate) struct ValidationSettings {
     /// By the wire form of a domain. The root has an entry.
-    domains: Arc<BTreeMap<Box<[u8]>, Trust>>,
+    domains: Arc<BTreeMap<Box<[u8]>, DomainTrust>>,
     clock: fn() -> Timestamp,
 }
 
 /// How the names of a domain are validated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Trust {
+enum DomainTrust {
     /// From the keys that this data of DS records proves.
     Anchor(Vec<Vec<u8>>),
     Exempt,
 }
 
-impl Validation {
+impl ValidationSettings {
     /// Trusts the anchors in `text`. The root has the built-in keys unless the text has others.
     pub(crate) fn new(
         text: Option<&str>,
         clock: fn() -> Timestamp,
-    ) -> Result<Validation, AnchorError> {
-        let mut all: Anchors = text.map(anchors::read).transpose()?.unwrap_or_default();
-        all.entry(Name::root()).or_insert_with(anchors::built_in);
+    ) -> Result<ValidationSettings, AnchorError> {
+        let mut all: DsRecordsByZone = text.map(anchors::parse_anchors).transpose()?.unwrap_or_default();
+        all.entry(Name::root()).or_insert_with(anchors::built_in_root_anchors);
 
-        let domains: BTreeMap<Box<[u8]>, Trust> = all
+        let domains: BTreeMap<Box<[u8]>, DomainTrust> = all
             .into_iter()
-            .map(|(zone, digests)| (zone.wire().into(), Trust::Anchor(digests)))
+            .map(|(zone, digests)| (zone.wire().into(), DomainTrust::Anchor(digests)))
             .collect_tree();
-        Ok(Validation { domains: Arc::new(domains), clock })
+        Ok(ValidationSettings { domains: Arc::new(domains), clock })
     }
 
     /// Accepts the names of a domain without signatures, unless they have a deeper trust anchor (RFC 7646).
-    pub(crate) fn exempt(&mut self, domain: &Name) {
-        Arc::make_mut(&mut self.domains).insert(domain.wire().into(), Trust::Exempt);
+    pub(crate) fn exempt_domain(&mut self, domain: &Name) {
+        Arc::make_mut(&mut self.domains).insert(domain.wire().into(), DomainTrust::Exempt);
     }
 
     /// The deepest domain at or above a name that has a setting, as the label at which it begins.
-    fn closest(&self, name: &QueryName) -> (usize, &Trust) {
+    fn find_closest_trust_setting(&self, name: &QueryName) -> (usize, &DomainTrust) {
         let at = |label: usize| Some((label, self.domains.get(name.suffix(label))?));
         (0..=name.labels()).find_map(at).expect("the root has an entry")
     }
 }
 
-impl PartialEq for Validation {
-    fn eq(&self, other: &Validation) -> bool {
+impl PartialEq for ValidationSettings {
+    fn eq(&self, other: &ValidationSettings) -> bool {
         self.domains == other.domains
     }
 }
 
-impl Eq for Validation {}
+impl Eq for ValidationSettings {}
 
-impl fmt::Debug for Validation {
+impl fmt::Debug for ValidationSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Validation").field("domains", &self.domains).finish_non_exhaustive()
     }
@@ -95,15 +95,15 @@ impl fmt::Debug for Validation {
 
 /// Why the records of a name and type are not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Bogus {
+pub(crate) struct BogusError {
     pub name: Name,
     pub rtype: RecordType,
-    pub fault: Fault,
+    pub fault: ValidationFault,
 }
 
 /// What is wrong with a record set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Fault {
+pub(crate) enum ValidationFault {
     /// The zone is signed, and the records are not.
     Unsigned,
     Expired,
@@ -123,62 +123,62 @@ pub(crate) enum Fault {
     Unanswered,
 }
 
-impl Bogus {
-    fn new(name: &[u8], rtype: RecordType, fault: Fault) -> Bogus {
-        Bogus { name: Name::from_wire(name).unwrap_or_else(|_| Name::root()), rtype, fault }
+impl BogusError {
+    fn new(name: &[u8], rtype: RecordType, fault: ValidationFault) -> BogusError {
+        BogusError { name: Name::from_wire(name).unwrap_or_else(|_| Name::root()), rtype, fault }
     }
 
     /// Whether a wrong clock can cause the fault.
-    pub(crate) fn is_of_dates(&self) -> bool {
-        matches!(self.fault, Fault::Expired | Fault::NotYetValid)
+    pub(crate) fn may_be_clock_error(&self) -> bool {
+        matches!(self.fault, ValidationFault::Expired | ValidationFault::NotYetValid)
     }
 
     /// The error for clients (RFC 8914 sections 4.7 to 4.13).
     fn extended_error(&self) -> ExtendedError {
         let code = match self.fault {
-            Fault::WrongSignature | Fault::FromWildcard | Fault::TooLarge | Fault::Unanswered => 6,
-            Fault::Expired => 7,
-            Fault::NotYetValid => 8,
-            Fault::UnknownKey(_) | Fault::NoTrustedKey => 9,
-            Fault::Unsigned => 10,
-            Fault::NoProof => 12,
+            ValidationFault::WrongSignature | ValidationFault::FromWildcard | ValidationFault::TooLarge | ValidationFault::Unanswered => 6,
+            ValidationFault::Expired => 7,
+            ValidationFault::NotYetValid => 8,
+            ValidationFault::UnknownKey(_) | ValidationFault::NoTrustedKey => 9,
+            ValidationFault::Unsigned => 10,
+            ValidationFault::NoProof => 12,
         };
         ExtendedError { code, text: format!("DNSSEC validation failed: {self}").into() }
     }
 }
 
-impl fmt::Display for Bogus {
+impl fmt::Display for BogusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Bogus { name, rtype, fault } = self;
+        let BogusError { name, rtype, fault } = self;
         match fault {
-            Fault::Unsigned => write!(f, "{name} {rtype} has no signature, but its zone is signed"),
-            Fault::Expired => write!(f, "the signature of {name} {rtype} has expired"),
-            Fault::NotYetValid => write!(f, "the signature of {name} {rtype} is not valid yet"),
-            Fault::UnknownKey(zone) => write!(f, "{name} {rtype} is signed by no key of {zone}"),
-            Fault::WrongSignature => write!(f, "the signature of {name} {rtype} is wrong"),
-            Fault::NoTrustedKey if name.is_root() => {
+            ValidationFault::Unsigned => write!(f, "{name} {rtype} has no signature, but its zone is signed"),
+            ValidationFault::Expired => write!(f, "the signature of {name} {rtype} has expired"),
+            ValidationFault::NotYetValid => write!(f, "the signature of {name} {rtype} is not valid yet"),
+            ValidationFault::UnknownKey(zone) => write!(f, "{name} {rtype} is signed by no key of {zone}"),
+            ValidationFault::WrongSignature => write!(f, "the signature of {name} {rtype} is wrong"),
+            ValidationFault::NoTrustedKey if name.is_root() => {
                 f.write_str("no key of the root zone matches the trust anchor")
             }
-            Fault::NoTrustedKey => write!(f, "no key of {name} matches its DS records"),
-            Fault::NoProof => write!(f, "the answer for {name} {rtype} has no proof of absence"),
-            Fault::FromWildcard => write!(f, "{name} {rtype} must not come from a wildcard"),
-            Fault::TooLarge => write!(f, "{name} {rtype} has too many records to verify"),
-            Fault::Unanswered => write!(f, "no upstream resolver answers {name} {rtype}"),
+            ValidationFault::NoTrustedKey => write!(f, "no key of {name} matches its DS records"),
+            ValidationFault::NoProof => write!(f, "the answer for {name} {rtype} has no proof of absence"),
+            ValidationFault::FromWildcard => write!(f, "{name} {rtype} must not come from a wildcard"),
+            ValidationFault::TooLarge => write!(f, "{name} {rtype} has too many records to verify"),
+            ValidationFault::Unanswered => write!(f, "no upstream resolver answers {name} {rtype}"),
         }
     }
 }
 
 /// The chain of trust of a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Chain {
+pub(crate) struct TrustChain {
     /// The verified zones, from the trust anchor down.
-    pub links: Vec<Link>,
-    pub verdict: Verdict,
+    pub links: Vec<TrustChainLink>,
+    pub verdict: ValidationVerdict,
 }
 
 /// A zone in a chain of trust.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Link {
+pub(crate) struct TrustChainLink {
     pub zone: Name,
     /// The tags of its keys. Without keys, it is proved to count as unsigned.
     pub keys: Vec<u16>,
@@ -186,7 +186,7 @@ pub(crate) struct Link {
 
 /// The result of validating an answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum ValidationVerdict {
     Secure,
     /// The answer is given without AD.
     Insecure,
@@ -196,24 +196,24 @@ pub(crate) enum Verdict {
     Exempt,
     /// The name belongs to a private network, so the answer needs no signature.
     Private,
-    Bogus(Bogus),
+    Bogus(BogusError),
     /// No upstream has an answer.
     Unanswered,
 }
 
 /// Whether a name is below a top-level domain that ICANN had not delegated when this program was built.
-fn has_unknown_top(name: &QueryName) -> bool {
+fn has_unknown_tld(name: &QueryName) -> bool {
     let labels = name.labels();
     labels > 0 && !icann::is_delegated(&name.owner(labels - 1, labels)[1..])
 }
 
 /// Whether a network may use a name for itself, so that the public DNS has no say: special names, single labels, the customary
 /// top-level domains of homes, and the domain of FRITZ!Box routers. Search domains do not count, because any network can announce them.
-fn is_private(name: &QueryName) -> bool {
+fn is_private_name(name: &QueryName) -> bool {
     let labels = name.labels();
     let is_top = |top: &&str| name.owner(labels - 1, labels)[1..] == *top.as_bytes();
     labels > 0
-        && (labels == 1 && has_unknown_top(name)
+        && (labels == 1 && has_unknown_tld(name)
             || HOME_DOMAINS.iter().any(is_top)
             || name.cut_at(b"\x05fritz\x03box\0").is_some()
             || Special::default().look_up(name, RecordType::A).is_some())

@@ -46,7 +46,7 @@ impl ExchangeError {
     }
 
     /// The error of a delegated server, as a clause whose subject is "it".
-    pub(super) fn describe_delegated(&self) -> String {
+    pub(super) fn describe_for_delegated_server(&self) -> String {
         match self {
             ExchangeError::Fault(Fault::Referral) => {
                 "its referral leads in a circle, or away from the name".to_owned()
@@ -85,7 +85,7 @@ impl Question {
                 letter.make_ascii_uppercase();
             }
         }
-        (self.message(id, &question, &[]), Asked { id, question })
+        (self.build_message(id, &question, &[]), Asked { id, question })
     }
 
     pub(super) fn qtype(&self) -> RecordType {
@@ -97,18 +97,18 @@ impl Question {
     /// needs no random case.
     pub fn padded(&self, id: u16) -> (Vec<u8>, Asked) {
         let question = self.raw.to_vec();
-        let bare = HEADER + question.len() + OPT + PADDING_HEAD;
+        let bare = HEADER_BYTES + question.len() + EMPTY_OPT_BYTES + PADDING_HEADER_BYTES;
         let padding = bare.next_multiple_of(SECURE_PADDING_BYTES) - bare;
         let [high, low] = (padding as u16).to_be_bytes();
         // Option 12 (RFC 7830 section 3).
         let option = [&[0, 12, high, low][..], &vec![0; padding]].concat();
-        (self.message(id, &question, &option), Asked { id, question })
+        (self.build_message(id, &question, &option), Asked { id, question })
     }
 
-    fn message(&self, id: u16, question: &[u8], options: &[u8]) -> Vec<u8> {
+    fn build_message(&self, id: u16, question: &[u8], options: &[u8]) -> Vec<u8> {
         // RD. AD requests the validation status (RFC 6840 section 5.7).
         let flags = [0x01, 0x20 | u8::from(self.checking_disabled) << 4];
-        let mut message = Vec::with_capacity(HEADER + question.len() + OPT + options.len());
+        let mut message = Vec::with_capacity(HEADER_BYTES + question.len() + EMPTY_OPT_BYTES + options.len());
         message.extend_from_slice(&id.to_be_bytes());
         message.extend_from_slice(&flags);
         message.extend_from_slice(&[0, 1, 0, 0, 0, 0, 0, 1]);
@@ -125,31 +125,31 @@ impl Question {
 }
 
 /// A message of [`Question::ask`] without OPT, for servers without EDNS (RFC 6891 section 7).
-fn without_edns(message: &[u8]) -> Vec<u8> {
-    let mut message = message[..message.len() - OPT].to_vec();
-    message[ADDITIONAL_COUNT] = 0;
+fn strip_edns(message: &[u8]) -> Vec<u8> {
+    let mut message = message[..message.len() - EMPTY_OPT_BYTES].to_vec();
+    message[ARCOUNT_OFFSET] = 0;
     message
 }
 
 /// A message of [`Question::ask`] that offers only the size of a response without EDNS.
-fn with_small_size(message: &[u8]) -> Vec<u8> {
+fn shrink_udp_payload_size(message: &[u8]) -> Vec<u8> {
     let mut message = message.to_vec();
-    let size = message.len() - OPT + OPT_SIZE;
+    let size = message.len() - EMPTY_OPT_BYTES + OPT_UDP_SIZE_OFFSET;
     message[size..size + 2].copy_from_slice(&UDP_ANSWER_BYTES_PLAIN.to_be_bytes());
     message
 }
 
 /// Octets of the header of a message, of an OPT record without options, and of an empty option.
-const HEADER: usize = 12;
+const HEADER_BYTES: usize = 12;
 /// Offset of the octet with RD.
-const FLAGS: usize = 2;
-const RD: u8 = 0x01;
+const FLAGS_OFFSET: usize = 2;
+const FLAG_RD: u8 = 0x01;
 /// Offset of the low octet of ARCOUNT.
-const ADDITIONAL_COUNT: usize = 11;
-const OPT: usize = 11;
+const ARCOUNT_OFFSET: usize = 11;
+const EMPTY_OPT_BYTES: usize = 11;
 /// Offset of the datagram size in an OPT record.
-const OPT_SIZE: usize = 3;
-const PADDING_HEAD: usize = 4;
+const OPT_UDP_SIZE_OFFSET: usize = 3;
+const PADDING_HEADER_BYTES: usize = 4;
 
 /// Reads a response from a connection. The server may change the letter case of the question there, but has
 /// no reason to truncate.
@@ -157,43 +157,43 @@ const PADDING_HEAD: usize = 4;
 /// # Errors
 /// [`Fault`].
 pub fn heard(response: &mut [u8], asked: &Asked) -> Result<Kept, Fault> {
-    read_from_stream(response, asked, None)
+    parse_stream_response(response, asked, None)
 }
 
-fn read(
+fn parse_response(
     response: &mut [u8],
     asked: &Asked,
     bailiwick: Option<&Bailiwick>,
 ) -> Result<Response, Fault> {
     match bailiwick {
-        Some(bailiwick) => bailiwick.read(response, asked),
+        Some(bailiwick) => bailiwick.parse_response(response, asked),
         None => reply::read(response, asked),
     }
 }
 
-fn read_from_stream(
+fn parse_stream_response(
     response: &mut [u8],
     asked: &Asked,
     bailiwick: Option<&Bailiwick>,
 ) -> Result<Kept, Fault> {
-    if let Some(rcode) = bare_refusal(response, asked) {
+    if let Some(rcode) = rcode_without_question(response, asked) {
         return Ok(Kept { rcode, ..Kept::default() });
     }
-    if let Some(question) = response.get_mut(HEADER..HEADER + asked.question.len())
+    if let Some(question) = response.get_mut(HEADER_BYTES..HEADER_BYTES + asked.question.len())
         && question.eq_ignore_ascii_case(&asked.question)
     {
         question.copy_from_slice(&asked.question);
     }
 
-    match read(response, asked, bailiwick)? {
+    match parse_response(response, asked, bailiwick)? {
         Response::Whole(kept) => Ok(kept),
         Response::Truncated => Err(Fault::Malformed),
     }
 }
 
 /// The code of an error response without a question section. Servers send one if they refuse the client, or cannot parse the query.
-fn bare_refusal(response: &[u8], asked: &Asked) -> Option<Rcode> {
-    let header = response.first_chunk::<HEADER>()?;
+fn rcode_without_question(response: &[u8], asked: &Asked) -> Option<Rcode> {
+    let header = response.first_chunk::<HEADER_BYTES>()?;
     let is_response = header[2] & 0x80 != 0 && header[..2] == asked.id.to_be_bytes();
     let has_no_question = header[4..6] == [0, 0];
     let rcode = Rcode(u16::from(header[3] & 0x0f));
@@ -246,14 +246,14 @@ mod tests {
         let raw = Box::from(*b"\x03www\x07example\0\0\x01\0\x01");
         let question = Question { raw, dnssec_ok: true, checking_disabled: false };
         let (message, asked) = question.ask([7; 5]);
-        assert_eq!(with_small_size(&message)[29..], [0, 0, 41, 2, 0, 0, 0, 0x80, 0, 0, 0]);
+        assert_eq!(shrink_udp_payload_size(&message)[29..], [0, 0, 41, 2, 0, 0, 0, 0x80, 0, 0, 0]);
 
-        let message = without_edns(&message);
+        let message = strip_edns(&message);
         assert_eq!(message[4..12], [0, 1, 0, 0, 0, 0, 0, 0]);
         assert_eq!(message[12..], asked.question);
         let check = |header: [u8; 6], expect: Option<Rcode>| {
             let response = [&header[..], &[0; 6]].concat();
-            assert_eq!(bare_refusal(&response, &asked), expect);
+            assert_eq!(rcode_without_question(&response, &asked), expect);
         };
         check([0, 7, 0x81, 1, 0, 0], Some(Rcode::FORMERR));
         check([0, 7, 0x81, 4, 0, 0], Some(Rcode::NOTIMP));

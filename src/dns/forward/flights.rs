@@ -9,26 +9,26 @@ use foldhash::quality::RandomState;
 use tokio::sync::{oneshot, watch};
 
 use super::{
-    cache::{Key, Rejection},
+    cache::{Key, FailureReason},
     reply::Kept,
 };
 use crate::util::mutex::lock;
 
 /// The running questions of one network.
-pub(crate) struct Flights {
+pub(crate) struct InFlightQueries {
     /// Each question with the clients that wait for its result, apart from the client that started it.
-    running: Mutex<HashMap<Key, Vec<oneshot::Sender<FlightResult>>, RandomState>>,
+    running: Mutex<HashMap<Key, Vec<oneshot::Sender<SharedQueryResult>>, RandomState>>,
     /// Dropped at the end, which all running questions notice.
     end: Mutex<Option<watch::Sender<()>>>,
     ended: watch::Receiver<()>,
 }
 
 /// The result of a question.
-pub(crate) type FlightResult = Result<Arc<Kept>, NoAnswer>;
+pub(crate) type SharedQueryResult = Result<Arc<Kept>, NoAnswerReason>;
 
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum NoAnswer {
+pub(crate) enum NoAnswerReason {
     /// The upstreams have responded with errors, or there is none. Unlike the next three, this is cached.
     Upstreams,
     /// No response has come in time.
@@ -42,62 +42,62 @@ pub(crate) enum NoAnswer {
     /// The client's query may take no more time, or send no more questions to delegated servers.
     OverBudget,
     /// DNSSEC validation has failed, here or at an upstream.
-    Bogus(Arc<Rejection>),
+    Bogus(Arc<FailureReason>),
 }
 
 /// How a question gets its result.
-pub(crate) enum Joined {
+pub(crate) enum LeaderOrFollower {
     /// By asking upstreams.
-    First(Flight),
+    First(InFlightQuery),
     /// From an equal question.
-    Other(oneshot::Receiver<FlightResult>),
+    Other(oneshot::Receiver<SharedQueryResult>),
 }
 
 /// A running question. It ends when this is dropped.
-pub(crate) struct Flight {
+pub(crate) struct InFlightQuery {
     pub key: Key,
-    flights: Arc<Flights>,
+    flights: Arc<InFlightQueries>,
     is_finished: bool,
     ended: watch::Receiver<()>,
 }
 
-impl Flights {
-    pub(crate) fn new() -> Flights {
+impl InFlightQueries {
+    pub(crate) fn new() -> InFlightQueries {
         let (end, ended) = watch::channel(());
-        Flights { running: Mutex::default(), end: Mutex::new(Some(end)), ended }
+        InFlightQueries { running: Mutex::default(), end: Mutex::new(Some(end)), ended }
     }
 
-    /// Joins a question, or starts it if it is not running. Returns `None` after [`Flights::end`].
-    pub(crate) fn join(self: &Arc<Self>, key: &Key) -> Option<Joined> {
+    /// Joins a question, or starts it if it is not running. Returns `None` after [`InFlightQueries::cancel_all`].
+    pub(crate) fn join_or_start(self: &Arc<Self>, key: &Key) -> Option<LeaderOrFollower> {
         if lock(&self.end).is_none() {
             return None;
         }
 
         let mut running = lock(&self.running);
         if let Some(waiting) = running.get_mut(key) {
-            return Some(Joined::Other(add_waiter(waiting)));
+            return Some(LeaderOrFollower::Other(add_waiter(waiting)));
         }
 
         running.insert(key.clone(), Vec::new());
         let flights = self.clone();
         let ended = self.ended.clone();
-        Some(Joined::First(Flight { key: key.clone(), flights, is_finished: false, ended }))
+        Some(LeaderOrFollower::First(InFlightQuery { key: key.clone(), flights, is_finished: false, ended }))
     }
 
     /// Cancels all running questions.
-    pub(crate) fn end(&self) {
+    pub(crate) fn cancel_all(&self) {
         *lock(&self.end) = None;
     }
 }
 
-impl Flight {
-    /// A receiver for the result. It gets none after [`Flights::end`].
-    pub(crate) fn subscribe(&self) -> oneshot::Receiver<FlightResult> {
+impl InFlightQuery {
+    /// A receiver for the result. It gets none after [`InFlightQueries::cancel_all`].
+    pub(crate) fn subscribe(&self) -> oneshot::Receiver<SharedQueryResult> {
         add_waiter(lock(&self.flights.running).entry(self.key.clone()).or_default())
     }
 
-    /// Runs the query, and sends its result to all clients that have joined. Returns `None` after [`Flights::end`].
-    pub(crate) async fn run(&mut self, query: impl Future<Output = FlightResult>) -> Option<FlightResult> {
+    /// Runs the query, and sends its result to all clients that have joined. Returns `None` after [`InFlightQueries::cancel_all`].
+    pub(crate) async fn run_and_notify_waiters(&mut self, query: impl Future<Output = SharedQueryResult>) -> Option<SharedQueryResult> {
         let result = tokio::select! {
             biased;
             result = query => result,
@@ -115,7 +115,7 @@ impl Flight {
     }
 }
 
-impl Drop for Flight {
+impl Drop for InFlightQuery {
     fn drop(&mut self) {
         if !self.is_finished {
             lock(&self.flights.running).remove(&self.key);
@@ -123,7 +123,7 @@ impl Drop for Flight {
     }
 }
 
-fn add_waiter(waiting: &mut Vec<oneshot::Sender<FlightResult>>) -> oneshot::Receiver<FlightResult> {
+fn add_waiter(waiting: &mut Vec<oneshot::Sender<SharedQueryResult>>) -> oneshot::Receiver<SharedQueryResult> {
     let (sender, receiver) = oneshot::channel();
     waiting.push(sender);
     receiver

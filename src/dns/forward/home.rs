@@ -18,19 +18,19 @@ use crate::{
 
 /// Domains below a public top-level domain that belong to the home if the network announces them: the domain of FRITZ!Box
 /// routers, and that of RFC 9665.
-const IF_ANNOUNCED: [&str; 2] = ["fritz.box", "service.arpa"];
+const HOME_DOMAINS_IF_ANNOUNCED: [&str; 2] = ["fritz.box", "service.arpa"];
 /// Top-level domains outside the public DNS that never belong to a network.
-const NEVER: [&str; 5] = ["alt", "example", "invalid", "localhost", "onion"];
+const NEVER_HOME_TLDS: [&str; 5] = ["alt", "example", "invalid", "localhost", "onion"];
 
 /// The zones that belong to the home in every network.
-static FIXED_ZONES: LazyLock<Vec<Name>> = LazyLock::new(|| {
+static FIXED_HOME_ZONES: LazyLock<Vec<Name>> = LazyLock::new(|| {
     let customary = special::HOME_DOMAINS.iter().filter_map(|zone| Name::parse(zone).ok());
-    customary.chain(special::of_networks()).collect()
+    customary.chain(special::local_network_zones()).collect()
 });
 
 impl HomeNetwork {
     pub(crate) fn zones(&self) -> impl Iterator<Item = &Name> {
-        self.domains.iter().chain(FIXED_ZONES.iter())
+        self.domains.iter().chain(FIXED_HOME_ZONES.iter())
     }
 }
 
@@ -38,11 +38,11 @@ impl HomeNetwork {
 pub(crate) fn is_home_domain(domain: &Name) -> bool {
     let Some(top) = domain.labels().next_back() else { return false };
     if !icann::is_delegated(top) {
-        return !NEVER.iter().any(|label| label.as_bytes() == top);
+        return !NEVER_HOME_TLDS.iter().any(|label| label.as_bytes() == top);
     }
 
-    let announced = IF_ANNOUNCED.iter().filter_map(|zone| Name::parse(zone).ok());
-    announced.chain(FIXED_ZONES.iter().cloned()).any(|zone| domain.is_at_or_below(&zone))
+    let announced = HOME_DOMAINS_IF_ANNOUNCED.iter().filter_map(|zone| Name::parse(zone).ok());
+    announced.chain(FIXED_HOME_ZONES.iter().cloned()).any(|zone| domain.is_at_or_below(&zone))
 }
 
 /// The zones of a [`HomeNetwork`], for fast lookups.
@@ -81,7 +81,7 @@ pub(super) struct HomeResolvers {
 
 impl HomeResolvers {
     /// Whether a resolver of this network may be asked.
-    pub(crate) fn exist(&self) -> bool {
+    pub(crate) fn has_any(&self) -> bool {
         !self.nearby.is_empty() || !self.announced.is_empty()
     }
 }
@@ -98,13 +98,13 @@ impl Upstreams {
     }
 
     /// The setting `network-resolver`, or its default.
-    pub(crate) fn may_ask_network(&self) -> bool {
+    pub(crate) fn may_use_network_resolver(&self) -> bool {
         self.home.consent.unwrap_or(!self.is_any_default_encrypted())
     }
 
     /// The network's resolvers that may be asked beside the default upstreams.
     pub(super) fn allowed_network_resolvers(&self) -> Vec<Upstream> {
-        if self.may_ask_network() { self.other_network_resolvers() } else { Vec::new() }
+        if self.may_use_network_resolver() { self.other_network_resolvers() } else { Vec::new() }
     }
 
     /// The network's resolvers that are not asked, because upstreams are encrypted and the user has not decided.
@@ -130,7 +130,7 @@ impl Upstreams {
 
     /// The zones whose names are forwarded although they are special. Empty if no resolver of this network may be asked.
     pub(crate) fn network_zones(&self) -> Vec<Name> {
-        if !self.home_resolvers().exist() {
+        if !self.home_resolvers().has_any() {
             return Vec::new();
         }
         self.home.zones().cloned().collect()

@@ -14,7 +14,7 @@ use crate::dns::query_name::QueryName;
 /// The domain of all probes, in wire form.
 pub const ZONE: &[u8] = b"\x0adjdns-loop\x07example\0";
 /// Hexadecimal digits of 128 bits.
-const DIGITS: usize = 32;
+const PROBE_HEX_DIGITS: usize = 32;
 
 /// The probe names, in the order of the upstreams.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ impl Probes {
         let name = |_| {
             let [high, low, ..] = random();
             let digits = format!("{high:016x}{low:016x}");
-            [&[DIGITS as u8][..], digits.as_bytes(), ZONE].concat().into()
+            [&[PROBE_HEX_DIGITS as u8][..], digits.as_bytes(), ZONE].concat().into()
         };
         Probes((0..upstreams).map(name).collect())
     }
@@ -48,7 +48,7 @@ impl Probes {
 /// Whether a name is a probe of any djdns.
 #[inline]
 pub fn is_probe(name: &QueryName) -> bool {
-    name.labels() == 3 && name.suffix(1) == ZONE && usize::from(name.wire()[0]) == DIGITS
+    name.labels() == 3 && name.suffix(1) == ZONE && usize::from(name.wire()[0]) == PROBE_HEX_DIGITS
 }
 
 #[cfg(test)]

@@ -23,17 +23,17 @@ use tokio::{
 
 use super::{
     Ambient, Counters, Rules, answer_from_cache,
-    cache::{Cache, Freshness, Hit, Key, Rejection},
+    cache::{Cache, Freshness, Hit, Key, FailureReason},
     dnssec::Validator,
     exchange::{LetterCase, Plain, Question},
-    flights::{Flight, FlightResult, Flights, Joined, NoAnswer},
+    flights::{InFlightQuery, SharedQueryResult, InFlightQueries, LeaderOrFollower, NoAnswerReason},
     local,
     loops::Probes,
     pool::Server,
     reply::Kept,
     secure::{Line, Roots},
-    servers::{Protocol, Servers},
-    signals::Signals,
+    servers::{UpstreamProtocol, ServerSet},
+    signals::ResendSignals,
 };
 use crate::{
     dns::{
@@ -57,35 +57,35 @@ pub(super) mod portal;
 pub(super) mod zones;
 
 /// Upstreams, cache and running questions for one set of rules.
-pub(crate) struct Network {
+pub(crate) struct ForwardingState {
     ambient: Ambient,
     upstreams: Upstreams,
     /// May change on their own.
     overrides: ArcSwap<Overrides>,
     /// All upstreams.
-    servers: Arc<Servers>,
-    home: home::Home,
+    servers: Arc<ServerSet>,
+    home: home::HomeResolverState,
     /// The servers of delegated zones, by [`zones::server_set_id`].
-    zone_servers: Mutex<LruCache<Id, Arc<Servers>>>,
+    zone_servers: Mutex<LruCache<Id, Arc<ServerSet>>>,
     roots: Roots,
     /// Whether the AD bit of each upstream counts.
     trusted: Vec<bool>,
     probes: Probes,
     cache: Mutex<Cache>,
-    flights: Arc<Flights>,
+    flights: Arc<InFlightQueries>,
     /// Permits for flights that continue without a client.
     background: Arc<Semaphore>,
     /// Set if answers are validated.
     validator: Option<Validator>,
     /// Set in portal mode.
-    portal: Option<portal::Portal>,
+    portal: Option<portal::PortalModeState>,
 }
 
-impl Network {
+impl ForwardingState {
     /// Creates the state for these rules, with an empty cache.
-    pub(crate) fn new(rules: Rules, ambient: Ambient) -> Network {
-        let all: Vec<Upstream> = rules.upstreams.all().into_iter().cloned().collect();
-        let in_rules: HashSet<&Upstream> = rules.upstreams.of_rules().collect();
+    pub(crate) fn new(rules: Rules, ambient: Ambient) -> ForwardingState {
+        let all: Vec<Upstream> = rules.upstreams.all_resolvers().into_iter().cloned().collect();
+        let in_rules: HashSet<&Upstream> = rules.upstreams.rule_resolvers().collect();
         let clock = Clock(ambient.now);
 
         // A flood for silent upstreams must leave half of the process's files for the rest.
@@ -95,33 +95,33 @@ impl Network {
             (files / 2 / all.len().max(1)).clamp(UPSTREAM_SOCKETS_MIN, Semaphore::MAX_PERMITS);
 
         let protocol = |upstream: &Upstream| {
-            if let Some(line) = Line::among(upstream, &rules.upstreams, &rules.roots, ambient) {
-                return Protocol::Secure(Arc::new(line));
+            if let Some(line) = Line::with_upstreams(upstream, &rules.upstreams, &rules.roots, ambient) {
+                return UpstreamProtocol::Secure(Arc::new(line));
             }
 
             // A rule that names a default upstream does not weaken the check of all other names.
             let is_from_rule =
                 in_rules.contains(upstream) && !rules.upstreams.usual().contains(upstream);
             let case = LetterCase::for_server(upstream.address.ip(), is_from_rule);
-            Protocol::Plain(Arc::new(
-                Plain::upstream(upstream.address, case, clock).with_sockets_max(sockets_max),
+            UpstreamProtocol::Plain(Arc::new(
+                Plain::for_upstream(upstream.address, case, clock).with_sockets_max(sockets_max),
             ))
         };
 
         let validation = rules.upstreams.validation.clone();
-        Network {
+        ForwardingState {
             ambient,
             validator: validation.map(|settings| Validator::new(settings, all.len(), clock)),
-            home: home::Home::new(&rules.upstreams, protocol, ambient),
-            servers: Arc::new(Servers::new(&all, protocol, ambient).configured(&rules.upstreams)),
+            home: home::HomeResolverState::new(&rules.upstreams, protocol, ambient),
+            servers: Arc::new(ServerSet::new(&all, protocol, ambient).with_settings(&rules.upstreams)),
             zone_servers: Mutex::new(LruCache::unbounded()),
             roots: rules.roots,
-            trusted: all.iter().map(|upstream| rules.upstreams.trusts(upstream)).collect(),
+            trusted: all.iter().map(|upstream| rules.upstreams.trusts_ad_from(upstream)).collect(),
             probes: Probes::new(all.len(), ambient.random),
             upstreams: rules.upstreams,
             overrides: ArcSwap::from_pointee(rules.overrides),
             cache: Mutex::new(Cache::new(FORWARD_CACHE_BYTES)),
-            flights: Arc::new(Flights::new()),
+            flights: Arc::new(InFlightQueries::new()),
             background: Arc::new(Semaphore::new(FORWARD_BACKGROUND_MAX)),
             portal: None,
         }
@@ -130,8 +130,8 @@ impl Network {
     /// Takes over the cached answers of the previous network as expired ones. Names for which either set of
     /// rules selects upstreams are left out, because they may be private to one network. Answers that were validated in another
     /// way, or that came in portal mode, are all left out.
-    pub(crate) fn inherit(&self, old: &Network) {
-        self.servers.inherit(&old.servers);
+    pub(crate) fn inherit_cache(&self, old: &ForwardingState) {
+        self.servers.inherit_addresses(&old.servers);
 
         let mut cache = old.take_cache();
         if self.upstreams.validation != old.upstreams.validation || old.portal.is_some() {
@@ -140,7 +140,7 @@ impl Network {
 
         cache.outdate((self.ambient.now)(), |key| {
             [self, old].iter().all(|network| {
-                !network.upstreams.has_rule(key.bare_name()) && !network.is_private_to_network(key)
+                !network.upstreams.has_rule(key.name_without_scope()) && !network.is_private_to_network(key)
             })
         });
         *lock(&self.cache) = cache;
@@ -149,14 +149,14 @@ impl Network {
     /// Replaces the cache by an empty one, and returns it. Validated keys are dropped.
     pub(crate) fn take_cache(&self) -> Cache {
         if let Some(validator) = &self.validator {
-            validator.flush();
+            validator.flush_cache();
         }
         let empty = Cache::new(FORWARD_CACHE_BYTES);
         std::mem::replace(&mut *lock(&self.cache), empty)
     }
 
     /// Whether the second name goes to other resolvers than the first, by a rule or as a name of the home.
-    pub(crate) fn has_other_servers(&self, name: &QueryName, target: &QueryName) -> bool {
+    pub(crate) fn uses_different_resolvers(&self, name: &QueryName, target: &QueryName) -> bool {
         self.upstreams.for_name(name.wire()) != self.upstreams.for_name(target.wire())
             || self.is_home_name(name) != self.is_home_name(target)
     }
@@ -183,8 +183,8 @@ impl Network {
     }
 
     /// Asks one upstream for a short time, which does not count in its statistics.
-    pub(crate) async fn ask_one(&self, n: usize, question: Question) -> Option<Kept> {
-        let exchange = self.servers.exchange(n, &question, Arc::new(Signals::without_driver()));
+    pub(crate) async fn query_one_upstream(&self, n: usize, question: Question) -> Option<Kept> {
+        let exchange = self.servers.query_one_server(n, &question, Arc::new(ResendSignals::without_driver()));
         let kept = timeout(FORWARD_ATTEMPT, Box::pin(exchange)).await.ok()?.ok()?;
         Some(kept).filter(Kept::is_answer)
     }
@@ -195,8 +195,8 @@ impl Network {
     }
 
     /// Cancels all running questions. Their clients continue with the next network.
-    pub(crate) fn end(&self) {
-        self.flights.end();
+    pub(crate) fn cancel_running_queries(&self) {
+        self.flights.cancel_all();
     }
 
     /// The upstreams and their state.
@@ -209,24 +209,24 @@ impl Network {
         lock(&self.cache).size()
     }
 
-    /// Sends each upstream its probe. A probe that arrives in [`Network::answer`] reveals a loop. The results
+    /// Sends each upstream its probe. A probe that arrives in [`ForwardingState::answer_query`] reveals a loop. The results
     /// also show how the upstreams perform. With validation, it then finds out whether they send signatures.
-    pub(crate) async fn find_loops(&self) {
+    pub(crate) async fn send_loop_probes(&self) {
         let mut probes = JoinSet::new();
         for (n, name) in self.probes.names().enumerate() {
             let raw = [name, &RecordType::A.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
             let question = Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
-            probes.spawn(self.servers.clone().probe(n, question, FORWARD_ATTEMPT));
+            probes.spawn(self.servers.clone().send_probe(n, question, FORWARD_ATTEMPT));
         }
         while probes.join_next().await.is_some() {}
 
         if let Some(validator) = &self.validator {
-            Box::pin(validator.probe(self)).await;
+            Box::pin(validator.probe_upstreams(self)).await;
         }
     }
 
     /// Handles a probe that came back.
-    fn note_loop(&self, n: usize) -> Answer<'static> {
+    fn on_loop_probe(&self, n: usize) -> Answer<'static> {
         let mut pool = lock(&self.servers.pool);
         if let Some(upstream) = pool.loops(n) {
             tracing::warn!(
@@ -240,58 +240,58 @@ impl Network {
     }
 
     /// Returns the answer if it needs no upstream.
-    pub(crate) fn at_once(
+    pub(crate) fn answer_without_upstream(
         self: &Arc<Self>,
         wanted: &Wanted,
         counters: &Counters,
     ) -> Option<Answer<'static>> {
-        self.answer_locally(wanted, &key(wanted), counters).ok()
+        self.answer_locally(wanted, &cache_key_for(wanted), counters).ok()
     }
 
     /// Returns the answer within `time_left`, or `None` if the network was replaced meanwhile.
-    pub(crate) async fn answer(
+    pub(crate) async fn answer_query(
         self: &Arc<Self>,
         wanted: &Wanted,
         counters: &Counters,
         time_left: Duration,
     ) -> Option<Answer<'static>> {
         let name = &wanted.name;
-        let key = key(wanted);
+        let key = cache_key_for(wanted);
         let stale = match self.answer_locally(wanted, &key, counters) {
             Ok(answer) => return Some(answer),
             Err(stale) => stale,
         };
-        count(&counters.misses);
+        increment_counter(&counters.misses);
 
         let wait = time_left.min(self.client_timeout(name, &key, stale.is_some()));
-        let deadline = self.ambient.tick() + wait;
-        let mut result = self.wait_for_flight(&key, wait, counters).await?;
+        let deadline = self.ambient.current_tick() + wait;
+        let mut result = self.wait_for_shared_query(&key, wait, counters).await?;
 
         // A client that has joined an old flight gets its own whole time.
-        while matches!(result, Err(NoAnswer::Timeout)) {
-            let wait = deadline.since(self.ambient.tick());
+        while matches!(result, Err(NoAnswerReason::Timeout)) {
+            let wait = deadline.since(self.ambient.current_tick());
             if wait < RETRY_PAUSE_MAX {
                 break;
             }
-            result = Box::pin(self.wait_for_flight(&key, wait, counters)).await?;
+            result = Box::pin(self.wait_for_shared_query(&key, wait, counters)).await?;
         }
 
         if stale.is_some()
-            && matches!(result, Err(NoAnswer::Timeout | NoAnswer::OverBudget))
+            && matches!(result, Err(NoAnswerReason::Timeout | NoAnswerReason::OverBudget))
             && wait >= FORWARD_STALE_AFTER
         {
-            lock(&self.cache).set_overdue(&key, self.ambient.tick());
+            lock(&self.cache).set_overdue(&key, self.ambient.current_tick());
         }
 
         Some(match result {
             Ok(kept) => Answer { source: Source::Forwarded, ..kept.answer(name, 0) },
-            Err(NoAnswer::Bogus(rejection)) => rejected(&rejection, counters),
-            Err(NoAnswer::Machine(why)) if stale.is_none() => {
+            Err(NoAnswerReason::Bogus(rejection)) => rejection_answer(&rejection, counters),
+            Err(NoAnswerReason::Machine(why)) if stale.is_none() => {
                 let text = format!("this machine cannot send queries: {why}");
-                failed(EDE_OTHER, text.into(), counters)
+                servfail_answer(EDE_OTHER, text.into(), counters)
             }
-            Err(NoAnswer::BareRefusal(text)) if stale.is_none() => {
-                failed(EDE_NO_REACHABLE_AUTHORITY, text.into(), counters)
+            Err(NoAnswerReason::BareRefusal(text)) if stale.is_none() => {
+                servfail_answer(EDE_NO_REACHABLE_AUTHORITY, text.into(), counters)
             }
             Err(_) => {
                 self.stale_or_servfail(name, stale.as_ref(), EDE_NO_REACHABLE_AUTHORITY, counters)
@@ -301,7 +301,7 @@ impl Network {
 
     /// How long a client waits for the upstreams of a name. Its query is sent in any case, and finds out when an outage ends.
     fn client_timeout(&self, name: &QueryName, key: &Key, has_stale: bool) -> Duration {
-        if has_stale && lock(&self.cache).is_overdue(key, self.ambient.tick()) {
+        if has_stale && lock(&self.cache).is_overdue(key, self.ambient.current_tick()) {
             return Duration::ZERO;
         }
 
@@ -309,14 +309,14 @@ impl Network {
         let pool = lock(&self.servers.pool);
 
         // Upstreams that fail because of a wrong clock still resolve time servers.
-        let is_outage = pool.are_silent(candidates)
+        let is_outage = pool.are_all_unresponsive(candidates)
             && !self.roots.is_time_server(name)
             && !self.is_home_name(name);
 
         match (has_stale, is_outage) {
             (true, true) => Duration::ZERO,
             (true, false) => FORWARD_STALE_AFTER,
-            (false, true) if pool.has_lasting_outage(candidates, self.ambient.tick()) => {
+            (false, true) if pool.has_lasting_outage(candidates, self.ambient.current_tick()) => {
                 LASTING_OUTAGE_WAIT
             }
             (false, _) => Duration::MAX,
@@ -324,34 +324,34 @@ impl Network {
     }
 
     /// Starts or joins the flight of a question, and waits at most `wait`. `None`: the flight was cancelled.
-    async fn wait_for_flight(
+    async fn wait_for_shared_query(
         self: &Arc<Self>,
         key: &Key,
         wait: Duration,
         counters: &Counters,
-    ) -> Option<FlightResult> {
-        let receiver = match self.flights.join(key)? {
+    ) -> Option<SharedQueryResult> {
+        let receiver = match self.flights.join_or_start(key)? {
             // The flight ends before this client's timeout, so it needs neither a timer nor a task. Validation may take longer.
-            Joined::First(flight) if wait >= QUERY_LIFETIME && self.validator.is_none() => {
-                return self.run_flight(flight).await;
+            LeaderOrFollower::First(flight) if wait >= QUERY_LIFETIME && self.validator.is_none() => {
+                return self.run_shared_query(flight).await;
             }
-            Joined::First(flight) => match self.background.clone().try_acquire_owned() {
-                Ok(permit) => self.spawn_flight(flight, permit),
+            LeaderOrFollower::First(flight) => match self.background.clone().try_acquire_owned() {
+                Ok(permit) => self.spawn_shared_query(flight, permit),
                 // In a flood, a flight ends with its client. The listeners limit those.
                 Err(_) => {
-                    let result = Box::pin(timeout(wait, self.run_flight(flight))).await;
-                    return result.unwrap_or(Some(Err(NoAnswer::OverBudget)));
+                    let result = Box::pin(timeout(wait, self.run_shared_query(flight))).await;
+                    return result.unwrap_or(Some(Err(NoAnswerReason::OverBudget)));
                 }
             },
-            Joined::Other(receiver) => {
-                count(&counters.coalesced);
+            LeaderOrFollower::Other(receiver) => {
+                increment_counter(&counters.coalesced);
                 receiver
             }
         };
 
         match timeout(wait, receiver).await {
             Ok(result) => result.ok(),
-            Err(_) => Some(Err(NoAnswer::OverBudget)),
+            Err(_) => Some(Err(NoAnswerReason::OverBudget)),
         }
     }
 
@@ -367,9 +367,9 @@ impl Network {
     ) -> Result<Answer<'static>, Option<Hit>> {
         let name = &wanted.name;
         if let Some(n) = self.probes.asked_of(name) {
-            return Ok(self.note_loop(n));
+            return Ok(self.on_loop_probe(n));
         }
-        if let Some(answer) = local::answer(&self.overrides.load(), wanted) {
+        if let Some(answer) = local::answer_from_overrides(&self.overrides.load(), wanted) {
             return Ok(answer);
         }
 
@@ -381,19 +381,19 @@ impl Network {
                 if hit.freshness == Freshness::Ending
                     && !lock(&self.cache).has_failed(key, now)
                     && let Ok(permit) = self.background.clone().try_acquire_owned()
-                    && let Some(Joined::First(flight)) = self.flights.join(key)
+                    && let Some(LeaderOrFollower::First(flight)) = self.flights.join_or_start(key)
                 {
-                    self.spawn_flight(flight, permit);
-                    count(&counters.prefetched);
+                    self.spawn_shared_query(flight, permit);
+                    increment_counter(&counters.prefetched);
                 }
 
-                count(&counters.hits);
+                increment_counter(&counters.hits);
                 Ok(answer_from_cache(name, &hit))
             }
             stale if lock(&self.cache).has_failed(key, now) => {
-                let rejection = lock(&self.cache).rejection(key);
+                let rejection = lock(&self.cache).last_rejection(key);
                 Ok(match rejection {
-                    Some(rejection) => rejected(&rejection, counters),
+                    Some(rejection) => rejection_answer(&rejection, counters),
                     None => {
                         self.stale_or_servfail(name, stale.as_ref(), EDE_CACHED_ERROR, counters)
                     }
@@ -413,12 +413,12 @@ impl Network {
     ) -> Answer<'static> {
         match stale {
             Some(hit) => {
-                count(&counters.stale);
+                increment_counter(&counters.stale);
                 let answer = answer_from_cache(name, hit);
                 // Its signatures may have expired.
                 Answer { authentic: answer.authentic && self.validator.is_none(), ..answer }
             }
-            None => failed(why, self.failure_text(name), counters),
+            None => servfail_answer(why, self.failure_text(name), counters),
         }
     }
 
@@ -457,12 +457,12 @@ impl Network {
     }
 
     /// Asks upstreams, and caches the result. Returns `None` if the network is replaced meanwhile.
-    async fn run_flight(&self, mut flight: Flight) -> Option<FlightResult> {
+    async fn run_shared_query(&self, mut flight: InFlightQuery) -> Option<SharedQueryResult> {
         let key = flight.key.clone();
         let query = Box::pin(async {
-            let mut result = self.resolve(&key).await;
+            let mut result = self.resolve_and_validate(&key).await;
             if self.portal.is_some() {
-                result = result.map(portal::untrusted);
+                result = result.map(portal::mark_untrusted);
             }
             let result = result.map(Arc::new);
 
@@ -470,9 +470,9 @@ impl Network {
             let now = (self.ambient.now)();
             match &result {
                 Ok(kept) => cache.keep(key.clone(), kept.clone(), now),
-                Err(NoAnswer::Upstreams) => cache.fail(key.clone(), now),
-                Err(NoAnswer::Bogus(rejection)) => {
-                    cache.reject(key.clone(), rejection.clone(), Tick(now));
+                Err(NoAnswerReason::Upstreams) => cache.fail(key.clone(), now),
+                Err(NoAnswerReason::Bogus(rejection)) => {
+                    cache.record_rejection(key.clone(), rejection.clone(), Tick(now));
                 }
                 // The link may be back at any moment, and a client without djdns would then get its answer.
                 Err(_) => {}
@@ -480,31 +480,31 @@ impl Network {
             result
         });
 
-        flight.run(query).await
+        flight.run_and_notify_waiters(query).await
     }
 
     /// Runs a flight in a task of its own, so that its answer is cached even if no client waits for it.
-    fn spawn_flight(
+    fn spawn_shared_query(
         self: &Arc<Self>,
-        flight: Flight,
+        flight: InFlightQuery,
         permit: OwnedSemaphorePermit,
-    ) -> oneshot::Receiver<FlightResult> {
+    ) -> oneshot::Receiver<SharedQueryResult> {
         let network = self.clone();
         let receiver = flight.subscribe();
         tokio::spawn(async move {
-            network.run_flight(flight).await;
+            network.run_shared_query(flight).await;
             drop(permit);
         });
         receiver
     }
 
     /// Asks upstreams, and validates the answer unless the name has a rule or the client validates itself.
-    async fn resolve(&self, key: &Key) -> Result<Kept, NoAnswer> {
+    async fn resolve_and_validate(&self, key: &Key) -> Result<Kept, NoAnswerReason> {
         if self.is_home_question(key) {
-            return Box::pin(self.ask_home(key)).await;
+            return Box::pin(self.query_home_resolvers(key)).await;
         }
 
-        let validator = self.validator.as_ref().filter(|validator| !validator.is_ruled(self, &key.name));
+        let validator = self.validator.as_ref().filter(|validator| !validator.is_exempt_by_rule(self, &key.name));
         if let Some(validator) = validator
             && !key.checking_disabled
         {
@@ -512,41 +512,41 @@ impl Network {
         }
 
         // An upstream that has called the answer bogus is asked alone, so that no other upstream overrules it.
-        let rejected_by = lock(&self.cache).rejection(key).and_then(|rejection| rejection.by);
+        let rejected_by = lock(&self.cache).last_rejection(key).and_then(|rejection| rejection.by);
         let skipped: Vec<usize> = match rejected_by {
             Some(upstream) => (0..self.servers.names.len()).filter(|n| *n != upstream).collect(),
             None => Vec::new(),
         };
 
-        let question = question(key);
-        let (_, kept) = self.ask(&key.name, &question, &skipped).await?;
+        let question = question_for_key(key);
+        let (_, kept) = self.query_upstreams(&key.name, &question, &skipped).await?;
         Ok(Kept { authentic: kept.authentic && validator.is_none(), ..kept })
     }
 
     /// Asks the upstreams of a name. Returns the answer and the index of its upstream.
     ///
     /// # Errors
-    /// [`NoAnswer`], with the reason.
-    pub(crate) async fn ask(
+    /// [`NoAnswerReason`], with the reason.
+    pub(crate) async fn query_upstreams(
         &self,
         name: &[u8],
         question: &Question,
         skipped: &[usize],
-    ) -> Result<(usize, Kept), NoAnswer> {
+    ) -> Result<(usize, Kept), NoAnswerReason> {
         let candidates = self.upstreams.for_name(name);
-        let (n, kept) = self.servers.look_up(candidates, skipped, question).await?;
-        if let Some(verdict) = kept.verdict() {
-            return Err(self.bogus(n, &verdict));
+        let (n, kept) = self.servers.query_upstreams(candidates, skipped, question).await?;
+        if let Some(verdict) = kept.validation_error() {
+            return Err(self.upstream_bogus_error(n, &verdict));
         }
         Ok((n, Kept { authentic: kept.authentic && self.trusted[n], ..kept }))
     }
 
     /// The verdict of a validating upstream, with the upstream's name.
-    fn bogus(&self, n: usize, ExtendedError { code, text }: &ExtendedError) -> NoAnswer {
+    fn upstream_bogus_error(&self, n: usize, ExtendedError { code, text }: &ExtendedError) -> NoAnswerReason {
         let colon = if text.is_empty() { "" } else { ": " };
         let text =
             format!("DNSSEC validation failed at {}{colon}{text}", self.servers.names[n]).into();
-        NoAnswer::Bogus(Arc::new(Rejection {
+        NoAnswerReason::Bogus(Arc::new(FailureReason {
             error: ExtendedError { code: *code, text },
             by: Some(n),
         }))
@@ -554,28 +554,28 @@ impl Network {
 }
 
 /// The cache key of a question.
-pub(super) fn key(wanted: &Wanted) -> Key {
+pub(super) fn cache_key_for(wanted: &Wanted) -> Key {
     let Wanted { name, qtype, dnssec_ok, checking_disabled } = *wanted;
     Key { name: name.wire().into(), qtype: qtype.0, dnssec_ok, checking_disabled }
 }
 
 /// The upstream question of a cache key.
-pub(super) fn question(key: &Key) -> Question {
+pub(super) fn question_for_key(key: &Key) -> Question {
     let raw = [&key.name[..], &key.qtype.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat().into();
     let Key { dnssec_ok, checking_disabled, .. } = *key;
     Question { raw, dnssec_ok, checking_disabled }
 }
 
-fn failed(why: u16, text: Cow<'static, str>, counters: &Counters) -> Answer<'static> {
-    count(&counters.failures);
+fn servfail_answer(why: u16, text: Cow<'static, str>, counters: &Counters) -> Answer<'static> {
+    increment_counter(&counters.failures);
     let answer = Answer::failed(Rcode::SERVFAIL, why, text);
     Answer { source: Source::Failed, ..answer }
 }
 
-fn rejected(rejection: &Rejection, counters: &Counters) -> Answer<'static> {
-    failed(rejection.error.code, rejection.error.text.clone(), counters)
+fn rejection_answer(rejection: &FailureReason, counters: &Counters) -> Answer<'static> {
+    servfail_answer(rejection.error.code, rejection.error.text.clone(), counters)
 }
 
-fn count(counter: &AtomicU64) {
+fn increment_counter(counter: &AtomicU64) {
     counter.fetch_add(1, Ordering::Relaxed);
 }

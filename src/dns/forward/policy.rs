@@ -1,7 +1,7 @@
 //! The retry policy: when a query is sent, to which server, and when it has failed.
 //!
 //! One policy serves plain, TLS and HTTPS upstreams, and the servers of delegated zones. It has neither clock nor socket. The driver
-//! in `servers` calls [`Retry::poll`], does what that returns, and reports each response. These are the rules:
+//! in `servers` calls [`RetryState::next_action`], does what that returns, and reports each response. These are the rules:
 //!
 //! 1. A query is sent again until a response comes, for [`QUERY_LIFETIME`]. Every send stays valid.
 //! 2. The first pause is twice the slowest recent answer, between 50 ms and 1 s. Pauses grow by half, up to 1 s.
@@ -21,36 +21,36 @@ use std::{mem, time::Duration};
 
 use super::{
     exchange::{ExchangeError, Question},
-    flights::NoAnswer,
-    pool::{Failure, Pool},
+    flights::NoAnswerReason,
+    pool::{UpstreamFailureKind, Pool},
     secure::Trouble,
 };
-use crate::{dns::zone_resolver::Budget, limits::*, time::Tick};
+use crate::{dns::zone_resolver::AttemptBudget, limits::*, time::Tick};
 
 pub(super) mod connections;
 mod health;
 #[cfg(test)]
 mod tests;
 
-pub(super) use health::Health;
+pub(super) use health::ServerHealth;
 
 /// Tries of a server that responds with an error (choice: a resolver's SERVFAIL is often gone at the next query).
 const TRIES_MAX: u32 = 2;
 
 /// What a query is for.
 #[derive(Clone, Copy)]
-pub(super) enum Purpose<'a> {
+pub(super) enum QueryPurpose<'a> {
     /// A lookup at upstreams.
     Lookup,
     /// A lookup at the servers of a delegated zone. Each send spends the budget.
-    Delegation(&'a Budget),
+    Delegation(&'a AttemptBudget),
     /// One send that shows whether an upstream responds within this time.
     Probe(Duration),
 }
 
 /// How to send a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Transmit {
+pub(super) struct SendParams {
     /// The server's pause, from which follows how long an encrypted connection may be silent.
     pub pause: Duration,
     /// Whether a datagram offers only 512 bytes for the response.
@@ -59,57 +59,57 @@ pub(super) struct Transmit {
     pub may_omit_edns: bool,
 }
 
-impl Transmit {
-    pub(crate) fn first(pause: Duration) -> Transmit {
-        Transmit { pause, is_small: false, may_omit_edns: false }
+impl SendParams {
+    pub(crate) fn first(pause: Duration) -> SendParams {
+        SendParams { pause, is_small: false, may_omit_edns: false }
     }
 
     /// The send that follows `sends` others, `age` after the first.
-    pub(crate) fn next(pause: Duration, sends: u32, age: Duration) -> Transmit {
+    pub(crate) fn next(pause: Duration, sends: u32, age: Duration) -> SendParams {
         let is_small = sends % 2 == 1;
-        Transmit { pause, is_small, may_omit_edns: !is_small && age >= EDNS_TIMEOUT }
+        SendParams { pause, is_small, may_omit_edns: !is_small && age >= EDNS_TIMEOUT }
     }
 }
 
 /// The driver's next step. Servers are indexes into the [`Pool`].
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum RetryAction {
     /// Begin an exchange with this server.
-    Start(usize, Transmit),
+    Start(usize, SendParams),
     /// Send the query of the open exchange again.
-    Resend(usize, Transmit),
-    /// This server is silent. Call [`Retry::record_silence`] with what the transport knows about the cause.
+    Resend(usize, SendParams),
+    /// This server is silent. Call [`RetryState::record_silence`] with what the transport knows about the cause.
     Overdue(usize),
     /// Wait for a response, for at most this time.
     Wait(Duration),
-    GiveUp(NoAnswer),
+    GiveUp(NoAnswerReason),
 }
 
 /// The state of one query.
-pub(super) struct Retry<'a> {
+pub(super) struct RetryState<'a> {
     question: &'a Question,
-    purpose: Purpose<'a>,
+    purpose: QueryPurpose<'a>,
     /// In the order of preference.
-    targets: Vec<Target>,
+    targets: Vec<TargetServer>,
     deadline: Tick,
     /// When the next server is asked as well.
     handover_at: Tick,
     /// The sends to all servers.
     sends: usize,
     /// What the query has failed with so far.
-    failure: Option<NoAnswer>,
+    failure: Option<NoAnswerReason>,
 }
 
 /// A server that may be asked.
-struct Target {
+struct TargetServer {
     server: usize,
     sends: u32,
     errors: u32,
-    exchange: Option<Exchange>,
+    exchange: Option<ExchangeTimers>,
 }
 
 /// The timers of an exchange that waits for its response.
-struct Exchange {
+struct ExchangeTimers {
     started_at: Tick,
     sent_at: Tick,
     sends: u32,
@@ -125,21 +125,21 @@ struct Exchange {
     was_failing: bool,
 }
 
-impl<'a> Retry<'a> {
+impl<'a> RetryState<'a> {
     pub(crate) fn new(
         question: &'a Question,
-        purpose: Purpose<'a>,
+        purpose: QueryPurpose<'a>,
         order: &[usize],
         now: Tick,
-    ) -> Retry<'a> {
+    ) -> RetryState<'a> {
         let lifetime = match purpose {
-            Purpose::Lookup => QUERY_LIFETIME,
-            Purpose::Delegation(_) => DELEGATED_QUERY_LIFETIME,
-            Purpose::Probe(lifetime) => lifetime,
+            QueryPurpose::Lookup => QUERY_LIFETIME,
+            QueryPurpose::Delegation(_) => DELEGATED_QUERY_LIFETIME,
+            QueryPurpose::Probe(lifetime) => lifetime,
         };
-        let target = |&server: &usize| Target { server, sends: 0, errors: 0, exchange: None };
+        let target = |&server: &usize| TargetServer { server, sends: 0, errors: 0, exchange: None };
 
-        Retry {
+        RetryState {
             question,
             purpose,
             targets: order.iter().map(target).collect(),
@@ -151,14 +151,14 @@ impl<'a> Retry<'a> {
     }
 
     /// Returns the next step. Call it again after each step, and after each response.
-    pub(crate) fn poll(&mut self, pool: &mut Pool, now: Tick) -> Action {
-        if let Some(server) = self.take_overdue(pool, now) {
-            return Action::Overdue(server);
+    pub(crate) fn next_action(&mut self, pool: &mut Pool, now: Tick) -> RetryAction {
+        if let Some(server) = self.take_overdue_server(pool, now) {
+            return RetryAction::Overdue(server);
         }
         if now >= self.deadline {
-            return Action::GiveUp(self.expire(pool));
+            return RetryAction::GiveUp(self.give_up_at_deadline(pool));
         }
-        if let Some(action) = self.start_next(pool, now).or_else(|| self.resend(pool, now)) {
+        if let Some(action) = self.start_next_server(pool, now).or_else(|| self.resend_if_due(pool, now)) {
             return action;
         }
 
@@ -166,20 +166,20 @@ impl<'a> Retry<'a> {
         for exchange in self.targets.iter().filter_map(|target| target.exchange.as_ref()) {
             wake_at = wake_at.min(exchange.resend_at).min(exchange.overdue_at);
         }
-        let is_waiting = self.targets.iter().any(|target| self.is_awaited(target, pool));
+        let is_waiting = self.targets.iter().any(|target| self.is_worth_waiting_for(target, pool));
         if !is_waiting && self.handover_at == Tick::NEVER {
-            return Action::GiveUp(self.failure.take().unwrap_or(NoAnswer::Upstreams));
+            return RetryAction::GiveUp(self.failure.take().unwrap_or(NoAnswerReason::Upstreams));
         }
-        Action::Wait(wake_at.min(self.deadline).since(now))
+        RetryAction::Wait(wake_at.min(self.deadline).since(now))
     }
 
     /// Whether a response of this target is worth waiting for.
-    fn is_awaited(&self, target: &Target, pool: &Pool) -> bool {
+    fn is_worth_waiting_for(&self, target: &TargetServer, pool: &Pool) -> bool {
         let Some(exchange) = &target.exchange else { return false };
 
         // Another server's response shows that the link works.
         let has_response =
-            matches!(self.failure, Some(NoAnswer::Upstreams | NoAnswer::BareRefusal(_)));
+            matches!(self.failure, Some(NoAnswerReason::Upstreams | NoAnswerReason::BareRefusal(_)));
         let is_gone =
             exchange.was_failing && exchange.overdue_at == Tick::NEVER && target.is_silent(pool);
         !(has_response && is_gone)
@@ -187,7 +187,7 @@ impl<'a> Retry<'a> {
 
     /// Records the answer that ends the query.
     pub(crate) fn on_answer(&mut self, pool: &mut Pool, server: usize, now: Tick) {
-        let Some(place) = self.place(server) else { return };
+        let Some(place) = self.target_index(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
 
         // The response may belong to any of the sends. The last one gives a lower bound, so that losses and dead connections do not
@@ -205,7 +205,7 @@ impl<'a> Retry<'a> {
             pool.outrun(other.server, age);
 
             // A spare had to replace this upstream. That counts now, since its answer is not awaited any longer.
-            let is_replaced = pool.is_listed() && other_place < place && age >= SPARE_AFTER;
+            let is_replaced = pool.uses_listed_order() && other_place < place && age >= SPARE_AFTER;
             let is_recorded = exchange.overdue_at == Tick::NEVER;
             if is_replaced && !is_recorded && other.is_silent(pool) {
                 self.record_silence(pool, other.server, &ExchangeError::Timeout, now);
@@ -215,7 +215,7 @@ impl<'a> Retry<'a> {
 
     /// Records the error that has ended an exchange.
     pub(crate) fn on_error(&mut self, pool: &mut Pool, server: usize, error: &ServerError, now: Tick) {
-        let Some(place) = self.place(server) else { return };
+        let Some(place) = self.target_index(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
         self.targets[place].errors += 1;
         self.handover_at = now;
@@ -229,25 +229,25 @@ impl<'a> Retry<'a> {
             cause if cause.is_own() && !self.is_delegated() => {
                 // Other tasks may release the missing resources.
                 self.handover_at = now + FORWARD_HEDGE_MIN;
-                NoAnswer::Machine(text)
+                NoAnswerReason::Machine(text)
             }
             // It has escaped the check of letter case. A forged one must not demote an upstream that works.
             ExchangeError::Refusal(rcode) if !error.has_question && !self.is_delegated() => {
-                let failure = NoAnswer::BareRefusal(format!("{upstream}: {text}"));
+                let failure = NoAnswerReason::BareRefusal(format!("{upstream}: {text}"));
                 pool.record_response(server, now);
-                if pool.refuses_all(server, self.question) {
-                    self.record(pool, server, Failure::BareRefusal(*rcode), &error.cause, now);
+                if pool.record_bare_refusal(server, self.question) {
+                    self.record_failure(pool, server, UpstreamFailureKind::BareRefusal(*rcode), &error.cause, now);
                 }
                 failure
             }
             ExchangeError::Io(_)
             | ExchangeError::Secure(Trouble::Connect(_) | Trouble::Machine(_)) => {
-                self.record(pool, server, Failure::Unreachable, &error.cause, now);
+                self.record_failure(pool, server, UpstreamFailureKind::Unreachable, &error.cause, now);
                 // A handshake, or the search for the router, has taken all the time that it may.
                 if now >= exchange.started_at + FORWARD_ATTEMPT {
                     self.record_timeout(pool, server);
                 }
-                NoAnswer::Unreachable
+                NoAnswerReason::Unreachable
             }
             cause => {
                 let rcode = match cause {
@@ -255,36 +255,36 @@ impl<'a> Retry<'a> {
                     _ => None,
                 };
                 pool.health_mut(server).on_response(now);
-                self.record(pool, server, Failure::Response(rcode), cause, now);
-                NoAnswer::Upstreams
+                self.record_failure(pool, server, UpstreamFailureKind::Response(rcode), cause, now);
+                NoAnswerReason::Upstreams
             }
         };
-        self.fail_with(failure);
+        self.update_failure_reason(failure);
     }
 
     /// Records that a server has left the query unanswered.
     pub(crate) fn record_silence(&self, pool: &mut Pool, server: usize, cause: &ExchangeError, now: Tick) {
         // A lookup weighs as much as one that fails with errors.
         for _ in 0..self.tries_max() {
-            self.record(pool, server, Failure::Silence, cause, now);
+            self.record_failure(pool, server, UpstreamFailureKind::Silence, cause, now);
         }
     }
 
-    fn record(
+    fn record_failure(
         &self,
         pool: &mut Pool,
         server: usize,
-        failure: Failure,
+        failure: UpstreamFailureKind,
         cause: &ExchangeError,
         now: Tick,
     ) {
         if self.is_delegated() {
-            pool.failed(server, cause.describe_delegated(), now.0);
+            pool.failed(server, cause.describe_for_delegated_server(), now.0);
             return;
         }
 
         // All probes have made-up names, or repeat a query that another upstream answers.
-        let question = Some(self.question).filter(|_| matches!(self.purpose, Purpose::Lookup));
+        let question = Some(self.question).filter(|_| matches!(self.purpose, QueryPurpose::Lookup));
         let is_news = pool.record_failure(server, failure, question, cause.to_string(), now);
         let server = &pool.servers()[server];
         if is_news && server.refusal.is_none() {
@@ -293,7 +293,7 @@ impl<'a> Retry<'a> {
     }
 
     /// A server whose exchange has just become overdue, and that has sent nothing else meanwhile.
-    fn take_overdue(&mut self, pool: &Pool, now: Tick) -> Option<usize> {
+    fn take_overdue_server(&mut self, pool: &Pool, now: Tick) -> Option<usize> {
         let is_delegated = self.is_delegated();
         for target in &mut self.targets {
             let Some(exchange) = &mut target.exchange else { continue };
@@ -309,63 +309,63 @@ impl<'a> Retry<'a> {
         None
     }
 
-    fn expire(&mut self, pool: &mut Pool) -> NoAnswer {
+    fn give_up_at_deadline(&mut self, pool: &mut Pool) -> NoAnswerReason {
         for target in &self.targets {
             if target.is_silent(pool) {
                 self.record_timeout(pool, target.server);
             }
         }
 
-        self.fail_with(NoAnswer::Timeout);
-        self.failure.take().unwrap_or(NoAnswer::Timeout)
+        self.update_failure_reason(NoAnswerReason::Timeout);
+        self.failure.take().unwrap_or(NoAnswerReason::Timeout)
     }
 
     fn record_timeout(&self, pool: &mut Pool, server: usize) {
-        if matches!(self.purpose, Purpose::Lookup) {
+        if matches!(self.purpose, QueryPurpose::Lookup) {
             pool.record_timeout(server, self.question);
         }
     }
 
     /// Begins the exchange with the next server, if that is due.
-    fn start_next(&mut self, pool: &mut Pool, now: Tick) -> Option<Action> {
+    fn start_next_server(&mut self, pool: &mut Pool, now: Tick) -> Option<RetryAction> {
         if now < self.handover_at {
             return None;
         }
         self.handover_at = Tick::NEVER;
 
-        let place = self.next_place(pool)?;
-        if !self.spend_send() {
+        let place = self.next_target_index(pool)?;
+        if !self.take_send_budget() {
             return None;
         }
 
         let server = self.targets[place].server;
-        let server_pause = pool.health(server).pause();
-        let may_be_filter = pool.is_listed() && place == 0 && self.targets.len() > 1;
+        let server_pause = pool.health(server).first_retry_delay();
+        let may_be_filter = pool.uses_listed_order() && place == 0 && self.targets.len() > 1;
         let pause = if may_be_filter { server_pause.min(SPARE_AFTER / 2) } else { server_pause };
-        let exchange = Exchange {
+        let exchange = ExchangeTimers {
             started_at: now,
             sent_at: now,
             sends: 1,
             pause,
             resend_at: now + pause,
             is_resend_owed: may_be_filter,
-            overdue_at: self.deadline.min(now + pool.overdue_after(server)),
-            responses: pool.health(server).responses(),
+            overdue_at: self.deadline.min(now + pool.failure_timeout(server)),
+            responses: pool.health(server).response_count(),
             was_failing: pool.servers()[server].failures > 0,
         };
         self.targets[place].exchange = Some(exchange);
         self.targets[place].sends += 1;
         pool.health_mut(server).on_send(now);
-        self.keep_filter_ahead(pool, place, now);
+        self.resend_to_first_listed(pool, place, now);
 
-        if self.next_place(pool).is_some() {
-            self.handover_at = now + self.handover(pool);
+        if self.next_target_index(pool).is_some() {
+            self.handover_at = now + self.next_server_delay(pool);
         }
-        Some(Action::Start(server, Transmit::first(server_pause)))
+        Some(RetryAction::Start(server, SendParams::first(server_pause)))
     }
 
     /// The target that is asked next. A listed upstream has all of its tries before a spare gets one.
-    fn next_place(&self, pool: &Pool) -> Option<usize> {
+    fn next_target_index(&self, pool: &Pool) -> Option<usize> {
         let mut places = (0..self.targets.len()).filter(|place| {
             let target = &self.targets[*place];
             target.exchange.is_none()
@@ -373,15 +373,15 @@ impl<'a> Retry<'a> {
                 && target.sends < self.sends_max()
         });
 
-        match pool.is_listed() {
+        match pool.uses_listed_order() {
             true => places.next(),
             false => places.min_by_key(|place| self.targets[*place].errors),
         }
     }
 
     /// The time after which the next server is asked as well.
-    fn handover(&self, pool: &Pool) -> Duration {
-        if pool.is_listed() {
+    fn next_server_delay(&self, pool: &Pool) -> Duration {
+        if pool.uses_listed_order() {
             return SPARE_AFTER;
         }
         let order: Vec<usize> = self.targets.iter().map(|target| target.server).collect();
@@ -389,14 +389,14 @@ impl<'a> Retry<'a> {
     }
 
     /// Sends the query again in the first exchange in which that is due and allowed.
-    fn resend(&mut self, pool: &mut Pool, now: Tick) -> Option<Action> {
+    fn resend_if_due(&mut self, pool: &mut Pool, now: Tick) -> Option<RetryAction> {
         let is_delegated = self.is_delegated();
         let sends_max = self.sends_max();
         // The sends to a zone are few, so each of its servers gets one before any gets a second.
         let are_others_first = is_delegated && self.handover_at != Tick::NEVER;
 
         for place in 0..self.targets.len() {
-            let Target { server, sends, exchange: Some(exchange), .. } = &mut self.targets[place]
+            let TargetServer { server, sends, exchange: Some(exchange), .. } = &mut self.targets[place]
             else {
                 continue;
             };
@@ -416,17 +416,17 @@ impl<'a> Retry<'a> {
 
             let server = *server;
             let is_owed = is_delegated || mem::take(&mut exchange.is_resend_owed);
-            if (is_owed || pool.health(server).may_resend(now)) && self.spend_send() {
-                self.keep_filter_ahead(pool, place, now);
-                return self.targets[place].resend(pool, now);
+            if (is_owed || pool.health(server).may_resend(now)) && self.take_send_budget() {
+                self.resend_to_first_listed(pool, place, now);
+                return self.targets[place].resend_if_due(pool, now);
             }
         }
         None
     }
 
     /// Sends the query to the first listed upstream whenever a spare gets it. After a gap, the spare would otherwise answer by luck.
-    fn keep_filter_ahead(&mut self, pool: &Pool, sent_place: usize, now: Tick) {
-        if pool.is_listed()
+    fn resend_to_first_listed(&mut self, pool: &Pool, sent_place: usize, now: Tick) {
+        if pool.uses_listed_order()
             && sent_place > 0
             && let Some(exchange) = &mut self.targets[0].exchange
             && exchange.sent_at < now
@@ -437,13 +437,13 @@ impl<'a> Retry<'a> {
     }
 
     /// Counts a send. Returns false if a zone's servers may get no more.
-    fn spend_send(&mut self) -> bool {
-        if let Purpose::Delegation(budget) = self.purpose {
+    fn take_send_budget(&mut self) -> bool {
+        if let QueryPurpose::Delegation(budget) = self.purpose {
             if self.sends >= ZONE_ADDRESSES_MAX {
                 return false;
             }
             if !budget.spend() {
-                self.fail_with(NoAnswer::OverBudget);
+                self.update_failure_reason(NoAnswerReason::OverBudget);
                 return false;
             }
         }
@@ -453,63 +453,63 @@ impl<'a> Retry<'a> {
     }
 
     /// Keeps the failure that tells the most. A response says more about the name than silence does.
-    fn fail_with(&mut self, failure: NoAnswer) {
-        let rank = |failure: &NoAnswer| match failure {
-            NoAnswer::Unreachable => 0,
-            NoAnswer::Machine(_) => 1,
-            NoAnswer::Timeout => 2,
-            NoAnswer::BareRefusal(_) => 3,
-            NoAnswer::Upstreams | NoAnswer::Bogus(_) => 4,
-            NoAnswer::OverBudget => 5,
+    fn update_failure_reason(&mut self, failure: NoAnswerReason) {
+        let rank = |failure: &NoAnswerReason| match failure {
+            NoAnswerReason::Unreachable => 0,
+            NoAnswerReason::Machine(_) => 1,
+            NoAnswerReason::Timeout => 2,
+            NoAnswerReason::BareRefusal(_) => 3,
+            NoAnswerReason::Upstreams | NoAnswerReason::Bogus(_) => 4,
+            NoAnswerReason::OverBudget => 5,
         };
         if self.failure.as_ref().is_none_or(|known| rank(known) < rank(&failure)) {
             self.failure = Some(failure);
         }
     }
 
-    fn place(&self, server: usize) -> Option<usize> {
+    fn target_index(&self, server: usize) -> Option<usize> {
         self.targets.iter().position(|target| target.server == server)
     }
 
     fn is_delegated(&self) -> bool {
-        matches!(self.purpose, Purpose::Delegation(_))
+        matches!(self.purpose, QueryPurpose::Delegation(_))
     }
 
     fn tries_max(&self) -> u32 {
         match self.purpose {
-            Purpose::Lookup | Purpose::Delegation(_) => TRIES_MAX,
-            Purpose::Probe(_) => 1,
+            QueryPurpose::Lookup | QueryPurpose::Delegation(_) => TRIES_MAX,
+            QueryPurpose::Probe(_) => 1,
         }
     }
 
     /// The most sends to one server.
     fn sends_max(&self) -> u32 {
         match self.purpose {
-            Purpose::Lookup => u32::MAX,
-            Purpose::Delegation(_) => DELEGATED_SENDS_MAX,
-            Purpose::Probe(_) => 1,
+            QueryPurpose::Lookup => u32::MAX,
+            QueryPurpose::Delegation(_) => DELEGATED_SENDS_MAX,
+            QueryPurpose::Probe(_) => 1,
         }
     }
 }
 
-impl Target {
+impl TargetServer {
     /// Whether its exchange is open, and the server has sent nothing since the start.
     fn is_silent(&self, pool: &Pool) -> bool {
-        let responses = pool.health(self.server).responses();
+        let responses = pool.health(self.server).response_count();
         self.exchange.as_ref().is_some_and(|exchange| exchange.responses == responses)
     }
 
-    fn resend(&mut self, pool: &mut Pool, now: Tick) -> Option<Action> {
+    fn resend_if_due(&mut self, pool: &mut Pool, now: Tick) -> Option<RetryAction> {
         let exchange = self.exchange.as_mut()?;
         let health = pool.health_mut(self.server);
         let age = now.since(exchange.started_at);
-        let transmit = Transmit::next(health.pause(), exchange.sends, age);
+        let transmit = SendParams::next(health.first_retry_delay(), exchange.sends, age);
 
         health.on_resend(now);
         exchange.sent_at = now;
         exchange.sends += 1;
         self.sends += 1;
-        Some(Action::Resend(self.server, transmit))
+        Some(RetryAction::Resend(self.server, transmit))
     }
 }
 
@@ -523,7 +523,7 @@ pub(super) struct ServerError {
 
 /// The upstreams that get a copy of a query that `spare` has answered, each with the time in which it has to respond. `preferred` has the
 /// upstreams that are listed before the spare.
-pub(super) fn take_copies(
+pub(super) fn select_upstreams_to_probe(
     pool: &mut Pool,
     preferred: &[usize],
     spare: usize,
@@ -535,7 +535,7 @@ pub(super) fn take_copies(
 
     let mut copies = Vec::new();
     for &server in preferred {
-        if pool.is_down(server) && pool.health_mut(server).take_copy(now) {
+        if pool.is_down(server) && pool.health_mut(server).take_probe_if_due(now) {
             copies.push((server, lifetime));
         }
     }

@@ -4,7 +4,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use super::policy::Health;
+use super::policy::ServerHealth;
 use crate::{
     dns::{Rcode, Upstream, Upstreams, upstream::UpstreamOrder},
     limits::*,
@@ -14,8 +14,8 @@ use crate::{
 mod domains;
 mod listed;
 
-use domains::Domains;
-pub(super) use domains::Failure;
+use domains::FailedDomains;
+pub(super) use domains::UpstreamFailureKind;
 
 /// An upstream and its statistics.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,15 +48,15 @@ pub struct Server {
 /// The state of an upstream for which the released [`Server`] has no fields.
 #[derive(Clone, Debug, Default)]
 struct ServerState {
-    health: Health,
+    health: ServerHealth,
     /// Since its last answer.
-    last_failure: Option<Failure>,
+    last_failure: Option<UpstreamFailureKind>,
     /// The domains that have failed since its last answer.
-    failed: Domains,
+    failed: FailedDomains,
     /// The domains that it has refused with a bare header since its last answer.
-    refused: Domains,
+    refused: FailedDomains,
     /// The domains whose lookups have run their whole time since its last response.
-    timed_out: Domains,
+    timed_out: FailedDomains,
     /// Whether it is no default upstream.
     is_only_for_rules: bool,
 }
@@ -111,7 +111,7 @@ impl Pool {
     /// fastest.
     pub fn order(&mut self, candidates: &[Upstream], now: u64) -> Vec<usize> {
         if self.order == UpstreamOrder::Listed {
-            return self.listed_order(candidates);
+            return self.failover_order(candidates);
         }
 
         let now = Tick(now);
@@ -140,16 +140,16 @@ impl Pool {
         order
     }
 
-    pub(super) fn health(&self, n: usize) -> &Health {
+    pub(super) fn health(&self, n: usize) -> &ServerHealth {
         &self.states[n].health
     }
 
-    pub(super) fn health_mut(&mut self, n: usize) -> &mut Health {
+    pub(super) fn health_mut(&mut self, n: usize) -> &mut ServerHealth {
         &mut self.states[n].health
     }
 
     /// How long a query to this upstream may be unanswered before that counts as a failure. A slow link is no failure.
-    pub(super) fn overdue_after(&self, n: usize) -> Duration {
+    pub(super) fn failure_timeout(&self, n: usize) -> Duration {
         let round_trip = self.servers[n].round_trip.unwrap_or_default();
         (round_trip * 2).clamp(FORWARD_ATTEMPT, QUERY_LIFETIME / 2)
     }
@@ -157,7 +157,7 @@ impl Pool {
     /// How long to wait before the second upstream is asked as well: the shortest pause that the retry policy has for one of them.
     pub fn hedge_after(&self, order: &[usize]) -> Duration {
         let works = |n: &&usize| self.servers.get(**n).is_some_and(|server| server.failures == 0);
-        let pauses = order.iter().filter(works).map(|n| self.health(*n).pause());
+        let pauses = order.iter().filter(works).map(|n| self.health(*n).first_retry_delay());
         pauses.fold(FORWARD_HEDGE_MAX, Duration::min)
     }
 
@@ -178,10 +178,10 @@ impl Pool {
             _ => took,
         };
         server.round_trip = Some(smoothed);
-        server.measured();
+        server.mark_measured();
 
         let was_reported = server.failures >= FORWARD_FAILURES_TOLD && server.refusal.is_none();
-        self.states[n].health.add_delay(delay);
+        self.states[n].health.record_latency(delay);
         self.clear_failures(n);
         was_reported
     }
@@ -191,7 +191,7 @@ impl Pool {
         if let Some(server) = self.servers.get_mut(n) {
             let longer = |round_trip: Duration| round_trip.max((round_trip * 7 + after) / 8);
             server.round_trip = Some(server.round_trip.map_or(after, longer));
-            server.measured();
+            server.mark_measured();
         }
     }
 
@@ -202,7 +202,7 @@ impl Pool {
             server.failing_since = now;
         }
         server.refusal = None;
-        server.measured();
+        server.mark_measured();
         server.failures = server.failures.saturating_add(1);
         server.last_error = Some(why);
         server.failed_at = Tick(now);
@@ -238,19 +238,19 @@ impl Server {
         self.last_error.as_deref()
     }
 
-    fn measured(&mut self) {
+    fn mark_measured(&mut self) {
         self.unmeasured = 0;
         self.is_tried = false;
     }
 
     fn is_backing_off(&self, now: Tick) -> bool {
-        let backoff = FORWARD_REST * self.failures.min(FAILURES_COUNTED);
+        let backoff = FORWARD_REST * self.failures.min(BACKOFF_FAILURES_MAX);
         self.failures > 0 && now < self.failed_at + backoff
     }
 }
 
 /// Consecutive failures that extend the pause (choice).
-const FAILURES_COUNTED: u32 = 30;
+const BACKOFF_FAILURES_MAX: u32 = 30;
 
 #[cfg(test)]
 mod tests {

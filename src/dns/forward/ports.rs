@@ -29,15 +29,15 @@ const _: () = assert!(DATAGRAM_BYTES > UDP_ANSWER_BYTES_MAX as usize);
 
 /// The sockets that have no question now.
 #[derive(Debug, Default)]
-pub(crate) struct Ports {
-    idle: Mutex<Vec<Port>>,
+pub(crate) struct UdpSocketPool {
+    idle: Mutex<Vec<PooledSocket>>,
     /// Milliseconds. Without a clock each question has a socket of its own.
     clock: Option<Clock>,
 }
 
 /// A socket that is connected to the upstream, so that it gets datagrams of that one alone.
 #[derive(Debug)]
-pub(crate) struct Port {
+pub(crate) struct PooledSocket {
     pub socket: UdpSocket,
     /// For received datagrams.
     pub buffer: Vec<u8>,
@@ -48,10 +48,10 @@ pub(crate) struct Port {
     thread: ThreadId,
 }
 
-impl Ports {
+impl UdpSocketPool {
     /// Keeps sockets for a short time of this clock.
-    pub(crate) fn new(clock: Clock) -> Ports {
-        Ports { idle: Mutex::default(), clock: Some(clock) }
+    pub(crate) fn new(clock: Clock) -> UdpSocketPool {
+        UdpSocketPool { idle: Mutex::default(), clock: Some(clock) }
     }
 
     fn now(&self) -> Tick {
@@ -63,12 +63,12 @@ impl Ports {
     ///
     /// # Errors
     /// When the system has no socket, port or route.
-    pub(crate) async fn open(&self, server: SocketAddr) -> io::Result<Port> {
+    pub(crate) async fn acquire_socket(&self, server: SocketAddr) -> io::Result<PooledSocket> {
         let thread = thread::current().id();
         let now = self.now();
         {
             let mut idle = lock(&self.idle);
-            idle.retain(|port| port.is_young(now));
+            idle.retain(|port| port.is_young_enough_to_reuse(now));
             if let Some(n) = idle.iter().position(|port| port.thread == thread) {
                 return Ok(idle.swap_remove(n));
             }
@@ -79,7 +79,7 @@ impl Ports {
         };
         let socket = udp::bind_random_port(any).await?;
         socket.connect(server).await?;
-        Ok(Port {
+        Ok(PooledSocket {
             socket,
             buffer: Vec::with_capacity(DATAGRAM_BYTES),
             questions: 0,
@@ -89,12 +89,12 @@ impl Ports {
     }
 
     /// Takes back the socket of a question that was answered.
-    pub(crate) fn give_back(&self, mut port: Port) {
+    pub(crate) fn release_socket(&self, mut port: PooledSocket) {
         port.questions += 1;
         let is_of_use = self.clock.is_some()
             && port.questions < FORWARD_PORT_QUESTIONS_MAX
             && port.thread == thread::current().id()
-            && port.is_young(self.now());
+            && port.is_young_enough_to_reuse(self.now());
         let mut idle = lock(&self.idle);
         if is_of_use && idle.len() < FORWARD_PORTS_KEPT {
             idle.push(port);
@@ -102,8 +102,8 @@ impl Ports {
     }
 }
 
-impl Port {
-    fn is_young(&self, now: Tick) -> bool {
+impl PooledSocket {
+    fn is_young_enough_to_reuse(&self, now: Tick) -> bool {
         now < self.since + FORWARD_PORT_TIME
     }
 }
@@ -119,25 +119,25 @@ mod tests {
     #[tokio::test]
     async fn a_port_has_few_questions_in_a_short_time() {
         let server = UdpSocket::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-        let ports = Ports::new(Clock(|| NOW.load(Ordering::Relaxed)));
-        let of = |port: &Port| port.socket.local_addr().unwrap();
-        let first = ports.open(server).await.unwrap();
-        let other = ports.open(server).await.unwrap();
+        let ports = UdpSocketPool::new(Clock(|| NOW.load(Ordering::Relaxed)));
+        let of = |port: &PooledSocket| port.socket.local_addr().unwrap();
+        let first = ports.acquire_socket(server).await.unwrap();
+        let other = ports.acquire_socket(server).await.unwrap();
         assert_ne!(of(&first), of(&other), "questions at the same time have their own");
         let used = of(&first);
-        ports.give_back(first);
+        ports.release_socket(first);
         for _ in 1..FORWARD_PORT_QUESTIONS_MAX {
-            let again = ports.open(server).await.unwrap();
+            let again = ports.acquire_socket(server).await.unwrap();
             assert_eq!(of(&again), used);
-            ports.give_back(again);
+            ports.release_socket(again);
         }
         assert!(lock(&ports.idle).is_empty(), "it had its questions");
-        ports.give_back(other);
+        ports.release_socket(other);
         NOW.store(FORWARD_PORT_TIME.as_millis() as u64, Ordering::Relaxed);
-        ports.open(server).await.unwrap();
+        ports.acquire_socket(server).await.unwrap();
         assert!(lock(&ports.idle).is_empty(), "it is too old");
-        let alone = Ports::default();
-        alone.give_back(alone.open(server).await.unwrap());
+        let alone = UdpSocketPool::default();
+        alone.release_socket(alone.acquire_socket(server).await.unwrap());
         assert!(lock(&alone.idle).is_empty());
     }
 }

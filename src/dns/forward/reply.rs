@@ -82,9 +82,9 @@ pub struct Record {
     pub rdata: Box<[u8]>,
 }
 
-const HEADER: usize = 12;
+const HEADER_BYTES: usize = 12;
 /// The bit of an authoritative answer, in the third octet.
-const AA: u8 = 0x04;
+const FLAG_AA: u8 = 0x04;
 
 /// Reads a message as the response to `asked`.
 ///
@@ -98,7 +98,7 @@ const AA: u8 = 0x04;
 pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
     match read_with_referrals(message, asked) {
         // Old servers deny a type with their NS records instead of the SOA (RFC 2308 section 2.2.1).
-        Err(Fault::Referral) if message[2] & AA != 0 => {
+        Err(Fault::Referral) if message[2] & FLAG_AA != 0 => {
             Ok(Response::Whole(Kept { negative: true, ..Kept::default() }))
         }
         result => result,
@@ -107,7 +107,7 @@ pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
 
 /// Does the same as [`read`], but NS records without an SOA are [`Fault::Referral`] even with AA.
 pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
-    let header = *message.first_chunk::<HEADER>().ok_or(Fault::Malformed)?;
+    let header = *message.first_chunk::<HEADER_BYTES>().ok_or(Fault::Malformed)?;
     // QR is set and the opcode is QUERY.
     if header[2] & 0xf8 != 0x80 {
         return Err(Fault::NoResponse);
@@ -116,8 +116,8 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
         return Err(Fault::OtherId);
     }
     let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
-    let end = HEADER + asked.question.len();
-    match message.get(HEADER..end).filter(|_| count(4) == 1) {
+    let end = HEADER_BYTES + asked.question.len();
+    match message.get(HEADER_BYTES..end).filter(|_| count(4) == 1) {
         Some(question) if question == asked.question => {}
         Some(question) if question.eq_ignore_ascii_case(&asked.question) => {
             return Err(Fault::OtherCase);
@@ -126,7 +126,7 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
     }
 
     // Type and class after the name are not text.
-    message[HEADER..end.saturating_sub(4).max(HEADER)].make_ascii_lowercase();
+    message[HEADER_BYTES..end.saturating_sub(4).max(HEADER_BYTES)].make_ascii_lowercase();
     let message = &*message;
     if header[2] & 0x02 != 0 {
         return Ok(Response::Truncated);
@@ -137,14 +137,14 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
     let mut has_servers = false;
     let mut has_soa = false;
     let answer = read_section(message, &mut at, count(6), |rtype| {
-        has_meta_type |= is_meta(rtype);
+        has_meta_type |= is_meta_type(rtype);
         true
     });
     let authority = read_section(message, &mut at, count(8), |rtype| {
-        has_meta_type |= is_meta(rtype);
+        has_meta_type |= is_meta_type(rtype);
         has_servers |= rtype == RecordType::NS;
         has_soa |= rtype == RecordType::SOA;
-        PROOFS.contains(&rtype)
+        PROOF_TYPES.contains(&rtype)
     });
     let additional = read_section(message, &mut at, count(10), |rtype| rtype == RecordType::OPT);
     let (Some(answer), Some(authority), Some(additional)) = (answer, authority, additional) else {
@@ -167,17 +167,17 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
     // Other types at the queried name mean "no data". Filters explain a block with such a record.
     let is_about_other_names =
         !answer.is_empty() && answer.iter().all(|record| *record.owner != *name.wire());
-    let names = chain(&answer, name.wire());
+    let names = alias_chain(&answer, name.wire());
     let answer: Box<[Record]> =
-        answer.into_iter().filter(|record| answers(record, qtype, &names)).collect();
+        answer.into_iter().filter(|record| is_relevant_answer(record, qtype, &names)).collect();
     if answer.is_empty() && is_about_other_names && rcode == Rcode::NOERROR {
         return Err(Fault::BesideTheQuestion);
     }
 
-    let zones = zones(&authority, &names);
+    let zones = authority_zones(&authority, &names);
     let has_queried_type = |record: &Record| record.rtype == qtype || qtype == RecordType::ANY;
-    let authority = authority.into_iter().filter(|record| proves(record, &zones));
-    let opt = additional.into_iter().next().filter(|opt| errors::in_opt(opt).next().is_some());
+    let authority = authority.into_iter().filter(|record| is_relevant_proof(record, &zones));
+    let opt = additional.into_iter().next().filter(|opt| errors::parse_extended_errors(opt).next().is_some());
     let kept = Kept {
         rcode,
         authentic: header[3] & 0x20 != 0,
@@ -190,7 +190,7 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
 }
 
 /// The unchecked records of a response, as far as they matter below a delegation.
-pub(super) struct Sections {
+pub(super) struct UncheckedSections {
     /// The AA bit.
     pub is_authoritative: bool,
     pub answer: Vec<Record>,
@@ -200,16 +200,16 @@ pub(super) struct Sections {
     pub addresses: Vec<Record>,
 }
 
-impl Sections {
+impl UncheckedSections {
     /// Reads a message that [`read`] has matched with `asked`.
-    pub(crate) fn read(message: &[u8], asked: &Asked) -> Option<Sections> {
-        let header = message.first_chunk::<HEADER>()?;
+    pub(crate) fn parse(message: &[u8], asked: &Asked) -> Option<UncheckedSections> {
+        let header = message.first_chunk::<HEADER_BYTES>()?;
         let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
         let is_address = |rtype| [RecordType::A, RecordType::AAAA].contains(&rtype);
 
-        let mut at = HEADER + asked.question.len();
-        Some(Sections {
-            is_authoritative: header[2] & AA != 0,
+        let mut at = HEADER_BYTES + asked.question.len();
+        Some(UncheckedSections {
+            is_authoritative: header[2] & FLAG_AA != 0,
             answer: read_section(message, &mut at, count(6), |_| true)?,
             servers: read_section(message, &mut at, count(8), |rtype| rtype == RecordType::NS)?,
             addresses: read_section(message, &mut at, count(10), is_address)?,
@@ -219,23 +219,23 @@ impl Sections {
 
 /// Whether a message that [`read`] has matched with `asked` has an OPT record.
 pub(super) fn has_opt(message: &[u8], asked: &Asked) -> bool {
-    let Some(header) = message.first_chunk::<HEADER>() else { return false };
+    let Some(header) = message.first_chunk::<HEADER_BYTES>() else { return false };
     let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
 
-    let mut at = HEADER + asked.question.len();
+    let mut at = HEADER_BYTES + asked.question.len();
     let records = count(6) + count(8) + count(10);
     let found = read_section(message, &mut at, records, |rtype| rtype == RecordType::OPT);
     found.is_some_and(|found| !found.is_empty())
 }
 
 /// Whether a type is a meta type, which cannot occur in answer or authority (RFC 6895 section 3.1).
-fn is_meta(rtype: RecordType) -> bool {
+fn is_meta_type(rtype: RecordType) -> bool {
     rtype == RecordType::OPT || (128..=255).contains(&rtype.0)
 }
 
 /// The name and the targets of its aliases, in order. A server that has followed them knows their end, so their number
 /// has no limit but the message.
-fn chain(records: &[Record], name: &[u8]) -> Vec<Vec<u8>> {
+fn alias_chain(records: &[Record], name: &[u8]) -> Vec<Vec<u8>> {
     let mut names: Vec<Vec<u8>> = vec![name.to_vec()];
     while let Some(last) = names.last() {
         let alias = records
@@ -252,7 +252,7 @@ fn chain(records: &[Record], name: &[u8]) -> Vec<Vec<u8>> {
 
 /// Whether a record belongs to one of these names and is an alias or has the queried type. A DNAME may also
 /// be above a name. A signature counts as the type that it covers.
-fn answers(record: &Record, qtype: RecordType, names: &[Vec<u8>]) -> bool {
+fn is_relevant_answer(record: &Record, qtype: RecordType, names: &[Vec<u8>]) -> bool {
     let covered = match (record.rtype, record.rdata.first_chunk()) {
         (RecordType::RRSIG, Some(covered)) => RecordType(u16::from_be_bytes(*covered)),
         (rtype, _) => rtype,
@@ -268,11 +268,11 @@ fn answers(record: &Record, qtype: RecordType, names: &[Vec<u8>]) -> bool {
 
 /// The zones that may have records in the authority section. They contain one of the names, and appear as SOA
 /// owner or signer (RFC 4034 section 3.1.7).
-fn zones(authority: &[Record], names: &[Vec<u8>]) -> Vec<Vec<u8>> {
+fn authority_zones(authority: &[Record], names: &[Vec<u8>]) -> Vec<Vec<u8>> {
     let zone = |record: &Record| match record.rtype {
         RecordType::SOA => Some(record.owner.to_vec()),
         RecordType::RRSIG => {
-            let signer = record.rdata.get(SIGNER..)?;
+            let signer = record.rdata.get(RRSIG_SIGNER_OFFSET..)?;
             Some(signer[..name_len(signer)?].to_ascii_lowercase())
         }
         _ => None,
@@ -284,8 +284,8 @@ fn zones(authority: &[Record], names: &[Vec<u8>]) -> Vec<Vec<u8>> {
     zones
 }
 
-/// Whether one of [`PROOFS`] is about a zone of the answer.
-fn proves(record: &Record, zones: &[Vec<u8>]) -> bool {
+/// Whether one of [`PROOF_TYPES`] is about a zone of the answer.
+fn is_relevant_proof(record: &Record, zones: &[Vec<u8>]) -> bool {
     let is_in = |zone: &Vec<u8>| *record.owner == zone[..] || is_below(&record.owner, zone);
     match record.rtype {
         RecordType::SOA => zones.iter().any(|zone| *record.owner == zone[..]),
@@ -294,7 +294,7 @@ fn proves(record: &Record, zones: &[Vec<u8>]) -> bool {
 }
 
 /// Offset of the signer's name in an RRSIG.
-const SIGNER: usize = 18;
+const RRSIG_SIGNER_OFFSET: usize = 18;
 
 pub(super) fn is_below(name: &[u8], above: &[u8]) -> bool {
     let mut at = 0;
@@ -308,7 +308,7 @@ pub(super) fn is_below(name: &[u8], above: &[u8]) -> bool {
 }
 
 /// The types in an authority section that a negative answer needs.
-const PROOFS: [RecordType; 4] =
+const PROOF_TYPES: [RecordType; 4] =
     [RecordType::SOA, RecordType::RRSIG, RecordType::NSEC, RecordType::NSEC3];
 
 /// Reads the records of a section whose type `is_wanted`, and moves `at` behind it.
@@ -344,14 +344,14 @@ fn read_section(
 
 /// The parts of record data that may contain compressed names: those of RFC 3597 section 4, and others that
 /// old servers compress.
-enum Field {
+enum RdataLayoutPart {
     Octets(usize),
     Text,
     Name,
 }
 
-fn layout(rtype: RecordType) -> &'static [Field] {
-    use Field::{Name, Octets, Text};
+fn rdata_layout(rtype: RecordType) -> &'static [RdataLayoutPart] {
+    use RdataLayoutPart::{Name, Octets, Text};
     match rtype.0 {
         // NS, MD, MF, CNAME, MB, MG, MR, PTR, DNAME. NXT and NSEC have more data after the name.
         2..=5 | 7..=9 | 12 | 39 | 30 | 47 => &[Name],
@@ -373,11 +373,11 @@ fn layout(rtype: RecordType) -> &'static [Field] {
 
 fn read_rdata(message: &[u8], mut at: usize, end: usize, rtype: RecordType) -> Option<Vec<u8>> {
     let mut rdata = Vec::with_capacity(end - at);
-    for field in layout(rtype) {
+    for field in rdata_layout(rtype) {
         let octets = match field {
-            Field::Octets(count) => *count,
-            Field::Text => 1 + usize::from(*message.get(at)?),
-            Field::Name => {
+            RdataLayoutPart::Octets(count) => *count,
+            RdataLayoutPart::Text => 1 + usize::from(*message.get(at)?),
+            RdataLayoutPart::Name => {
                 let (name, next) = read_name(message, at)?;
                 rdata.extend_from_slice(&name);
                 at = next;
@@ -391,19 +391,19 @@ fn read_rdata(message: &[u8], mut at: usize, end: usize, rtype: RecordType) -> O
     // A name must not extend beyond the record.
     let rest = message.get(at..end)?;
     rdata.extend_from_slice(rest);
-    (rdata.len() <= usize::from(u16::MAX) && has_valid_size(rtype, rest.len())).then_some(rdata)
+    (rdata.len() <= usize::from(u16::MAX) && has_valid_rdata_size(rtype, rest.len())).then_some(rdata)
 }
 
 /// Record data with its names in lower case, as it is signed (RFC 4034 section 6.2, RFC 6840 section 5.1).
-pub(super) fn canonical(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
+pub(super) fn canonicalize_rdata(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
     let mut data = rdata.to_vec();
     let mut at = 0;
-    for field in layout(rtype).iter().filter(|_| rtype != RecordType::NSEC) {
+    for field in rdata_layout(rtype).iter().filter(|_| rtype != RecordType::NSEC) {
         let Some(rest) = data.get_mut(at..) else { break };
         at += match field {
-            Field::Octets(count) => *count,
-            Field::Text => 1 + usize::from(rest.first().copied().unwrap_or_default()),
-            Field::Name => {
+            RdataLayoutPart::Octets(count) => *count,
+            RdataLayoutPart::Text => 1 + usize::from(rest.first().copied().unwrap_or_default()),
+            RdataLayoutPart::Name => {
                 let len = name_len(rest).unwrap_or_default();
                 rest[..len].make_ascii_lowercase();
                 len
@@ -414,7 +414,7 @@ pub(super) fn canonical(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
 }
 
 /// Whether the data after the names has the right length. Only types with a fixed length are checked.
-fn has_valid_size(rtype: RecordType, octets: usize) -> bool {
+fn has_valid_rdata_size(rtype: RecordType, octets: usize) -> bool {
     match rtype.0 {
         // A, AAAA, and SOA after its names.
         1 => octets == 4,
@@ -518,25 +518,25 @@ impl Kept {
     /// Builds the answer for `name`, with TTLs reduced by `age` seconds.
     pub fn answer(&self, name: &QueryName, age: u32) -> Answer<'static> {
         let ttl_max = FORWARD_TTL_MAX.as_secs() as u32;
-        self.with_ttls(name, age, |ttl| ttl.min(ttl_max).saturating_sub(age))
+        self.to_answer_with_ttls(name, age, |ttl| ttl.min(ttl_max).saturating_sub(age))
     }
 
     /// Builds the answer after its TTLs have expired, with this TTL (RFC 8767 section 4).
     pub fn stale(&self, name: &QueryName, age: u32, ttl: u32) -> Answer<'static> {
-        self.with_ttls(name, age, |_| ttl)
+        self.to_answer_with_ttls(name, age, |_| ttl)
     }
 
-    fn with_ttls(&self, name: &QueryName, age: u32, ttl: impl Fn(u32) -> u32) -> Answer<'static> {
+    fn to_answer_with_ttls(&self, name: &QueryName, age: u32, ttl: impl Fn(u32) -> u32) -> Answer<'static> {
         let parts = |records: &[Record]| -> Vec<Part<'static>> {
             let same = |a: &Record, b: &Record| a.rtype == b.rtype && a.owner == b.owner;
-            records.chunk_by(same).map(|set| part(set, name, &ttl)).collect()
+            records.chunk_by(same).map(|set| to_answer_part(set, name, &ttl)).collect()
         };
         Answer {
             rcode: self.rcode,
             authentic: self.authentic,
             answer: parts(&self.answer),
             authority: parts(self.authority_records()),
-            errors: self.errors(),
+            errors: self.errors_for_clients(),
             told: self.from.clone().map(|by| Told { by, age }),
             ..Answer::default()
         }
@@ -548,7 +548,7 @@ pub fn allocated(bytes: usize) -> usize {
     (bytes + 8).next_multiple_of(16).max(32)
 }
 
-fn part(set: &[Record], name: &QueryName, ttl: &impl Fn(u32) -> u32) -> Part<'static> {
+fn to_answer_part(set: &[Record], name: &QueryName, ttl: &impl Fn(u32) -> u32) -> Part<'static> {
     let mut records = Vec::new();
     for record in set {
         push_record(&mut records, record.rtype, ttl(record.ttl), &record.rdata);
@@ -749,7 +749,7 @@ mod tests {
         let verdict = |rcode: u8, options: &[u8]| {
             let opt =
                 [&b"\0\0\x29\x04\xd0\0\0\0\0\0"[..], &[options.len() as u8], options].concat();
-            let verdict = whole(&response([0x81, 0x80 | rcode], [0, 0, 1], &[&opt])).verdict();
+            let verdict = whole(&response([0x81, 0x80 | rcode], [0, 0, 1], &[&opt])).validation_error();
             verdict.map(|error| (error.code, error.text.into_owned()))
         };
         let unreachable = b"\0\x0f\0\x02\0\x16";

@@ -9,7 +9,7 @@ use std::{sync::Arc, time::Duration};
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::client::TlsStream;
 
-use super::{Ambient, exchange::Question, reply::Kept, signals::Signals};
+use super::{Ambient, exchange::Question, reply::Kept, signals::ResendSignals};
 use crate::{
     dns::{
         query_name::QueryName,
@@ -30,31 +30,31 @@ mod trouble;
 mod undated;
 
 pub use activity::Activity;
-use bootstrap::Bootstrap;
-use channel::Channel;
+use bootstrap::HostnameConnector;
+use channel::UpstreamConnectionPool;
 pub use tls::Roots;
-pub(crate) use tls::{Dates, Meeting};
+pub(crate) use tls::{CertificateDateCheck, UpstreamTlsClient};
 pub use trouble::Trouble;
 
 /// An upstream with its connections.
 pub struct Line {
-    checked: Channel,
+    checked: UpstreamConnectionPool,
     /// For the names of time servers while the clock is wrong: see `undated`.
-    undated: Channel,
+    undated: UpstreamConnectionPool,
     roots: Roots,
 }
 
 /// How to connect to an upstream.
 struct Connector {
     upstream: Upstream,
-    meeting: Meeting,
+    meeting: UpstreamTlsClient,
     /// Set if the upstream is written without an address.
-    bootstrap: Option<Arc<Bootstrap>>,
+    bootstrap: Option<Arc<HostnameConnector>>,
     ambient: Ambient,
 }
 
 impl Connector {
-    async fn open(&self) -> Result<TlsStream<TcpStream>, Trouble> {
+    async fn connect(&self) -> Result<TlsStream<TcpStream>, Trouble> {
         match &self.bootstrap {
             Some(bootstrap) => Box::pin(bootstrap.connect(&self.meeting)).await,
             None => self.meeting.connect(self.upstream.address).await,
@@ -65,11 +65,11 @@ impl Connector {
 impl Line {
     /// Creates the client of an encrypted upstream, without connecting. Returns `None` for a plain one.
     pub fn new(upstream: &Upstream, roots: &Roots, ambient: Ambient) -> Option<Line> {
-        Line::among(upstream, &Upstreams::default(), roots, ambient)
+        Line::with_upstreams(upstream, &Upstreams::default(), roots, ambient)
     }
 
     /// Does the same as [`Line::new`]. `upstreams` has the sources for the address of a host name.
-    pub(super) fn among(
+    pub(super) fn with_upstreams(
         upstream: &Upstream,
         upstreams: &Upstreams,
         roots: &Roots,
@@ -78,25 +78,25 @@ impl Line {
         let (name, protocols): (_, &[&[u8]]) = match &upstream.transport {
             Transport::Plain => return None,
             Transport::Tls { name } => (name, &[b"dot"]),
-            Transport::Https { host, .. } => (host, &[HTTP2, b"http/1.1"]),
+            Transport::Https { host, .. } => (host, &[ALPN_HTTP2, b"http/1.1"]),
         };
-        let bootstrap = Bootstrap::new(upstream, upstreams, ambient).map(Arc::new);
+        let bootstrap = HostnameConnector::new(upstream, upstreams, ambient).map(Arc::new);
         let channel = |dates| {
-            let meeting = Meeting::new(name, protocols, roots, dates);
+            let meeting = UpstreamTlsClient::new(name, protocols, roots, dates);
             let bootstrap = bootstrap.clone();
-            Channel::new(Connector { upstream: upstream.clone(), meeting, bootstrap, ambient })
+            UpstreamConnectionPool::new(Connector { upstream: upstream.clone(), meeting, bootstrap, ambient })
         };
-        let checked = channel(Dates::Checked);
-        let undated = channel(Dates::Ignored);
+        let checked = channel(CertificateDateCheck::Checked);
+        let undated = channel(CertificateDateCheck::Ignored);
         Some(Line { checked, undated, roots: roots.clone() })
     }
 
     /// Takes over the address that the same upstream had in the previous network.
-    pub(super) fn inherit(&self, old: &Line) {
+    pub(super) fn inherit_address(&self, old: &Line) {
         if let Some(bootstrap) = &self.checked.connector.bootstrap
             && let Some(old) = &old.checked.connector.bootstrap
         {
-            bootstrap.inherit(old);
+            bootstrap.inherit_address(old);
         }
     }
 
@@ -105,27 +105,27 @@ impl Line {
     /// # Errors
     /// [`Trouble`].
     pub async fn ask(&self, question: &Question, patience: Duration) -> Result<Kept, Trouble> {
-        let signals = Signals::without_driver();
-        timeout(patience, self.exchange(question, &signals)).await.unwrap_or(Err(Trouble::Silence))
+        let signals = ResendSignals::without_driver();
+        timeout(patience, self.query_with_resends(question, &signals)).await.unwrap_or(Err(Trouble::Silence))
     }
 
     /// Asks, and resends when `signals` says so.
-    pub(super) async fn exchange(
+    pub(super) async fn query_with_resends(
         &self,
         question: &Question,
-        signals: &Signals,
+        signals: &ResendSignals,
     ) -> Result<Kept, Trouble> {
-        match self.checked.ask(question, signals).await {
+        match self.checked.query_until_answered(question, signals).await {
             Err(Trouble::Connect(_)) if self.may_ignore_dates(question) => {
-                Box::pin(self.undated.ask(question, signals)).await.map(short_lived)
+                Box::pin(self.undated.query_until_answered(question, signals)).await.map(limit_ttl_and_trust)
             }
             result => result,
         }
     }
 
     /// Why queries are unanswered, as far as that is known.
-    pub(super) fn cause_of_silence(&self) -> Trouble {
-        self.checked.cause_of_silence()
+    pub(super) fn no_response_reason(&self) -> Trouble {
+        self.checked.no_response_reason()
     }
 
     /// Whether the query is for a time server, and the certificate was rejected for its dates.
@@ -136,7 +136,7 @@ impl Line {
 }
 
 /// Limits the trust in an answer whose signatures, or whose server's certificate, may have expired.
-pub(super) fn short_lived(mut kept: Kept) -> Kept {
+pub(super) fn limit_ttl_and_trust(mut kept: Kept) -> Kept {
     for record in kept.answer.iter_mut().chain(&mut kept.authority) {
         record.ttl = record.ttl.min(TIME_SERVER_TTL_MAX);
     }
@@ -144,6 +144,6 @@ pub(super) fn short_lived(mut kept: Kept) -> Kept {
 }
 
 /// The protocol id of HTTP/2 (RFC 9113 section 3.1). Servers that choose no protocol get HTTP/1.1.
-const HTTP2: &[u8] = b"h2";
+const ALPN_HTTP2: &[u8] = b"h2";
 
-const UNCONNECTED: &str = "the connection was not established in time";
+const CONNECT_TIMEOUT_MESSAGE: &str = "the connection was not established in time";

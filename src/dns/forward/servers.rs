@@ -16,12 +16,12 @@ use tokio::time::timeout;
 use super::{
     Ambient,
     exchange::{ExchangeError, Plain, Question},
-    flights::NoAnswer,
-    policy::{self, Action, Purpose, Retry, ServerError},
+    flights::NoAnswerReason,
+    policy::{self, RetryAction, QueryPurpose, RetryState, ServerError},
     pool::Pool,
     reply::Kept,
     secure::Line,
-    signals::Signals,
+    signals::ResendSignals,
 };
 use crate::{
     dns::{
@@ -34,12 +34,12 @@ use crate::{
 };
 
 /// Servers whose errors are reported (choice: no more fit in an extended error).
-const ERRORS_LISTED: usize = 2;
+const ERRORS_LISTED_MAX: usize = 2;
 
 /// Servers and their statistics. Methods refer to them by index.
-pub(super) struct Servers {
+pub(super) struct ServerSet {
     ambient: Ambient,
-    pub protocols: Vec<Protocol>,
+    pub protocols: Vec<UpstreamProtocol>,
     /// The name of each server.
     pub names: Vec<Arc<str>>,
     pub pool: Mutex<Pool>,
@@ -49,18 +49,18 @@ pub(super) struct Servers {
 
 /// The protocol of an upstream.
 #[derive(Clone)]
-pub(super) enum Protocol {
+pub(super) enum UpstreamProtocol {
     Plain(Arc<Plain>),
     Secure(Arc<Line>),
 }
 
-impl Servers {
+impl ServerSet {
     pub(crate) fn new(
         all: &[Upstream],
-        protocol: impl Fn(&Upstream) -> Protocol,
+        protocol: impl Fn(&Upstream) -> UpstreamProtocol,
         ambient: Ambient,
-    ) -> Servers {
-        Servers {
+    ) -> ServerSet {
+        ServerSet {
             ambient,
             protocols: all.iter().map(protocol).collect(),
             names: all.iter().map(|upstream| upstream.to_string().into()).collect(),
@@ -70,48 +70,48 @@ impl Servers {
     }
 
     /// Applies the order and the roles that the settings give to the upstreams.
-    pub(crate) fn configured(self, upstreams: &Upstreams) -> Servers {
+    pub(crate) fn with_settings(self, upstreams: &Upstreams) -> ServerSet {
         lock(&self.pool).configure(upstreams);
         self
     }
 
     /// Takes over the addresses that were found for encrypted upstreams in the previous network.
-    pub(crate) fn inherit(&self, old: &Servers) {
+    pub(crate) fn inherit_addresses(&self, old: &ServerSet) {
         for (name, protocol) in self.names.iter().zip(&self.protocols) {
             let before = old.names.iter().position(|old_name| old_name == name).map(|n| &old.protocols[n]);
-            if let (Protocol::Secure(line), Some(Protocol::Secure(before))) = (protocol, before) {
-                line.inherit(before);
+            if let (UpstreamProtocol::Secure(line), Some(UpstreamProtocol::Secure(before))) = (protocol, before) {
+                line.inherit_address(before);
             }
         }
     }
 
-    pub(crate) fn for_zone(zone: &Name, addresses: &[SocketAddr], ambient: Ambient) -> Servers {
+    pub(crate) fn for_zone(zone: &Name, addresses: &[SocketAddr], ambient: Ambient) -> ServerSet {
         let plain = |&address: &SocketAddr| Upstream { address, transport: Transport::Plain };
         let all: Vec<Upstream> = addresses.iter().map(plain).collect();
         let protocol = |server: &Upstream| {
-            Protocol::Plain(Arc::new(Plain::authoritative(server.address, zone.clone())))
+            UpstreamProtocol::Plain(Arc::new(Plain::for_authoritative(server.address, zone.clone())))
         };
 
-        Servers { zone: Some(zone.clone()), ..Servers::new(&all, protocol, ambient) }
+        ServerSet { zone: Some(zone.clone()), ..ServerSet::new(&all, protocol, ambient) }
     }
 
     /// Whether their zone is at or above a name.
-    pub(crate) fn serve(&self, name: &QueryName) -> bool {
+    pub(crate) fn is_zone_at_or_above(&self, name: &QueryName) -> bool {
         self.zone.as_ref().is_some_and(|zone| name.cut_at(zone.wire()).is_some())
     }
 
     /// A server that has answered for a name outside its zone, and that name.
-    pub(crate) fn foreign_answer(&self) -> Option<(Arc<str>, Name)> {
+    pub(crate) fn find_out_of_zone_answer(&self) -> Option<(Arc<str>, Name)> {
         self.protocols.iter().zip(&self.names).find_map(|(protocol, name)| match protocol {
-            Protocol::Plain(plain) => {
-                Some((name.clone(), plain.bailiwick.as_ref()?.foreign_name()?))
+            UpstreamProtocol::Plain(plain) => {
+                Some((name.clone(), plain.bailiwick.as_ref()?.out_of_zone_name()?))
             }
-            Protocol::Secure(_) => None,
+            UpstreamProtocol::Secure(_) => None,
         })
     }
 
     /// The order in which to ask all of them.
-    pub(crate) fn order(&self) -> Vec<usize> {
+    pub(crate) fn query_order(&self) -> Vec<usize> {
         let mut pool = lock(&self.pool);
         let all: Vec<Upstream> =
             pool.servers().iter().map(|server| server.upstream.clone()).collect();
@@ -119,25 +119,25 @@ impl Servers {
     }
 
     /// The first servers that have failed, each with its last error.
-    pub(crate) fn errors(&self) -> String {
+    pub(crate) fn describe_errors(&self) -> String {
         let pool = lock(&self.pool);
         let errors = pool.servers().iter().filter_map(|server| {
             Some(format!("{}: {}", server.upstream, server.last_error.as_ref()?))
         });
-        errors.take(ERRORS_LISTED).collect::<Vec<_>>().join("; ")
+        errors.take(ERRORS_LISTED_MAX).collect::<Vec<_>>().join("; ")
     }
 
     /// Looks up a name at its upstreams, apart from the skipped ones. Returns the answer and the index of its upstream.
-    pub(crate) async fn look_up(
+    pub(crate) async fn query_upstreams(
         self: &Arc<Self>,
         candidates: &[Upstream],
         skipped: &[usize],
         question: &Question,
-    ) -> Result<(usize, Kept), NoAnswer> {
+    ) -> Result<(usize, Kept), NoAnswerReason> {
         let mut order = lock(&self.pool).order(candidates, (self.ambient.now)());
         order.retain(|n| !skipped.contains(n));
 
-        let (n, mut kept) = self.ask(&order, question, Purpose::Lookup).await?;
+        let (n, mut kept) = self.query_until_answered(&order, question, QueryPurpose::Lookup).await?;
 
         let mut pool = lock(&self.pool);
         let preferred = pool.listed_before(n, candidates);
@@ -146,9 +146,9 @@ impl Servers {
         }
 
         // A spare has answered. The first upstream may be a filter, and should soon decide about the name again.
-        for (other, lifetime) in policy::take_copies(&mut pool, &preferred, n, self.ambient.tick())
+        for (other, lifetime) in policy::select_upstreams_to_probe(&mut pool, &preferred, n, self.ambient.current_tick())
         {
-            tokio::spawn(self.clone().probe(other, question.clone(), lifetime));
+            tokio::spawn(self.clone().send_probe(other, question.clone(), lifetime));
         }
         for record in kept.answer.iter_mut().chain(&mut kept.authority) {
             record.ttl = record.ttl.min(SPARE_TTL_MAX);
@@ -157,55 +157,55 @@ impl Servers {
     }
 
     /// Sends one query, whose only use is to show how an upstream does.
-    pub(crate) async fn probe(self: Arc<Self>, n: usize, question: Question, lifetime: Duration) {
+    pub(crate) async fn send_probe(self: Arc<Self>, n: usize, question: Question, lifetime: Duration) {
         // The pool has recorded the result.
-        let _ = self.ask(&[n], &question, Purpose::Probe(lifetime)).await;
+        let _ = self.query_until_answered(&[n], &question, QueryPurpose::Probe(lifetime)).await;
     }
 
     /// Asks these servers until one answers. Returns the answer and the index of its server.
-    pub(crate) async fn ask(
+    pub(crate) async fn query_until_answered(
         &self,
         order: &[usize],
         question: &Question,
-        purpose: Purpose<'_>,
-    ) -> Result<(usize, Kept), NoAnswer> {
-        let mut now = self.ambient.tick();
-        let mut retry = Retry::new(question, purpose, order, now);
+        purpose: QueryPurpose<'_>,
+    ) -> Result<(usize, Kept), NoAnswerReason> {
+        let mut now = self.ambient.current_tick();
+        let mut retry = RetryState::new(question, purpose, order, now);
         let mut exchanges = Vec::with_capacity(1);
 
         loop {
-            let action = retry.poll(&mut lock(&self.pool), now);
+            let action = retry.next_action(&mut lock(&self.pool), now);
             let pause = match action {
-                Action::Start(n, transmit) => {
-                    let signals = Arc::new(Signals::new(transmit));
-                    let future = Box::pin(self.exchange(n, question, signals.clone()));
-                    exchanges.push(Exchange { n, signals, future });
+                RetryAction::Start(n, transmit) => {
+                    let signals = Arc::new(ResendSignals::new(transmit));
+                    let future = Box::pin(self.query_one_server(n, question, signals.clone()));
+                    exchanges.push(PendingExchange { n, signals, future });
                     continue;
                 }
-                Action::Resend(n, transmit) => {
+                RetryAction::Resend(n, transmit) => {
                     if let Some(exchange) = exchanges.iter().find(|exchange| exchange.n == n) {
-                        exchange.signals.resend(transmit);
+                        exchange.signals.request_resend(transmit);
                     }
                     continue;
                 }
-                Action::Overdue(n) => {
-                    let cause = self.protocols[n].cause_of_silence();
+                RetryAction::Overdue(n) => {
+                    let cause = self.protocols[n].no_response_reason();
                     retry.record_silence(&mut lock(&self.pool), n, &cause, now);
                     continue;
                 }
-                Action::Wait(pause) => pause,
-                Action::GiveUp(failure) => return Err(failure),
+                RetryAction::Wait(pause) => pause,
+                RetryAction::GiveUp(failure) => return Err(failure),
             };
 
             let event = timeout(pause, next_event(&mut exchanges)).await;
-            now = self.ambient.tick();
+            now = self.ambient.current_tick();
             let Ok((n, event)) = event else { continue };
 
             let mut pool = lock(&self.pool);
             match event {
-                Event::Response => pool.record_response(n, now),
-                Event::End(Err(error)) => retry.on_error(&mut pool, n, &error, now),
-                Event::End(Ok(kept)) => {
+                ExchangeEvent::Response => pool.record_response(n, now),
+                ExchangeEvent::End(Err(error)) => retry.on_error(&mut pool, n, &error, now),
+                ExchangeEvent::End(Ok(kept)) => {
                     retry.on_answer(&mut pool, n, now);
                     return Ok((n, Kept { from: Some(self.names[n].clone()), ..kept }));
                 }
@@ -216,18 +216,18 @@ impl Servers {
     /// Runs one exchange, outside the retry policy and the statistics if `signals` has no driver.
     ///
     /// Rare paths are boxed to keep the future small, because allocations of a kilobyte or more are much slower.
-    pub(crate) async fn exchange(
+    pub(crate) async fn query_one_server(
         &self,
         n: usize,
         question: &Question,
-        signals: Arc<Signals>,
+        signals: Arc<ResendSignals>,
     ) -> Result<Kept, ServerError> {
         let result = match &self.protocols[n] {
-            Protocol::Plain(plain) => {
+            UpstreamProtocol::Plain(plain) => {
                 plain.exchange(question, &self.ambient.random, &signals).await
             }
-            Protocol::Secure(line) => {
-                Box::pin(line.exchange(question, &signals)).await.map_err(ExchangeError::from)
+            UpstreamProtocol::Secure(line) => {
+                Box::pin(line.query_with_resends(question, &signals)).await.map_err(ExchangeError::from)
             }
         };
         let kept = result.map_err(|cause| ServerError {
@@ -236,48 +236,48 @@ impl Servers {
         })?;
 
         // CD asks for the unchecked records, so a verdict must not keep them from coming from another upstream.
-        let is_verdict = || !question.checking_disabled && kept.verdict().is_some();
+        let is_verdict = || !question.checking_disabled && kept.validation_error().is_some();
         // A block counts with any response code, or the next upstream would resolve the name.
-        if kept.is_answer() || is_verdict() || kept.block().is_some() {
+        if kept.is_answer() || is_verdict() || kept.blocking_error().is_some() {
             return Ok(kept);
         }
         Err(ServerError { cause: ExchangeError::Refusal(kept.rcode), has_question: true })
     }
 }
 
-impl Protocol {
-    fn cause_of_silence(&self) -> ExchangeError {
+impl UpstreamProtocol {
+    fn no_response_reason(&self) -> ExchangeError {
         match self {
-            Protocol::Plain(_) => ExchangeError::Timeout,
-            Protocol::Secure(line) => line.cause_of_silence().into(),
+            UpstreamProtocol::Plain(_) => ExchangeError::Timeout,
+            UpstreamProtocol::Secure(line) => line.no_response_reason().into(),
         }
     }
 }
 
 /// An exchange that waits for its server.
-struct Exchange<F> {
+struct PendingExchange<F> {
     n: usize,
-    signals: Arc<Signals>,
+    signals: Arc<ResendSignals>,
     future: Pin<Box<F>>,
 }
 
-enum Event<T> {
+enum ExchangeEvent<T> {
     /// The server has responded, but the exchange continues, as after a truncated response.
     Response,
     End(T),
 }
 
 /// Waits for the next event of some exchanges, and returns it with the server. They are few, so that all can be polled.
-async fn next_event<F: Future>(exchanges: &mut Vec<Exchange<F>>) -> (usize, Event<F::Output>) {
+async fn next_event<F: Future>(exchanges: &mut Vec<PendingExchange<F>>) -> (usize, ExchangeEvent<F::Output>) {
     poll_fn(|context| {
         // The order stays, so that the preferred server wins a tie.
         for index in 0..exchanges.len() {
-            let Exchange { n, signals, future } = &mut exchanges[index];
+            let PendingExchange { n, signals, future } = &mut exchanges[index];
             if let Poll::Ready(output) = future.as_mut().poll(context) {
-                return Poll::Ready((exchanges.remove(index).n, Event::End(output)));
+                return Poll::Ready((exchanges.remove(index).n, ExchangeEvent::End(output)));
             }
-            if signals.take_response() {
-                return Poll::Ready((*n, Event::Response));
+            if signals.take_response_flag() {
+                return Poll::Ready((*n, ExchangeEvent::Response));
             }
         }
         Poll::Pending

@@ -7,7 +7,7 @@
 //! If the name has no entry, the lookup tries the wildcard below each name above it, from the closest name up to the first
 //! name that has an entry.
 
-use super::{Position, Search};
+use super::{PagePosition, LookupState};
 use crate::{
     dns::{
         answer::{Answer, EDE_NOT_READY, Lacking, Rcode},
@@ -22,7 +22,7 @@ use crate::{
 
 impl Answer<'_> {
     /// SERVFAIL, because a light copy is missing the bucket of this name.
-    pub(crate) fn without_bucket(page: Id, name: Name) -> Answer<'static> {
+    pub(crate) fn for_missing_bucket(page: Id, name: Name) -> Answer<'static> {
         let text = format!("the light copy of its page has not fetched the part with {name} yet");
         let failed = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
         Answer { source: Source::Page, lacking: Some(Lacking { page, name }), ..failed }
@@ -30,73 +30,73 @@ impl Answer<'_> {
 }
 
 /// An owner, in wire form, whose bucket is missing.
-type Missing = Vec<u8>;
+type MissingBucketOwner = Vec<u8>;
 
 /// The entry at an owner. Empty non-terminals do not count, since only some of them are known.
-fn entry<'v>(page: &'v PageView, owner: &[u8]) -> Result<Option<PackedName<'v>>, Missing> {
-    match page.knows(owner) {
+fn find_entry<'v>(page: &'v PageView, owner: &[u8]) -> Result<Option<PackedName<'v>>, MissingBucketOwner> {
+    match page.has_data_for_owner(owner) {
         true => Ok(page.node(owner).filter(|node| !node.is_empty())),
         false => Err(owner.to_vec()),
     }
 }
 
-impl<'v> Search<'v> {
-    /// [`Search::descend`] in a light copy.
-    pub(super) fn descend_light(&mut self, at: &Position<'v, '_>) -> Option<QueryName> {
+impl<'v> LookupState<'v> {
+    /// [`LookupState::descend_labels`] in a light copy.
+    pub(super) fn descend_light_copy(&mut self, at: &PagePosition<'v, '_>) -> Option<QueryName> {
         self.descend_buckets(at).unwrap_or_else(|owner| {
             let meta = at.page.meta();
             // The owner is no longer than a name in the page: a wildcard replaces a label.
             let name = Name::from_wire(&[&owner, meta.name.wire()].concat()).ok()?;
-            (self.answer, self.stale) = (Answer::without_bucket(meta.id, name), None);
+            (self.answer, self.stale) = (Answer::for_missing_bucket(meta.id, name), None);
             None
         })
     }
 
-    fn descend_buckets(&mut self, at: &Position<'v, '_>) -> Result<Option<QueryName>, Missing> {
-        let Position { page, name, cut, .. } = *at;
+    fn descend_buckets(&mut self, at: &PagePosition<'v, '_>) -> Result<Option<QueryName>, MissingBucketOwner> {
+        let PagePosition { page, name, cut, .. } = *at;
         if cut == 0 {
-            self.exact(at, entry(page, b"")?);
+            self.answer_queried_type(at, find_entry(page, b"")?);
             return Ok(None);
         }
         // The closest name above that has an entry.
         let mut encloser = cut;
         for label in (0..cut).rev() {
-            let Some(node) = entry(page, name.owner(label, cut))? else { continue };
+            let Some(node) = find_entry(page, name.owner(label, cut))? else { continue };
             if node.is_delegation() && !(label == 0 && self.qtype == RecordType::DS) {
                 check_glue(page, node)?;
-                self.refer(at, label, node);
+                self.answer_with_referral(at, label, node);
                 return Ok(None);
             }
             if label == 0 {
-                return Ok(self.matched(at, node));
+                return Ok(self.answer_matched_name(at, node));
             }
             if node.is_subtree_alias() {
-                return Ok(self.redirect(at, label, node));
+                return Ok(self.follow_dname(at, label, node));
             }
             encloser = label;
         }
         // A page that is so small that all its buckets are here has no unknown names.
         if page.buckets().is_some_and(Buckets::is_complete) {
-            return Ok(self.descend(at));
+            return Ok(self.descend_labels(at));
         }
         for above in 1..=encloser {
-            if let Some(node) = entry(page, &[b"\x01*", name.owner(above, cut)].concat())? {
-                return Ok(self.matched(at, node));
+            if let Some(node) = find_entry(page, &[b"\x01*", name.owner(above, cut)].concat())? {
+                return Ok(self.answer_matched_name(at, node));
             }
         }
         // NXDOMAIN would deny all names below this name too (RFC 8020).
-        self.deny(at, Rcode::NOERROR);
+        self.answer_negative(at, Rcode::NOERROR);
         Ok(None)
     }
 }
 
 /// Checks that the buckets with the glue of a delegation are here.
-fn check_glue(page: &PageView, node: PackedName<'_>) -> Result<(), Missing> {
+fn check_glue(page: &PageView, node: PackedName<'_>) -> Result<(), MissingBucketOwner> {
     let servers = node.get(RecordType::NS).into_iter().flat_map(|servers| servers.iter());
     for server in servers.filter_map(|server| QueryName::read(server.rdata)) {
         let Some(cut @ 1..) = server.cut_at(page.meta().name.wire()) else { continue };
-        if entry(page, server.owner(cut - 1, cut))?.is_none_or(|node| node.link().is_none()) {
-            entry(page, server.owner(0, cut))?;
+        if find_entry(page, server.owner(cut - 1, cut))?.is_none_or(|node| node.link().is_none()) {
+            find_entry(page, server.owner(0, cut))?;
         }
     }
     Ok(())

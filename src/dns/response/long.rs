@@ -18,38 +18,38 @@ pub(in crate::dns) const COMPRESSED_NAMES_MAX: usize = 119;
 pub(super) const SHORT_RECORDS_MAX: usize = COMPRESSED_NAMES_MAX / 2;
 
 /// The bits that mark a pointer.
-const POINTER: u16 = 0xc000;
+const POINTER_BITS: u16 = 0xc000;
 
 /// A question section as it was received.
-pub(super) struct Question<'q>(pub(super) &'q [u8]);
+pub(super) struct RawQuestionSection<'q>(pub(super) &'q [u8]);
 
 /// The records of a section.
-pub(super) struct Section<'r>(pub(super) &'r [Record]);
+pub(super) struct RecordSection<'r>(pub(super) &'r [Record]);
 
 /// A record in its section.
-struct Row<'r> {
+struct SectionRecord<'r> {
     record: &'r Record,
     repeats_owner: bool,
     /// The pointer to the last owner, if one reaches it.
     pointer: &'r Cell<Option<u16>>,
 }
 
-impl EmitAndCount for Question<'_> {
+impl EmitAndCount for RawQuestionSection<'_> {
     fn emit(&mut self, encoder: &mut BinEncoder<'_>) -> Result<usize, ProtoError> {
         encoder.emit_vec(self.0)?;
         Ok(usize::from(!self.0.is_empty()))
     }
 }
 
-impl Section<'_> {
+impl RecordSection<'_> {
     /// Writes records until one ends after the offset `limit`, and returns the number of those before it.
     ///
     /// The encoder's own limit would refuse records that fit, because hickory writes a whole name before it compresses it.
-    pub(super) fn emit_within(&self, encoder: &mut BinEncoder<'_>, limit: usize) -> usize {
+    pub(super) fn emit_up_to_limit(&self, encoder: &mut BinEncoder<'_>, limit: usize) -> usize {
         let pointer = &Cell::new(None);
         let mut last_owner = None;
         for (count, record) in self.0.iter().enumerate() {
-            let row = Row { record, repeats_owner: last_owner == Some(&record.name), pointer };
+            let row = SectionRecord { record, repeats_owner: last_owner == Some(&record.name), pointer };
             if row.emit(encoder).is_err() || encoder.offset() > limit {
                 return count;
             }
@@ -59,9 +59,9 @@ impl Section<'_> {
     }
 }
 
-impl EmitAndCount for Section<'_> {
+impl EmitAndCount for RecordSection<'_> {
     fn emit(&mut self, encoder: &mut BinEncoder<'_>) -> Result<usize, ProtoError> {
-        let count = self.emit_within(encoder, u16::MAX.into());
+        let count = self.emit_up_to_limit(encoder, u16::MAX.into());
         match count == self.0.len() {
             true => Ok(count),
             false => Err(ProtoError::from("the records do not fit into a message")),
@@ -69,7 +69,7 @@ impl EmitAndCount for Section<'_> {
     }
 }
 
-impl BinEncodable for Row<'_> {
+impl BinEncodable for SectionRecord<'_> {
     fn emit(&self, encoder: &mut BinEncoder<'_>) -> Result<(), ProtoError> {
         let record = self.record;
         let Some(pointer) = self.pointer.get().filter(|_| self.repeats_owner) else {
@@ -79,7 +79,7 @@ impl BinEncodable for Row<'_> {
                 // The root's name is shorter than a pointer.
                 [0, _] => None,
                 [high @ 0xc0..=0xff, low] => Some(u16::from_be_bytes([high, low])),
-                _ => (start <= usize::from(!POINTER)).then_some(POINTER | start as u16),
+                _ => (start <= usize::from(!POINTER_BITS)).then_some(POINTER_BITS | start as u16),
             });
             return Ok(());
         };

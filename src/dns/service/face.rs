@@ -32,14 +32,14 @@ use crate::{
 pub struct Face {
     service: Service,
     /// `None` in hickory's own server.
-    call: Option<Call>,
+    call: Option<ListenerRequest>,
 }
 
 /// One request of a listener of djdns, and the [`ResponseHandler`] that keeps its response.
 #[derive(Clone)]
-struct Call(Arc<CallState>);
+struct ListenerRequest(Arc<ListenerRequestState>);
 
-struct CallState {
+struct ListenerRequestState {
     /// hickory's request cannot tell the encrypted transports apart.
     transport: Transport,
     /// The queried name, against which the response is compressed.
@@ -60,17 +60,17 @@ impl Face {
         transport: Transport,
     ) -> Option<(Vec<u8>, Source)> {
         let name = request.queries.queries().first().map(|query| Name::clone(query.name()));
-        let call = Call(Arc::new(CallState { transport, name, response: Mutex::default() }));
+        let call = ListenerRequest(Arc::new(ListenerRequestState { transport, name, response: Mutex::default() }));
         let face = Face { service: service.clone(), call: Some(call.clone()) };
 
         // With a call, the handler never waits, so it needs no task.
-        face.handle_request::<Call, TokioTime>(request, call.clone()).now_or_never()?;
+        face.handle_request::<ListenerRequest, TokioTime>(request, call.clone()).now_or_never()?;
 
         let (bytes, source) = &mut *lock(&call.0.response);
         Some((bytes.take()?, *source))
     }
 
-    fn client(&self, request: &Request) -> Client {
+    fn client_for_request(&self, request: &Request) -> Client {
         let transport = match (&self.call, request.protocol()) {
             (Some(call), _) => call.0.transport,
             (None, Protocol::Udp) => Transport::Udp,
@@ -90,28 +90,28 @@ impl RequestHandler for Face {
         let metadata = Metadata::response_from_request(&request.metadata);
         let nothing = ResponseInfo::from(Header { metadata, counts: HeaderCounts::default() });
         // Both callers drop responses themselves, so this branch is never taken.
-        let Some(query) = Query::of(request.as_slice(), Some(request)) else { return nothing };
-        let exchange = self.service.exchange(request.as_slice(), self.client(request));
+        let Some(query) = Query::from_request(request.as_slice(), Some(request)) else { return nothing };
+        let exchange = self.service.new_request_context(request.as_slice(), self.client_for_request(request));
 
         let found = match &self.call {
-            Some(_) => self.service.find_now(&query, &exchange),
+            Some(_) => self.service.try_respond_now(&query, &exchange),
             // The box keeps this large future out of the listeners' calls.
-            None => Some(Box::pin(self.service.find(&query, &exchange)).await),
+            None => Some(Box::pin(self.service.resolve_query(&query, &exchange)).await),
         };
         let Some(response) = found else { return nothing };
 
         if let Some(call) = &self.call {
             // The builder would compress such a response less, and it might no longer fit.
-            let bytes = response.has_many_names().then(|| response.write(&query));
+            let bytes = response.has_many_names().then(|| response.to_wire(&query));
             *lock(&call.0.response) = (bytes, response.source);
             if response.has_many_names() {
                 return nothing;
             }
         }
 
-        let none = if query.question.is_none() { response::no_queries() } else { None };
+        let none = if query.question.is_none() { response::empty_question_section() } else { None };
         let queries = none.as_ref().unwrap_or(&request.queries);
-        to.send_response(response.message(queries)).await.unwrap_or_else(|error| {
+        to.send_response(response.build_hickory_message(queries)).await.unwrap_or_else(|error| {
             tracing::debug!(%error, to = %request.src(), "could not send a response");
             nothing
         })
@@ -119,7 +119,7 @@ impl RequestHandler for Face {
 }
 
 #[async_trait]
-impl ResponseHandler for Call {
+impl ResponseHandler for ListenerRequest {
     async fn send_response<'a>(
         &mut self,
         message: MessageResponse<
@@ -134,7 +134,7 @@ impl ResponseHandler for Call {
         let name = self.0.name.as_ref();
         let edns = message.edns();
         let (info, bytes) =
-            response::encode(name, edns, |encoder| message.destructive_emit(encoder))?;
+            response::encode_and_pad(name, edns, |encoder| message.destructive_emit(encoder))?;
 
         lock(&self.0.response).0 = Some(bytes);
         Ok(info)

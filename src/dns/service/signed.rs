@@ -8,15 +8,15 @@ use std::sync::{Arc, OnceLock};
 use hickory_proto::rr::RData;
 use hickory_server::server::Request;
 
-use super::{Begun, Exchange, Service, Via, waiting::Work};
+use super::{MessageDispatch, RequestContext, Service, TransportKind, waiting::PendingWork};
 use crate::{
     dns::{
         Answer, Client, Query, Rcode, View,
         answer::EDE_NOT_SUPPORTED,
         hooks::DnsHooks,
         transfer::{
-            Handled, Transfer, Transfers,
-            tsig::{self, Malformed, Signed, Signing},
+            TransferAction, Transfer, Transfers,
+            tsig::{self, Malformed, Signed, ResponseSigner},
         },
     },
     hooks::Features,
@@ -25,18 +25,18 @@ use crate::{
 };
 
 /// The way in which a message is handled.
-pub(crate) enum Route {
+pub(crate) enum MessageRoute {
     /// It is answered like any query.
     Query,
     Answer(Box<Answer<'static>>),
     Transfer(Box<Transfer>),
-    Wait(Work),
+    Wait(PendingWork),
     /// It is an update whose datagram was cut off.
     TooLong,
 }
 
 /// A credential that queries one of its names.
-pub(crate) struct Reader {
+pub(crate) struct QueryingCredential {
     pub credential: Arc<Credential>,
     /// The unsealed entries that may answer the query. The view has them only with shortened TTLs (G9).
     pub unsealed: OnceLock<Vec<(Owner, RecordSets)>>,
@@ -44,136 +44,136 @@ pub(crate) struct Reader {
 
 /// A parsed message. `request` is `None` if hickory could not parse all of it.
 #[derive(Clone, Copy)]
-pub(crate) struct Parsed<'m> {
+pub(crate) struct ParsedMessage<'m> {
     pub request: Option<&'m Request>,
     pub query: &'m Query<'m>,
-    pub via: Via,
+    pub via: TransportKind,
     /// Whether the client is on the access list.
     pub is_allowed: bool,
     pub transfers: Option<&'m Transfers>,
 }
 
 /// The signature of a message, if it has one.
-pub(crate) type Taken = Result<Option<Signed>, Malformed>;
+pub(crate) type TsigParseResult = Result<Option<Signed>, Malformed>;
 
 impl Service {
     /// Checks the signature of a message, and notes in `exchange` how the response is signed.
-    pub(super) fn route(
+    pub(super) fn verify_and_route(
         &self,
         message: &[u8],
         request: Option<&Request>,
         query: &Query<'_>,
-        exchange: &mut Exchange,
-        via: Via,
-    ) -> Route {
+        exchange: &mut RequestContext,
+        via: TransportKind,
+    ) -> MessageRoute {
         let taken = match request.map(|request| request.signature.as_deref()) {
-            Some(Some(record)) => tsig::take_parsed(message, record).map(Some),
+            Some(Some(record)) => tsig::split_off_parsed_tsig(message, record).map(Some),
             Some(None) if query.is_transfer() || query.is_update() => tsig::take(message),
-            Some(None) => return Route::Query,
+            Some(None) => return MessageRoute::Query,
             // The FORMERR is signed if the signature can be read.
             None => match tsig::take(message) {
                 Ok(Some(signed)) => Ok(Some(signed)),
-                _ if query.is_update() && is_cut_off(message, via) => return Route::TooLong,
+                _ if query.is_update() && fills_datagram_buffer(message, via) => return MessageRoute::TooLong,
                 _ if query.is_update() => Err(Malformed),
-                _ => return Route::Query,
+                _ => return MessageRoute::Query,
             },
         };
 
         let client = exchange.client;
         let transfers = self.0.transfers.as_ref();
         let is_allowed = self.0.access.load().allows(client.address);
-        let parsed = Parsed { request, query, via, is_allowed, transfers };
+        let parsed = ParsedMessage { request, query, via, is_allowed, transfers };
         let transfers =
             transfers.filter(|transfers| self.is_from_secondary(transfers, &taken, query, client));
         match (transfers, &self.0.signed_handler) {
-            (Some(transfers), _) => self.route_secondary(transfers, taken, parsed, exchange),
+            (Some(transfers), _) => self.route_from_secondary(transfers, taken, parsed, exchange),
             (None, Some(handler)) => handler.handle(taken, parsed, exchange),
-            (None, None) => Route::Query,
+            (None, None) => MessageRoute::Query,
         }
     }
 
     /// Sends the client to TCP. A client that ignores TC must not take the response for a success.
     #[cold]
-    pub(super) fn too_long(&self, query: &Query<'_>, exchange: &Exchange) -> Begun {
+    pub(super) fn send_client_to_tcp(&self, query: &Query<'_>, exchange: &RequestContext) -> MessageDispatch {
         let text = "the update is too long for UDP: send it over TCP";
         let answer = Answer::failed(Rcode::REFUSED, EDE_NOT_SUPPORTED, text);
-        let response = self.respond(query, &answer, exchange);
-        let mut bytes = response.write(query);
+        let response = self.build_and_count_response(query, &answer, exchange);
+        let mut bytes = response.to_wire(query);
         if let Some(flags) = bytes.get_mut(2) {
             *flags |= 0x02;
         }
-        Begun::Now(bytes, response.source)
+        MessageDispatch::Now(bytes, response.source)
     }
 
     /// Whether a message has the transfer key, or may come from a secondary whose key is wrong.
     fn is_from_secondary(
         &self,
         transfers: &Transfers,
-        taken: &Taken,
+        taken: &TsigParseResult,
         query: &Query<'_>,
         client: Client,
     ) -> bool {
         let signed = taken.as_ref().ok().and_then(Option::as_ref);
         let handler = self.0.signed_handler.as_ref();
-        transfers.has_rules(|rules| match signed {
+        transfers.rules_satisfy(|rules| match signed {
             Some(signed) if signed.names(rules.key()) => true,
             _ if !query.is_question() => false,
             _ if handler.is_none() => true,
             Some(signed) if handler.is_some_and(|handler| handler.knows_key(signed)) => false,
-            _ => query.is_transfer() || rules.allows(client.address),
+            _ => query.is_transfer() || rules.allows_address(client.address),
         })
     }
 
-    fn route_secondary(
+    fn route_from_secondary(
         &self,
         transfers: &Transfers,
-        taken: Taken,
-        parsed: Parsed<'_>,
-        exchange: &mut Exchange,
-    ) -> Route {
-        let Parsed { request, query, via, .. } = parsed;
+        taken: TsigParseResult,
+        parsed: ParsedMessage<'_>,
+        exchange: &mut RequestContext,
+    ) -> MessageRoute {
+        let ParsedMessage { request, query, via, .. } = parsed;
         let view = self.0.views.load();
-        let serial = request.and_then(serial);
-        match transfers.handle(&view, query, taken, serial, exchange.client) {
-            Handled::Not => Route::Query,
-            Handled::Signed(signer) => {
-                exchange.signing = Signing::Signer(signer);
+        let serial = request.and_then(ixfr_client_serial);
+        match transfers.handle_message(&view, query, taken, serial, exchange.client) {
+            TransferAction::Not => MessageRoute::Query,
+            TransferAction::Signed(signer) => {
+                exchange.signing = ResponseSigner::Signer(signer);
                 if !query.is_update() {
-                    return Route::Query;
+                    return MessageRoute::Query;
                 }
                 let refusal = match &self.0.signed_handler {
                     Some(handler) => handler.refuse_update(parsed, exchange.client),
                     None => Features::refuse_update(query, request),
                 };
-                Route::Answer(Box::new(refusal))
+                MessageRoute::Answer(Box::new(refusal))
             }
-            Handled::Answer(answer, signing) => {
+            TransferAction::Answer(answer, signing) => {
                 exchange.signing = signing;
-                Route::Answer(answer)
+                MessageRoute::Answer(answer)
             }
-            Handled::Transfer(transfer) if via == Via::Stream => Route::Transfer(transfer),
-            Handled::Transfer(transfer) => {
-                exchange.signing = Signing::Signer(transfer.into_signer());
-                Route::needs_tcp()
+            TransferAction::Transfer(transfer) if via == TransportKind::Stream => MessageRoute::Transfer(transfer),
+            TransferAction::Transfer(transfer) => {
+                exchange.signing = ResponseSigner::Signer(transfer.into_signer());
+                MessageRoute::refuse_transfer_without_tcp()
             }
         }
     }
 }
 
-impl Route {
+impl MessageRoute {
     /// Refuses a zone transfer on a transport that cannot carry it.
-    pub(crate) fn needs_tcp() -> Route {
+    pub(crate) fn refuse_transfer_without_tcp() -> MessageRoute {
         let answer = Answer::failed(Rcode::REFUSED, EDE_NOT_SUPPORTED, "zone transfers need TCP");
-        Route::Answer(Box::new(answer))
+        MessageRoute::Answer(Box::new(answer))
     }
 }
 
-impl Exchange {
+impl RequestContext {
     /// The view for this query. A credential reads its names as it wrote them: from the page that it changes, also if
     /// this node serves another page under that name, and with their full TTLs.
     #[inline]
-    pub(super) fn view_of(&self, view: Arc<View>) -> Arc<View> {
-        let Some(Reader { credential, unsealed }) = self.reader.as_deref() else { return view };
+    pub(super) fn view_for_query(&self, view: Arc<View>) -> Arc<View> {
+        let Some(QueryingCredential { credential, unsealed }) = self.reader.as_deref() else { return view };
         if view.page(&credential.page).is_none() {
             return view;
         }
@@ -185,12 +185,12 @@ impl Exchange {
 }
 
 /// Whether a message has filled the buffer for a datagram.
-fn is_cut_off(message: &[u8], via: Via) -> bool {
-    matches!(via, Via::Datagram(_)) && message.len() >= DNS_UDP_QUERY_BYTES_MAX
+fn fills_datagram_buffer(message: &[u8], via: TransportKind) -> bool {
+    matches!(via, TransportKind::Datagram(_)) && message.len() >= DNS_UDP_QUERY_BYTES_MAX
 }
 
 /// The serial that an IXFR client has, from the SOA in the authority section (RFC 1995 section 3).
-fn serial(request: &Request) -> Option<u32> {
+fn ixfr_client_serial(request: &Request) -> Option<u32> {
     match request.authorities.as_slice() {
         [soa] => match &soa.data {
             RData::SOA(soa) => Some(soa.serial),
@@ -204,16 +204,16 @@ fn serial(request: &Request) -> Option<u32> {
 mod tests;
 
 /// Handles the signed messages that do not come from a secondary, such as updates.
-pub(crate) trait SignedHandler: Send + Sync {
+pub(crate) trait SignedMessageHandler: Send + Sync {
     /// Whether a signature names one of this handler's keys.
     fn knows_key(&self, signed: &Signed) -> bool;
 
     /// The time for the signatures of responses, in seconds since 1970 (UTC).
-    fn time(&self) -> u64;
+    fn signing_time(&self) -> u64;
 
     /// Routes a message that has or needs a signature.
-    fn handle(&self, taken: Taken, parsed: Parsed<'_>, exchange: &mut Exchange) -> Route;
+    fn handle(&self, taken: TsigParseResult, parsed: ParsedMessage<'_>, exchange: &mut RequestContext) -> MessageRoute;
 
     /// The answer to an update from a secondary.
-    fn refuse_update(&self, parsed: Parsed<'_>, client: Client) -> Answer<'static>;
+    fn refuse_update(&self, parsed: ParsedMessage<'_>, client: Client) -> Answer<'static>;
 }

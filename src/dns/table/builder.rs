@@ -3,48 +3,48 @@
 //! Names wait in heaps, each for a few hundred buckets that fit into a processor's cache together. A heap is freed once
 //! its buckets are built, so that a large page is never in memory twice.
 
-use super::{BUILT, Bucket, Hashing, RadixVec, Table, index, tag};
+use super::{INITIAL_NAMES_PER_BUCKET, NameBucket, TableHasher, RadixVec, PackedNameTable, bucket_index, hash_tag};
 use crate::{dns::packed_name::PackedName, util::chunks::Chunks};
 
 /// Buckets for each heap (choice: 4096 names, some 200 kB).
-const HEAP_BUCKETS: usize = 256;
+const BUCKETS_PER_PARTITION: usize = 256;
 /// Names from which on heaps are allocated at once.
-const HEAPS_FROM: usize = 4096;
+const PREALLOCATE_NAMES_MIN: usize = 4096;
 
-/// Names that become a [`Table`].
-pub(crate) struct Builder {
-    hashing: Hashing,
+/// Names that become a [`PackedNameTable`].
+pub(crate) struct NameTableBuilder {
+    hashing: TableHasher,
     /// Buckets of the table.
     count: usize,
     /// A record is the name's bucket in the heap, its tag and its octets.
     heaps: Vec<Chunks>,
 }
 
-impl Builder {
+impl NameTableBuilder {
     /// Starts a table of about this many names.
-    pub(crate) fn new(names: usize) -> Builder {
-        let count = names.div_ceil(BUILT).max(1);
-        let heap = |_| if names > HEAPS_FROM { Chunks::large() } else { Chunks::default() };
-        let heaps = (0..count.div_ceil(HEAP_BUCKETS)).map(heap).collect();
-        Builder { hashing: Hashing::new(), count, heaps }
+    pub(crate) fn new(names: usize) -> NameTableBuilder {
+        let count = names.div_ceil(INITIAL_NAMES_PER_BUCKET).max(1);
+        let heap = |_| if names > PREALLOCATE_NAMES_MIN { Chunks::large() } else { Chunks::default() };
+        let heaps = (0..count.div_ceil(BUCKETS_PER_PARTITION)).map(heap).collect();
+        NameTableBuilder { hashing: TableHasher::new(), count, heaps }
     }
 
     /// Adds the name that `write` appends to the octets. A later one replaces an earlier one with the same owner.
     pub(crate) fn push(&mut self, owner: &[u8], write: impl FnOnce(&mut Vec<u8>)) {
         let hash = self.hashing.hash(owner);
-        let bucket = index(hash, self.count);
-        self.heaps[bucket / HEAP_BUCKETS].push(|record| {
-            record.extend_from_slice(&[(bucket % HEAP_BUCKETS) as u8, tag(hash)]);
+        let bucket = bucket_index(hash, self.count);
+        self.heaps[bucket / BUCKETS_PER_PARTITION].push(|record| {
+            record.extend_from_slice(&[(bucket % BUCKETS_PER_PARTITION) as u8, hash_tag(hash)]);
             write(record);
         });
     }
 
     /// The table of all names.
-    pub(crate) fn finish(self) -> Table {
+    pub(crate) fn finish(self) -> PackedNameTable {
         let mut buckets = RadixVec::new();
         let mut len = 0;
         for heap in self.heaps {
-            for names in by_bucket(&heap).take(self.count - buckets.len()) {
+            for names in group_by_bucket(&heap).take(self.count - buckets.len()) {
                 let mut kept: Vec<(u8, &[u8])> = Vec::with_capacity(names.len());
                 let mut has_tag = [false; 256];
                 for (tag, name) in names {
@@ -55,17 +55,17 @@ impl Builder {
                     kept.push((tag, name));
                 }
                 len += kept.len();
-                buckets.push(Bucket::of(&kept));
+                buckets.push(NameBucket::from_names(&kept));
             }
         }
-        Table { buckets, len, hashing: self.hashing }
+        PackedNameTable { buckets, len, hashing: self.hashing }
     }
 }
 
 /// The names of each bucket with their tags, in the order in which they came.
-fn by_bucket(heap: &Chunks) -> impl Iterator<Item = Vec<(u8, &[u8])>> {
-    let bucket = |_| Vec::with_capacity(2 * BUILT);
-    let mut buckets: Vec<Vec<(u8, &[u8])>> = (0..HEAP_BUCKETS).map(bucket).collect();
+fn group_by_bucket(heap: &Chunks) -> impl Iterator<Item = Vec<(u8, &[u8])>> {
+    let bucket = |_| Vec::with_capacity(2 * INITIAL_NAMES_PER_BUCKET);
+    let mut buckets: Vec<Vec<(u8, &[u8])>> = (0..BUCKETS_PER_PARTITION).map(bucket).collect();
     for record in heap.iter() {
         if let [bucket, tag, name @ ..] = record {
             buckets[usize::from(*bucket)].push((*tag, name));

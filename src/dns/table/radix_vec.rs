@@ -9,14 +9,14 @@ use std::{
 };
 
 /// Children of a node (choice: a change copies one node of each level; the top has 16 for a million names).
-const WIDTH: usize = 64;
+const BRANCHING_FACTOR: usize = 64;
 
-type Node<T> = Arc<Vec<T>>;
+type RadixNode<T> = Arc<Vec<T>>;
 
 /// A vector that is cheap to clone. Only the last node of each level is not full, and none is empty.
 #[derive(Clone)]
 pub(super) struct RadixVec<T> {
-    top: Vec<Node<Node<T>>>,
+    top: Vec<RadixNode<RadixNode<T>>>,
     len: usize,
 }
 
@@ -34,10 +34,10 @@ impl<T: Clone> RadixVec<T> {
     }
 
     pub(super) fn push(&mut self, item: T) {
-        let [high, middle, _] = digits(self.len);
-        self.top.resize_with(high + 1, Node::default);
+        let [high, middle, _] = index_per_level(self.len);
+        self.top.resize_with(high + 1, RadixNode::default);
         let branch = Arc::make_mut(&mut self.top[high]);
-        branch.resize_with(middle + 1, Node::default);
+        branch.resize_with(middle + 1, RadixNode::default);
         Arc::make_mut(&mut branch[middle]).push(item);
         self.len += 1;
     }
@@ -57,14 +57,14 @@ impl<T> Index<usize> for RadixVec<T> {
 
     #[inline(always)]
     fn index(&self, n: usize) -> &T {
-        let [high, middle, low] = digits(n);
+        let [high, middle, low] = index_per_level(n);
         &self.top[high][middle][low]
     }
 }
 
 impl<T: Clone> IndexMut<usize> for RadixVec<T> {
     fn index_mut(&mut self, n: usize) -> &mut T {
-        let [high, middle, low] = digits(n);
+        let [high, middle, low] = index_per_level(n);
         &mut Arc::make_mut(&mut Arc::make_mut(&mut self.top[high])[middle])[low]
     }
 }
@@ -79,8 +79,8 @@ impl<T: Clone> FromIterator<T> for RadixVec<T> {
 
 /// The place of an index on each level.
 #[inline(always)]
-fn digits(n: usize) -> [usize; 3] {
-    [n / WIDTH / WIDTH, n / WIDTH % WIDTH, n % WIDTH]
+fn index_per_level(n: usize) -> [usize; 3] {
+    [n / BRANCHING_FACTOR / BRANCHING_FACTOR, n / BRANCHING_FACTOR % BRANCHING_FACTOR, n % BRANCHING_FACTOR]
 }
 
 #[cfg(test)]
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn changes_on_every_level_leave_clones_alone() {
-        let len = 2 * WIDTH * WIDTH + 1;
+        let len = 2 * BRANCHING_FACTOR * BRANCHING_FACTOR + 1;
         let first: RadixVec<usize> = (0..len).collect();
         let mut second = first.clone();
         (0..len).for_each(|n| second[n] += len);

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use super::secondary::is_newer;
+use super::secondary::is_newer_serial;
 use crate::{
     id::Id,
     limits::{TRANSFER_PAST_BYTES_MAX, TRANSFER_PAST_MAX, TRANSFER_PATH_BYTES},
@@ -19,7 +19,7 @@ pub struct ZoneHistory {
     name: Name,
     now: Sealed,
     /// Earlier states, oldest first.
-    past: Vec<Past>,
+    past: Vec<PastZoneState>,
     /// Highest serial of another history of the page that a secondary may hold.
     other: Option<u32>,
     /// Whether the states have the names of the subpages too, so that links are not delegated.
@@ -39,14 +39,14 @@ pub struct Sealed {
 }
 
 #[derive(Clone)]
-struct Past {
+struct PastZoneState {
     sealed: Sealed,
     /// Estimated size of what differs from the next state.
     bytes: usize,
 }
 
 /// The changes that a client with an older serial has to receive.
-pub enum Diff {
+pub enum IxfrDiff {
     Nothing,
     /// The client's state, and the keys of the entries that differ from it.
     Changes(Sealed, Arc<[Id]>),
@@ -63,7 +63,7 @@ impl ZoneHistory {
     /// Marks serials up to `other` as possibly from another history.
     #[must_use]
     pub fn above_other(self, other: Option<u32>) -> ZoneHistory {
-        let newer = |serial: u32| self.other.is_none_or(|before| is_newer(serial, before));
+        let newer = |serial: u32| self.other.is_none_or(|before| is_newer_serial(serial, before));
         ZoneHistory { other: other.filter(|serial| newer(*serial)).or(self.other), ..self }
     }
 
@@ -74,7 +74,7 @@ impl ZoneHistory {
         if new.serial == self.now.serial && new.state.root() == self.now.state.root() {
             return self.clone();
         }
-        if !is_newer(new.serial, self.now.serial) {
+        if !is_newer_serial(new.serial, self.now.serial) {
             let zone = ZoneHistory::new(self.name.clone(), new).above_other(self.other);
             return zone.above_other(Some(self.now.serial));
         }
@@ -83,7 +83,7 @@ impl ZoneHistory {
             bytes += TRANSFER_PATH_BYTES + change.left.map_or(0, <[u8]>::len);
         });
         let mut past = self.past.clone();
-        past.push(Past { sealed: self.now.clone(), bytes });
+        past.push(PastZoneState { sealed: self.now.clone(), bytes });
         let mut kept = 0;
         let mut sum = 0;
         for one in past.iter().rev().take(TRANSFER_PAST_MAX) {
@@ -108,16 +108,16 @@ impl ZoneHistory {
     }
 
     /// The changes that a client with this serial lacks.
-    pub fn since(&self, serial: u32) -> Diff {
+    pub fn since(&self, serial: u32) -> IxfrDiff {
         // RFC 1995 section 2: nothing if the client's serial is the same or newer.
-        if serial == self.now.serial || is_newer(serial, self.now.serial) {
-            return Diff::Nothing;
+        if serial == self.now.serial || is_newer_serial(serial, self.now.serial) {
+            return IxfrDiff::Nothing;
         }
-        if self.other.is_some_and(|other| !is_newer(serial, other)) {
-            return Diff::Everything;
+        if self.other.is_some_and(|other| !is_newer_serial(serial, other)) {
+            return IxfrDiff::Everything;
         }
         let Some(past) = self.past.iter().find(|past| past.sealed.serial == serial) else {
-            return Diff::Everything;
+            return IxfrDiff::Everything;
         };
         let mut keys = Vec::new();
         past.sealed.state.diff(&self.now.state, &mut |change| {
@@ -128,8 +128,8 @@ impl ZoneHistory {
         });
         // IXFR sends old and new records, so with half of the page changed it is as long as AXFR.
         match keys.len() > 1 && keys.len() > self.now.state.len() / 2 {
-            true => Diff::Everything,
-            false => Diff::Changes(past.sealed.clone(), keys.into()),
+            true => IxfrDiff::Everything,
+            false => IxfrDiff::Changes(past.sealed.clone(), keys.into()),
         }
     }
 }
@@ -163,9 +163,9 @@ mod tests {
     /// Number of changed entries, or -1 if the whole page is sent.
     fn since(zone: &ZoneHistory, serial: u32) -> isize {
         match zone.since(serial) {
-            Diff::Nothing => 0,
-            Diff::Changes(_, keys) => keys.len() as isize,
-            Diff::Everything => -1,
+            IxfrDiff::Nothing => 0,
+            IxfrDiff::Changes(_, keys) => keys.len() as isize,
+            IxfrDiff::Everything => -1,
         }
     }
 

@@ -26,11 +26,11 @@ use crate::{
 pub type Listener = Box<dyn Fn(IpAddr, &Name, Result<u32, (usize, String)>) + Send + Sync>;
 
 /// [`Listener`] with plain data.
-type Observer = Box<dyn Fn(IpAddr, &Name, Event<'_>) + Send + Sync>;
+type TransferObserver = Box<dyn Fn(IpAddr, &Name, TransferEvent<'_>) + Send + Sync>;
 
 /// A request of a client for a page.
 #[derive(Clone, Copy)]
-pub(crate) enum Event<'r> {
+pub(crate) enum TransferEvent<'r> {
     /// It is accepted, and the page has this serial.
     Asked(u32),
     /// The last message of a transfer with this serial is built.
@@ -45,7 +45,7 @@ pub struct TransferMetrics {
     refusals: [AtomicU64; Refusal::WORDS.len()],
     bytes: AtomicU64,
     recent: Mutex<RecentRefusals>,
-    observer: OnceLock<Observer>,
+    observer: OnceLock<TransferObserver>,
 }
 
 #[doc(hidden)]
@@ -95,29 +95,29 @@ pub struct Counted {
 
 impl TransferMetrics {
     /// Sets the observer. Returns false if there is one already.
-    pub(crate) fn observe(&self, observer: Observer) -> bool {
+    pub(crate) fn set_observer(&self, observer: TransferObserver) -> bool {
         self.observer.set(observer).is_ok()
     }
 
-    pub(super) fn report(&self, from: IpAddr, page: &Name, event: Event<'_>) {
+    pub(super) fn notify_observer(&self, from: IpAddr, page: &Name, event: TransferEvent<'_>) {
         self.observer.get().inspect(|observer| observer(from.to_canonical(), page, event));
     }
 
     /// Counts an answer that has the SOA alone: the client asked for no more, or is up to date.
-    pub(super) fn count_serial_answer(&self, from: IpAddr, page: &Name, serial: u32) {
-        add(&self.ends[End::Serial as usize], 1);
+    pub(super) fn count_soa_only_answer(&self, from: IpAddr, page: &Name, serial: u32) {
+        add_to_counter(&self.ends[End::Serial as usize], 1);
         tracing::debug!("{} queried the SOA of {page}: serial {serial}", from.to_canonical());
     }
 
     /// Counts a refused request, and logs and reports it if due.
-    pub(super) fn refused(&self, client: Client, page: &Name, refusal: &Refusal, now: u64) {
-        add(&self.refusals[refusal.index()], 1);
+    pub(super) fn record_refusal(&self, client: Client, page: &Name, refusal: &Refusal, now: u64) {
+        add_to_counter(&self.refusals[refusal.index()], 1);
         let from = client.address.to_canonical();
         if lock(&self.recent).is_due(from, refusal, now) {
             tracing::warn!("refused to transfer {page} to {from}: {refusal}");
         }
         if client.transport != Transport::Udp {
-            self.report(from, page, Event::Refused(refusal));
+            self.notify_observer(from, page, TransferEvent::Refused(refusal));
         }
     }
 
@@ -160,22 +160,22 @@ impl RunningTransfer {
     }
 
     /// Sets what is transferred.
-    pub(super) fn begin(&mut self, page: &Name, serial: u32, end: End) {
+    pub(super) fn set_subject(&mut self, page: &Name, serial: u32, end: End) {
         self.what = Some((page.clone(), serial, end));
     }
 
     /// Counts a message.
-    pub(super) fn sent(&mut self, records: u16, bytes: usize) {
+    pub(super) fn record_message_sent(&mut self, records: u16, bytes: usize) {
         self.records += u64::from(records);
         self.bytes += bytes as u64;
-        add(&self.seen.bytes, bytes as u64);
+        add_to_counter(&self.seen.bytes, bytes as u64);
     }
 
     /// Counts and logs the complete transfer.
-    pub(super) fn end(&mut self) {
+    pub(super) fn record_completion(&mut self) {
         let Some((page, serial, end)) = self.what.take() else { return };
-        add(&self.seen.ends[end as usize], 1);
-        self.seen.report(self.to, &page, Event::Transferred(serial));
+        add_to_counter(&self.seen.ends[end as usize], 1);
+        self.seen.notify_observer(self.to, &page, TransferEvent::Transferred(serial));
         let to = self.to;
         let records = self.records;
         let bytes = size(self.bytes);
@@ -191,7 +191,7 @@ impl Drop for RunningTransfer {
         let Some((page, serial, end)) = self.what.take().filter(|_| self.records > 0) else {
             return;
         };
-        add(&self.seen.ends[End::BrokenOff as usize], 1);
+        add_to_counter(&self.seen.ends[End::BrokenOff as usize], 1);
         let to = self.to;
         let records = self.records;
         tracing::info!(
@@ -202,7 +202,7 @@ impl Drop for RunningTransfer {
     }
 }
 
-fn add(number: &AtomicU64, more: u64) {
+fn add_to_counter(number: &AtomicU64, more: u64) {
     number.fetch_add(more, Ordering::Relaxed);
 }
 

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
 use hickory_proto::op::{MessageType, Metadata, OpCode};
 
 use super::{
-    records::soa,
+    records::build_soa,
     tsig::{self, Key, Signer},
 };
 use crate::{
@@ -21,10 +21,10 @@ use crate::{
 /// Notifications that are not sent or not answered yet.
 #[derive(Default)]
 pub struct Notifier {
-    pending: BTreeMap<(SocketAddr, Name), Pending>,
+    pending: BTreeMap<(SocketAddr, Name), PendingNotify>,
 }
 
-struct Pending {
+struct PendingNotify {
     id: u16,
     serial: u32,
     /// How often the message was sent.
@@ -37,9 +37,9 @@ struct Pending {
     unsigned: (u32, u32),
 }
 
-impl Pending {
+impl PendingNotify {
     /// Whether the first minute is over.
-    fn is_late(&self) -> bool {
+    fn is_past_first_minute(&self) -> bool {
         self.tries > NOTIFY_TRIES_MAX
     }
 }
@@ -72,10 +72,10 @@ pub struct Unsigned {
 /// Messages with their destinations.
 pub type Messages = Vec<(SocketAddr, Vec<u8>)>;
 
-const HEADER: usize = 12;
+const HEADER_BYTES: usize = 12;
 /// QR, opcode NOTIFY and AA, in the third octet of a message (RFC 1996 section 3.3).
-const NOTIFY: u8 = 4 << 3;
-const QR: u8 = 0x80;
+const NOTIFY_FLAGS: u8 = 4 << 3;
+const FLAG_QR: u8 = 0x80;
 
 impl Notifier {
     /// Queues a notification of a new seal, due immediately. Returns false if the queue is full.
@@ -85,7 +85,7 @@ impl Notifier {
             return false;
         }
         let pending =
-            Pending { id: 0, serial, tries: 0, due: now, mac: Vec::new(), unsigned: (0, 0) };
+            PendingNotify { id: 0, serial, tries: 0, due: now, mac: Vec::new(), unsigned: (0, 0) };
         self.pending.insert(key, pending);
         true
     }
@@ -94,7 +94,7 @@ impl Notifier {
     pub fn waits_for(&self, secondary: SocketAddr) -> bool {
         let of_it = self.pending.range((secondary, Name::root())..);
         let mut of_it = of_it.take_while(|((address, _), _)| *address == secondary);
-        of_it.any(|(_, pending)| !pending.is_late())
+        of_it.any(|(_, pending)| !pending.is_past_first_minute())
     }
 
     /// Ends the notification of a page to this secondary.
@@ -123,7 +123,7 @@ impl Notifier {
         let due = self.pending.iter_mut().filter(|(_, pending)| pending.due <= now);
         for ((secondary, page), pending) in due {
             pending.id = id();
-            let mut message = message(page, pending.serial, pending.id);
+            let mut message = build_notify(page, pending.serial, pending.id);
             let mut signer = Signer::of_request(key.clone());
             pending.mac = signer.sign(&mut message, seconds).to_vec();
             let wait = match pending.tries < NOTIFY_TRIES_MAX {
@@ -145,9 +145,9 @@ impl Notifier {
         seconds: u64,
         key: &Key,
     ) -> NotifyOutcome {
-        let Some(header) = message.first_chunk::<HEADER>() else { return NotifyOutcome::Nothing };
+        let Some(header) = message.first_chunk::<HEADER_BYTES>() else { return NotifyOutcome::Nothing };
         let id = u16::from_be_bytes([header[0], header[1]]);
-        let is_answer = header[2] & (QR | 0x78) == QR | NOTIFY;
+        let is_answer = header[2] & (FLAG_QR | 0x78) == FLAG_QR | NOTIFY_FLAGS;
         let sent = self.pending.iter();
         let asked =
             sent.filter(|((secondary, _), pending)| *secondary == from && pending.tries > 0);
@@ -177,15 +177,15 @@ impl Notifier {
 }
 
 /// Builds an unsigned NOTIFY with the new SOA as a hint (RFC 1996 section 3.7).
-fn message(page: &Name, serial: u32, id: u16) -> Vec<u8> {
+fn build_notify(page: &Name, serial: u32, id: u16) -> Vec<u8> {
     // A hint, of which the serial counts.
-    let soa = soa(&Nameservers::default(), page, serial);
+    let soa = build_soa(&Nameservers::default(), page, serial);
     let mut metadata = Metadata::new(id, MessageType::Query, OpCode::Notify);
     metadata.authoritative = true;
     let question = [page.wire(), &RecordType::SOA.0.to_be_bytes(), &[0, 1]].concat();
-    let record = convert::to_record(page.wire(), soa.rtype, soa.ttl, &soa.rdata);
+    let record = convert::to_hickory_record(page.wire(), soa.rtype, soa.ttl, &soa.rdata);
     // One record always fits.
-    response::write_answers(&metadata, &question, record.as_slice(), None).unwrap_or_default()
+    response::write_answer_only_message(&metadata, &question, record.as_slice(), None).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -200,7 +200,7 @@ mod tests {
     fn answer(message: &[u8], key: Arc<Key>, rcode: u8) -> Vec<u8> {
         let asked = tsig::take(message).unwrap().unwrap();
         let mut answer = asked.message.clone();
-        answer[2] |= QR;
+        answer[2] |= FLAG_QR;
         answer[3] = rcode;
         asked.signer(key).sign(&mut answer, 100);
         answer

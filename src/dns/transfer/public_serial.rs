@@ -3,36 +3,36 @@
 //! A page's height falls when the page is renewed or restored, and a subpage's seal does not change it. So the serial
 //! follows the clock, and a serial from an old backup catches up at its next step.
 
-use super::secondary::is_newer;
+use super::secondary::is_newer_serial;
 use crate::time::Timestamp;
 
 /// The serial that was published last. Serials have 32 bits and wrap around (RFC 1982).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Serial {
+pub(crate) struct PublishedSerial {
     pub number: u32,
     /// Added to the clock, since a secondary had a higher serial.
     pub lead: u32,
 }
 
-impl Serial {
+impl PublishedSerial {
     /// The serial of a domain that has had none.
-    pub(crate) fn first(now: Timestamp) -> Serial {
-        Serial { number: now.0 as u32, lead: 0 }
+    pub(crate) fn initial(now: Timestamp) -> PublishedSerial {
+        PublishedSerial { number: now.0 as u32, lead: 0 }
     }
 
     /// The serial after a change.
-    pub(crate) fn next(self, now: Timestamp) -> Serial {
+    pub(crate) fn next(self, now: Timestamp) -> PublishedSerial {
         let by_clock = (now.0 as u32).wrapping_add(self.lead);
         let step = self.number.wrapping_add(1);
-        Serial { number: if is_newer(by_clock, step) { by_clock } else { step }, ..self }
+        PublishedSerial { number: if is_newer_serial(by_clock, step) { by_clock } else { step }, ..self }
     }
 
     /// The serial after a secondary has shown that it has `theirs`, if that is higher.
-    pub(crate) fn above(self, theirs: u32, now: Timestamp) -> Option<Serial> {
+    pub(crate) fn raise_above(self, theirs: u32, now: Timestamp) -> Option<PublishedSerial> {
         let number = theirs.wrapping_add(1);
         let lead = number.wrapping_sub(now.0 as u32);
-        (is_newer(theirs, self.number) && is_newer(number, self.number))
-            .then_some(Serial { number, lead })
+        (is_newer_serial(theirs, self.number) && is_newer_serial(number, self.number))
+            .then_some(PublishedSerial { number, lead })
     }
 }
 
@@ -48,23 +48,23 @@ mod tests {
 
     #[test]
     fn serial_rises_whatever_the_clock_does() {
-        let mut serial = Serial::first(at(100));
+        let mut serial = PublishedSerial::initial(at(100));
         for (now, expect) in [(100, 101), (100, 102), (200, 200), (0, 201), (300, 300)] {
             serial = serial.next(at(now));
             assert_eq!(serial.number, NOW + expect);
         }
-        let last = Serial { number: u32::MAX, lead: 0 };
+        let last = PublishedSerial { number: u32::MAX, lead: 0 };
         assert_eq!(last.next(Timestamp(u64::from(u32::MAX) + 6)).number, 5);
     }
 
     #[test]
     fn serial_from_a_backup_passes_later_serials() {
         let dated = 2_026_122_901;
-        let saved = Serial::first(at(0)).above(dated, at(5)).unwrap();
+        let saved = PublishedSerial::initial(at(0)).raise_above(dated, at(5)).unwrap();
         assert_eq!(saved.number, dated + 1);
         let later = saved.next(at(10)).next(at(10)).next(at(50));
-        assert!(is_newer(saved.next(at(60)).number, later.number));
-        assert_eq!(later.above(dated, at(70)), None);
-        assert_eq!(later.above(later.number.wrapping_add(i32::MAX as u32), at(70)), None);
+        assert!(is_newer_serial(saved.next(at(60)).number, later.number));
+        assert_eq!(later.raise_above(dated, at(70)), None);
+        assert_eq!(later.raise_above(later.number.wrapping_add(i32::MAX as u32), at(70)), None);
     }
 }

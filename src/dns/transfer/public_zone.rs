@@ -25,7 +25,7 @@ use crate::{
 mod tests;
 
 /// The labels before the domain's name, in wire form. They are empty for the domain's own page.
-type Labels = Box<[u8]>;
+type SubpageLabels = Box<[u8]>;
 
 /// A public domain as secondaries get it.
 pub(crate) struct PublicZone {
@@ -33,26 +33,26 @@ pub(crate) struct PublicZone {
     /// Owners are relative to the domain.
     state: Trie,
     /// The domain's page, and every page that is linked below it.
-    pages: BTreeMap<Labels, Linked>,
+    pages: BTreeMap<SubpageLabels, LinkedSubpage>,
 }
 
-struct Linked {
+struct LinkedSubpage {
     id: Id,
     /// What the zone has of the page, or why it has only earlier names.
-    copy: Result<Copied, Absence>,
+    copy: Result<SubpageCopy, SubpageAbsenceReason>,
 }
 
 #[derive(Clone, Default)]
-struct Copied {
+struct SubpageCopy {
     seal: Id,
     state: Trie,
     /// The page's links, each by its one label.
-    links: BTreeMap<Labels, Id>,
+    links: BTreeMap<SubpageLabels, Id>,
 }
 
 /// Why the newest names of a subpage are not in the zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Absence {
+pub(crate) enum SubpageAbsenceReason {
     Missing,
     /// The subpages exceed [`PUBLIC_SUBPAGES_BYTES_MAX`].
     TooLarge,
@@ -60,7 +60,7 @@ pub(crate) enum Absence {
 
 /// The result of [`PublicZone::update`], in rising order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Changed {
+pub(crate) enum ZoneChangeScope {
     Nothing,
     /// Only the domain's own page has a new seal.
     Page,
@@ -72,7 +72,7 @@ impl PublicZone {
     pub(crate) fn new(name: Name, entries: &[Rdata]) -> PublicZone {
         let mut state = Trie::default();
         for entry in entries.iter().filter_map(|entry| Entry::decode(&entry.0, &name).ok()) {
-            put(&mut state, entry.owner.wire(), &entry.version, entry.sets.as_slice());
+            put_entry(&mut state, entry.owner.wire(), &entry.version, entry.sets.as_slice());
         }
         PublicZone { name, state, pages: BTreeMap::new() }
     }
@@ -85,14 +85,14 @@ impl PublicZone {
     pub(crate) fn subpage_entries(&self) -> impl Iterator<Item = &[u8]> {
         let leaves = (self.pages.len() != 1).then(|| self.state.iter()).into_iter().flatten();
         let is_below = |leaf: &&[u8]| {
-            let page = owner_of(leaf).and_then(|owner| page_of(&self.pages, owner));
+            let page = leaf_owner(leaf).and_then(|owner| find_enclosing_page(&self.pages, owner));
             page.is_none_or(|(labels, _)| !labels.is_empty())
         };
         leaves.map(|(_, leaf)| leaf).filter(is_below).filter_map(Page::entry_of)
     }
 
     /// The linked subpages whose newest names are not in the zone.
-    pub(crate) fn absent(&self) -> impl Iterator<Item = (Lacking, Absence)> {
+    pub(crate) fn missing_subpages(&self) -> impl Iterator<Item = (Lacking, SubpageAbsenceReason)> {
         self.pages.iter().filter_map(|(labels, linked)| {
             let absence = *linked.copy.as_ref().err()?;
             Some((Lacking { page: linked.id, name: self.name_at(labels)? }, absence))
@@ -100,21 +100,21 @@ impl PublicZone {
     }
 
     /// Takes the newest seals of the domain's page, and of the subpages that `find` has.
-    pub(crate) fn update(&mut self, top: &Page, find: &dyn Fn(&Id) -> Option<Page>) -> Changed {
+    pub(crate) fn update(&mut self, top: &Page, find: &dyn Fn(&Id) -> Option<Page>) -> ZoneChangeScope {
         let pages = self.follow_links(top, find);
         let before = std::mem::replace(&mut self.pages, pages);
-        let changed = if shape(&before).eq(shape(&self.pages)) {
+        let changed = if link_availability(&before).eq(link_availability(&self.pages)) {
             self.copy_changes(&before)
         } else {
             self.rebuild(top);
-            Changed::Subpages
+            ZoneChangeScope::Subpages
         };
         // A link without records at its name stays as a record, or a wildcard above it would match its names.
         for (labels, linked) in self.pages.iter().filter(|(labels, _)| !labels.is_empty()) {
             if self.state.get(&owner_key(labels)).is_none() {
                 let rdata = vec![Rdata(linked.id.as_bytes().as_slice().into())];
                 let link = RecordSet { rtype: RecordType::PAGE, ttl: apex::MADE_TTL, rdata };
-                put(&mut self.state, labels, &Id::ZERO, &[link]);
+                put_entry(&mut self.state, labels, &Id::ZERO, &[link]);
             }
         }
         changed
@@ -129,53 +129,53 @@ impl PublicZone {
         &self,
         top: &Page,
         find: &dyn Fn(&Id) -> Option<Page>,
-    ) -> BTreeMap<Labels, Linked> {
+    ) -> BTreeMap<SubpageLabels, LinkedSubpage> {
         let mut pages = BTreeMap::new();
         let mut free = PUBLIC_SUBPAGES_BYTES_MAX;
-        let mut level = vec![(Labels::default(), top.clone())];
+        let mut level = vec![(SubpageLabels::default(), top.clone())];
         while !level.is_empty() {
             level.order_by_key(|(_, page)| page.state().bytes());
             for (labels, page) in std::mem::take(&mut level) {
                 let bytes = if labels.is_empty() { 0 } else { page.state().bytes() };
                 let Some(rest) = free.checked_sub(bytes) else {
-                    pages.insert(labels, Linked { id: page.id(), copy: Err(Absence::TooLarge) });
+                    pages.insert(labels, LinkedSubpage { id: page.id(), copy: Err(SubpageAbsenceReason::TooLarge) });
                     continue;
                 };
                 free = rest;
                 let before = self.pages.get(&labels).and_then(|linked| linked.copy.as_ref().ok());
-                let copied = before.cloned().unwrap_or_default().updated(&page);
+                let copied = before.cloned().unwrap_or_default().updated_from_page(&page);
                 for (label, id) in &copied.links {
-                    let below: Labels = [&label[..], &labels[..]].concat().into();
+                    let below: SubpageLabels = [&label[..], &labels[..]].concat().into();
                     // A link to a page of another name leads nowhere (P6).
                     let name = self.name_at(&below);
                     match find(id).filter(|page| Some(page.name()) == name.as_ref()) {
                         Some(page) => level.push((below, page)),
                         None => {
-                            pages.insert(below, Linked { id: *id, copy: Err(Absence::Missing) });
+                            pages.insert(below, LinkedSubpage { id: *id, copy: Err(SubpageAbsenceReason::Missing) });
                         }
                     }
                 }
-                pages.insert(labels, Linked { id: page.id(), copy: Ok(copied) });
+                pages.insert(labels, LinkedSubpage { id: page.id(), copy: Ok(copied) });
             }
         }
         pages
     }
 
     /// Copies the changed entries, if the same pages are linked and available as before.
-    fn copy_changes(&mut self, before: &BTreeMap<Labels, Linked>) -> Changed {
-        let mut changed = Changed::Nothing;
+    fn copy_changes(&mut self, before: &BTreeMap<SubpageLabels, LinkedSubpage>) -> ZoneChangeScope {
+        let mut changed = ZoneChangeScope::Nothing;
         for ((labels, new), old) in self.pages.iter().zip(before.values()) {
             let (Ok(old), Ok(new)) = (&old.copy, &new.copy) else { continue };
             if old.seal == new.seal {
                 continue;
             }
             changed =
-                changed.max(if labels.is_empty() { Changed::Page } else { Changed::Subpages });
+                changed.max(if labels.is_empty() { ZoneChangeScope::Page } else { ZoneChangeScope::Subpages });
             old.state.diff(&new.state, &mut |difference| {
-                if let Some(entry) = difference.right.or(difference.left).and_then(entry_of) {
+                if let Some(entry) = difference.right.or(difference.left).and_then(decode_leaf_entry) {
                     // An entry leaves the state only when another history replaces the page.
                     let sets = difference.right.map_or(&[][..], |_| entry.sets.as_slice());
-                    copy(&mut self.state, &self.pages, labels, &entry, sets);
+                    copy_entry_into_zone(&mut self.state, &self.pages, labels, &entry, sets);
                 }
             });
         }
@@ -185,7 +185,7 @@ impl PublicZone {
     fn rebuild(&mut self, top: &Page) {
         let pages = &self.pages;
         let mut state = top.state().clone();
-        let page_of_leaf = |leaf: &[u8]| page_of(pages, owner_of(leaf)?);
+        let page_of_leaf = |leaf: &[u8]| find_enclosing_page(pages, leaf_owner(leaf)?);
         for (key, leaf) in top.state().iter() {
             if page_of_leaf(leaf).is_some_and(|(labels, _)| !labels.is_empty()) {
                 state.remove(key);
@@ -194,7 +194,7 @@ impl PublicZone {
         let mut free = PUBLIC_SUBPAGES_BYTES_MAX;
         for (key, leaf) in self.state.iter() {
             if page_of_leaf(leaf).is_some_and(|(_, linked)| linked.copy.is_err())
-                && entry_of(leaf).is_some_and(|entry| !entry.sets.is_empty())
+                && decode_leaf_entry(leaf).is_some_and(|entry| !entry.sets.is_empty())
                 && let Some(rest) = free.checked_sub(leaf.len())
             {
                 free = rest;
@@ -203,20 +203,20 @@ impl PublicZone {
         }
         for (labels, linked) in pages.iter().filter(|(labels, _)| !labels.is_empty()) {
             let leaves = linked.copy.iter().flat_map(|copied| copied.state.iter());
-            for entry in leaves.filter_map(|(_, leaf)| entry_of(leaf)) {
-                copy(&mut state, pages, labels, &entry, entry.sets.as_slice());
+            for entry in leaves.filter_map(|(_, leaf)| decode_leaf_entry(leaf)) {
+                copy_entry_into_zone(&mut state, pages, labels, &entry, entry.sets.as_slice());
             }
         }
         self.state = state;
     }
 }
 
-impl Copied {
+impl SubpageCopy {
     /// The copy of `page`, whose links are found from the differences.
-    fn updated(mut self, page: &Page) -> Copied {
+    fn updated_from_page(mut self, page: &Page) -> SubpageCopy {
         let link = |leaf: &[u8]| {
             let (owner, sets) = Page::entry_with(leaf, &[RecordType::PAGE])?;
-            Some((Labels::from(owner.wire()), sets.page_link()?.page))
+            Some((SubpageLabels::from(owner.wire()), sets.page_link()?.page))
         };
         self.state.diff(page.state(), &mut |difference| {
             if let Some((label, _)) = difference.left.and_then(link) {
@@ -224,20 +224,20 @@ impl Copied {
             }
             self.links.extend(difference.right.and_then(link));
         });
-        Copied { seal: page.head().seal, state: page.state().clone(), links: self.links }
+        SubpageCopy { seal: page.head().seal, state: page.state().clone(), links: self.links }
     }
 }
 
 /// The linked pages, and which of them are available.
-fn shape(pages: &BTreeMap<Labels, Linked>) -> impl Iterator<Item = (&Labels, Id, bool)> {
+fn link_availability(pages: &BTreeMap<SubpageLabels, LinkedSubpage>) -> impl Iterator<Item = (&SubpageLabels, Id, bool)> {
     pages.iter().map(|(labels, linked)| (labels, linked.id, linked.copy.is_ok()))
 }
 
 /// The deepest page at or above an owner.
-fn page_of<'p>(
-    pages: &'p BTreeMap<Labels, Linked>,
+fn find_enclosing_page<'p>(
+    pages: &'p BTreeMap<SubpageLabels, LinkedSubpage>,
     mut owner: &[u8],
-) -> Option<(&'p Labels, &'p Linked)> {
+) -> Option<(&'p SubpageLabels, &'p LinkedSubpage)> {
     loop {
         if let Some(found) = pages.get_key_value(owner) {
             return Some(found);
@@ -246,33 +246,33 @@ fn page_of<'p>(
     }
 }
 
-fn owner_of(leaf: &[u8]) -> Option<&[u8]> {
+fn leaf_owner(leaf: &[u8]) -> Option<&[u8]> {
     Page::entry_of(leaf).and_then(Entry::owner_wire)
 }
 
-fn entry_of(leaf: &[u8]) -> Option<Entry> {
+fn decode_leaf_entry(leaf: &[u8]) -> Option<Entry> {
     Page::entry_of(leaf).map(Entry::decode_admitted)
 }
 
 /// Gives an entry of the page at `labels` these sets in the zone, unless a link hides the entry.
-fn copy(
+fn copy_entry_into_zone(
     state: &mut Trie,
-    pages: &BTreeMap<Labels, Linked>,
+    pages: &BTreeMap<SubpageLabels, LinkedSubpage>,
     labels: &[u8],
     entry: &Entry,
     sets: &[RecordSet],
 ) {
     let owner = [entry.owner.wire(), labels].concat();
-    if page_of(pages, &owner).is_some_and(|(page, _)| **page == *labels) {
+    if find_enclosing_page(pages, &owner).is_some_and(|(page, _)| **page == *labels) {
         // The zone has no cut at a subpage, so a DS has no place there.
         let has_place = |set: &&RecordSet| set.rtype != RecordType::DS || !entry.owner.is_apex();
         let sets: Vec<RecordSet> = sets.iter().filter(has_place).cloned().collect();
-        put(state, &owner, &entry.version, &sets);
+        put_entry(state, &owner, &entry.version, &sets);
     }
 }
 
 /// Replaces an entry. Empty sets remove it.
-fn put(state: &mut Trie, owner: &[u8], version: &Id, sets: &[RecordSet]) {
+fn put_entry(state: &mut Trie, owner: &[u8], version: &Id, sets: &[RecordSet]) {
     if sets.is_empty() {
         state.remove(&owner_key(owner));
     } else if let Some((key, leaf)) = Page::entry_leaf(owner, version, &codec::encode(sets)) {

@@ -74,11 +74,11 @@ impl RecentRefusals {
     /// Whether a refusal should be logged. It should not if the same address had the same reason within
     /// [`REFUSAL_SAID_EVERY`], for any page, or if [`REFUSALS_SAID_MAX`] others were logged in that time.
     pub fn is_due(&mut self, from: IpAddr, refusal: &Refusal, now: u64) -> bool {
-        self.is_reason_due(from, refusal.index(), now)
+        self.should_log_reason(from, refusal.index(), now)
     }
 
     /// Does the same for a reason that the caller has numbered.
-    pub(crate) fn is_reason_due(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
+    pub(crate) fn should_log_reason(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
         // A clock that was set back must not suppress messages for longer.
         self.0.retain(|(.., at)| now.abs_diff(*at) < REFUSAL_SAID_EVERY.as_secs());
         let is_it = |logged: &(IpAddr, usize, u64)| (logged.0, logged.1) == (from, reason);

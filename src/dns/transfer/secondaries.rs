@@ -42,7 +42,7 @@ impl Moment {
     }
 
     /// A problem of a secondary, which began at an earlier tick.
-    pub(super) fn problem(
+    pub(super) fn build_problem(
         self,
         address: SocketAddr,
         fault: SecondaryFault,
@@ -58,7 +58,7 @@ impl Moment {
 #[derive(Default)]
 pub struct Secondaries {
     notifier: Notifier,
-    secondaries: BTreeMap<SocketAddr, Secondary>,
+    secondaries: BTreeMap<SocketAddr, SecondaryTracker>,
 }
 
 #[doc(hidden)]
@@ -67,9 +67,9 @@ pub type Told = Secondaries;
 
 /// The state of one secondary.
 #[derive(Default)]
-struct Secondary {
+struct SecondaryTracker {
     /// Answers per stored page.
-    pages: BTreeMap<Name, PageAnswer>,
+    pages: BTreeMap<Name, PageNotifyResponse>,
     /// Ticks of the last message in either direction.
     last_activity: Tick,
     /// Ticks since which notifications are unanswered.
@@ -85,7 +85,7 @@ struct Secondary {
 
 /// A secondary's answer for a page.
 #[derive(Clone, Copy, Debug, Default)]
-struct PageAnswer {
+struct PageNotifyResponse {
     answered: Option<Rcode>,
     /// Whether its address has requested the page since.
     requested: bool,
@@ -133,29 +133,29 @@ pub struct MirrorState {
     pub troubles: Vec<String>,
 }
 
-impl PageAnswer {
+impl PageNotifyResponse {
     fn is_declined(self) -> bool {
-        self.answered.is_some_and(declines)
+        self.answered.is_some_and(is_decline_rcode)
     }
 }
 
 /// Whether a response code means that the secondary has no such zone or wants no NOTIFY for it. NSD uses
 /// NXDOMAIN.
-fn declines(rcode: Rcode) -> bool {
+fn is_decline_rcode(rcode: Rcode) -> bool {
     [Rcode::NOTAUTH, Rcode::REFUSED, Rcode::NXDOMAIN].contains(&rcode)
 }
 
 /// Whether an unsigned answer counts as a decline: it has to be repeated. An answer whose signature is
 /// present but wrong does not count, because then the keys differ.
-fn is_taken(unsigned: Unsigned) -> bool {
-    unsigned.error.is_none() && declines(unsigned.rcode) && unsigned.times >= NOTIFY_UNSIGNED_TAKEN
+fn counts_as_decline(unsigned: Unsigned) -> bool {
+    unsigned.error.is_none() && is_decline_rcode(unsigned.rcode) && unsigned.times >= NOTIFY_UNSIGNED_TAKEN
 }
 
 impl Secondaries {
     /// Starts with these secondaries in unknown state.
     pub fn new(secondaries: impl IntoIterator<Item = SocketAddr>) -> Secondaries {
         let secondaries =
-            secondaries.into_iter().map(|secondary| (secondary, Secondary::default()));
+            secondaries.into_iter().map(|secondary| (secondary, SecondaryTracker::default()));
         Secondaries { notifier: Notifier::default(), secondaries: secondaries.collect_tree() }
     }
 
@@ -166,7 +166,7 @@ impl Secondaries {
             if answer.is_none_or(|answer| !answer.is_declined() || answer.requested)
                 && self.notifier.begin(*address, page, serial, now)
             {
-                secondary.notified(Tick(now));
+                secondary.record_notify_sent(Tick(now));
             }
         }
     }
@@ -198,13 +198,13 @@ impl Secondaries {
             secondary.refused = secondary.refused.take().filter(|refused| refused.page != *page);
             let is_silent = secondary.silent_since.is_some() && !self.notifier.waits_for(*address);
             if is_silent && self.notifier.begin(*address, page, serial, now) {
-                secondary.notified(Tick(now));
+                secondary.record_notify_sent(Tick(now));
             }
         }
     }
 
     /// Records a refused request, with the index of the reason.
-    pub(crate) fn note_refusal(
+    pub(crate) fn record_refusal(
         &mut self,
         from: IpAddr,
         page: &Name,
@@ -221,7 +221,7 @@ impl Secondaries {
     }
 
     /// Handles a message that was received from an address. Returns the page whose NOTIFY the message accepts.
-    pub(crate) fn receive(
+    pub(crate) fn on_notify_response(
         &mut self,
         from: SocketAddr,
         message: &[u8],
@@ -232,7 +232,7 @@ impl Secondaries {
         let secondary = self.secondaries.get_mut(&from)?;
         let (page, rcode, is_signed) = match heard {
             NotifyOutcome::Nothing => return None,
-            NotifyOutcome::Unsigned(page, answer) if is_taken(answer) => {
+            NotifyOutcome::Unsigned(page, answer) if counts_as_decline(answer) => {
                 self.notifier.end(from, &page);
                 (page, answer.rcode, false)
             }
@@ -242,7 +242,7 @@ impl Secondaries {
             }
             NotifyOutcome::Answered(page, rcode) => (page, rcode, true),
         };
-        let answer = PageAnswer { answered: Some(rcode), requested: false };
+        let answer = PageNotifyResponse { answered: Some(rcode), requested: false };
         secondary.pages.insert(page.clone(), answer);
         secondary.last_activity = now.tick();
         let is_busy = self.notifier.waits_for(from);
@@ -260,15 +260,15 @@ impl Secondaries {
     }
 
     /// Reports the secondaries whose state has changed since it was last reported.
-    pub(crate) fn reports(&mut self, now: Moment, key: &Key) -> Vec<SecondaryReport> {
+    pub(crate) fn take_state_changes(&mut self, now: Moment, key: &Key) -> Vec<SecondaryReport> {
         let mut reports = Vec::new();
         for (address, secondary) in &mut self.secondaries {
             let is_busy = self.notifier.waits_for(*address);
-            let due = secondary.due(is_busy);
+            let due = secondary.report_due_at(is_busy);
             if due.is_none_or(|due| due > now.tick()) {
                 continue;
             }
-            secondary.reported = secondary.standing(now.tick());
+            secondary.reported = secondary.current_status(now.tick());
             secondary.reported_since = secondary.silent_since.unwrap_or(now.tick());
             if let Standing::Takes { pages, told: notified } = secondary.reported {
                 let address = address.to_string();
@@ -277,7 +277,7 @@ impl Secondaries {
             // Only a silence has lasted for a while when it is reported.
             let is_silent = matches!(secondary.reported, Standing::Silent { .. });
             let since = is_silent.then_some(secondary.reported_since);
-            let problem = secondary.fault(key).map(|fault| now.problem(*address, fault, since));
+            let problem = secondary.reported_fault(key).map(|fault| now.build_problem(*address, fault, since));
             reports.extend(problem.map(SecondaryReport::Problem));
         }
         reports
@@ -287,22 +287,22 @@ impl Secondaries {
     pub fn next(&self) -> Option<u64> {
         let is_busy = |address: &SocketAddr| self.notifier.waits_for(*address);
         let lines =
-            self.secondaries.iter().filter_map(|(address, secondary)| secondary.due(is_busy(address)));
+            self.secondaries.iter().filter_map(|(address, secondary)| secondary.report_due_at(is_busy(address)));
         lines.map(|due| due.0).chain(self.notifier.next()).min()
     }
 
     /// The state of each secondary.
-    pub(crate) fn all(&self, now: Moment, key: &Key) -> Vec<(SocketAddr, SecondaryState)> {
-        let state = |(address, secondary): (&SocketAddr, &Secondary)| {
-            let reported = secondary.fault(key).map(|fault| (fault, secondary.reported_since));
+    pub(crate) fn all_states(&self, now: Moment, key: &Key) -> Vec<(SocketAddr, SecondaryState)> {
+        let state = |(address, secondary): (&SocketAddr, &SecondaryTracker)| {
+            let reported = secondary.reported_fault(key).map(|fault| (fault, secondary.reported_since));
             let refused = secondary
                 .refused
                 .as_ref()
                 .filter(|refusal| now.tick() < refusal.last + MIRROR_REFUSED_TOLD);
             let faults =
                 reported.into_iter().chain(refused.map(|refusal| (refusal.fault.clone(), refusal.since)));
-            let problems = faults.map(|(fault, since)| now.problem(*address, fault, Some(since)));
-            let took = |answer: &&PageAnswer| answer.answered == Some(Rcode::NOERROR);
+            let problems = faults.map(|(fault, since)| now.build_problem(*address, fault, Some(since)));
+            let took = |answer: &&PageNotifyResponse| answer.answered == Some(Rcode::NOERROR);
             let pages = secondary.pages.values().filter(took).count() as u64;
             let problems = problems.collect();
             (*address, SecondaryState { address: address.to_string(), pages, problems })
@@ -311,14 +311,14 @@ impl Secondaries {
     }
 }
 
-impl Secondary {
+impl SecondaryTracker {
     /// Records that a notification is under way.
-    fn notified(&mut self, now: Tick) {
+    fn record_notify_sent(&mut self, now: Tick) {
         self.last_activity = now;
         self.silent_since.get_or_insert(now);
     }
 
-    fn standing(&self, now: Tick) -> Standing {
+    fn current_status(&self, now: Tick) -> Standing {
         if self.silent_since.is_some_and(|since| now >= since + NOTIFY_SILENCE) {
             return Standing::Silent { unsigned: self.unsigned };
         }
@@ -327,7 +327,7 @@ impl Secondary {
         let notified = answered().count();
         let pages = answered().filter(|(_, rcode)| *rcode == Rcode::NOERROR).count();
         let mut failed =
-            answered().filter(|(_, rcode)| *rcode != Rcode::NOERROR && !declines(*rcode));
+            answered().filter(|(_, rcode)| *rcode != Rcode::NOERROR && !is_decline_rcode(*rcode));
         if let Some((page, rcode)) = failed.next() {
             return Standing::Fails { page: page.clone(), more: failed.count(), rcode };
         }
@@ -339,17 +339,17 @@ impl Secondary {
     }
 
     /// Ticks at which a state change has to be reported: shortly after all answers, or after a long silence.
-    fn due(&self, is_busy: bool) -> Option<Tick> {
+    fn report_due_at(&self, is_busy: bool) -> Option<Tick> {
         let due = match self.silent_since {
             Some(since) => since + NOTIFY_SILENCE,
             None if is_busy => return None,
             None => self.last_activity + NOTIFY_CALM,
         };
-        (self.standing(due) != self.reported).then_some(due)
+        (self.current_status(due) != self.reported).then_some(due)
     }
 
     /// What is wrong in the state that was reported last.
-    fn fault(&self, key: &Key) -> Option<SecondaryFault> {
+    fn reported_fault(&self, key: &Key) -> Option<SecondaryFault> {
         Some(match self.reported.clone() {
             Standing::Unknown | Standing::Takes { .. } => return None,
             Standing::TakesNone { told: notified, rcode } => {

@@ -77,6 +77,6 @@ pub enum Refusal {
 }
 
 /// Whether a serial is newer than another (RFC 1982 section 3.2).
-pub(crate) fn is_newer(serial: u32, other: u32) -> bool {
+pub(crate) fn is_newer_serial(serial: u32, other: u32) -> bool {
     serial.wrapping_sub(other).cast_signed() > 0
 }

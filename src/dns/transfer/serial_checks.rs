@@ -18,7 +18,7 @@ use hickory_proto::{
 use super::{
     Moment,
     notify::Messages,
-    secondary::{SecondaryFault, SecondaryProblem, is_newer},
+    secondary::{SecondaryFault, SecondaryProblem, is_newer_serial},
     tsig::{self, Key, Signer},
 };
 use crate::{
@@ -40,11 +40,11 @@ mod tests;
 pub(crate) struct SerialChecks {
     secondaries: BTreeSet<SocketAddr>,
     newest: BTreeMap<Name, u32>,
-    checks: BTreeMap<(Name, SocketAddr), Check>,
+    checks: BTreeMap<(Name, SocketAddr), SerialCheckState>,
 }
 
 #[derive(Default)]
-struct Check {
+struct SerialCheckState {
     /// When the next query is due, and the pause after it. `None` until the secondary has accepted a NOTIFY.
     due: Option<(Tick, Duration)>,
     /// The id and MAC of the query that is not answered yet.
@@ -64,7 +64,7 @@ struct Check {
 
 /// The meaning of an answer.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Finding {
+pub(crate) enum SerialCheckResult {
     /// The secondary has proved a higher serial of this page.
     Ahead(Name, u32),
     /// A new problem.
@@ -79,7 +79,7 @@ impl SerialChecks {
         self.checks.values_mut().for_each(|check| check.has_raised = false);
     }
 
-    pub(crate) fn set_newest(&mut self, page: &Name, serial: u32) {
+    pub(crate) fn set_newest_serial(&mut self, page: &Name, serial: u32) {
         self.newest.insert(page.clone(), serial);
         for address in &self.secondaries {
             if let Some(check) = self.checks.get_mut(&(page.clone(), *address)) {
@@ -88,36 +88,36 @@ impl SerialChecks {
         }
     }
 
-    pub(crate) fn forget(&mut self, page: &Name) {
+    pub(crate) fn forget_page(&mut self, page: &Name) {
         self.newest.remove(page);
         self.checks.retain(|(name, _), _| name != page);
     }
 
     /// Notes that a secondary has accepted the NOTIFY of a page.
-    pub(crate) fn accepted(&mut self, secondary: SocketAddr, page: Name, now: Tick) {
+    pub(crate) fn on_notify_accepted(&mut self, secondary: SocketAddr, page: Name, now: Tick) {
         if self.newest.contains_key(&page) {
-            self.checks.entry((page, secondary)).or_default().ask_soon(now);
+            self.checks.entry((page, secondary)).or_default().schedule_query_soon(now);
         }
     }
 
-    pub(crate) fn transferred(&mut self, to: IpAddr, page: &Name, serial: u32, now: Tick) {
+    pub(crate) fn on_transfer_completed(&mut self, to: IpAddr, page: &Name, serial: u32, now: Tick) {
         let is_known = self.newest.contains_key(page);
         for address in self.secondaries.iter().filter(|address| is_known && address.ip() == to) {
             let check = self.checks.entry((page.clone(), *address)).or_default();
             check.transferred = Some(serial);
             if check.due.is_some() {
-                check.ask_soon(now);
+                check.schedule_query_soon(now);
             }
         }
     }
 
     /// When the next query is due.
-    pub(crate) fn next(&self) -> Option<Tick> {
+    pub(crate) fn next_query_at(&self) -> Option<Tick> {
         self.checks.values().filter_map(|check| Some(check.due?.0)).min()
     }
 
     /// Returns the queries that are due, signed.
-    pub(crate) fn due(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
+    pub(crate) fn take_due_queries(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
         let mut messages = Vec::new();
         for ((page, address), check) in &mut self.checks {
             let Some((_, pause)) = check.due.filter(|(due, _)| due.0 <= now.ticks) else {
@@ -128,7 +128,7 @@ impl SerialChecks {
                 Backoff::new(NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT).after(pause),
             ));
             let id = id();
-            let mut message = query(page, id);
+            let mut message = build_soa_query(page, id);
             let mac = Signer::of_request(key.clone()).sign(&mut message, now.seconds).to_vec();
             check.sent = Some((id, mac));
             messages.push((*address, message));
@@ -137,13 +137,13 @@ impl SerialChecks {
     }
 
     /// Handles a message that was received from an address. Anyone may have forged an unsigned answer, so it raises no serial.
-    pub(crate) fn receive(
+    pub(crate) fn on_soa_response(
         &mut self,
         from: SocketAddr,
         bytes: &[u8],
         now: Moment,
         key: &Key,
-    ) -> Option<Finding> {
+    ) -> Option<SerialCheckResult> {
         // A response to a standard query.
         let header = bytes.first_chunk::<4>().filter(|header| header[2] & 0xf8 == 0x80)?;
         let id = u16::from_be_bytes([header[0], header[1]]);
@@ -162,7 +162,7 @@ impl SerialChecks {
         let is_current = match serial {
             Some(serial) if answers.iter().any(is_signature) => {
                 check.transferred == Some(newest)
-                    || !is_newer(newest, serial) && check.before != Some(serial)
+                    || !is_newer_serial(newest, serial) && check.before != Some(serial)
             }
             Some(serial) => serial == newest,
             // Any other code than SERVFAIL says only that the secondary does not answer this machine.
@@ -182,23 +182,23 @@ impl SerialChecks {
             let signed = tsig::take(bytes).ok().flatten();
             signed.is_some_and(|signed| signed.check(key, &mac, now.seconds).is_ok())
         };
-        if let Some(serial) = serial.filter(|serial| is_newer(*serial, newest))
+        if let Some(serial) = serial.filter(|serial| is_newer_serial(*serial, newest))
             && !check.has_raised
             && is_proved()
         {
             check.has_raised = true;
-            return Some(Finding::Ahead(page.clone(), serial));
+            return Some(SerialCheckResult::Ahead(page.clone(), serial));
         }
         if check.is_reported || tick.since(since) < SECONDARY_LAG {
             return None;
         }
         check.is_reported = true;
         let fault = SecondaryFault::OtherSerial { page: page.clone(), more: 0, serial, newest };
-        Some(Finding::Problem(now.problem(from, fault, Some(since))))
+        Some(SerialCheckResult::Problem(now.build_problem(from, fault, Some(since))))
     }
 
     /// The problem of a secondary that does not take the newest serials.
-    pub(crate) fn problem(&self, secondary: SocketAddr, now: Moment) -> Option<SecondaryProblem> {
+    pub(crate) fn find_lag_problem(&self, secondary: SocketAddr, now: Moment) -> Option<SecondaryProblem> {
         let checks = self.checks.iter();
         let mut lagging =
             checks.filter(|((_, address), check)| *address == secondary && check.is_reported);
@@ -209,20 +209,20 @@ impl SerialChecks {
             serial: check.serial,
             newest: *self.newest.get(page)?,
         };
-        Some(now.problem(secondary, fault, check.lags_since))
+        Some(now.build_problem(secondary, fault, check.lags_since))
     }
 }
 
-impl Check {
+impl SerialCheckState {
     /// Gives the secondary a moment to load the zone. Frequent changes do not postpone the query.
-    fn ask_soon(&mut self, now: Tick) {
+    fn schedule_query_soon(&mut self, now: Tick) {
         let soon = now + NOTIFY_FIRST_WAIT;
         self.due = Some((self.due.map_or(soon, |(due, _)| due.min(soon)), NOTIFY_FIRST_WAIT));
     }
 }
 
 /// A query for the SOA with DO, so that a secondary that signs the zone shows that.
-fn query(page: &Name, id: u16) -> Vec<u8> {
+fn build_soa_query(page: &Name, id: u16) -> Vec<u8> {
     let [size_high, size_low] = UDP_ANSWER_BYTES_MAX.to_be_bytes();
     let opt = [0, 0, 41, size_high, size_low, 0, 0, 0x80, 0, 0, 0];
     let counts = [0, 0, 0, 1, 0, 0, 0, 0, 0, 1];

@@ -15,7 +15,7 @@ use hickory_proto::{
 use super::{
     ixfr::{Sealed, ZoneHistory},
     metrics::{End, RunningTransfer},
-    records::{Contents, Item, nameservers, soa},
+    records::{PageAsZone, TransferRecord, build_ns_records, build_soa},
     tsig::Signer,
 };
 use crate::{
@@ -32,9 +32,9 @@ use crate::{
 pub struct Transfer {
     zone: Arc<ZoneHistory>,
     servers: Nameservers,
-    stage: Stage,
+    stage: TransferStage,
     /// Records to send next.
-    items: VecDeque<Item>,
+    items: VecDeque<TransferRecord>,
     /// Header, question and OPT record of every message.
     metadata: Metadata,
     question: Box<[u8]>,
@@ -47,7 +47,7 @@ pub struct Transfer {
 }
 
 /// How far the transfer has got.
-enum Stage {
+enum TransferStage {
     /// SOA, NS and the entries up to this key are sent.
     Entries(Option<Id>),
     /// IXFR: the deleted records of the first `usize` changed keys are sent.
@@ -58,33 +58,33 @@ enum Stage {
     Done,
 }
 
-const HEADER: usize = 12;
-const MESSAGE_MAX: usize = u16::MAX as usize;
+const HEADER_BYTES: usize = 12;
+const MESSAGE_BYTES_MAX: usize = u16::MAX as usize;
 /// Octets of a compression pointer.
-const POINTER: usize = 2;
+const POINTER_BYTES: usize = 2;
 /// Octets of a record without its owner and data.
-const RECORD: usize = 10;
+const RECORD_FIXED_BYTES: usize = 10;
 /// Octets of an OPT record without options.
-const OPT: usize = 11;
+const EMPTY_OPT_BYTES: usize = 11;
 
 impl Transfer {
     /// Starts a transfer of the whole page.
-    pub(super) fn whole(
+    pub(super) fn start_axfr(
         query: &Query<'_>,
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
         signer: Signer,
         running: RunningTransfer,
     ) -> Self {
         let now = zone.now();
-        let mut items = VecDeque::from([soa(&servers, zone.name(), now.serial)]);
-        items.extend(nameservers(&[], &servers));
-        items.extend(Contents::new(&zone, &now.state, &servers).server());
+        let mut items = VecDeque::from([build_soa(&servers, zone.name(), now.serial)]);
+        items.extend(build_ns_records(&[], &servers));
+        items.extend(PageAsZone::new(&zone, &now.state, &servers).nameserver_addresses());
         let zone = (zone.clone(), servers);
-        Transfer::begin(query, zone, items, Stage::Entries(None), signer, running)
+        Transfer::start_at_stage(query, zone, items, TransferStage::Entries(None), signer, running)
     }
 
     /// Starts a transfer of the changes since an older state.
-    pub(super) fn since(
+    pub(super) fn start_ixfr(
         query: &Query<'_>,
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
         (old, keys): (Sealed, Arc<[Id]>),
@@ -92,33 +92,33 @@ impl Transfer {
         running: RunningTransfer,
     ) -> Self {
         let reaches_down = |sealed: &Sealed| {
-            let contents = Contents::new(&zone, &sealed.state, &servers);
-            keys.iter().any(|key| contents.reaches_down(key))
+            let contents = PageAsZone::new(&zone, &sealed.state, &servers);
+            keys.iter().any(|key| contents.affects_names_below(key))
         };
         // A DNAME hides or reveals records whose own entries have not changed, so the whole page is sent.
         if reaches_down(&old) || reaches_down(zone.now()) {
-            return Transfer::whole(query, (zone, servers), signer, running);
+            return Transfer::start_axfr(query, (zone, servers), signer, running);
         }
-        let both = [zone.now().serial, old.serial].map(|serial| soa(&servers, zone.name(), serial));
-        let stage = Stage::Gone(old, keys, 0);
-        Transfer::begin(query, (zone, servers), VecDeque::from(both), stage, signer, running)
+        let both = [zone.now().serial, old.serial].map(|serial| build_soa(&servers, zone.name(), serial));
+        let stage = TransferStage::Gone(old, keys, 0);
+        Transfer::start_at_stage(query, (zone, servers), VecDeque::from(both), stage, signer, running)
     }
 
-    fn begin(
+    fn start_at_stage(
         query: &Query<'_>,
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
-        items: VecDeque<Item>,
-        stage: Stage,
+        items: VecDeque<TransferRecord>,
+        stage: TransferStage,
         signer: Signer,
         mut running: RunningTransfer,
     ) -> Transfer {
         let is_whole = query.question.as_ref().is_some_and(|q| q.qtype == RecordType::AXFR);
         let end = match (is_whole, &stage) {
             (true, _) => End::Whole,
-            (false, Stage::Entries(_)) => End::WholeForChanges,
+            (false, TransferStage::Entries(_)) => End::WholeForChanges,
             (false, _) => End::Changes,
         };
-        running.begin(zone.name(), zone.now().serial, end);
+        running.set_subject(zone.name(), zone.now().serial, end);
         // AA is set, RD is copied from the request (RFC 5936 section 2.2.1).
         let mut metadata = Metadata::new(query.id, MessageType::Response, OpCode::Query);
         metadata.authoritative = true;
@@ -134,7 +134,7 @@ impl Transfer {
     }
 
     /// Leaves out the records that this credential may not change.
-    pub(super) fn limited_to(self, credential: Arc<Credential>) -> Transfer {
+    pub(super) fn restrict_to_credential(self, credential: Arc<Credential>) -> Transfer {
         Transfer { grant: Some(credential), ..self }
     }
 
@@ -147,21 +147,21 @@ impl Transfer {
     pub fn next(&mut self, now: u64) -> Option<Vec<u8>> {
         let records = self.next_records();
         if records.is_empty() {
-            self.running.end();
+            self.running.record_completion();
             return None;
         }
         let edns = self.edns.as_ref();
         let mut message =
-            response::write_answers(&self.metadata, &self.question, &records, edns).ok()?;
+            response::write_answer_only_message(&self.metadata, &self.question, &records, edns).ok()?;
         self.signer.sign(&mut message, now);
-        self.running.sent(records.len() as u16, message.len());
+        self.running.record_message_sent(records.len() as u16, message.len());
         Some(message)
     }
 
     /// The records of the next message.
     fn next_records(&mut self) -> Vec<Record> {
-        let opt = if self.edns.is_some() { OPT } else { 0 };
-        let mut free = MESSAGE_MAX - HEADER - self.question.len() - opt - self.signer.octets();
+        let opt = if self.edns.is_some() { EMPTY_OPT_BYTES } else { 0 };
+        let mut free = MESSAGE_BYTES_MAX - HEADER_BYTES - self.question.len() - opt - self.signer.octets();
         let zone = self.zone.name().wire().len().min(self.question.len());
         let mut records = Vec::with_capacity(COMPRESSED_NAMES_MAX);
         let mut names = 0;
@@ -170,8 +170,8 @@ impl Transfer {
             && let Some(item) = self.next_item()
         {
             // hickory writes a name in full before it compresses the name. The first owner always has space for that.
-            let suffix = if records.is_empty() { zone.min(POINTER) } else { zone };
-            let octets = item.owner.len() + suffix + RECORD + item.rdata.len();
+            let suffix = if records.is_empty() { zone.min(POINTER_BYTES) } else { zone };
+            let octets = item.owner.len() + suffix + RECORD_FIXED_BYTES + item.rdata.len();
             if octets > free {
                 // A record that does not fit into an empty message cannot be sent over DNS (RFC 1035 section
                 // 4.2.2). It is skipped.
@@ -184,7 +184,7 @@ impl Transfer {
             owner.clear();
             owner.extend_from_slice(&item.owner);
             owner.extend_from_slice(&self.question[..zone]);
-            let Some(record) = convert::to_record(&owner, item.rtype, item.ttl, &item.rdata) else {
+            let Some(record) = convert::to_hickory_record(&owner, item.rtype, item.ttl, &item.rdata) else {
                 continue;
             };
             free -= octets;
@@ -198,18 +198,18 @@ impl Transfer {
         records
     }
 
-    fn next_item(&mut self) -> Option<Item> {
+    fn next_item(&mut self) -> Option<TransferRecord> {
         loop {
             match self.items.pop_front() {
-                Some(item) if self.is_granted(&item) => return Some(item),
+                Some(item) if self.is_record_permitted(&item) => return Some(item),
                 Some(_) => {}
-                None => self.go_on()?,
+                None => self.queue_more_records()?,
             }
         }
     }
 
     /// Whether the client may have this record. A zone is not valid without SOA and NS.
-    fn is_granted(&self, item: &Item) -> bool {
+    fn is_record_permitted(&self, item: &TransferRecord) -> bool {
         let Some(grant) = &self.grant else { return true };
         if item.owner.is_empty() && [RecordType::SOA, RecordType::NS].contains(&item.rtype) {
             return true;
@@ -223,46 +223,46 @@ impl Transfer {
     }
 
     /// Queues more records, or returns `None` at the end.
-    fn go_on(&mut self) -> Option<()> {
+    fn queue_more_records(&mut self) -> Option<()> {
         let name = self.zone.name();
         let servers = &self.servers;
-        let soa = soa(servers, name, self.zone.now().serial);
-        let now = Contents::new(&self.zone, &self.zone.now().state, servers);
-        self.stage = match std::mem::replace(&mut self.stage, Stage::Done) {
-            Stage::Done => return None,
-            Stage::Entries(last) => match now.after(last.as_ref(), TRANSFER_BATCH) {
+        let soa = build_soa(servers, name, self.zone.now().serial);
+        let now = PageAsZone::new(&self.zone, &self.zone.now().state, servers);
+        self.stage = match std::mem::replace(&mut self.stage, TransferStage::Done) {
+            TransferStage::Done => return None,
+            TransferStage::Entries(last) => match now.records_after_key(last.as_ref(), TRANSFER_BATCH) {
                 Some((items, last)) => {
                     self.items.extend(items);
-                    Stage::Entries(Some(last))
+                    TransferStage::Entries(Some(last))
                 }
                 None => {
                     self.items.push_back(soa);
-                    Stage::Done
+                    TransferStage::Done
                 }
             },
-            Stage::Gone(old, keys, at) => {
-                let before = Contents::new(&self.zone, &old.state, servers);
-                for key in part(&keys, at) {
-                    self.items.extend(lacking(before.at(key), &now.at(key)));
+            TransferStage::Gone(old, keys, at) => {
+                let before = PageAsZone::new(&self.zone, &old.state, servers);
+                for key in next_key_batch(&keys, at) {
+                    self.items.extend(records_missing_from(before.records_at_key(key), &now.records_at_key(key)));
                 }
                 match at < keys.len() {
-                    true => Stage::Gone(old, keys, at + TRANSFER_BATCH),
+                    true => TransferStage::Gone(old, keys, at + TRANSFER_BATCH),
                     false => {
                         self.items.push_back(soa);
-                        Stage::New(old, keys, 0)
+                        TransferStage::New(old, keys, 0)
                     }
                 }
             }
-            Stage::New(old, keys, at) => {
-                let before = Contents::new(&self.zone, &old.state, servers);
-                for key in part(&keys, at) {
-                    self.items.extend(lacking(now.at(key), &before.at(key)));
+            TransferStage::New(old, keys, at) => {
+                let before = PageAsZone::new(&self.zone, &old.state, servers);
+                for key in next_key_batch(&keys, at) {
+                    self.items.extend(records_missing_from(now.records_at_key(key), &before.records_at_key(key)));
                 }
                 match at < keys.len() {
-                    true => Stage::New(old, keys, at + TRANSFER_BATCH),
+                    true => TransferStage::New(old, keys, at + TRANSFER_BATCH),
                     false => {
                         self.items.push_back(soa);
-                        Stage::Done
+                        TransferStage::Done
                     }
                 }
             }
@@ -272,11 +272,11 @@ impl Transfer {
 }
 
 /// The next batch of keys from an index on.
-fn part(keys: &[Id], at: usize) -> impl Iterator<Item = &Id> {
+fn next_key_batch(keys: &[Id], at: usize) -> impl Iterator<Item = &Id> {
     keys.iter().skip(at).take(TRANSFER_BATCH)
 }
 
 /// The items that `others` lacks.
-fn lacking(items: Vec<Item>, others: &[Item]) -> impl Iterator<Item = Item> {
+fn records_missing_from(items: Vec<TransferRecord>, others: &[TransferRecord]) -> impl Iterator<Item = TransferRecord> {
     items.into_iter().filter(move |item| !others.contains(item))
 }

@@ -82,14 +82,14 @@ fn signed(mut request: Vec<u8>, key: Key, now: u64) -> Vec<u8> {
 const CLIENT: Client =
     Client { address: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), transport: Transport::Stream };
 
-fn handle(transfers: &Transfers, message: &[u8], client: Client) -> Handled {
+fn handle(transfers: &Transfers, message: &[u8], client: Client) -> TransferAction {
     let query = Query::read(message).unwrap();
     let read = hickory_proto::op::Message::from_vec(message).unwrap();
     let serial = read.authorities.first().and_then(|record| match &record.data {
         hickory_proto::rr::RData::SOA(soa) => Some(soa.serial),
         _ => None,
     });
-    transfers.handle(&View::new(), &query, tsig::take(message), serial, client)
+    transfers.handle_message(&View::new(), &query, tsig::take(message), serial, client)
 }
 
 /// All records of a transfer as text: owner, TTL, type and data.
@@ -109,8 +109,8 @@ fn transferred(transfers: &Transfers, page: &str, since: Option<u32>) -> Vec<Str
     let qtype = if since.is_some() { RecordType::IXFR } else { RecordType::AXFR };
     let request = signed(request(page, qtype, since), key(), NOW);
     match handle(transfers, &request, CLIENT) {
-        Handled::Transfer(mut transfer) => records(&mut transfer),
-        Handled::Answer(answer, Signing::Signer(_)) => {
+        TransferAction::Transfer(mut transfer) => records(&mut transfer),
+        TransferAction::Answer(answer, ResponseSigner::Signer(_)) => {
             vec![format!("{} {}", answer.rcode, answer.answer.len())]
         }
         _ => panic!("neither"),
@@ -232,14 +232,14 @@ fn only_signed_and_allowed_requests_get_a_page() {
     let plain = |page: &str| request(page, RecordType::AXFR, None);
     let check = |message: &[u8], client: Client, expect: &str| {
         let found = match handle(&transfers, message, client) {
-            Handled::Not => "not".to_owned(),
-            Handled::Signed(_) => "unsigned".to_owned(),
-            Handled::Transfer(_) => "transfer".to_owned(),
-            Handled::Answer(answer, signing) => {
+            TransferAction::Not => "not".to_owned(),
+            TransferAction::Signed(_) => "unsigned".to_owned(),
+            TransferAction::Transfer(_) => "transfer".to_owned(),
+            TransferAction::Answer(answer, signing) => {
                 let signing = match signing {
-                    Signing::None => "none".to_owned(),
-                    Signing::Signer(_) => "signed".to_owned(),
-                    Signing::Fault(_, fault, _) => format!("{}", fault as u16),
+                    ResponseSigner::None => "none".to_owned(),
+                    ResponseSigner::Signer(_) => "signed".to_owned(),
+                    ResponseSigner::Fault(_, fault, _) => format!("{}", fault as u16),
                 };
                 format!("{} {signing}", answer.rcode)
             }
@@ -284,7 +284,7 @@ fn concurrent_transfers_are_limited() {
     let transfers = transfers();
     put(&transfers, "ct", 1, &["a 60 A 192.0.2.1"]);
     let request = signed(request("ct", RecordType::AXFR, None), key(), NOW);
-    let mut held: Vec<Handled> =
+    let mut held: Vec<TransferAction> =
         (0..TRANSFERS_MAX).map(|_| handle(&transfers, &request, CLIENT)).collect();
     assert_eq!(transferred(&transfers, "ct", None), ["SERVFAIL 0"]);
     held.pop();
@@ -306,7 +306,7 @@ fn long_transfer_keeps_one_state() {
     let id = Id::hash(&[b"long"]);
     transfers.put(id, &name, Sealed { serial: 1, state: state.clone() }, None);
     let request = signed(request("ct", RecordType::AXFR, None), key(), NOW);
-    let Handled::Transfer(mut transfer) = handle(&transfers, &request, CLIENT) else {
+    let TransferAction::Transfer(mut transfer) = handle(&transfers, &request, CLIENT) else {
         panic!("it is allowed");
     };
     let mut messages = 0;
@@ -352,7 +352,7 @@ fn only_well_known_types_are_compressed() {
     let transfers = transfers();
     put(&transfers, "ct", 1, &["a 60 NS ns.x.ct.", "b 60 SRV 1 2 3 ns.x.ct.", "c 60 CNAME ct."]);
     let request = signed(request("ct", RecordType::AXFR, None), key(), NOW);
-    let Handled::Transfer(mut transfer) = handle(&transfers, &request, CLIENT) else {
+    let TransferAction::Transfer(mut transfer) = handle(&transfers, &request, CLIENT) else {
         panic!("it is allowed");
     };
     let message = transfer.next(NOW).unwrap();
@@ -369,14 +369,14 @@ fn a_credential_gets_only_the_granted_records() {
     let lines = ["@ 60 A 192.0.2.1", "a 60 A 192.0.2.2", "a 60 TXT x", "b.a 60 A 192.0.2.3"];
     put(&transfers, "ct", 1, &lines);
     let request = signed(request("ct", RecordType::AXFR, None), key(), NOW);
-    let Handled::Transfer(transfer) = handle(&transfers, &request, CLIENT) else {
+    let TransferAction::Transfer(transfer) = handle(&transfers, &request, CLIENT) else {
         panic!("it is allowed");
     };
     let [id, zone, name] = ["router", "ct", "a.ct"].map(|name| Name::parse(name).unwrap());
     let secret = Vec::new().into();
     let types = vec![RecordType::A];
     let credential = Credential { id, secret, page: Id::ZERO, zone, name, types, created: NOW };
-    let mut found = records(&mut transfer.limited_to(Arc::new(credential)));
+    let mut found = records(&mut transfer.restrict_to_credential(Arc::new(credential)));
     found.sort();
     let soa = soa("ct.", 1);
     let granted = ["a.ct. 60 A 192.0.2.2", "b.a.ct. 60 A 192.0.2.3"];
@@ -404,7 +404,7 @@ fn no_zone_of_a_public_domain_names_localhost() {
     assert_eq!(transferred(&transfers, "ct", None), ["SERVFAIL 0"], "its page is missing");
     let link = format!("p 60 PAGE {}", Id::hash(&[b"x"]));
     let lines = [link.as_str(), "@ 60 CDS 1 13 200 00ff"];
-    transfers.put_domain(&name, Sealed { serial: 9, state: state("ct", &lines) }, false);
+    transfers.update_public_domain(&name, Sealed { serial: 9, state: state("ct", &lines) }, false);
     put(&transfers, "p.ct", 1, &lines);
     for (zone, delegations) in [("ct", 0), ("p.ct", 1)] {
         let found = transferred(&transfers, zone, None).join("\n");

@@ -38,12 +38,12 @@ impl Algorithm {
         (Algorithm::Sha512, "hmac-sha512", b"\x0bhmac-sha512\0"),
     ];
 
-    fn row(self) -> (&'static str, &'static [u8]) {
+    fn text_and_wire_name(self) -> (&'static str, &'static [u8]) {
         let row = Algorithm::ALL.iter().find(|(algorithm, ..)| *algorithm == self);
         row.map_or(("", &[]), |(_, text, wire)| (text, wire))
     }
 
-    fn in_hickory(self) -> TsigAlgorithm {
+    fn to_hickory(self) -> TsigAlgorithm {
         match self {
             Algorithm::Sha256 => TsigAlgorithm::HmacSha256,
             Algorithm::Sha384 => TsigAlgorithm::HmacSha384,
@@ -52,7 +52,7 @@ impl Algorithm {
     }
 
     /// Octets of an untruncated MAC.
-    fn octets(self) -> usize {
+    fn mac_len(self) -> usize {
         match self {
             Algorithm::Sha256 => 32,
             Algorithm::Sha384 => 48,
@@ -63,7 +63,7 @@ impl Algorithm {
 
 impl fmt::Display for Algorithm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.row().0)
+        f.write_str(self.text_and_wire_name().0)
     }
 }
 
@@ -112,26 +112,26 @@ impl Key {
 
     /// The name without the final dot, as in configuration files.
     pub fn called(&self) -> String {
-        called(&self.name)
+        format_key_name(&self.name)
     }
 
     pub fn algorithm(&self) -> Algorithm {
         self.algorithm
     }
 
-    fn mac(&self, covered: &[u8]) -> Vec<u8> {
+    fn compute_mac(&self, covered: &[u8]) -> Vec<u8> {
         // hickory supports every `Algorithm`.
-        self.algorithm.in_hickory().mac_data(&self.secret, covered).unwrap_or_default()
+        self.algorithm.to_hickory().mac_data(&self.secret, covered).unwrap_or_default()
     }
 
     /// Whether `mac` is the MAC of these octets, or the start of it. Takes constant time.
-    fn verifies(&self, covered: &[u8], mac: &[u8]) -> bool {
+    fn verify_mac(&self, covered: &[u8], mac: &[u8]) -> bool {
         // hickory verifies only whole MACs, so a truncated MAC is completed with the right octets.
         let mut whole = mac.to_vec();
-        if mac.len() < self.algorithm.octets() {
-            whole.extend(self.mac(covered).iter().skip(mac.len()));
+        if mac.len() < self.algorithm.mac_len() {
+            whole.extend(self.compute_mac(covered).iter().skip(mac.len()));
         }
-        self.algorithm.in_hickory().verify_mac(&self.secret, covered, &whole).is_ok()
+        self.algorithm.to_hickory().verify_mac(&self.secret, covered, &whole).is_ok()
     }
 }
 
@@ -186,34 +186,34 @@ pub enum Fault {
     BadTruncation = 22,
 }
 
-const HEADER: usize = 12;
+const HEADER_BYTES: usize = 12;
 /// Octets of a TSIG record without names, MAC and other data.
-const FIXED: usize = 10 + 16;
+const TSIG_FIXED_BYTES: usize = 10 + 16;
 
 /// Removes the TSIG record from a message. Returns `None` if it has none.
 ///
 /// # Errors
 /// [`Malformed`].
 pub fn take(message: &[u8]) -> Result<Option<Signed>, Malformed> {
-    let Some(start) = wire::tsig_record(message).ok_or(Malformed)? else { return Ok(None) };
+    let Some(start) = wire::find_tsig_offset(message).ok_or(Malformed)? else { return Ok(None) };
     let mut decoder = BinDecoder::new(message).clone(start.try_into().map_err(|_| Malformed)?);
     let record = rr::Record::read(&mut decoder).map_err(|_| Malformed)?;
     let record = record.map(|data| TSIG::try_borrow(&data).cloned()).ok_or(Malformed)?;
-    split(message, start, &record).map(Some)
+    split_off_tsig_at(message, start, &record).map(Some)
 }
 
 /// Does the same as [`take`], with the TSIG record that hickory has parsed already.
-pub(in crate::dns) fn take_parsed(
+pub(in crate::dns) fn split_off_parsed_tsig(
     message: &[u8],
     record: &rr::Record<TSIG>,
 ) -> Result<Signed, Malformed> {
-    split(message, wire::tsig_record(message).flatten().ok_or(Malformed)?, record)
+    split_off_tsig_at(message, wire::find_tsig_offset(message).flatten().ok_or(Malformed)?, record)
 }
 
-fn split(message: &[u8], start: usize, record: &rr::Record<TSIG>) -> Result<Signed, Malformed> {
-    let record = Record::of(record).ok_or(Malformed)?;
+fn split_off_tsig_at(message: &[u8], start: usize, record: &rr::Record<TSIG>) -> Result<Signed, Malformed> {
+    let record = Record::from_hickory(record).ok_or(Malformed)?;
     let mut message = message[..start].to_vec();
-    wire::count_additional(&mut message, -1);
+    wire::adjust_additional_count(&mut message, -1);
     Ok(Signed { message, record })
 }
 
@@ -225,30 +225,30 @@ pub fn skip_name(message: &[u8], at: usize) -> Option<usize> {
 }
 
 /// Formats the name of a key or an algorithm without the final dot.
-fn called(name: &Name) -> String {
+fn format_key_name(name: &Name) -> String {
     let name = name.to_string();
     name.strip_suffix('.').unwrap_or(&name).to_owned()
 }
 
 /// The id of a message.
-fn id(message: &[u8]) -> u16 {
+fn message_id(message: &[u8]) -> u16 {
     message.first_chunk().map_or(0, |id| u16::from_be_bytes(*id))
 }
 
 /// The bytes that a MAC covers: the previous MAC of the exchange if there is one, the message with its original id, and the
 /// variables (RFC 8945 section 4.3).
-fn covered(previous: &[u8], id: u16, message: &[u8], variables: &[u8]) -> Vec<u8> {
+fn build_mac_input(previous: &[u8], id: u16, message: &[u8], variables: &[u8]) -> Vec<u8> {
     let length = (previous.len() as u16).to_be_bytes();
     let length = if previous.is_empty() { &[][..] } else { &length };
     [length, previous, &id.to_be_bytes(), message.get(2..).unwrap_or_default(), variables].concat()
 }
 
 impl Record {
-    fn of(record: &rr::Record<TSIG>) -> Option<Record> {
+    fn from_hickory(record: &rr::Record<TSIG>) -> Option<Record> {
         let data = &record.data;
         (record.dns_class == DNSClass::ANY).then_some(Record {
-            key: convert::own_name(&record.name)?,
-            algorithm: convert::own_name(&data.algorithm.to_name())?,
+            key: convert::from_hickory_name(&record.name)?,
+            algorithm: convert::from_hickory_name(&data.algorithm.to_name())?,
             time: data.time,
             fudge: data.fudge,
             mac: data.mac.clone(),
@@ -258,7 +258,7 @@ impl Record {
         })
     }
 
-    fn in_hickory(&self) -> rr::Record<TSIG> {
+    fn to_hickory(&self) -> rr::Record<TSIG> {
         // Both names are valid.
         let name = |name: &Name| convert::read_name(name.wire()).unwrap_or_default();
         let algorithm = TsigAlgorithm::Unknown(name(&self.algorithm));
@@ -270,13 +270,13 @@ impl Record {
     }
 
     /// Whether name and algorithm match the key.
-    fn is_of(&self, key: &Key) -> bool {
-        self.key == key.name && self.algorithm.wire() == key.algorithm.row().1
+    fn matches_key(&self, key: &Key) -> bool {
+        self.key == key.name && self.algorithm.wire() == key.algorithm.text_and_wire_name().1
     }
 
     /// The TSIG variables that a MAC covers (RFC 8945 section 4.3.3).
-    fn variables(&self) -> Vec<u8> {
-        let record = self.in_hickory();
+    fn encode_variables(&self) -> Vec<u8> {
+        let record = self.to_hickory();
         let mut bytes = Vec::new();
         // The variables are shorter than the record, which fits into a message.
         let _ = record.data.emit_tsig_for_mac(&mut BinEncoder::new(&mut bytes), &record.name);
@@ -284,17 +284,17 @@ impl Record {
     }
 
     /// The timers, which the MAC of later messages of an answer covers (RFC 8945 section 5.3.1).
-    fn timers(&self) -> Vec<u8> {
+    fn encode_timers(&self) -> Vec<u8> {
         [&self.time.to_be_bytes()[2..], &self.fudge.to_be_bytes()].concat()
     }
 
     /// Appends the record to a message.
-    fn push(&self, message: &mut Vec<u8>) {
-        if message.len() >= HEADER
-            && let Some(record) = convert::uncompressed(&self.in_hickory())
+    fn append_to_message(&self, message: &mut Vec<u8>) {
+        if message.len() >= HEADER_BYTES
+            && let Some(record) = convert::encode_uncompressed(&self.to_hickory())
         {
             message.extend_from_slice(&record);
-            wire::count_additional(message, 1);
+            wire::adjust_additional_count(message, 1);
         }
     }
 }
@@ -307,15 +307,15 @@ impl Signed {
     /// The first [`Fault`], in the order of RFC 8945 section 5.2.
     pub fn check(&self, key: &Key, asked: &[u8], now: u64) -> Result<(), Fault> {
         let Record { mac, time, fudge, id, .. } = &self.record;
-        if !self.record.is_of(key) {
+        if !self.record.matches_key(key) {
             return Err(Fault::BadKey);
         }
-        let whole = key.algorithm.octets();
+        let whole = key.algorithm.mac_len();
         if mac.len() > whole || mac.len() < (whole / 2).max(10) {
             return Err(Fault::Form);
         }
         // A forwarder may have changed the id.
-        if !key.verifies(&covered(asked, *id, &self.message, &self.record.variables()), mac) {
+        if !key.verify_mac(&build_mac_input(asked, *id, &self.message, &self.record.encode_variables()), mac) {
             return Err(Fault::BadSignature);
         }
         if time.abs_diff(now) > u64::from(*fudge) {
@@ -344,7 +344,7 @@ impl Signed {
     }
 
     /// The time of signing, in seconds since 1970.
-    pub(crate) fn time(&self) -> u64 {
+    pub(crate) fn time_signed(&self) -> u64 {
         self.record.time
     }
 
@@ -354,12 +354,12 @@ impl Signed {
 
     /// The key's name in the record.
     pub fn key(&self) -> String {
-        called(&self.record.key)
+        format_key_name(&self.record.key)
     }
 
     /// The algorithm's name in the record.
     pub fn algorithm(&self) -> String {
-        called(&self.record.algorithm)
+        format_key_name(&self.record.algorithm)
     }
 
     /// Seconds by which the signer's clock is ahead of this one.
@@ -370,7 +370,7 @@ impl Signed {
     /// Upper bound of the octets that the TSIG error adds to an answer.
     pub fn octets(&self) -> usize {
         let Record { key, algorithm, mac, .. } = &self.record;
-        key.wire().len() + algorithm.wire().len() + FIXED + mac.len().max(64) + 6
+        key.wire().len() + algorithm.wire().len() + TSIG_FIXED_BYTES + mac.len().max(64) + 6
     }
 
     /// Creates the signer of the answer.
@@ -381,11 +381,11 @@ impl Signed {
     /// Adds the TSIG error for the request's signature to the answer. The answer is signed if both sides have
     /// the key (RFC 8945 section 5.3.2).
     pub fn refuse(&self, fault: Fault, key: &Key, now: u64, message: &mut Vec<u8>) {
-        self.add_error(fault, Some(key), now, message);
+        self.append_tsig_error(fault, Some(key), now, message);
     }
 
     /// Does the same as [`Signed::refuse`]. `key` is `None` if this server does not have the key.
-    pub(in crate::dns) fn add_error(
+    pub(in crate::dns) fn append_tsig_error(
         &self,
         fault: Fault,
         key: Option<&Key>,
@@ -393,20 +393,20 @@ impl Signed {
         message: &mut Vec<u8>,
     ) {
         let error = fault as u16;
-        let id = id(message);
+        let id = message_id(message);
         let (mac, other) = Default::default();
         let mut record = Record { error, id, mac, other, ..self.record.clone() };
         match fault {
             Fault::Form => return,
-            Fault::BadKey | Fault::BadSignature => return record.push(message),
+            Fault::BadKey | Fault::BadSignature => return record.append_to_message(message),
             // The client can check this response although its clock differs (RFC 8945 section 5.2.3).
             Fault::BadTime => record.other = now.to_be_bytes()[2..].to_vec(),
             Fault::BadTruncation => record.time = now,
         }
         if let Some(key) = key {
-            record.mac = key.mac(&covered(&self.record.mac, id, message, &record.variables()));
+            record.mac = key.compute_mac(&build_mac_input(&self.record.mac, id, message, &record.encode_variables()));
         }
-        record.push(message);
+        record.append_to_message(message);
     }
 }
 
@@ -428,24 +428,24 @@ impl Signer {
     /// Octets that a signature adds to a message.
     pub fn octets(&self) -> usize {
         let Key { name, algorithm, .. } = &*self.key;
-        name.wire().len() + algorithm.row().1.len() + FIXED + algorithm.octets()
+        name.wire().len() + algorithm.text_and_wire_name().1.len() + TSIG_FIXED_BYTES + algorithm.mac_len()
     }
 
     /// Signs the next message and returns its MAC.
     pub fn sign(&mut self, message: &mut Vec<u8>, now: u64) -> &[u8] {
         let mut record = Record {
             key: self.key.name.clone(),
-            algorithm: Name::from_wire(self.key.algorithm.row().1).unwrap_or_else(|_| Name::root()),
+            algorithm: Name::from_wire(self.key.algorithm.text_and_wire_name().1).unwrap_or_else(|_| Name::root()),
             time: now,
             fudge: TSIG_FUDGE.as_secs() as u16,
             mac: Vec::new(),
-            id: id(message),
+            id: message_id(message),
             error: 0,
             other: Vec::new(),
         };
-        let variables = if self.is_first { record.variables() } else { record.timers() };
-        record.mac = self.key.mac(&covered(&self.before, record.id, message, &variables));
-        record.push(message);
+        let variables = if self.is_first { record.encode_variables() } else { record.encode_timers() };
+        record.mac = self.key.compute_mac(&build_mac_input(&self.before, record.id, message, &variables));
+        record.append_to_message(message);
         (self.before, self.is_first) = (record.mac, false);
         &self.before
     }
@@ -453,32 +453,32 @@ impl Signer {
 
 /// How a response is signed.
 #[derive(Clone)]
-pub(crate) enum Signing {
+pub(crate) enum ResponseSigner {
     None,
     Signer(Signer),
     /// The request's signature was invalid. The response carries a TSIG error.
     Fault(Box<Signed>, Fault, Option<Arc<Key>>),
 }
 
-impl Signing {
+impl ResponseSigner {
     /// Upper bound of the octets that signing adds to a response.
-    pub(in crate::dns) fn octets(&self) -> usize {
+    pub(in crate::dns) fn max_overhead_bytes(&self) -> usize {
         match self {
-            Signing::None => 0,
-            Signing::Signer(signer) => signer.octets(),
-            Signing::Fault(signed, ..) => signed.octets(),
+            ResponseSigner::None => 0,
+            ResponseSigner::Signer(signer) => signer.octets(),
+            ResponseSigner::Fault(signed, ..) => signed.octets(),
         }
     }
 
     /// Signs a response, or adds the TSIG error for the request's signature.
-    pub(in crate::dns) fn apply(&self, response: &mut Vec<u8>, now: u64) {
+    pub(in crate::dns) fn sign_response(&self, response: &mut Vec<u8>, now: u64) {
         match self {
-            Signing::None => {}
-            Signing::Signer(signer) => {
+            ResponseSigner::None => {}
+            ResponseSigner::Signer(signer) => {
                 signer.clone().sign(response, now);
             }
-            Signing::Fault(signed, fault, key) => {
-                signed.add_error(*fault, key.as_deref(), now, response);
+            ResponseSigner::Fault(signed, fault, key) => {
+                signed.append_tsig_error(*fault, key.as_deref(), now, response);
             }
         }
     }

@@ -12,12 +12,12 @@ pub(crate) struct LocalEntry {
     pub owner: Name,
     /// Whether it is in `[overrides]`. Otherwise it is in the hosts file.
     pub is_override: bool,
-    pub data: LocalData,
+    pub data: LocalEntryData,
 }
 
 /// What a [`LocalEntry`] says.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum LocalData {
+pub(crate) enum LocalEntryData {
     Blocked,
     Addresses(Vec<IpAddr>),
     /// The host names of a reverse name.
@@ -26,12 +26,12 @@ pub(crate) enum LocalData {
 
 impl Overrides {
     /// The entry that answers a name.
-    pub(crate) fn entry(&self, name: &Name) -> Option<LocalEntry> {
-        let owner = self.owner(name.wire());
+    pub(crate) fn find_entry(&self, name: &Name) -> Option<LocalEntry> {
+        let owner = self.find_matching_owner(name.wire());
         let data = match self.addresses(owner) {
-            Some(addresses) if addresses.iter().any(IpAddr::is_unspecified) => LocalData::Blocked,
-            Some(addresses) => LocalData::Addresses(addresses.to_vec()),
-            None => LocalData::Hosts(self.names(owner)?.to_vec()),
+            Some(addresses) if addresses.iter().any(IpAddr::is_unspecified) => LocalEntryData::Blocked,
+            Some(addresses) => LocalEntryData::Addresses(addresses.to_vec()),
+            None => LocalEntryData::Hosts(self.names(owner)?.to_vec()),
         };
 
         let is_override = self.upper.contains(owner);
@@ -54,14 +54,14 @@ mod tests {
         hosts.add(&name("ads.home.example"), IpAddr::from([0, 0, 0, 0]), true);
         let all = configured.over(hosts);
 
-        let check = |asked: &str, owner: &str, is_override: bool, data: LocalData| {
+        let check = |asked: &str, owner: &str, is_override: bool, data: LocalEntryData| {
             let expected = LocalEntry { owner: name(owner), is_override, data };
-            assert_eq!(all.entry(&name(asked)), Some(expected));
+            assert_eq!(all.find_entry(&name(asked)), Some(expected));
         };
-        check("ads.home.example", "ads.home.example", false, LocalData::Blocked);
-        check("tv.home.example", "*.home.example", true, LocalData::Addresses(vec![ip]));
+        check("ads.home.example", "ads.home.example", false, LocalEntryData::Blocked);
+        check("tv.home.example", "*.home.example", true, LocalEntryData::Addresses(vec![ip]));
         let reverse = "9.2.0.192.in-addr.arpa";
-        check(reverse, reverse, true, LocalData::Hosts(vec![name("nas.example")]));
-        assert_eq!(all.entry(&name("home.example")), None);
+        check(reverse, reverse, true, LocalEntryData::Hosts(vec![name("nas.example")]));
+        assert_eq!(all.find_entry(&name("home.example")), None);
     }
 }

@@ -9,7 +9,7 @@ use crate::id::Id;
 impl View {
     /// Sets whether a page counts as missing, even once it is stored.
     #[must_use]
-    pub(crate) fn with_arriving(&self, page: &Id, is_arriving: bool) -> View {
+    pub(crate) fn with_page_held_back(&self, page: &Id, is_arriving: bool) -> View {
         let mut view = self.clone();
         match is_arriving {
             true => view.arriving.insert(*page, ()),
@@ -18,15 +18,15 @@ impl View {
         view
     }
 
-    pub(crate) fn is_arriving(&self, page: &Id) -> bool {
+    pub(crate) fn is_page_held_back(&self, page: &Id) -> bool {
         self.arriving.contains_key(page)
     }
 
-    pub(super) fn hold_back<'v>(&self, place: Authority<'v>) -> Authority<'v> {
+    pub(super) fn treat_held_page_as_missing<'v>(&self, place: Authority<'v>) -> Authority<'v> {
         match place {
             // A light copy has no open statements (N12).
             Authority::Page(found)
-                if self.is_arriving(&found.page.meta.id) && !found.page.is_light() =>
+                if self.is_page_held_back(&found.page.meta.id) && !found.page.is_light_copy() =>
             {
                 Authority::Missing(found.cut, found.page.meta.id, None)
             }

@@ -2,16 +2,16 @@
 //!
 //! Every page and link from the anchor on has to be real, fresh and sealed, and no soft change may bear on the name.
 
-use super::{HashMap, PageView, View, parent};
+use super::{HashMap, PageView, View, parent_owner};
 use crate::{dns::query_name::QueryName, id::Id, limits::NAME_BYTES_MAX};
 
 /// The TTL limit of a way through a page that is stale or not real. It limits no TTL, but only a way without any limit is
 /// authentic.
-pub(in crate::dns) const UNTRUSTED_WAY: u32 = u32::MAX - 1;
+pub(in crate::dns) const UNTRUSTED_PATH_TTL: u32 = u32::MAX - 1;
 
 /// What is known about the origin of a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum PageKind {
+pub(crate) enum PageProvenance {
     /// Its log or its freshness is not checked yet, or it is built in.
     #[default]
     Unverified,
@@ -22,39 +22,39 @@ pub(crate) enum PageKind {
 
 /// The origin of a page, and its entries that are not sealed.
 #[derive(Clone, Default)]
-pub(super) struct Trust {
-    pub(super) kind: PageKind,
+pub(super) struct PageTrustState {
+    pub(super) kind: PageProvenance,
     /// The soft entries, deletions included, and the names above them.
-    soft: HashMap<Box<[u8]>, Soft>,
+    soft: HashMap<Box<[u8]>, UnsealedMarks>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-struct Soft {
+struct UnsealedMarks {
     is_soft: bool,
     /// The number of soft entries below the name.
     below: u32,
 }
 
-impl Trust {
+impl PageTrustState {
     /// Records whether the entry at an owner is soft.
-    pub(super) fn mark(&mut self, owner: &[u8], is_soft: bool) {
-        if self.at(owner).is_soft == is_soft {
+    pub(super) fn mark_unsealed(&mut self, owner: &[u8], is_soft: bool) {
+        if self.marks_at(owner).is_soft == is_soft {
             return;
         }
-        self.set(owner, Soft { is_soft, ..self.at(owner) });
-        for above in std::iter::successors(parent(owner), |name| parent(name)) {
-            let soft = self.at(above);
+        self.set_marks(owner, UnsealedMarks { is_soft, ..self.marks_at(owner) });
+        for above in std::iter::successors(parent_owner(owner), |name| parent_owner(name)) {
+            let soft = self.marks_at(above);
             let below = if is_soft { soft.below + 1 } else { soft.below - 1 };
-            self.set(above, Soft { below, ..soft });
+            self.set_marks(above, UnsealedMarks { below, ..soft });
         }
     }
 
-    fn at(&self, owner: &[u8]) -> Soft {
+    fn marks_at(&self, owner: &[u8]) -> UnsealedMarks {
         self.soft.get(owner).copied().unwrap_or_default()
     }
 
-    fn set(&mut self, owner: &[u8], soft: Soft) {
-        if soft == Soft::default() {
+    fn set_marks(&mut self, owner: &[u8], soft: UnsealedMarks) {
+        if soft == UnsealedMarks::default() {
             self.soft.remove(owner);
         } else {
             self.soft.insert(owner.into(), soft);
@@ -65,24 +65,24 @@ impl Trust {
 impl View {
     /// Records the origin of a page whose log is verified.
     #[must_use]
-    pub(crate) fn with_kind(&self, page: &Id, kind: PageKind) -> View {
-        self.changed(page, |page| page.trust.kind = kind)
+    pub(crate) fn with_page_provenance(&self, page: &Id, kind: PageProvenance) -> View {
+        self.with_page_modified(page, |page| page.trust.kind = kind)
     }
 }
 
 impl PageView {
-    pub(crate) fn kind(&self) -> PageKind {
+    pub(crate) fn provenance(&self) -> PageProvenance {
         self.trust.kind
     }
 
     #[inline]
     pub(super) fn is_trusted(&self) -> bool {
-        self.trust.kind == PageKind::Real && self.meta.fresh
+        self.trust.kind == PageProvenance::Real && self.meta.fresh
     }
 
     /// Whether the page's answer for a name is authentic. `cut` and `ttl_max` come from the walk to the page.
     #[inline]
-    pub(in crate::dns) fn is_authentic(&self, name: &QueryName, cut: usize, ttl_max: u32) -> bool {
+    pub(in crate::dns) fn is_answer_authentic(&self, name: &QueryName, cut: usize, ttl_max: u32) -> bool {
         if !self.is_trusted() || ttl_max != u32::MAX {
             return false;
         }
@@ -92,17 +92,17 @@ impl PageView {
                 buckets.is_complete()
                     || self.node(name.owner(0, cut)).is_some_and(|node| !node.is_empty())
             }
-            None => self.trust.soft.is_empty() || self.is_sealed(name, cut),
+            None => self.trust.soft.is_empty() || self.is_answer_sealed(name, cut),
         }
     }
 
     /// Whether the answer for a name is the same without the soft changes.
-    fn is_sealed(&self, name: &QueryName, cut: usize) -> bool {
+    fn is_answer_sealed(&self, name: &QueryName, cut: usize) -> bool {
         // Whether the last name on the way may exist only because of a soft entry below it.
         let mut is_doubtful = false;
         for label in (0..cut).rev() {
             let owner = name.owner(label, cut);
-            let soft = self.trust.at(owner);
+            let soft = self.trust.marks_at(owner);
             if soft.is_soft {
                 return false;
             }
@@ -111,12 +111,12 @@ impl PageView {
                 let mut wildcard = [0; 2 + NAME_BYTES_MAX];
                 wildcard[..2].copy_from_slice(b"\x01*");
                 wildcard[2..2 + above.len()].copy_from_slice(above);
-                let wildcard = self.trust.at(&wildcard[..2 + above.len()]);
-                return !is_doubtful && soft.below == 0 && wildcard == Soft::default();
+                let wildcard = self.trust.marks_at(&wildcard[..2 + above.len()]);
+                return !is_doubtful && soft.below == 0 && wildcard == UnsealedMarks::default();
             };
             is_doubtful = node.is_empty() && soft.below > 0;
         }
-        !is_doubtful && (cut > 0 || !self.trust.at(b"").is_soft)
+        !is_doubtful && (cut > 0 || !self.trust.marks_at(b"").is_soft)
     }
 }
 
@@ -140,10 +140,10 @@ mod tests {
         Id::from_bytes([page.len() as u8; 32])
     }
 
-    fn with_page(view: &View, page: &str, kind: PageKind) -> View {
+    fn with_page(view: &View, page: &str, kind: PageProvenance) -> View {
         let meta =
             PageMeta { name: name(page), id: id(page), serial: 1, fresh: true, absence_ttl: 60 };
-        view.with_page(meta, []).with_kind(&id(page), kind)
+        view.with_page(meta, []).with_page_provenance(&id(page), kind)
     }
 
     /// Sets the record of an owner in `page`, or deletes it.
@@ -170,7 +170,7 @@ mod tests {
 
     fn club() -> View {
         let view = View::new().with_anchor(&name("ours"), id("ours"));
-        let view = with_page(&view, "ours", PageKind::Real);
+        let view = with_page(&view, "ours", PageProvenance::Real);
         let view = with(&view, ("ours", "www"), address(), false);
         with(&view, ("ours", "a.hosts"), address(), false)
     }
@@ -199,21 +199,21 @@ mod tests {
         assert!(!flag(&view, "www.ours", 0), "the client has to ask");
         assert!(!has_ad(&view, "localhost"));
         assert!(!has_ad(&view.with_fresh(&id("ours"), false), "www.ours"));
-        for kind in [PageKind::Demonstration, PageKind::Unverified] {
-            assert!(!has_ad(&view.with_kind(&id("ours"), kind), "www.ours"));
+        for kind in [PageProvenance::Demonstration, PageProvenance::Unverified] {
+            assert!(!has_ad(&view.with_page_provenance(&id("ours"), kind), "www.ours"));
         }
     }
 
     #[test]
     fn every_link_has_to_be_sealed_fresh_and_real() {
         let link = || Some((RecordType::PAGE, id("sub.ours").as_bytes().to_vec()));
-        let view = with_page(&club(), "sub.ours", PageKind::Real);
+        let view = with_page(&club(), "sub.ours", PageProvenance::Real);
         let view = with(&view, ("sub.ours", "www"), address(), false);
         assert!(!has_ad(&with(&view, ("ours", "sub"), link(), true), "www.sub.ours"));
         let view = with(&view, ("ours", "sub"), link(), false);
         assert!(has_ad(&view, "www.sub.ours"));
         assert!(!has_ad(&view.with_fresh(&id("ours"), false), "www.sub.ours"));
-        let below_demonstration = view.with_kind(&id("ours"), PageKind::Demonstration);
+        let below_demonstration = view.with_page_provenance(&id("ours"), PageProvenance::Demonstration);
         assert!(!has_ad(&below_demonstration, "www.sub.ours"));
         let anchored = below_demonstration.with_anchor(&name("sub.ours"), id("sub.ours"));
         assert!(has_ad(&anchored, "www.sub.ours"));
@@ -254,7 +254,7 @@ mod tests {
 
     #[test]
     fn root_servers_are_public_unless_a_root_is_chosen() {
-        for (kind, is_forwarded) in [(PageKind::Demonstration, true), (PageKind::Real, false)] {
+        for (kind, is_forwarded) in [(PageProvenance::Demonstration, true), (PageProvenance::Real, false)] {
             let view = with_page(&View::new().with_anchor(&Name::root(), id(".")), ".", kind);
             for qtype in [RecordType::NS, RecordType::SOA] {
                 let answer = Answer::look_up(&view, &QueryName::ROOT, qtype);

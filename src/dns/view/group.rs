@@ -6,22 +6,22 @@
 
 use super::{AuthoritativePage, Authority, PageView, View};
 use crate::{
-    dns::{query_name::QueryName, suffix, table::Probe},
+    dns::{query_name::QueryName, suffix, table::StagedLookup},
     page::record::RecordType,
     util::octets,
 };
 
-/// Lookups in one view. [`Group::begin`] is called for each name, then [`Group::load`], then [`Group::place`].
-pub(in crate::dns) struct Group<'v> {
+/// Lookups in one view. [`BatchLookup::start_lookup`] is called for each name, then [`BatchLookup::prefetch_names`], then [`BatchLookup::finish_lookup`].
+pub(in crate::dns) struct BatchLookup<'v> {
     view: &'v View,
     /// The page that the last walk ended in, if the walk of every name below it passes it.
-    last: Option<Reached<'v>>,
-    begun: [Option<Begun<'v>>; Group::NAMES],
+    last: Option<ReachedPage<'v>>,
+    begun: [Option<PartialLookup<'v>>; BatchLookup::NAMES_MAX],
 }
 
 /// A page, with the TTL limit of the way to it.
 #[derive(Clone, Copy)]
-struct Reached<'v> {
+struct ReachedPage<'v> {
     page: &'v PageView,
     name: &'v [u8],
     labels: usize,
@@ -30,53 +30,53 @@ struct Reached<'v> {
 
 /// A lookup of the label right before a page's name, which begins at label `cut`.
 #[derive(Clone, Copy)]
-struct Begun<'v> {
+struct PartialLookup<'v> {
     page: &'v PageView,
     ttl_max: u32,
     cut: usize,
-    probe: Probe<'v>,
+    probe: StagedLookup<'v>,
 }
 
-impl<'v> Group<'v> {
+impl<'v> BatchLookup<'v> {
     /// Names in a group (choice: about the loads that a processor has under way).
-    pub(in crate::dns) const NAMES: usize = 16;
+    pub(in crate::dns) const NAMES_MAX: usize = 16;
 
-    pub(in crate::dns) fn new(view: &'v View) -> Group<'v> {
-        Group { view, last: None, begun: [None; Group::NAMES] }
+    pub(in crate::dns) fn new(view: &'v View) -> BatchLookup<'v> {
+        BatchLookup { view, last: None, begun: [None; BatchLookup::NAMES_MAX] }
     }
 
     /// Begins the lookup of name number `n`, if its page is known.
     #[inline]
-    pub(in crate::dns) fn begin(&mut self, n: usize, path: &QueryName) {
-        let Some(Reached { page, name, labels, ttl_max }) = self.last else { return };
+    pub(in crate::dns) fn start_lookup(&mut self, n: usize, path: &QueryName) {
+        let Some(ReachedPage { page, name, labels, ttl_max }) = self.last else { return };
         let cut = path.labels().saturating_sub(labels);
         if cut > 0 && octets::equal(path.suffix(cut), name) {
-            let probe = page.nodes.probe(path.owner(cut - 1, cut));
-            probe.load_bucket();
-            self.begun[n] = Some(Begun { page, ttl_max, cut, probe });
+            let probe = page.nodes.start_lookup(path.owner(cut - 1, cut));
+            probe.prefetch_bucket();
+            self.begun[n] = Some(PartialLookup { page, ttl_max, cut, probe });
         }
     }
 
     /// Loads the names of all lookups that have begun.
     #[inline]
-    pub(in crate::dns) fn load(&mut self) {
+    pub(in crate::dns) fn prefetch_names(&mut self) {
         for begun in &mut self.begun {
-            let Some(Begun { probe, .. }) = begun else { continue };
-            probe.choose();
-            probe.load_name();
+            let Some(PartialLookup { probe, .. }) = begun else { continue };
+            probe.choose_candidate();
+            probe.prefetch_candidate();
         }
     }
 
-    /// Ends the lookup of name number `n`, with the result of [`View::place`].
+    /// Ends the lookup of name number `n`, with the result of [`View::find_authority`].
     #[inline]
-    pub(in crate::dns) fn place(
+    pub(in crate::dns) fn finish_lookup(
         &mut self,
         n: usize,
         path: &QueryName,
         qtype: RecordType,
     ) -> Authority<'v> {
-        if let Some(Begun { page, ttl_max, cut, probe }) = self.begun[n].take() {
-            let first = probe.get(path.owner(cut - 1, cut));
+        if let Some(PartialLookup { page, ttl_max, cut, probe }) = self.begun[n].take() {
+            let first = probe.finish(path.owner(cut - 1, cut));
             if first.is_none_or(|node| node.link().is_none()) {
                 return Authority::Page(AuthoritativePage {
                     page,
@@ -86,11 +86,11 @@ impl<'v> Group<'v> {
                 });
             }
         }
-        self.walk(path, qtype)
+        self.find_and_remember_page(path, qtype)
     }
 
-    fn walk(&mut self, path: &QueryName, qtype: RecordType) -> Authority<'v> {
-        let place = self.view.place(path, qtype);
+    fn find_and_remember_page(&mut self, path: &QueryName, qtype: RecordType) -> Authority<'v> {
+        let place = self.view.find_authority(path, qtype);
         if let Authority::Page(AuthoritativePage { page, cut, ttl_max, first: Some(_) }) = place {
             let name = page.meta.name.wire();
             let labels = path.labels() - cut;
@@ -100,7 +100,7 @@ impl<'v> Group<'v> {
                 && self.view.anchor_depths >> labels <= 1
                 && self.view.allowed.iter().all(|allowed| allowed.wire().len() <= name.len());
             if is_only_way {
-                self.last = Some(Reached { page, name, labels, ttl_max });
+                self.last = Some(ReachedPage { page, name, labels, ttl_max });
             }
         }
         place
@@ -181,17 +181,17 @@ mod tests {
                 select(&PAGES[..]),
                 select(&["", "", "djdns.alt."][..]),
                 select(&[RecordType::A, RecordType::PAGE, RecordType::BEACON][..]),
-            ), 1..=Group::NAMES), 1..12),
+            ), 1..=BatchLookup::NAMES_MAX), 1..12),
         ) {
             let view = view(&anchors, &allowed);
-            let mut group = Group::new(&view);
+            let mut group = BatchLookup::new(&view);
             for queries in groups {
                 let path = |(a, b, c, _): &(&str, &str, &str, _)| QueryName::from(&name(&[*a, b, c].concat()));
-                queries.iter().enumerate().for_each(|(n, query)| group.begin(n, &path(query)));
-                group.load();
+                queries.iter().enumerate().for_each(|(n, query)| group.start_lookup(n, &path(query)));
+                group.prefetch_names();
                 for (n, query) in queries.iter().enumerate() {
                     let (path, qtype) = (path(query), query.3);
-                    prop_assert_eq!(shown(group.place(n, &path, qtype)), shown(view.place(&path, qtype)));
+                    prop_assert_eq!(shown(group.finish_lookup(n, &path, qtype)), shown(view.find_authority(&path, qtype)));
                 }
             }
         }

@@ -12,11 +12,11 @@
 
 use bytes::Bytes;
 
-use super::{Counts, PageMeta, PageView, climb, count_below};
+use super::{ChildCounts, PageMeta, PageView, visit_parents_bottom_up, count_at_parent};
 use crate::{
     dns::{
         packed_name::PackedName,
-        table::{Seeds, Table},
+        table::{HasherSeeds, PackedNameTable},
     },
     id::Id,
     page::{
@@ -41,7 +41,7 @@ pub enum ImageFault {
 /// The image of a page, in parts.
 pub struct Image<'v> {
     head: Vec<u8>,
-    nodes: &'v Table,
+    nodes: &'v PackedNameTable,
 }
 
 impl Image<'_> {
@@ -77,11 +77,11 @@ impl PageView {
     /// The first [`ImageFault`].
     pub fn of_image(octets: &Bytes) -> Result<PageView, ImageFault> {
         let mut rest = &octets[..];
-        match take(&mut rest).ok_or(ImageFault::Head)? {
+        match take_bytes(&mut rest).ok_or(ImageFault::Head)? {
             [VERSION] => {}
             [version] => return Err(ImageFault::Version(version)),
         }
-        let (meta, seeds, ends) = read_head(&mut rest).ok_or(ImageFault::Head)?;
+        let (meta, seeds, ends) = read_header(&mut rest).ok_or(ImageFault::Head)?;
         let first = octets.len() - rest.len();
         let mut start = 0;
         let mut buckets = Vec::with_capacity(ends.len());
@@ -93,7 +93,7 @@ impl PageView {
             start = end;
         }
         let is_all = start == rest.len();
-        let nodes = is_all.then(|| Table::restore(seeds, buckets.into_iter())).flatten();
+        let nodes = is_all.then(|| PackedNameTable::from_buckets(seeds, buckets.into_iter())).flatten();
         Ok(PageView::new(meta, nodes.ok_or(ImageFault::Names)?))
     }
 
@@ -116,28 +116,28 @@ impl PageView {
         encoded: impl Iterator<Item = EntryRef<'e>>,
         entries: impl IntoIterator<Item = (Owner, RecordSets, Option<u32>)>,
     ) -> bool {
-        let mut counts = Counts::new();
+        let mut counts = ChildCounts::new();
         let mut names = 0;
         let mut built = Vec::new();
         let mut holds = |owner: &[u8], sets: &dyn Records, ttl_cap: Option<u32>| {
-            count_below(&mut counts, owner);
+            count_at_parent(&mut counts, owner);
             names += 1;
             built.clear();
-            PackedName::build_in(&mut built, owner, 0, sets, ttl_cap.unwrap_or(u32::MAX));
-            self.node(owner).is_some_and(|node| node.says_same(PackedName(&built)))
+            PackedName::build_into(&mut built, owner, 0, sets, ttl_cap.unwrap_or(u32::MAX));
+            self.node(owner).is_some_and(|node| node.has_same_records(PackedName(&built)))
         };
         let mut encoded = encoded.filter(|entry| !entry.is_empty());
         let mut entries = entries.into_iter().filter(|(_, sets, _)| !sets.is_empty());
         encoded.all(|entry| holds(entry.owner, &entry, None))
             && entries.all(|(owner, sets, ttl_cap)| holds(owner.wire(), &sets, ttl_cap))
-            && self.holds_children(counts, names)
+            && self.has_consistent_child_counts(counts, names)
     }
 
     /// Whether there are `names` names with records and the empty non-terminals above them, each with the
     /// right number of children.
-    fn holds_children(&self, counts: Counts, mut names: usize) -> bool {
+    fn has_consistent_child_counts(&self, counts: ChildCounts, mut names: usize) -> bool {
         let mut children = 0u64;
-        let held = climb(counts, |owner, count| {
+        let held = visit_parents_bottom_up(counts, |owner, count| {
             let node = self.node(owner).filter(|node| node.children() == count)?;
             children += u64::from(count);
             names += usize::from(node.is_empty());
@@ -150,25 +150,25 @@ impl PageView {
     }
 }
 
-type Ends<'o> = &'o [[u8; 4]];
+type BucketEndOffsets<'o> = &'o [[u8; 4]];
 
 /// Reads everything between the version and the buckets.
-fn read_head<'o>(rest: &mut &'o [u8]) -> Option<(PageMeta, Seeds, Ends<'o>)> {
-    let [fresh @ 0..=1, name] = take(rest)? else { return None };
+fn read_header<'o>(rest: &mut &'o [u8]) -> Option<(PageMeta, HasherSeeds, BucketEndOffsets<'o>)> {
+    let [fresh @ 0..=1, name] = take_bytes(rest)? else { return None };
     let (wire, after) = rest.split_at_checked(usize::from(name))?;
     *rest = after;
     let name = Name::from_wire(wire).ok().filter(|name| name.wire() == wire)?;
-    let id = Id::from_bytes(take(rest)?);
-    let [serial, absence_ttl] = [take(rest)?, take(rest)?].map(u32::from_le_bytes);
-    let seeds = [take(rest)?, take(rest)?].map(u64::from_le_bytes);
-    let count = u32::from_le_bytes(take(rest)?) as usize;
+    let id = Id::from_bytes(take_bytes(rest)?);
+    let [serial, absence_ttl] = [take_bytes(rest)?, take_bytes(rest)?].map(u32::from_le_bytes);
+    let seeds = [take_bytes(rest)?, take_bytes(rest)?].map(u64::from_le_bytes);
+    let count = u32::from_le_bytes(take_bytes(rest)?) as usize;
     let (ends, after) = rest.split_at_checked(count.checked_mul(size_of::<u32>())?)?;
     *rest = after;
     let meta = PageMeta { name, id, serial, fresh: fresh == 1, absence_ttl };
     Some((meta, seeds, ends.as_chunks().0))
 }
 
-fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
+fn take_bytes<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
     let (taken, after) = rest.split_first_chunk()?;
     *rest = after;
     Some(*taken)

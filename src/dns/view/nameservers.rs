@@ -27,7 +27,7 @@ impl View {
 
     /// Replaces the generated NS record of an answer by the page's public nameservers. Without any, the resolver gets no NS
     /// record, and keeps the parent's delegation.
-    pub(in crate::dns) fn name_servers(&self, answer: &mut Answer<'_>, name: &QueryName) {
+    pub(in crate::dns) fn substitute_public_nameservers(&self, answer: &mut Answer<'_>, name: &QueryName) {
         let is_page = answer.source == Source::Page;
         let Some(made) =
             answer.answer.last().filter(|part| is_page && part.rtype == RecordType::NS)
@@ -36,7 +36,7 @@ impl View {
         };
         let owner = made.owner.clone();
         let apex = owner.as_deref().and_then(QueryName::read).unwrap_or(*name);
-        let Authority::Page(place) = self.place(&apex, RecordType::NS) else { return };
+        let Authority::Page(place) = self.find_authority(&apex, RecordType::NS) else { return };
         let page = place.page.meta();
         // The root has no parent.
         if page.name.is_root() {

@@ -34,7 +34,7 @@ impl View {
 
     /// Whether the root page answers a name below a public top-level domain.
     #[inline]
-    pub(super) fn is_given_to_root(&self, path: &QueryName) -> bool {
+    pub(super) fn is_answered_by_root_page(&self, path: &QueryName) -> bool {
         if self.allowed.iter().any(|name| path.cut_at(name.wire()).is_some()) {
             return !reverse_name::is_loopback(path.wire());
         }

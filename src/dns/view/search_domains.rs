@@ -44,7 +44,7 @@ impl View {
 
     /// Whether a query is for a page's name with a search domain appended, as `www.ourclub.lan`. The network
     /// would learn the name, and could answer in place of the page.
-    pub(crate) fn is_searched_page_name(&self, name: &QueryName, qtype: RecordType) -> bool {
+    pub(crate) fn is_page_name_with_search_domain(&self, name: &QueryName, qtype: RecordType) -> bool {
         let mut cuts =
             (1..name.labels()).filter(|cut| self.search_domains.contains(name.suffix(*cut)));
         let follows_page_name = |cut: usize| {
@@ -61,7 +61,7 @@ impl View {
             return true;
         }
 
-        match self.find(name, RecordType::A, |_| ()) {
+        match self.walk_to_authority(name, RecordType::A, |_| ()) {
             Authority::Page(found) if found.page.meta().name.is_root() => {
                 found.page.node(name.owner(name.labels() - 1, name.labels())).is_some()
             }
@@ -72,7 +72,7 @@ impl View {
 
     /// Whether a name belongs to this network and is reserved for such use. Any other search domain may be a page's name.
     pub(in crate::dns) fn is_reserved_for_network(&self, name: &QueryName) -> bool {
-        self.is_of_network(name) && OutsideUse::of(&name.to_name()).is_some()
+        self.is_in_network_zone(name) && OutsideUse::of(&name.to_name()).is_some()
     }
 }
 

@@ -89,14 +89,14 @@ pub(crate) fn gateway_answer(
         return None;
     }
     match look_up_path(view, name) {
-        Lookup::Found(_) if view.keeps_addresses() && has_address(view, name) => return None,
+        Lookup::Found(_) if view.keeps_web_addresses() && has_address(view, name) => return None,
         Lookup::Found(_) => {}
-        Lookup::PageMissing { page, name } if view.is_light(&page) => {
-            return Some(Answer::without_bucket(page, name));
+        Lookup::PageMissing { page, name } if view.is_light_copy(&page) => {
+            return Some(Answer::for_missing_bucket(page, name));
         }
         _ => return None,
     }
-    let Authority::Page(found) = view.place(name, qtype) else { return None };
+    let Authority::Page(found) = view.find_authority(name, qtype) else { return None };
     let ttl = GATEWAY_ANSWER_TTL.min(found.ttl_max);
     let mut answer = Answer { authoritative: true, source: Source::Page, ..Answer::default() };
     match (qtype, gateway) {

@@ -23,7 +23,7 @@ use crate::{
         convert,
         transfer::{
             refusal::RecentRefusals,
-            tsig::{Fault, Key, Signed, Signer, Signing},
+            tsig::{Fault, Key, Signed, Signer, ResponseSigner},
         },
     },
     limits::TSIG_FUDGE,
@@ -68,8 +68,8 @@ impl Holder {
     }
 
     /// Signs a response with the TSIG error BADTIME.
-    fn bad_time(&self) -> Signing {
-        Signing::Fault(Box::new(self.signed.clone()), Fault::BadTime, Some(self.key.clone()))
+    fn bad_time(&self) -> ResponseSigner {
+        ResponseSigner::Fault(Box::new(self.signed.clone()), Fault::BadTime, Some(self.key.clone()))
     }
 }
 
@@ -100,9 +100,9 @@ impl UpdateService {
     ///
     /// # Errors
     /// The reason, and the TSIG error for the response.
-    fn verify(&self, mut signed: Signed) -> Result<Holder, Box<(Rejection, Signing)>> {
+    fn verify(&self, mut signed: Signed) -> Result<Holder, Box<(Rejection, ResponseSigner)>> {
         let fail = |rejection, signed, fault, key| {
-            Err(Box::new((rejection, Signing::Fault(Box::new(signed), fault, key))))
+            Err(Box::new((rejection, ResponseSigner::Fault(Box::new(signed), fault, key))))
         };
         let Some(credential) = self.updates.credential(signed.key_name()) else {
             return fail(Rejection::UnknownKey(signed.key()), signed, Fault::BadKey, None);
@@ -114,7 +114,7 @@ impl UpdateService {
         let now = self.now();
         // The client chooses the fudge. A longer one would let it use up signature times of the future.
         let checked = match signed.check(&key, &[], now) {
-            Ok(()) if signed.time().abs_diff(now) > TSIG_FUDGE.as_secs() => Err(Fault::BadTime),
+            Ok(()) if signed.time_signed().abs_diff(now) > TSIG_FUDGE.as_secs() => Err(Fault::BadTime),
             checked => checked,
         };
         signed.message = Vec::new();
@@ -140,7 +140,7 @@ impl UpdateService {
         source: Origin,
     ) -> Result<(), Rejection> {
         let Holder { credential, signed, .. } = holder;
-        let signature = Signature::new(&credential.id, Timestamp(signed.time()), signed.mac());
+        let signature = Signature::new(&credential.id, Timestamp(signed.time_signed()), signed.mac());
         let admission = lock(&self.replays).admit(&signature, source, Timestamp(self.now()));
         let result = match admission {
             Admission::New => self.apply_new(credential.clone(), update, &signature).await,
@@ -225,7 +225,7 @@ impl UpdateService {
     /// The answer to a rejected message. The reason is logged once a minute for each address.
     fn reject(&self, query: &Query<'_>, client: Client, rejection: &Rejection) -> Answer<'static> {
         let from = client.address.to_canonical();
-        if lock(&self.logged).is_reason_due(from, rejection.kind(), self.now()) {
+        if lock(&self.logged).should_log_reason(from, rejection.kind(), self.now()) {
             let what = match (query.is_update(), query.is_transfer()) {
                 (true, _) => "an update",
                 (_, true) => "a transfer",
@@ -272,13 +272,13 @@ fn read(query: &Query<'_>, request: Option<&Request>) -> Result<Update, Rejectio
 
 fn wire_record(record: &Record) -> Option<WireRecord> {
     Some(WireRecord {
-        name: convert::own_name(&record.name)?,
+        name: convert::from_hickory_name(&record.name)?,
         class: record.dns_class.into(),
         rtype: RecordType(record.record_type().into()),
         ttl: record.ttl,
         rdata: match &record.data {
             RData::Update0(_) => Vec::new(),
-            data => convert::uncompressed(data)?,
+            data => convert::encode_uncompressed(data)?,
         },
     })
 }

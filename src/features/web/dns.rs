@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     dns::{
-        Answer, Rcode, Source, View, answer::Part, query_name::QueryName, referral::alias, suffix,
+        Answer, Rcode, Source, View, answer::Part, query_name::QueryName, referral::find_alias_target, suffix,
         view::Authority,
     },
     id::Id,
@@ -34,7 +34,7 @@ pub(crate) fn look_up_path(view: &View, asked: &QueryName) -> Lookup {
     }
     let mut target = *asked;
     for _ in 0..CNAME_CHAIN_MAX {
-        let Some(next) = alias(&answer, &target, asked) else { break };
+        let Some(next) = find_alias_target(&answer, &target, asked) else { break };
         target = next;
     }
     if let Some(missing) = missing_page(view, &answer, &target) {
@@ -89,12 +89,12 @@ fn missing_page(view: &View, answer: &Answer<'_>, target: &QueryName) -> Option<
     }
     // An answer does not name a damaged page.
     let real = suffix::strip(target).unwrap_or(*target);
-    let Authority::Missing(label, page, _) = view.place(target, RecordType::A) else { return None };
+    let Authority::Missing(label, page, _) = view.find_authority(target, RecordType::A) else { return None };
     Some(Lookup::PageMissing { page, name: QueryName::read(real.suffix(label))?.to_name() })
 }
 
 pub(crate) fn found(view: &View, name: &QueryName, destination: Destination) -> Lookup {
-    match view.place(name, RecordType::A) {
+    match view.find_authority(name, RecordType::A) {
         // Only the built-in page of `localhost.` has no id.
         Authority::Page(found) if found.page.meta().id != Id::ZERO => {
             let name = suffix::strip(name).unwrap_or(*name).to_name();

@@ -6,7 +6,7 @@ use crate::{
     dns::{
         Answer, Rcode, Source,
         answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
-        zone_resolver::{Zone, ZoneError},
+        zone_resolver::{DelegatedZone, ZoneError},
     },
     limits::{REFERRALS_MAX, ZONE_SERVERS_MAX},
     page::name::Name,
@@ -37,13 +37,13 @@ pub(super) enum DelegationError {
 
 impl DelegationError {
     /// Keeps the error that says more. Each server of a zone may fail in another way.
-    pub(crate) fn merge(&mut self, other: DelegationError) {
-        if other.rank() > self.rank() {
+    pub(crate) fn keep_more_informative(&mut self, other: DelegationError) {
+        if other.informativeness() > self.informativeness() {
             *self = other;
         }
     }
 
-    fn rank(&self) -> u8 {
+    fn informativeness(&self) -> u8 {
         use DelegationError::*;
         match self {
             NoAddress => 0,
@@ -59,7 +59,7 @@ impl DelegationError {
     }
 
     /// SERVFAIL. Its last extended error is the root cause.
-    pub(crate) fn into_answer(self, zone: &Zone) -> Answer<'static> {
+    pub(crate) fn into_servfail(self, zone: &DelegatedZone) -> Answer<'static> {
         if let DelegationError::Zone(ZoneError::Bogus(error)) = self {
             let answer = Answer::failed(Rcode::SERVFAIL, error.code, error.text);
             return Answer { source: Source::Failed, ..answer };

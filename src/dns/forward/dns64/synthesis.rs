@@ -19,27 +19,27 @@ use crate::{
 };
 
 /// The addresses of `ipv4only.arpa` (RFC 7050 section 2.2).
-const WELL_KNOWN: [Ipv4Addr; 2] = [Ipv4Addr::new(192, 0, 0, 170), Ipv4Addr::new(192, 0, 0, 171)];
+const WELL_KNOWN_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::new(192, 0, 0, 170), Ipv4Addr::new(192, 0, 0, 171)];
 /// The lengths that a prefix may have, in octets (RFC 6052 section 2.2).
-const LENGTHS: [usize; 6] = [12, 8, 7, 6, 5, 4];
+const PREFIX_LENGTHS: [usize; 6] = [12, 8, 7, 6, 5, 4];
 /// The octet of an address that stays zero (RFC 6052 section 2.2).
 const RESERVED_OCTET: usize = 8;
 
 /// The prefix of the IPv6 addresses that a NAT64 gateway translates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Prefix {
+pub(crate) struct Nat64Prefix {
     /// Zero behind the prefix.
     octets: [u8; 16],
     len: usize,
 }
 
-impl Prefix {
+impl Nat64Prefix {
     /// The prefixes in an answer for `ipv4only.arpa` (RFC 7050 section 3).
-    pub(super) fn all_in(kept: &Kept) -> Vec<Prefix> {
+    pub(super) fn find_all_in_answer(kept: &Kept) -> Vec<Nat64Prefix> {
         let records = kept.answer.iter().filter(|record| record.rtype == RecordType::AAAA);
-        let addresses = records.filter_map(|record| ipv6(&record.rdata));
+        let addresses = records.filter_map(|record| parse_ipv6(&record.rdata));
 
-        let mut prefixes: Vec<Prefix> = addresses.filter_map(Prefix::find).collect();
+        let mut prefixes: Vec<Nat64Prefix> = addresses.filter_map(Nat64Prefix::from_well_known_address).collect();
         prefixes.sort_unstable();
         prefixes.dedup();
         prefixes.truncate(DNS64_PREFIXES_MAX);
@@ -47,7 +47,7 @@ impl Prefix {
     }
 
     /// The prefix of an address of `ipv4only.arpa`. It must not lead to this machine, to its link or to a multicast group.
-    fn find(address: Ipv6Addr) -> Option<Prefix> {
+    fn from_well_known_address(address: Ipv6Addr) -> Option<Nat64Prefix> {
         let [first, second, ..] = address.segments();
         let is_global = first >> 13 == 1;
         let is_for_translation = first == 0x64 && second == 0xff9b;
@@ -58,63 +58,63 @@ impl Prefix {
         let cut = |len: usize| {
             let mut octets = address.octets();
             octets[len..].fill(0);
-            Prefix { octets, len }
+            Nat64Prefix { octets, len }
         };
-        let fits = |prefix: &Prefix| WELL_KNOWN.iter().any(|ipv4| prefix.embed(*ipv4) == address);
-        LENGTHS.into_iter().map(cut).find(fits)
+        let fits = |prefix: &Nat64Prefix| WELL_KNOWN_ADDRESSES.iter().any(|ipv4| prefix.embed_ipv4(*ipv4) == address);
+        PREFIX_LENGTHS.into_iter().map(cut).find(fits)
     }
 
     /// The offsets of the four octets of an IPv4 address.
-    fn offsets(self) -> impl Iterator<Item = usize> {
+    fn ipv4_octet_offsets(self) -> impl Iterator<Item = usize> {
         (self.len..16).filter(|offset| *offset != RESERVED_OCTET).take(4)
     }
 
-    fn embed(self, ipv4: Ipv4Addr) -> Ipv6Addr {
+    fn embed_ipv4(self, ipv4: Ipv4Addr) -> Ipv6Addr {
         let mut octets = self.octets;
-        for (offset, octet) in self.offsets().zip(ipv4.octets()) {
+        for (offset, octet) in self.ipv4_octet_offsets().zip(ipv4.octets()) {
             octets[offset] = octet;
         }
         octets.into()
     }
 
     /// The IPv4 address for which this prefix makes `address`.
-    fn extract(self, address: Ipv6Addr) -> Option<Ipv4Addr> {
+    fn extract_ipv4(self, address: Ipv6Addr) -> Option<Ipv4Addr> {
         let mut octets = [0; 4];
-        for (octet, offset) in octets.iter_mut().zip(self.offsets()) {
+        for (octet, offset) in octets.iter_mut().zip(self.ipv4_octet_offsets()) {
             *octet = address.octets()[offset];
         }
 
         let ipv4 = Ipv4Addr::from(octets);
-        (self.embed(ipv4) == address && is_translated(ipv4)).then_some(ipv4)
+        (self.embed_ipv4(ipv4) == address && is_translatable(ipv4)).then_some(ipv4)
     }
 }
 
-impl fmt::Display for Prefix {
+impl fmt::Display for Nat64Prefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", Ipv6Addr::from(self.octets), self.len * 8)
     }
 }
 
-fn ipv6(rdata: &[u8]) -> Option<Ipv6Addr> {
+fn parse_ipv6(rdata: &[u8]) -> Option<Ipv6Addr> {
     <[u8; 16]>::try_from(rdata).ok().map(Ipv6Addr::from)
 }
 
-fn ipv4(rdata: &[u8]) -> Option<Ipv4Addr> {
+fn parse_ipv4(rdata: &[u8]) -> Option<Ipv4Addr> {
     <[u8; 4]>::try_from(rdata).ok().map(Ipv4Addr::from)
 }
 
 /// Whether a gateway leads to this address (RFC 6052 section 3.1). A private address may belong to a VPN, and 0.0.0.0 to a
 /// blocked name.
-fn is_translated(address: Ipv4Addr) -> bool {
+fn is_translatable(address: Ipv4Addr) -> bool {
     let [first, ..] = address.octets();
-    (1..224).contains(&first) && !address.is_loopback() && !special::is_private(address.into())
+    (1..224).contains(&first) && !address.is_loopback() && !special::is_private_address(address.into())
 }
 
 /// Whether an answer says that the name exists without an IPv6 address. IPv4-mapped addresses do not count (RFC 6147 section
 /// 5.1.4).
 pub(super) fn lacks_ipv6(answer: &Answer<'_>) -> bool {
     let sets = answer.answer.iter().filter(|part| part.rtype == RecordType::AAAA);
-    let mut addresses = sets.flat_map(Part::iter).filter_map(|record| ipv6(record.rdata));
+    let mut addresses = sets.flat_map(Part::iter).filter_map(|record| parse_ipv6(record.rdata));
 
     answer.rcode == Rcode::NOERROR
         && answer.source != Source::Override
@@ -122,18 +122,18 @@ pub(super) fn lacks_ipv6(answer: &Answer<'_>) -> bool {
 }
 
 /// Whether an answer has an IPv4 address that a gateway leads to.
-pub(super) fn has_translated_address(answer: &Answer<'_>) -> bool {
+pub(super) fn has_translatable_address(answer: &Answer<'_>) -> bool {
     let sets = answer.answer.iter().filter(|part| part.rtype == RecordType::A);
-    sets.flat_map(Part::iter).filter_map(|record| ipv4(record.rdata)).any(is_translated)
+    sets.flat_map(Part::iter).filter_map(|record| parse_ipv4(record.rdata)).any(is_translatable)
 }
 
 /// Makes the answer for AAAA from the answer for A. `None` if that has no address to translate.
 ///
 /// The result has no AD, because the prefix is not validated.
-pub(super) fn synthesize(
+pub(super) fn synthesize_aaaa(
     denial: &Answer<'_>,
     mut answer: Answer<'static>,
-    prefixes: &[Prefix],
+    prefixes: &[Nat64Prefix],
 ) -> Option<Answer<'static>> {
     let soa = denial.authority.iter().filter(|part| part.rtype == RecordType::SOA);
     let ttl_max = soa.flat_map(Part::iter).map(|record| record.ttl).fold(DNS64_TTL_MAX, u32::min);
@@ -144,11 +144,11 @@ pub(super) fn synthesize(
     for part in answer.answer.iter().filter(|part| part.rtype == RecordType::A) {
         owner.clone_from(&part.owner);
         for record in part.iter() {
-            let Some(address) = ipv4(record.rdata).filter(|address| is_translated(*address)) else {
+            let Some(address) = parse_ipv4(record.rdata).filter(|address| is_translatable(*address)) else {
                 continue;
             };
             for prefix in prefixes {
-                let made = prefix.embed(address).octets();
+                let made = prefix.embed_ipv4(address).octets();
                 push_record(&mut records, RecordType::AAAA, record.ttl.min(ttl_max), &made);
                 count += 1;
             }
@@ -164,12 +164,12 @@ pub(super) fn synthesize(
     answer.answer.push(Part { owner, rtype, count, records: records.into(), ttl_max: u32::MAX });
     answer.authority.clear();
     answer.authentic = false;
-    answer.add_error(EDE_SYNTHESIZED, "DNS64 has made these addresses from IPv4 addresses");
+    answer.add_extended_error(EDE_SYNTHESIZED, "DNS64 has made these addresses from IPv4 addresses");
     Some(answer)
 }
 
 /// The address whose reverse name below `ip6.arpa` this is.
-pub(super) fn reversed_address(name: &QueryName) -> Option<Ipv6Addr> {
+pub(super) fn parse_reverse_name(name: &QueryName) -> Option<Ipv6Addr> {
     const NIBBLES: usize = 32;
     if name.cut_at(b"\x03ip6\x04arpa\0") != Some(NIBBLES) {
         return None;
@@ -184,8 +184,8 @@ pub(super) fn reversed_address(name: &QueryName) -> Option<Ipv6Addr> {
 }
 
 /// The alias from the reverse name of a made address to that of its IPv4 address (RFC 6147 section 5.3.1).
-pub(super) fn reverse_alias(address: Ipv6Addr, prefixes: &[Prefix]) -> Option<Answer<'static>> {
-    let [a, b, c, d] = prefixes.iter().find_map(|prefix| prefix.extract(address))?.octets();
+pub(super) fn synthesize_reverse_cname(address: Ipv6Addr, prefixes: &[Nat64Prefix]) -> Option<Answer<'static>> {
+    let [a, b, c, d] = prefixes.iter().find_map(|prefix| prefix.extract_ipv4(address))?.octets();
     let target = Name::parse(&format!("{d}.{c}.{b}.{a}.in-addr.arpa")).ok()?;
 
     let alias = Part::made(None, RecordType::CNAME, DNS64_TTL_MAX, target.wire());
@@ -196,11 +196,11 @@ pub(super) fn reverse_alias(address: Ipv6Addr, prefixes: &[Prefix]) -> Option<An
 mod tests {
     use super::*;
 
-    fn prefix(address: &str) -> Option<Prefix> {
-        Prefix::find(address.parse().unwrap())
+    fn prefix(address: &str) -> Option<Nat64Prefix> {
+        Nat64Prefix::from_well_known_address(address.parse().unwrap())
     }
 
-    fn well_known() -> [Prefix; 1] {
+    fn well_known() -> [Nat64Prefix; 1] {
         [prefix("64:ff9b::192.0.0.170").unwrap()]
     }
 
@@ -227,8 +227,8 @@ mod tests {
             let prefix = prefix(discovered).unwrap();
             let made: Ipv6Addr = made.parse().unwrap();
             assert_eq!(prefix.to_string(), shown);
-            assert_eq!(prefix.embed(ipv4), made);
-            assert_eq!(prefix.extract(made), Some(ipv4));
+            assert_eq!(prefix.embed_ipv4(ipv4), made);
+            assert_eq!(prefix.extract_ipv4(made), Some(ipv4));
         }
     }
 
@@ -252,14 +252,14 @@ mod tests {
         let soa = Part::made(None, RecordType::SOA, 40, &special::soa());
         let denial = Answer { authority: vec![soa], ..Answer::default() };
 
-        let made = synthesize(&denial, found, &well_known()).unwrap();
+        let made = synthesize_aaaa(&denial, found, &well_known()).unwrap();
         let types: Vec<RecordType> = made.answer.iter().map(|part| part.rtype).collect();
         assert_eq!(types, [RecordType::CNAME, RecordType::AAAA]);
         assert!(!made.authentic);
 
         let record = made.answer[1].iter().next().unwrap();
         assert_eq!(made.answer[1].owner.as_deref(), Some(target));
-        assert_eq!(ipv6(record.rdata), "64:ff9b::192.0.2.1".parse().ok());
+        assert_eq!(parse_ipv6(record.rdata), "64:ff9b::192.0.2.1".parse().ok());
         assert_eq!(record.ttl, 40);
     }
 
@@ -269,7 +269,7 @@ mod tests {
             [[0, 0, 0, 0], [127, 0, 0, 1], [10, 8, 0, 1], [169, 254, 0, 1], [224, 0, 0, 1]]
         {
             let found = answer_with(vec![Part::made(None, RecordType::A, 300, &address)]);
-            assert!(synthesize(&Answer::default(), found, &well_known()).is_none(), "{address:?}");
+            assert!(synthesize_aaaa(&Answer::default(), found, &well_known()).is_none(), "{address:?}");
         }
     }
 
@@ -290,14 +290,14 @@ mod tests {
 
     #[test]
     fn reverse_names_lead_to_the_ipv4_address() {
-        let read = |text: &str| reversed_address(&QueryName::from(&Name::parse(text).unwrap()));
+        let read = |text: &str| parse_reverse_name(&QueryName::from(&Name::parse(text).unwrap()));
         let name = format!("1.0.2.0.0.0.0.c.{}b.9.f.f.4.6.0.0.ip6.arpa", "0.".repeat(16));
         assert_eq!(read(&name[2..]), None);
         assert_eq!(read(&name.replace('c', "x")), None);
 
-        let alias = reverse_alias(read(&name).unwrap(), &well_known()).unwrap();
+        let alias = synthesize_reverse_cname(read(&name).unwrap(), &well_known()).unwrap();
         let target = Name::parse("1.2.0.192.in-addr.arpa").unwrap();
         assert_eq!(alias.answer[0].iter().next().unwrap().rdata, target.wire());
-        assert!(reverse_alias("2001:db8::c000:201".parse().unwrap(), &well_known()).is_none());
+        assert!(synthesize_reverse_cname("2001:db8::c000:201".parse().unwrap(), &well_known()).is_none());
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use hickory_proto::dnssec::{PublicKey, TrustAnchors};
 
-use super::keys::{ZoneKey, supported_digests};
+use super::keys::{ZoneKey, parse_supported_ds};
 use crate::page::{
     name::Name,
     rdata::{self, Step, Token, Tokens},
@@ -18,7 +18,7 @@ mod bind;
 mod tests;
 
 /// The data of DS records, by zone.
-pub(crate) type Anchors = BTreeMap<Name, Vec<Vec<u8>>>;
+pub(crate) type DsRecordsByZone = BTreeMap<Name, Vec<Vec<u8>>>;
 
 /// Why a text cannot be used as trust anchors.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -32,7 +32,7 @@ pub(crate) enum AnchorError {
 }
 
 /// A DS or DNSKEY record of a file.
-struct Entry {
+struct AnchorRecord {
     zone: Name,
     rtype: RecordType,
     rdata: Vec<u8>,
@@ -41,23 +41,23 @@ struct Entry {
 }
 
 /// The offset of a syntax error in the text, and its cause.
-type Located = (usize, String);
+type SyntaxErrorAt = (usize, String);
 
 /// The keys 20326 and 38696 of the public root.
-pub(crate) fn built_in() -> Vec<Vec<u8>> {
+pub(crate) fn built_in_root_anchors() -> Vec<Vec<u8>> {
     let keys = TrustAnchors::default();
     let digest = |index| {
         let key = keys.get(index)?;
         // The flags 257, and protocol 3.
         let head = [1, 1, 3, u8::from(key.algorithm())];
-        ZoneKey::read(&[&head[..], key.public_bytes()].concat())?.digest(Name::root().wire())
+        ZoneKey::from_dnskey_data(&[&head[..], key.public_bytes()].concat())?.to_ds_data(Name::root().wire())
     };
     (0..keys.len()).filter_map(digest).collect()
 }
 
 /// Reads the anchors of a file. Each zone that it names needs one that can be used.
-pub(crate) fn read(text: &str) -> Result<Anchors, AnchorError> {
-    let entries = if bind::is_statement(text) { bind::read(text) } else { read_records(text) };
+pub(crate) fn parse_anchors(text: &str) -> Result<DsRecordsByZone, AnchorError> {
+    let entries = if bind::starts_with_anchor_statement(text) { bind::parse_statements(text) } else { read_records(text) };
     let entries = entries.map_err(|(at, cause)| {
         let line = 1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count();
         AnchorError::Syntax { line, cause }
@@ -66,32 +66,32 @@ pub(crate) fn read(text: &str) -> Result<Anchors, AnchorError> {
         return Err(AnchorError::Empty);
     }
 
-    let mut anchors = Anchors::new();
+    let mut anchors = DsRecordsByZone::new();
     for entry in entries {
-        let digest = entry.digest();
+        let digest = entry.to_ds_data();
         anchors.entry(entry.zone).or_default().extend(digest);
     }
 
-    if let Some((zone, _)) = anchors.iter().find(|(_, all)| supported_digests(all).is_empty()) {
+    if let Some((zone, _)) = anchors.iter().find(|(_, all)| parse_supported_ds(all).is_empty()) {
         return Err(AnchorError::NoUsableKey(zone.clone()));
     }
     Ok(anchors)
 }
 
-impl Entry {
-    fn digest(&self) -> Option<Vec<u8>> {
+impl AnchorRecord {
+    fn to_ds_data(&self) -> Option<Vec<u8>> {
         if !self.is_trusted {
             return None;
         }
         if self.rtype == RecordType::DS {
             return Some(self.rdata.clone());
         }
-        ZoneKey::read(&self.rdata).filter(|key| !key.is_short())?.digest(self.zone.wire())
+        ZoneKey::from_dnskey_data(&self.rdata).filter(|key| !key.is_short_rsa())?.to_ds_data(self.zone.wire())
     }
 }
 
 /// Reads records as zone files, dig, `dnssec-keygen` and Unbound write them.
-fn read_records(text: &str) -> Result<Vec<Entry>, Located> {
+fn read_records(text: &str) -> Result<Vec<AnchorRecord>, SyntaxErrorAt> {
     let mut tokens = Tokens::new(text.as_bytes());
     let mut entries = Vec::new();
     let mut origin = Name::root();
@@ -121,12 +121,12 @@ fn read_records(text: &str) -> Result<Vec<Entry>, Located> {
         let record = read_record(&line[usize::from(has_owner)..]).map_err(|cause| (at, cause))?;
         let Some((rtype, rdata)) = record else { continue };
         let comment = text.get(last.at..tokens.at()).unwrap_or_default();
-        entries.push(Entry { zone, rtype, rdata, is_trusted: is_trusted_by_unbound(comment) });
+        entries.push(AnchorRecord { zone, rtype, rdata, is_trusted: is_trusted_by_unbound(comment) });
     }
     Ok(entries)
 }
 
-fn next_line<'t>(tokens: &mut Tokens<'t>) -> Result<Vec<Token<'t>>, Located> {
+fn next_line<'t>(tokens: &mut Tokens<'t>) -> Result<Vec<Token<'t>>, SyntaxErrorAt> {
     let mut line = Vec::new();
     loop {
         match tokens.step() {

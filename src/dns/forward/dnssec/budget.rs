@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::Fault;
+use super::ValidationFault;
 use crate::{limits::DNSSEC_WORK_MAX, time::Timestamp};
 
 /// The work that a question has taken, counted in checks of a signature.
@@ -11,19 +11,19 @@ pub(crate) struct WorkBudget(AtomicUsize);
 
 impl WorkBudget {
     /// Counts work before it is done.
-    pub(crate) fn spend(&self, checks: usize) -> Result<(), Fault> {
+    pub(crate) fn spend(&self, checks: usize) -> Result<(), ValidationFault> {
         self.0.fetch_add(checks, Ordering::Relaxed);
-        if self.is_spent() { Err(Fault::TooLarge) } else { Ok(()) }
+        if self.is_exhausted() { Err(ValidationFault::TooLarge) } else { Ok(()) }
     }
 
-    pub(crate) fn is_spent(&self) -> bool {
+    pub(crate) fn is_exhausted(&self) -> bool {
         self.0.load(Ordering::Relaxed) > DNSSEC_WORK_MAX
     }
 }
 
 /// The time and the budget with which records are verified.
 #[derive(Clone, Copy)]
-pub(crate) struct Context<'a> {
+pub(crate) struct VerifyContext<'a> {
     pub now: Timestamp,
     pub work: &'a WorkBudget,
 }

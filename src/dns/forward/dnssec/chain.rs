@@ -9,13 +9,13 @@ use futures_util::{StreamExt, future::maybe_done, stream::FuturesOrdered};
 use tokio::sync::OwnedMutexGuard;
 
 use super::{
-    Bogus, Fault, Link, Trust,
-    budget::Context,
-    record_set::RecordSet,
-    retry::Rejected,
-    route::{Response, Route},
-    validator::{Cut, Validator},
-    zone::{Below, Zone},
+    BogusError, ValidationFault, TrustChainLink, DomainTrust,
+    budget::VerifyContext,
+    record_set::SignedRecordSet,
+    retry::BogusResponses,
+    route::{ServerResponse, ValidationRoute},
+    validator::{ZoneCut, Validator},
+    zone::{DelegationStatus, VerifiedZone},
 };
 use crate::{
     dns::{forward::reply::Kept, query_name::QueryName},
@@ -26,7 +26,7 @@ use crate::{
 
 /// What is expected of the name that a walk leads to.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Goal {
+pub(crate) enum WalkGoal {
     /// Signatures name it as their zone, so every zone on the way should have keys.
     Signer,
     /// It may be in an unsigned zone.
@@ -35,7 +35,7 @@ pub(crate) enum Goal {
 
 /// The queries that are sent for a name before the zone above it is verified.
 #[derive(Clone, Copy)]
-enum Queries {
+enum PrefetchQueries {
     /// For a trust anchor.
     Keys,
     Digests,
@@ -43,26 +43,26 @@ enum Queries {
 }
 
 /// The unverified responses for a name, or the result that another walk has cached meanwhile.
-struct Prefetched {
+struct PrefetchedResponses {
     /// Other walks wait for the result while this is held.
     _lock: OwnedMutexGuard<()>,
-    cached: Option<Result<Cut, Bogus>>,
-    digests: Option<Response>,
-    keys: Option<Response>,
+    cached: Option<Result<ZoneCut, BogusError>>,
+    digests: Option<ServerResponse>,
+    keys: Option<ServerResponse>,
 }
 
 impl Validator {
-    pub(super) fn context<'a>(&self, route: Route<'a>) -> Context<'a> {
-        Context { now: (self.settings.clock)(), work: route.work }
+    pub(super) fn verify_context<'a>(&self, route: ValidationRoute<'a>) -> VerifyContext<'a> {
+        VerifyContext { now: (self.settings.clock)(), work: route.work }
     }
 
     /// The label of a name at which its chain of trust begins, and the DS data of that zone. `None` if the name is exempt.
-    pub(super) fn anchor<'a>(
+    pub(super) fn find_trust_anchor<'a>(
         &'a self,
-        route: Route<'a>,
+        route: ValidationRoute<'a>,
         name: &QueryName,
     ) -> Option<(usize, &'a [Vec<u8>])> {
-        let (label, Trust::Anchor(digests)) = self.settings.closest(name) else { return None };
+        let (label, DomainTrust::Anchor(digests)) = self.settings.find_closest_trust_setting(name) else { return None };
 
         match route.delegated {
             Some(it) => Some((name.cut_at(it.zone.name.wire()).unwrap_or(0), &it.zone.digests[..])),
@@ -71,35 +71,35 @@ impl Validator {
     }
 
     /// The signed zone that has a name, or `None` if the name needs no signature. `links` gets the zones on the way.
-    pub(super) async fn zone_of(
+    pub(super) async fn find_signed_zone(
         &self,
-        route: Route<'_>,
+        route: ValidationRoute<'_>,
         name: &QueryName,
-        goal: Goal,
-        mut links: Option<&mut Vec<Link>>,
-    ) -> Result<Option<Arc<Zone>>, Bogus> {
-        let Some((top, anchor)) = self.anchor(route, name) else { return Ok(None) };
-        let mut zone: Option<Arc<Zone>> = None;
+        goal: WalkGoal,
+        mut links: Option<&mut Vec<TrustChainLink>>,
+    ) -> Result<Option<Arc<VerifiedZone>>, BogusError> {
+        let Some((top, anchor)) = self.find_trust_anchor(route, name) else { return Ok(None) };
+        let mut zone: Option<Arc<VerifiedZone>> = None;
         let mut pending = FuturesOrdered::new();
-        let mut expects_unsigned = goal == Goal::AnyName;
+        let mut expects_unsigned = goal == WalkGoal::AnyName;
 
         for label in (0..=top).rev() {
             let here = name.suffix(label);
             let cached =
-                if pending.is_empty() { self.cached(&route.cache_key(here)) } else { None };
+                if pending.is_empty() { self.cached_zone_cut(&route.cache_key(here)) } else { None };
 
             if cached.is_none() && pending.is_empty() {
-                let batch = batch(label, name.labels(), expects_unsigned);
+                let batch = prefetch_label_range(label, name.labels(), expects_unsigned);
                 let lowest = *batch.start();
                 for next in batch.rev() {
                     let queries = if next == top {
-                        Queries::Keys
-                    } else if next == lowest && goal == Goal::AnyName {
-                        Queries::Digests
+                        PrefetchQueries::Keys
+                    } else if next == lowest && goal == WalkGoal::AnyName {
+                        PrefetchQueries::Digests
                     } else {
-                        Queries::Both
+                        PrefetchQueries::Both
                     };
-                    pending.push_back(Box::pin(self.prefetch(route, name.suffix(next), queries)));
+                    pending.push_back(Box::pin(self.prefetch_ds_and_keys(route, name.suffix(next), queries)));
                 }
                 expects_unsigned = false;
             }
@@ -108,18 +108,18 @@ impl Validator {
                 Some(cut) => cut?,
                 None => {
                     let prefetched = pending.next().await.expect("a batch has its first label");
-                    Box::pin(self.cut(route, here, zone.as_deref(), anchor, prefetched)).await?
+                    Box::pin(self.verify_and_cache_zone_cut(route, here, zone.as_deref(), anchor, prefetched)).await?
                 }
             };
             zone = match cut {
-                Cut::None => continue,
-                Cut::Unsigned => None,
-                Cut::Signed(below) => Some(below),
+                ZoneCut::None => continue,
+                ZoneCut::Unsigned => None,
+                ZoneCut::Signed(below) => Some(below),
             };
 
             if let Some((links, here)) = links.as_mut().zip(QueryName::read(here)) {
-                let keys = zone.as_ref().map(|zone| zone.tags()).unwrap_or_default();
-                links.push(Link { zone: here.to_name(), keys });
+                let keys = zone.as_ref().map(|zone| zone.key_tags()).unwrap_or_default();
+                links.push(TrustChainLink { zone: here.to_name(), keys });
             }
             if zone.is_none() {
                 break;
@@ -129,24 +129,24 @@ impl Validator {
     }
 
     /// Takes the lock of a name, and sends its queries.
-    async fn prefetch(&self, route: Route<'_>, name: &[u8], queries: Queries) -> Prefetched {
-        let guard = self.lock_of(route.cache_key(name)).lock_owned().await;
-        let cached = self.cached(&route.cache_key(name));
-        let mut prefetched = Prefetched { _lock: guard, cached, digests: None, keys: None };
+    async fn prefetch_ds_and_keys(&self, route: ValidationRoute<'_>, name: &[u8], queries: PrefetchQueries) -> PrefetchedResponses {
+        let guard = self.fetch_lock_for(route.cache_key(name)).lock_owned().await;
+        let cached = self.cached_zone_cut(&route.cache_key(name));
+        let mut prefetched = PrefetchedResponses { _lock: guard, cached, digests: None, keys: None };
         if prefetched.cached.is_some() {
             return prefetched;
         }
 
         let name = QueryName::read(name).unwrap_or(QueryName::ROOT);
         match queries {
-            Queries::Keys => {
-                prefetched.keys = Some(route.ask(&name, RecordType::DNSKEY, &[]).await);
+            PrefetchQueries::Keys => {
+                prefetched.keys = Some(route.query_with_signatures(&name, RecordType::DNSKEY, &[]).await);
             }
-            Queries::Digests => {
-                prefetched.digests = Some(route.ask(&name, RecordType::DS, &[]).await);
+            PrefetchQueries::Digests => {
+                prefetched.digests = Some(route.query_with_signatures(&name, RecordType::DS, &[]).await);
             }
-            Queries::Both => {
-                let (digests, keys) = Box::pin(ask_both(route, &name)).await;
+            PrefetchQueries::Both => {
+                let (digests, keys) = Box::pin(query_ds_and_dnskey(route, &name)).await;
                 prefetched.digests = Some(digests);
                 prefetched.keys = keys;
             }
@@ -155,23 +155,23 @@ impl Validator {
     }
 
     /// Verifies and caches which zone begins at a name whose parent is in `above`. Without that zone, `anchor` proves its keys.
-    async fn cut(
+    async fn verify_and_cache_zone_cut(
         &self,
-        route: Route<'_>,
+        route: ValidationRoute<'_>,
         name: &[u8],
-        above: Option<&Zone>,
+        above: Option<&VerifiedZone>,
         anchor: &[Vec<u8>],
-        mut prefetched: Prefetched,
-    ) -> Result<Cut, Bogus> {
+        mut prefetched: PrefetchedResponses,
+    ) -> Result<ZoneCut, BogusError> {
         if let Some(cut) = prefetched.cached.take() {
             return cut;
         }
 
         let name = QueryName::read(name).unwrap_or(QueryName::ROOT);
-        let verified = self.verify_cut(route, &name, above, anchor, &mut prefetched).await;
+        let verified = self.verify_zone_cut(route, &name, above, anchor, &mut prefetched).await;
 
         // The spent budget of one question says nothing about this zone.
-        if verified.is_err() && route.work.is_spent() {
+        if verified.is_err() && route.work.is_exhausted() {
             return verified.map(|(cut, _)| cut);
         }
 
@@ -179,8 +179,8 @@ impl Validator {
             Ok((_, ttl)) => Duration::from_secs(u64::from(*ttl)).min(FORWARD_TTL_MAX),
             Err(bogus) => match bogus.fault {
                 // The zone above may have a new key, with which the name is tried again.
-                Fault::UnknownKey(_) => Duration::ZERO,
-                Fault::Unanswered => FORWARD_PROBE_EVERY,
+                ValidationFault::UnknownKey(_) => Duration::ZERO,
+                ValidationFault::Unanswered => FORWARD_PROBE_EVERY,
                 _ => FORWARD_FAILURE_TTL,
             },
         };
@@ -188,115 +188,115 @@ impl Validator {
         let cut = verified.map(|(cut, _)| cut);
         if name.labels() == 0 {
             // Other problems name the upstreams that are silent or remove signatures.
-            let is_own = |bogus: &Bogus| !matches!(bogus.fault, Fault::Unanswered | Fault::Unsigned);
+            let is_own = |bogus: &BogusError| !matches!(bogus.fault, ValidationFault::Unanswered | ValidationFault::Unsigned);
             *lock(&self.root_failure) = cut.clone().err().filter(is_own);
         }
-        self.store(route.cache_key(name.wire()), cut.clone(), lifetime);
+        self.cache_zone_cut(route.cache_key(name.wire()), cut.clone(), lifetime);
         cut
     }
 
-    /// The result of [`Validator::cut`] and its TTL.
-    async fn verify_cut(
+    /// The result of [`Validator::verify_and_cache_zone_cut`] and its TTL.
+    async fn verify_zone_cut(
         &self,
-        route: Route<'_>,
+        route: ValidationRoute<'_>,
         name: &QueryName,
-        above: Option<&Zone>,
+        above: Option<&VerifiedZone>,
         anchor: &[Vec<u8>],
-        prefetched: &mut Prefetched,
-    ) -> Result<(Cut, u32), Bogus> {
+        prefetched: &mut PrefetchedResponses,
+    ) -> Result<(ZoneCut, u32), BogusError> {
         let (below, ttl) = match above {
-            Some(above) => self.below(route, name, above, prefetched.digests.take()).await?,
-            None => (Below::Signed(anchor.to_vec()), u32::MAX),
+            Some(above) => self.query_delegation_status(route, name, above, prefetched.digests.take()).await?,
+            None => (DelegationStatus::Signed(anchor.to_vec()), u32::MAX),
         };
         let digests = match below {
-            Below::Inside => return Ok((Cut::None, ttl)),
-            Below::Unsigned => return Ok((Cut::Unsigned, ttl)),
-            Below::Signed(digests) => digests,
+            DelegationStatus::Inside => return Ok((ZoneCut::None, ttl)),
+            DelegationStatus::Unsigned => return Ok((ZoneCut::Unsigned, ttl)),
+            DelegationStatus::Signed(digests) => digests,
         };
 
-        let verify = |kept: &Kept| Zone::from_keys(name, &digests, kept, self.context(route));
+        let verify = |kept: &Kept| VerifiedZone::from_dnskey_response(name, &digests, kept, self.verify_context(route));
         let keys = prefetched.keys.take();
-        let (zone, keys_ttl) = self.ask(route, name, RecordType::DNSKEY, keys, verify).await?;
+        let (zone, keys_ttl) = self.query_until_verified(route, name, RecordType::DNSKEY, keys, verify).await?;
 
-        if let Some(zone) = zone.as_ref().filter(|zone| zone.may_sign_weakly()) {
-            let verify = |kept: &Kept| zone.signs_weakly(kept, self.context(route));
-            if Box::pin(self.ask(route, name, RecordType::SOA, None, verify)).await? {
-                return Ok((Cut::Unsigned, ttl.min(keys_ttl)));
+        if let Some(zone) = zone.as_ref().filter(|zone| zone.may_sign_with_short_key()) {
+            let verify = |kept: &Kept| zone.signs_only_with_short_key(kept, self.verify_context(route));
+            if Box::pin(self.query_until_verified(route, name, RecordType::SOA, None, verify)).await? {
+                return Ok((ZoneCut::Unsigned, ttl.min(keys_ttl)));
             }
         }
 
-        let cut = zone.map_or(Cut::Unsigned, |zone| Cut::Signed(Arc::new(zone)));
+        let cut = zone.map_or(ZoneCut::Unsigned, |zone| ZoneCut::Signed(Arc::new(zone)));
         Ok((cut, ttl.min(keys_ttl)))
     }
 
     /// What `above` says about the DS records of a name, and for how many seconds.
-    pub(super) async fn below(
+    pub(super) async fn query_delegation_status(
         &self,
-        route: Route<'_>,
+        route: ValidationRoute<'_>,
         name: &QueryName,
-        above: &Zone,
-        prefetched: Option<Response>,
-    ) -> Result<(Below, u32), Bogus> {
-        let verify = |kept: &Kept| above.below(name, kept, self.context(route));
-        self.ask(route, name, RecordType::DS, prefetched, verify).await
+        above: &VerifiedZone,
+        prefetched: Option<ServerResponse>,
+    ) -> Result<(DelegationStatus, u32), BogusError> {
+        let verify = |kept: &Kept| above.verify_ds_response(name, kept, self.verify_context(route));
+        self.query_until_verified(route, name, RecordType::DS, prefetched, verify).await
     }
 
     /// Asks one server after the other until a response is verified.
-    async fn ask<T>(
+    async fn query_until_verified<T>(
         &self,
-        route: Route<'_>,
+        route: ValidationRoute<'_>,
         name: &QueryName,
         qtype: RecordType,
-        mut prefetched: Option<Response>,
-        verify: impl Fn(&Kept) -> Result<T, Bogus>,
-    ) -> Result<T, Bogus> {
-        let mut rejected = Rejected::default();
+        mut prefetched: Option<ServerResponse>,
+        verify: impl Fn(&Kept) -> Result<T, BogusError>,
+    ) -> Result<T, BogusError> {
+        let mut rejected = BogusResponses::default();
         loop {
             let response = match prefetched.take() {
                 Some(response) => response,
-                None => route.ask(name, qtype, &rejected.servers).await,
+                None => route.query_with_signatures(name, qtype, &rejected.servers).await,
             };
             let Ok((server, kept)) = response else { break };
 
-            self.note_response(route, server, &kept);
+            self.record_response(route, server, &kept);
             let bogus = match verify(&kept) {
                 Ok(verified) => return Ok(verified),
-                Err(bogus) if route.work.is_spent() => return Err(bogus),
+                Err(bogus) if route.work.is_exhausted() => return Err(bogus),
                 Err(bogus) => bogus,
             };
-            self.reject(route, &mut rejected, server, &kept, bogus).await;
+            self.record_bogus_response(route, &mut rejected, server, &kept, bogus).await;
         }
-        Err(rejected.reason.unwrap_or_else(|| Bogus::new(name.wire(), qtype, Fault::Unanswered)))
+        Err(rejected.reason.unwrap_or_else(|| BogusError::new(name.wire(), qtype, ValidationFault::Unanswered)))
     }
 }
 
 /// The labels of a name whose queries are sent together, from `first` down.
 ///
 /// Most unsigned zones begin right below a top-level domain, so queries for deeper names would be wasted.
-fn batch(first: usize, labels: usize, expects_unsigned: bool) -> RangeInclusive<usize> {
+fn prefetch_label_range(first: usize, labels: usize, expects_unsigned: bool) -> RangeInclusive<usize> {
     let lowest = if expects_unsigned { first.min(labels.saturating_sub(2)) } else { 0 };
     lowest.max((first + 1).saturating_sub(DNSSEC_LABELS_AT_ONCE))..=first
 }
 
 /// Asks for the DS and DNSKEY records of a name at once. It does not wait for the keys of a name that has no DS.
-async fn ask_both(route: Route<'_>, name: &QueryName) -> (Response, Option<Response>) {
-    let mut digests = pin!(route.ask(name, RecordType::DS, &[]));
-    let mut keys = pin!(maybe_done(route.ask(name, RecordType::DNSKEY, &[])));
+async fn query_ds_and_dnskey(route: ValidationRoute<'_>, name: &QueryName) -> (ServerResponse, Option<ServerResponse>) {
+    let mut digests = pin!(route.query_with_signatures(name, RecordType::DS, &[]));
+    let mut keys = pin!(maybe_done(route.query_with_signatures(name, RecordType::DNSKEY, &[])));
 
     let response = tokio::select! {
         biased;
         response = &mut digests => response,
         () = &mut keys => digests.await,
     };
-    if has_digests(&response, name) {
+    if has_ds_records(&response, name) {
         keys.as_mut().await;
     }
     (response, keys.take_output())
 }
 
-fn has_digests(response: &Response, name: &QueryName) -> bool {
+fn has_ds_records(response: &ServerResponse, name: &QueryName) -> bool {
     let Ok((_, kept)) = response else { return false };
-    RecordSet::find(&kept.answer, name.wire(), RecordType::DS).is_some()
+    SignedRecordSet::find(&kept.answer, name.wire(), RecordType::DS).is_some()
 }
 
 #[cfg(test)]
@@ -305,12 +305,12 @@ mod tests {
 
     #[test]
     fn batches_are_bounded() {
-        assert_eq!(batch(3, 3, false), 0..=3);
-        assert_eq!(batch(34, 34, false), 35 - DNSSEC_LABELS_AT_ONCE..=34);
+        assert_eq!(prefetch_label_range(3, 3, false), 0..=3);
+        assert_eq!(prefetch_label_range(34, 34, false), 35 - DNSSEC_LABELS_AT_ONCE..=34);
 
         // From the root to the second level, or else only the first unknown label.
-        assert_eq!(batch(5, 5, true), 3..=5);
-        assert_eq!(batch(2, 5, true), 2..=2);
-        assert_eq!(batch(0, 0, true), 0..=0);
+        assert_eq!(prefetch_label_range(5, 5, true), 3..=5);
+        assert_eq!(prefetch_label_range(2, 5, true), 2..=2);
+        assert_eq!(prefetch_label_range(0, 0, true), 0..=0);
     }
 }

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use super::{Bogus, Fault, is_private};
+use super::{BogusError, ValidationFault, is_private_name};
 use crate::{
     dns::{forward::reply::Kept, query_name::QueryName},
     limits::{FORGED_DOMAINS_MIN, FORGERY_LIFETIME},
@@ -15,25 +15,25 @@ use crate::{
 
 /// The results of validation in one network.
 #[derive(Debug, Default)]
-pub(crate) struct Forgeries {
+pub(crate) struct ForgeryDetector {
     /// By the index of the upstream.
-    suspects: BTreeMap<usize, Suspect>,
+    suspects: BTreeMap<usize, SuspectUpstream>,
     refused: u64,
     last_refused: Tick,
 }
 
 #[derive(Debug, Default)]
-struct Suspect {
+struct SuspectUpstream {
     /// The last domains with bogus addresses, and when they came. At most [`FORGED_DOMAINS_MIN`].
     domains: Vec<(Box<[u8]>, Tick)>,
     /// When its answer last failed for lack of the root's keys.
     keyless_at: Option<Tick>,
 }
 
-impl Forgeries {
+impl ForgeryDetector {
     /// Records that the answer of an upstream was refused.
-    pub(crate) fn note_bogus(&mut self, upstream: usize, qtype: RecordType, bogus: &Bogus, now: Tick) {
-        use Fault::*;
+    pub(crate) fn record_bogus_answer(&mut self, upstream: usize, qtype: RecordType, bogus: &BogusError, now: Tick) {
+        use ValidationFault::*;
         let suspect = self.suspects.entry(upstream).or_default();
         if bogus.fault == Unanswered && bogus.name.is_root() {
             suspect.keyless_at = Some(now);
@@ -55,7 +55,7 @@ impl Forgeries {
     }
 
     /// Records that the answer of an upstream was accepted.
-    pub(crate) fn note_valid(
+    pub(crate) fn record_valid_answer(
         &mut self,
         upstream: usize,
         name: &QueryName,
@@ -65,7 +65,7 @@ impl Forgeries {
         let Some(suspect) = self.suspects.get_mut(&upstream) else { return };
 
         // A private name is accepted without any key.
-        if !is_private(name) {
+        if !is_private_name(name) {
             suspect.keyless_at = None;
         }
         if qtype == RecordType::A && answer.authentic && !answer.negative {
@@ -87,7 +87,7 @@ impl Forgeries {
     }
 
     /// The number of responses with wrong or missing signatures, and the age of the last one.
-    pub(crate) fn refused(&self, now: Tick) -> Option<(u64, Duration)> {
+    pub(crate) fn refusal_count_and_age(&self, now: Tick) -> Option<(u64, Duration)> {
         (self.refused > 0).then(|| (self.refused, now.since(self.last_refused)))
     }
 }
@@ -97,33 +97,33 @@ mod tests {
     use super::*;
     use crate::page::name::Name;
 
-    fn refuse(forgeries: &mut Forgeries, name: &str, fault: Fault) {
-        let bogus = Bogus { name: Name::parse(name).unwrap(), rtype: RecordType::A, fault };
-        forgeries.note_bogus(0, RecordType::A, &bogus, Tick::START);
+    fn refuse(forgeries: &mut ForgeryDetector, name: &str, fault: ValidationFault) {
+        let bogus = BogusError { name: Name::parse(name).unwrap(), rtype: RecordType::A, fault };
+        forgeries.record_bogus_answer(0, RecordType::A, &bogus, Tick::START);
     }
 
-    fn accept(forgeries: &mut Forgeries, name: &str, qtype: RecordType, authentic: bool) {
+    fn accept(forgeries: &mut ForgeryDetector, name: &str, qtype: RecordType, authentic: bool) {
         let name = QueryName::from(&Name::parse(name).unwrap());
-        forgeries.note_valid(0, &name, qtype, &Kept { authentic, ..Kept::default() });
+        forgeries.record_valid_answer(0, &name, qtype, &Kept { authentic, ..Kept::default() });
     }
 
     #[test]
     fn broken_domains_are_not_blamed_on_the_upstream() {
-        let mut forgeries = Forgeries::default();
+        let mut forgeries = ForgeryDetector::default();
         for name in ["a.one.org", "b.one.org", "c.one.org", "two.org"] {
-            refuse(&mut forgeries, name, Fault::WrongSignature);
+            refuse(&mut forgeries, name, ValidationFault::WrongSignature);
         }
-        refuse(&mut forgeries, "three.org", Fault::Expired);
+        refuse(&mut forgeries, "three.org", ValidationFault::Expired);
 
         assert!(!forgeries.is_forging(0, Tick::START));
-        assert_eq!(forgeries.refused(Tick(2000)), Some((4, Duration::from_secs(2))));
+        assert_eq!(forgeries.refusal_count_and_age(Tick(2000)), Some((4, Duration::from_secs(2))));
     }
 
     #[test]
     fn only_a_signed_address_or_time_clears_a_forger() {
-        let mut forgeries = Forgeries::default();
+        let mut forgeries = ForgeryDetector::default();
         for name in ["one.org", "two.org", "three.org"] {
-            refuse(&mut forgeries, name, Fault::Unsigned);
+            refuse(&mut forgeries, name, ValidationFault::Unsigned);
         }
         accept(&mut forgeries, "one.org", RecordType::AAAA, true);
         accept(&mut forgeries, "unsigned.org", RecordType::A, false);
@@ -137,11 +137,11 @@ mod tests {
 
     #[test]
     fn keys_are_withheld_until_a_public_name_passes() {
-        let mut forgeries = Forgeries::default();
-        refuse(&mut forgeries, "one.org", Fault::Unanswered);
+        let mut forgeries = ForgeryDetector::default();
+        refuse(&mut forgeries, "one.org", ValidationFault::Unanswered);
         assert!(!forgeries.withholds_keys(0, Tick::START));
 
-        refuse(&mut forgeries, ".", Fault::Unanswered);
+        refuse(&mut forgeries, ".", ValidationFault::Unanswered);
         accept(&mut forgeries, "tv.lan", RecordType::A, false);
         assert!(forgeries.withholds_keys(0, Tick::START));
 

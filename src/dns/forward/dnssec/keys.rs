@@ -9,9 +9,9 @@ use hickory_proto::{
 };
 
 use super::{
-    Fault,
-    budget::Context,
-    record_set::{RecordSet, Signature, convert, hickory_name},
+    ValidationFault,
+    budget::VerifyContext,
+    record_set::{SignedRecordSet, Rrsig, to_hickory_rdata, to_hickory_name},
     short_rsa,
 };
 use crate::{
@@ -31,8 +31,8 @@ pub(crate) struct ZoneKey {
 
 impl ZoneKey {
     /// Reads the data of a DNSKEY record. `None` if the key is malformed, revoked or no zone key.
-    pub(crate) fn read(rdata: &[u8]) -> Option<ZoneKey> {
-        match convert(RecordType::DNSKEY, rdata.to_vec()) {
+    pub(crate) fn from_dnskey_data(rdata: &[u8]) -> Option<ZoneKey> {
+        match to_hickory_rdata(RecordType::DNSKEY, rdata.to_vec()) {
             RData::DNSSEC(DNSSECRData::DNSKEY(data)) if data.zone_key() && !data.revoke() => {
                 Some(ZoneKey { tag: DNSKEY::calculate_key_tag_internal(rdata), data })
             }
@@ -41,14 +41,14 @@ impl ZoneKey {
     }
 
     /// The data of a DS record for this key, with SHA-256.
-    pub(crate) fn digest(&self, zone: &[u8]) -> Option<Vec<u8>> {
-        let hash = self.data.to_digest(&hickory_name(zone), DigestType::SHA256).ok()?;
+    pub(crate) fn to_ds_data(&self, zone: &[u8]) -> Option<Vec<u8>> {
+        let hash = self.data.to_digest(&to_hickory_name(zone), DigestType::SHA256).ok()?;
         let head = [self.algorithm(), u8::from(DigestType::SHA256)];
         Some([&self.tag.to_be_bytes()[..], &head[..], hash.as_ref()].concat())
     }
 
     /// Whether a DS record of `zone` stands for this key.
-    pub(crate) fn matches(&self, digest: &DS, zone: &rr::Name) -> bool {
+    pub(crate) fn matches_ds(&self, digest: &DS, zone: &rr::Name) -> bool {
         digest.key_tag() == self.tag
             && u8::from(digest.algorithm()) == self.algorithm()
             && digest.covers(zone, &self.data).unwrap_or(false)
@@ -60,12 +60,12 @@ impl ZoneKey {
     }
 
     /// Whether it is an RSA key that is too short to be trusted (RFC 3110 section 2).
-    pub(crate) fn is_short(&self) -> bool {
-        self.short_parts().is_some()
+    pub(crate) fn is_short_rsa(&self) -> bool {
+        self.short_rsa_components().is_some()
     }
 
     /// The exponent and the modulus of a short key.
-    fn short_parts(&self) -> Option<(&[u8], &[u8])> {
+    fn short_rsa_components(&self) -> Option<(&[u8], &[u8])> {
         if !RSA_ALGORITHMS.contains(&self.algorithm()) {
             return None;
         }
@@ -84,12 +84,12 @@ impl ZoneKey {
         u8::from(self.data.public_key().algorithm())
     }
 
-    fn has_signed(&self, signature: &Signature<'_>, records: &[rr::Record]) -> bool {
-        let parsed = convert(RecordType::RRSIG, signature.record.rdata.to_vec());
+    fn verify_signature(&self, signature: &Rrsig<'_>, records: &[rr::Record]) -> bool {
+        let parsed = to_hickory_rdata(RecordType::RRSIG, signature.record.rdata.to_vec());
         let RData::DNSSEC(DNSSECRData::RRSIG(parsed)) = parsed else { return false };
-        let owner = hickory_name(&signature.record.owner);
+        let owner = to_hickory_name(&signature.record.owner);
 
-        if let Some((exponent, modulus)) = self.short_parts() {
+        if let Some((exponent, modulus)) = self.short_rsa_components() {
             let Ok(signed) = TBS::from_input(&owner, DNSClass::IN, parsed.input(), records.iter())
             else {
                 return false;
@@ -108,8 +108,8 @@ impl ZoneKey {
 }
 
 /// Reads the data of DS records, and skips unknown algorithms and digest types (RFC 4035 section 5.2).
-pub(crate) fn supported_digests(digests: &[Vec<u8>]) -> Vec<DS> {
-    let read = |rdata: &Vec<u8>| match convert(RecordType::DS, rdata.clone()) {
+pub(crate) fn parse_supported_ds(digests: &[Vec<u8>]) -> Vec<DS> {
+    let read = |rdata: &Vec<u8>| match to_hickory_rdata(RecordType::DS, rdata.clone()) {
         RData::DNSSEC(DNSSECRData::DS(digest)) => Some(digest),
         _ => None,
     };
@@ -129,22 +129,22 @@ pub(crate) fn supported_digests(digests: &[Vec<u8>]) -> Vec<DS> {
 /// Verifies that one of the keys of `zone` has signed a set, and returns its TTL (RFC 4035 section 5.3).
 ///
 /// `unknown` is the fault if no signature names one of the keys.
-pub(crate) fn verify(
-    set: &RecordSet<'_>,
+pub(crate) fn verify_record_set(
+    set: &SignedRecordSet<'_>,
     zone: &[u8],
     keys: &[ZoneKey],
-    unknown: Fault,
-    context: Context<'_>,
-) -> Result<u32, Fault> {
-    if set.signer() != Some(zone) {
-        return Err(Fault::Unsigned);
+    unknown: ValidationFault,
+    context: VerifyContext<'_>,
+) -> Result<u32, ValidationFault> {
+    if set.signer_name() != Some(zone) {
+        return Err(ValidationFault::Unsigned);
     }
     // A zone has no wildcard above its apex.
-    if set.encloser().is_some_and(|label| set.owner.suffix(label).len() < zone.len()) {
-        return Err(Fault::WrongSignature);
+    if set.wildcard_encloser_label().is_some_and(|label| set.owner.suffix(label).len() < zone.len()) {
+        return Err(ValidationFault::WrongSignature);
     }
 
-    let records = set.converted();
+    let records = set.to_hickory_records();
     let mut faults = Vec::new();
     for signature in &set.signatures {
         let is_named =
@@ -157,8 +157,8 @@ pub(crate) fn verify(
 
         // The dates of a forged signature mean nothing, and must not pass for a wrong clock.
         context.work.spend(named.len() * (1 + records.len() / DNSSEC_RECORDS_PER_CHECK))?;
-        if !named.iter().any(|key| key.has_signed(signature, &records)) {
-            faults.push(Fault::WrongSignature);
+        if !named.iter().any(|key| key.verify_signature(signature, &records)) {
+            faults.push(ValidationFault::WrongSignature);
             continue;
         }
 
@@ -168,6 +168,6 @@ pub(crate) fn verify(
         }
     }
 
-    let by_priority = [Fault::WrongSignature, Fault::NotYetValid, Fault::Expired];
+    let by_priority = [ValidationFault::WrongSignature, ValidationFault::NotYetValid, ValidationFault::Expired];
     Err(by_priority.into_iter().find(|fault| faults.contains(fault)).unwrap_or(unknown))
 }

@@ -5,11 +5,11 @@ use hickory_proto::{
     serialize::binary::{BinDecoder, Restrict},
 };
 
-use super::{Bogus, Fault};
+use super::{BogusError, ValidationFault};
 use crate::{
     dns::{
         convert::read_name,
-        forward::reply::{Record, canonical},
+        forward::reply::{Record, canonicalize_rdata},
         query_name::{QueryName, name_len},
     },
     limits::{DNSSEC_SIGNATURES_MAX, DNSSEC_SKEW_MAX, DNSSEC_SKEW_MIN},
@@ -18,16 +18,16 @@ use crate::{
 };
 
 /// The records of one owner and type. There is at least one.
-pub(crate) struct RecordSet<'r> {
+pub(crate) struct SignedRecordSet<'r> {
     pub owner: QueryName,
     pub rtype: RecordType,
     pub records: Vec<&'r Record>,
     /// The signatures by the deepest zone that can have the records.
-    pub signatures: Vec<Signature<'r>>,
+    pub signatures: Vec<Rrsig<'r>>,
 }
 
 /// An RRSIG record (RFC 4034 section 3.1).
-pub(crate) struct Signature<'r> {
+pub(crate) struct Rrsig<'r> {
     pub record: &'r Record,
     covered: RecordType,
     pub algorithm: u8,
@@ -42,11 +42,11 @@ pub(crate) struct Signature<'r> {
     signer: &'r [u8],
 }
 
-impl<'r> Signature<'r> {
-    fn read(record: &'r Record) -> Option<Signature<'r>> {
+impl<'r> Rrsig<'r> {
+    fn parse(record: &'r Record) -> Option<Rrsig<'r>> {
         let (head, rest) = record.rdata.split_first_chunk::<18>()?;
         let number = |at: usize| [head[at], head[at + 1], head[at + 2], head[at + 3]];
-        Some(Signature {
+        Some(Rrsig {
             record,
             covered: RecordType(u16::from_be_bytes([head[0], head[1]])),
             algorithm: head[2],
@@ -60,7 +60,7 @@ impl<'r> Signature<'r> {
     }
 
     /// For how many seconds it may be cached. The clocks of signer and validator may differ by a tenth of its lifetime.
-    pub(crate) fn seconds_left(&self, now: Timestamp) -> Result<u32, Fault> {
+    pub(crate) fn seconds_left(&self, now: Timestamp) -> Result<u32, ValidationFault> {
         // Serial number arithmetic (RFC 4034 section 3.1.5).
         let between = |from: u32, to: u32| i64::from(to.wrapping_sub(from).cast_signed());
         let lifetime = between(self.begins, self.expires);
@@ -68,10 +68,10 @@ impl<'r> Signature<'r> {
         let left = between(now.0 as u32, self.expires);
 
         if lifetime < 0 || left < -skew {
-            return Err(Fault::Expired);
+            return Err(ValidationFault::Expired);
         }
         if between(now.0 as u32, self.begins) > skew {
-            return Err(Fault::NotYetValid);
+            return Err(ValidationFault::NotYetValid);
         }
 
         let left = if left > 0 { left } else { left + skew };
@@ -79,56 +79,56 @@ impl<'r> Signature<'r> {
     }
 }
 
-impl<'r> RecordSet<'r> {
+impl<'r> SignedRecordSet<'r> {
     /// Finds a set in a section of a response.
-    pub(crate) fn find(section: &'r [Record], owner: &[u8], rtype: RecordType) -> Option<RecordSet<'r>> {
+    pub(crate) fn find(section: &'r [Record], owner: &[u8], rtype: RecordType) -> Option<SignedRecordSet<'r>> {
         let of_type =
             |rtype| section.iter().filter(move |record| record.rtype == rtype && *record.owner == *owner);
         let records: Vec<&Record> = of_type(rtype).collect();
         records.first()?;
         let owner = QueryName::read(owner)?;
         // A DS belongs to the zone above its owner.
-        let is_above = |signature: &Signature<'_>| {
+        let is_above = |signature: &Rrsig<'_>| {
             let cut = owner.cut_at(&signature.signer.to_ascii_lowercase());
             cut.is_some_and(|cut| cut > 0 || rtype != RecordType::DS)
         };
-        let mut signatures: Vec<Signature<'r>> = of_type(RecordType::RRSIG)
-            .filter_map(Signature::read)
+        let mut signatures: Vec<Rrsig<'r>> = of_type(RecordType::RRSIG)
+            .filter_map(Rrsig::parse)
             .filter(|signature| signature.covered == rtype && is_above(signature))
             .collect();
-        let rank = |signature: &Signature<'_>| (signature.signer.len(), signature.labels);
+        let rank = |signature: &Rrsig<'_>| (signature.signer.len(), signature.labels);
         let best = signatures.iter().map(rank).max();
         signatures.retain(|signature| Some(rank(signature)) == best);
         signatures.truncate(DNSSEC_SIGNATURES_MAX);
-        Some(RecordSet { owner, rtype, records, signatures })
+        Some(SignedRecordSet { owner, rtype, records, signatures })
     }
 
     /// The first `most` sets of a section for whose records `is_wanted` holds.
-    pub(crate) fn all(
+    pub(crate) fn find_all(
         section: &'r [Record],
         most: usize,
         is_wanted: impl Fn(&Record) -> bool,
-    ) -> Vec<RecordSet<'r>> {
-        let mut sets: Vec<RecordSet<'r>> = Vec::new();
+    ) -> Vec<SignedRecordSet<'r>> {
+        let mut sets: Vec<SignedRecordSet<'r>> = Vec::new();
         for record in section.iter().filter(|record| record.rtype != RecordType::RRSIG && is_wanted(record)) {
-            let is_its = |set: &RecordSet<'_>| {
+            let is_its = |set: &SignedRecordSet<'_>| {
                 set.rtype == record.rtype && *set.owner.wire() == *record.owner
             };
             if sets.len() < most && !sets.iter().any(is_its) {
-                sets.extend(RecordSet::find(section, &record.owner, record.rtype));
+                sets.extend(SignedRecordSet::find(section, &record.owner, record.rtype));
             }
         }
         sets
     }
 
     /// The zone that the signatures name.
-    pub(crate) fn signer(&self) -> Option<&[u8]> {
+    pub(crate) fn signer_name(&self) -> Option<&[u8]> {
         let wire = self.owner.wire();
         Some(&wire[wire.len() - self.signatures.first()?.signer.len()..])
     }
 
     /// If the records were made from a wildcard, the label of the owner at which the wildcard's parent begins.
-    pub(crate) fn encloser(&self) -> Option<usize> {
+    pub(crate) fn wildcard_encloser_label(&self) -> Option<usize> {
         let label = self.owner.labels().checked_sub(self.signatures.first()?.labels)?;
         (label > usize::from(self.owner.wire().starts_with(b"\x01*"))).then_some(label)
     }
@@ -139,38 +139,38 @@ impl<'r> RecordSet<'r> {
     }
 
     /// Copies the records and signatures, with at most this TTL.
-    pub(crate) fn copy(&self, ttl: u32) -> impl Iterator<Item = Record> {
+    pub(crate) fn copy_with_max_ttl(&self, ttl: u32) -> impl Iterator<Item = Record> {
         let signatures = self.signatures.iter().map(|signature| signature.record);
         let all = self.records.iter().copied().chain(signatures);
         all.map(move |record| Record { ttl: ttl.min(record.ttl), ..record.clone() })
     }
 
-    pub(crate) fn bogus(&self, fault: Fault) -> Bogus {
-        Bogus::new(self.owner.wire(), self.rtype, fault)
+    pub(crate) fn to_bogus_error(&self, fault: ValidationFault) -> BogusError {
+        BogusError::new(self.owner.wire(), self.rtype, fault)
     }
 
     /// The records for hickory, in canonical form and without their signatures.
-    pub(crate) fn converted(&self) -> Vec<rr::Record> {
+    pub(crate) fn to_hickory_records(&self) -> Vec<rr::Record> {
         let mut data: Vec<Vec<u8>> =
-            self.records.iter().map(|record| canonical(record.rtype, &record.rdata)).collect();
+            self.records.iter().map(|record| canonicalize_rdata(record.rtype, &record.rdata)).collect();
         data.sort();
         data.dedup();
 
-        let name = hickory_name(self.owner.wire());
+        let name = to_hickory_name(self.owner.wire());
         let ttl = self.ttl();
         data.into_iter()
-            .map(|data| rr::Record::from_rdata(name.clone(), ttl, convert(self.rtype, data)))
+            .map(|data| rr::Record::from_rdata(name.clone(), ttl, to_hickory_rdata(self.rtype, data)))
             .collect()
     }
 }
 
 /// Converts a name that is known to be valid.
-pub(crate) fn hickory_name(wire: &[u8]) -> rr::Name {
+pub(crate) fn to_hickory_name(wire: &[u8]) -> rr::Name {
     read_name(wire).unwrap_or_else(rr::Name::root)
 }
 
 /// Parses the types that the validator reads. Other data stays as it was signed, whatever hickory thinks of it.
-pub(crate) fn convert(rtype: RecordType, data: Vec<u8>) -> RData {
+pub(crate) fn to_hickory_rdata(rtype: RecordType, data: Vec<u8>) -> RData {
     use rr::RecordType::{DNSKEY, DS, NSEC, NSEC3, RRSIG};
     let code = rr::RecordType::from(rtype.0);
     if data.is_empty() {

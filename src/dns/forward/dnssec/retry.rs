@@ -3,12 +3,12 @@
 use std::sync::atomic::Ordering;
 
 use super::{
-    Bogus, Fault, Validator,
-    route::{Route, question},
+    BogusError, ValidationFault, Validator,
+    route::{ValidationRoute, build_dnssec_question},
 };
 use crate::{
     dns::{
-        forward::{network::Network, reply::Kept},
+        forward::{network::ForwardingState, reply::Kept},
         query_name::QueryName,
     },
     page::record::RecordType,
@@ -16,53 +16,53 @@ use crate::{
 
 /// The bogus responses to one query.
 #[derive(Default)]
-pub(crate) struct Rejected {
+pub(crate) struct BogusResponses {
     /// The servers that are not asked again.
     pub servers: Vec<usize>,
-    pub reason: Option<Bogus>,
+    pub reason: Option<BogusError>,
     has_retried: bool,
 }
 
 impl Validator {
     /// Asks an upstream for the root's keys. Only their missing signatures cannot be the fault of a domain.
-    pub(super) async fn probe_upstream(&self, network: &Network, upstream: usize) {
-        let question = question(&QueryName::ROOT, RecordType::DNSKEY);
-        if let Some(kept) = network.ask_one(upstream, question).await {
+    pub(super) async fn probe_upstream(&self, network: &ForwardingState, upstream: usize) {
+        let question = build_dnssec_question(&QueryName::ROOT, RecordType::DNSKEY);
+        if let Some(kept) = network.query_one_upstream(upstream, question).await {
             self.strips[upstream].store(!has_signatures(&kept), Ordering::Relaxed);
         }
     }
 
-    pub(super) fn note_response(&self, route: Route<'_>, server: usize, kept: &Kept) {
-        if route.is_upstreams() && self.strips(server) && has_signatures(kept) {
+    pub(super) fn record_response(&self, route: ValidationRoute<'_>, server: usize, kept: &Kept) {
+        if route.goes_to_upstreams() && self.strips_signatures(server) && has_signatures(kept) {
             self.strips[server].store(false, Ordering::Relaxed);
         }
     }
 
     /// Records that the response of a server is bogus.
-    pub(super) async fn reject(
+    pub(super) async fn record_bogus_response(
         &self,
-        route: Route<'_>,
-        rejected: &mut Rejected,
+        route: ValidationRoute<'_>,
+        rejected: &mut BogusResponses,
         server: usize,
         kept: &Kept,
-        bogus: Bogus,
+        bogus: BogusError,
     ) {
-        let strips = || route.is_upstreams() && self.strips(server);
+        let strips = || route.goes_to_upstreams() && self.strips_signatures(server);
         let is_bare =
-            matches!(bogus.fault, Fault::Unsigned | Fault::NoTrustedKey) && !has_signatures(kept);
+            matches!(bogus.fault, ValidationFault::Unsigned | ValidationFault::NoTrustedKey) && !has_signatures(kept);
 
         // One address may stand for several servers, of which only one lacks the signatures.
-        if bogus.fault == Fault::Unsigned && !rejected.has_retried && !strips() {
+        if bogus.fault == ValidationFault::Unsigned && !rejected.has_retried && !strips() {
             rejected.has_retried = true;
         } else {
             rejected.servers.push(server);
-            if is_bare && route.is_upstreams() && !strips() {
+            if is_bare && route.goes_to_upstreams() && !strips() {
                 Box::pin(self.probe_upstream(route.network, server)).await;
             }
         }
 
         // A server that removes signatures hides what else is wrong.
-        if rejected.reason.as_ref().is_none_or(|first| first.fault == Fault::Unsigned) {
+        if rejected.reason.as_ref().is_none_or(|first| first.fault == ValidationFault::Unsigned) {
             rejected.reason = Some(bogus);
         }
     }

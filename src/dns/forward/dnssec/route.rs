@@ -7,63 +7,63 @@ use crate::{
     dns::{
         answer::CLASS_IN,
         forward::{
-            exchange::Question, flights::NoAnswer, network::Network, policy::Purpose, reply::Kept,
-            servers::Servers,
+            exchange::Question, flights::NoAnswerReason, network::ForwardingState, policy::QueryPurpose, reply::Kept,
+            servers::ServerSet,
         },
         query_name::QueryName,
-        zone_resolver::{Budget, Zone},
+        zone_resolver::{AttemptBudget, DelegatedZone},
     },
     limits::{DELEGATED_QUERY_LIFETIME, QUERY_LIFETIME},
     page::record::RecordType,
 };
 
 /// The index of a server and its response, or why there is none.
-pub(crate) type Response = Result<(usize, Kept), NoAnswer>;
+pub(crate) type ServerResponse = Result<(usize, Kept), NoAnswerReason>;
 
 #[derive(Clone, Copy)]
-pub(crate) struct Route<'a> {
-    pub network: &'a Network,
+pub(crate) struct ValidationRoute<'a> {
+    pub network: &'a ForwardingState,
     /// `None` for the upstreams.
-    pub delegated: Option<Delegated<'a>>,
+    pub delegated: Option<SignedDelegation<'a>>,
     pub work: &'a WorkBudget,
 }
 
 /// A delegated zone that has DS records, and its servers.
 #[derive(Clone, Copy)]
-pub(crate) struct Delegated<'a> {
-    pub zone: &'a Zone,
-    pub servers: &'a Servers,
-    pub queries: &'a Budget,
+pub(crate) struct SignedDelegation<'a> {
+    pub zone: &'a DelegatedZone,
+    pub servers: &'a ServerSet,
+    pub queries: &'a AttemptBudget,
 }
 
-impl<'a> Route<'a> {
-    pub(crate) fn upstreams(network: &'a Network, work: &'a WorkBudget) -> Route<'a> {
-        Route { network, delegated: None, work }
+impl<'a> ValidationRoute<'a> {
+    pub(crate) fn for_upstreams(network: &'a ForwardingState, work: &'a WorkBudget) -> ValidationRoute<'a> {
+        ValidationRoute { network, delegated: None, work }
     }
 
-    pub(crate) fn is_upstreams(self) -> bool {
+    pub(crate) fn goes_to_upstreams(self) -> bool {
         self.delegated.is_none()
     }
 
     /// How long one query may take.
-    pub(crate) fn query_lifetime(self) -> Duration {
-        if self.is_upstreams() { QUERY_LIFETIME } else { DELEGATED_QUERY_LIFETIME }
+    pub(crate) fn query_timeout(self) -> Duration {
+        if self.goes_to_upstreams() { QUERY_LIFETIME } else { DELEGATED_QUERY_LIFETIME }
     }
 
     /// Asks for records with their signatures. `skipped` has the indexes of servers that are not asked.
-    pub(crate) async fn ask(self, name: &QueryName, qtype: RecordType, skipped: &[usize]) -> Response {
-        let question = question(name, qtype);
-        let Some(Delegated { servers, queries, .. }) = self.delegated else {
-            return self.network.ask(name.wire(), &question, skipped).await;
+    pub(crate) async fn query_with_signatures(self, name: &QueryName, qtype: RecordType, skipped: &[usize]) -> ServerResponse {
+        let question = build_dnssec_question(name, qtype);
+        let Some(SignedDelegation { servers, queries, .. }) = self.delegated else {
+            return self.network.query_upstreams(name.wire(), &question, skipped).await;
         };
 
-        let mut order = servers.order();
+        let mut order = servers.query_order();
         order.retain(|n| !skipped.contains(n));
-        Box::pin(servers.ask(&order, &question, Purpose::Delegation(queries))).await
+        Box::pin(servers.query_until_answered(&order, &question, QueryPurpose::Delegation(queries))).await
     }
 
     /// Whether the servers can answer for a name.
-    pub(crate) fn serves(self, name: &QueryName) -> bool {
+    pub(crate) fn can_answer_for(self, name: &QueryName) -> bool {
         self.delegated.is_none_or(|delegation| name.cut_at(delegation.zone.name.wire()).is_some())
     }
 
@@ -78,7 +78,7 @@ impl<'a> Route<'a> {
 
 /// A question for signatures. CD keeps a validating upstream from withholding the records that show the reason (RFC 6840
 /// section 5.9).
-pub(crate) fn question(name: &QueryName, qtype: RecordType) -> Question {
+pub(crate) fn build_dnssec_question(name: &QueryName, qtype: RecordType) -> Question {
     let raw = [name.wire(), &qtype.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat().into();
     Question { raw, dnssec_ok: true, checking_disabled: true }
 }

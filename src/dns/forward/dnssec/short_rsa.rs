@@ -6,10 +6,10 @@ use num_bigint::BigUint;
 use ring::digest;
 
 /// The octets of a `DigestInfo` before the hash (RFC 8017 section 9.2).
-const SHA1: &[u8] = b"\x30\x21\x30\x09\x06\x05\x2b\x0e\x03\x02\x1a\x05\x00\x04\x14";
-const SHA256: &[u8] =
+const SHA1_DIGEST_INFO: &[u8] = b"\x30\x21\x30\x09\x06\x05\x2b\x0e\x03\x02\x1a\x05\x00\x04\x14";
+const SHA256_DIGEST_INFO: &[u8] =
     b"\x30\x31\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02\x01\x05\x00\x04\x20";
-const SHA512: &[u8] =
+const SHA512_DIGEST_INFO: &[u8] =
     b"\x30\x51\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02\x03\x05\x00\x04\x40";
 /// The fewest octets of padding.
 const PADDING_MIN: usize = 8;
@@ -24,9 +24,9 @@ pub(crate) fn verify(
     signature: &[u8],
 ) -> bool {
     let (prefix, hash) = match algorithm {
-        5 | 7 => (SHA1, &digest::SHA1_FOR_LEGACY_USE_ONLY),
-        8 => (SHA256, &digest::SHA256),
-        10 => (SHA512, &digest::SHA512),
+        5 | 7 => (SHA1_DIGEST_INFO, &digest::SHA1_FOR_LEGACY_USE_ONLY),
+        8 => (SHA256_DIGEST_INFO, &digest::SHA256),
+        10 => (SHA512_DIGEST_INFO, &digest::SHA512),
         _ => return false,
     };
 

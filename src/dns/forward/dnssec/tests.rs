@@ -6,10 +6,10 @@ use hickory_proto::dnssec::{Nsec3HashAlgorithm, rdata::DNSKEY};
 use sha2::{Digest, Sha256};
 
 use super::{
-    absence::Presence,
-    budget::Context,
-    record_set::{RecordSet, hickory_name},
-    zone::{Below, Zone},
+    absence::ProvenExistence,
+    budget::VerifyContext,
+    record_set::{SignedRecordSet, to_hickory_name},
+    zone::{DelegationStatus, VerifiedZone},
     *,
 };
 use crate::{
@@ -27,8 +27,8 @@ fn now() -> Timestamp {
     Timestamp(1_800_000_000)
 }
 
-fn context() -> Context<'static> {
-    Context { now: now(), work: Box::leak(Box::default()) }
+fn context() -> VerifyContext<'static> {
+    VerifyContext { now: now(), work: Box::leak(Box::default()) }
 }
 
 fn path(text: &str) -> QueryName {
@@ -101,7 +101,7 @@ impl Signing {
 
     /// An NSEC3 record of the root zone that covers only the hash of `name`, or matches it if it has types.
     fn hashed(&self, name: &str, types: &[RecordType], opt_out: bool) -> Vec<Record> {
-        let hash = Nsec3HashAlgorithm::SHA1.hash(&[], &hickory_name(path(name).wire()), 0).unwrap();
+        let hash = Nsec3HashAlgorithm::SHA1.hash(&[], &to_hickory_name(path(name).wire()), 0).unwrap();
         let mut owner = hash.as_ref().to_vec();
         let mut next = owner.clone();
         next[16..].fill(0xff);
@@ -131,8 +131,8 @@ impl Signing {
     }
 
     /// The zone, if these DS records prove its keys.
-    fn open(&self, digests: &[Vec<u8>], keys: &Kept) -> Result<Option<Zone>, Fault> {
-        let result = Zone::from_keys(&path(self.0), digests, keys, context());
+    fn open(&self, digests: &[Vec<u8>], keys: &Kept) -> Result<Option<VerifiedZone>, ValidationFault> {
+        let result = VerifiedZone::from_dnskey_response(&path(self.0), digests, keys, context());
         result.map(|(zone, _)| zone).map_err(|bogus| bogus.fault)
     }
 }
@@ -153,48 +153,48 @@ fn short_key(flags: u16) -> Vec<u8> {
 }
 
 /// What the records prove about a name and type in the root zone.
-fn deny(name: &str, qtype: RecordType, rcode: Rcode, gaps: &[Vec<Record>]) -> Option<Presence> {
+fn deny(name: &str, qtype: RecordType, rcode: Rcode, gaps: &[Vec<Record>]) -> Option<ProvenExistence> {
     let (signing, zone) = root();
     let kept = signing.denial(rcode, gaps);
-    zone.deny(&path(name), qtype, rcode, &kept.authority, context()).ok().map(|verified| verified.presence)
+    zone.verify_denial(&path(name), qtype, rcode, &kept.authority, context()).ok().map(|verified| verified.presence)
 }
 
 fn answer(records: Vec<Record>) -> Kept {
     Kept { answer: records.into(), ..Kept::default() }
 }
 
-fn root() -> (Signing, Zone) {
+fn root() -> (Signing, VerifiedZone) {
     let signing = Signing::new(".", 1);
     let zone = signing.open(&[signing.digest(ED25519)], &signing.keys()).unwrap().unwrap();
     (signing, zone)
 }
 
-fn verify(zone: &Zone, records: &[Record], authority: &[Record]) -> Result<Presence, Fault> {
-    let set = RecordSet::find(records, &records[0].owner, records[0].rtype).unwrap();
-    zone.verify(&set, authority, context()).map(|verified| verified.presence).map_err(|bogus| bogus.fault)
+fn verify(zone: &VerifiedZone, records: &[Record], authority: &[Record]) -> Result<ProvenExistence, ValidationFault> {
+    let set = SignedRecordSet::find(records, &records[0].owner, records[0].rtype).unwrap();
+    zone.verify_record_set(&set, authority, context()).map(|verified| verified.presence).map_err(|bogus| bogus.fault)
 }
 
 #[test]
 fn each_wrong_signature_has_its_fault() {
     let (signing, zone) = root();
     let at = |shift| signing.sign_at("www", RecordType::A, &[192, 0, 2, 1], shift);
-    assert_eq!(verify(&zone, &at(0), &[]), Ok(Presence::Exists));
-    assert_eq!(verify(&zone, &at(-2 * DAY), &[]), Err(Fault::Expired));
-    assert_eq!(verify(&zone, &at(2 * DAY), &[]), Err(Fault::NotYetValid));
-    assert_eq!(verify(&zone, &at(0)[..1], &[]), Err(Fault::Unsigned));
+    assert_eq!(verify(&zone, &at(0), &[]), Ok(ProvenExistence::Exists));
+    assert_eq!(verify(&zone, &at(-2 * DAY), &[]), Err(ValidationFault::Expired));
+    assert_eq!(verify(&zone, &at(2 * DAY), &[]), Err(ValidationFault::NotYetValid));
+    assert_eq!(verify(&zone, &at(0)[..1], &[]), Err(ValidationFault::Unsigned));
     let mut forged = at(0);
     forged[0].rdata[3] = 66;
-    assert_eq!(verify(&zone, &forged, &[]), Err(Fault::WrongSignature));
+    assert_eq!(verify(&zone, &forged, &[]), Err(ValidationFault::WrongSignature));
     let other = Signing::new(".", 2).sign("www", RecordType::A, &[192, 0, 2, 1]);
-    assert_eq!(verify(&zone, &other, &[]), Err(Fault::UnknownKey(Name::root())));
+    assert_eq!(verify(&zone, &other, &[]), Err(ValidationFault::UnknownKey(Name::root())));
 }
 
 #[test]
 fn ttl_ends_with_the_signature() {
     let (signing, zone) = root();
     let records = signing.sign_at("www", RecordType::A, &[192, 0, 2, 1], 100 - DAY);
-    let set = RecordSet::find(&records, &records[0].owner, RecordType::A).unwrap();
-    assert!(zone.verify(&set, &[], context()).unwrap().ttl <= 100);
+    let set = SignedRecordSet::find(&records, &records[0].owner, RecordType::A).unwrap();
+    assert!(zone.verify_record_set(&set, &[], context()).unwrap().ttl <= 100);
 }
 
 #[test]
@@ -202,33 +202,33 @@ fn names_in_record_data_are_signed_in_lower_case() {
     let (signing, zone) = root();
     let mut records = signing.sign("www", RecordType::CNAME, b"\x03web\0");
     records[0].rdata.make_ascii_uppercase();
-    assert_eq!(verify(&zone, &records, &[]), Ok(Presence::Exists));
+    assert_eq!(verify(&zone, &records, &[]), Ok(ProvenExistence::Exists));
 }
 
 #[test]
 fn keys_need_an_anchor_and_a_signature() {
     let (signing, _) = root();
     let fault = |kept: &Kept| signing.open(&[signing.digest(ED25519)], kept).err();
-    assert_eq!(fault(&Signing::new(".", 2).keys()), Some(Fault::NoTrustedKey));
-    assert_eq!(fault(&answer(signing.keys().answer[..1].to_vec())), Some(Fault::Unsigned));
+    assert_eq!(fault(&Signing::new(".", 2).keys()), Some(ValidationFault::NoTrustedKey));
+    assert_eq!(fault(&answer(signing.keys().answer[..1].to_vec())), Some(ValidationFault::Unsigned));
 }
 
 #[test]
 fn child_is_unsigned_only_by_a_proof() {
     let (signing, zone) = root();
     let child = Signing::new("org", 3);
-    let below = |kept: &Kept| zone.below(&path("org"), kept, context()).map(|(status, _)| status);
+    let below = |kept: &Kept| zone.verify_ds_response(&path("org"), kept, context()).map(|(status, _)| status);
     let digest = |algorithm| answer(signing.sign("org", RecordType::DS, &child.digest(algorithm)));
-    let Ok(Below::Signed(digests)) = below(&digest(ED25519)) else { panic!("it is signed") };
+    let Ok(DelegationStatus::Signed(digests)) = below(&digest(ED25519)) else { panic!("it is signed") };
     let keys = |of: &Signing| child.open(&digests, &of.keys());
-    assert_eq!(keys(&child).unwrap().unwrap().tags(), [u16::from_be_bytes(child.tag())]);
-    assert_eq!(keys(&Signing::new("org", 4)).err(), Some(Fault::NoTrustedKey));
-    assert!(matches!(below(&digest(200)), Ok(Below::Unsigned)));
+    assert_eq!(keys(&child).unwrap().unwrap().key_tags(), [u16::from_be_bytes(child.tag())]);
+    assert_eq!(keys(&Signing::new("org", 4)).err(), Some(ValidationFault::NoTrustedKey));
+    assert!(matches!(below(&digest(200)), Ok(DelegationStatus::Unsigned)));
     let denial = |owner: &str, rtype| {
         below(&signing.denial(Rcode::NOERROR, &[signing.gap(owner, "zz", &[rtype])]))
     };
-    assert!(matches!(denial("org", RecordType::NS), Ok(Below::Unsigned)));
-    assert!(matches!(denial("org", RecordType::A), Ok(Below::Inside)));
+    assert!(matches!(denial("org", RecordType::NS), Ok(DelegationStatus::Unsigned)));
+    assert!(matches!(denial("org", RecordType::A), Ok(DelegationStatus::Inside)));
     assert!(denial("uk", RecordType::NS).is_err());
     assert!(below(&signing.denial(Rcode::NOERROR, &[])).is_err());
     assert!(below(&Kept::default()).is_err());
@@ -242,11 +242,11 @@ fn wildcard_needs_a_proof_that_no_name_is_closer() {
         records.map(|record| Record { owner: path(name).wire().into(), ..record }).collect::<Vec<_>>()
     };
     let gap = signing.gap("*.w", "x.m.w", &[RecordType::A]);
-    assert_eq!(verify(&zone, &expanded("*.w"), &[]), Ok(Presence::Exists));
-    assert_eq!(verify(&zone, &expanded("a.w"), &gap), Ok(Presence::Absent));
-    assert_eq!(verify(&zone, &expanded("b.a.w"), &gap), Ok(Presence::Absent));
+    assert_eq!(verify(&zone, &expanded("*.w"), &[]), Ok(ProvenExistence::Exists));
+    assert_eq!(verify(&zone, &expanded("a.w"), &gap), Ok(ProvenExistence::Absent));
+    assert_eq!(verify(&zone, &expanded("b.a.w"), &gap), Ok(ProvenExistence::Absent));
     for (name, proof) in [("a.w", &[][..]), ("z.w", &gap), ("m.w", &gap), ("a.m.w", &gap)] {
-        assert_eq!(verify(&zone, &expanded(name), proof), Err(Fault::NoProof), "{name}");
+        assert_eq!(verify(&zone, &expanded(name), proof), Err(ValidationFault::NoProof), "{name}");
     }
 }
 
@@ -257,7 +257,7 @@ fn denial_needs_both_gaps() {
         [signing.gap(".", "a", &[RecordType::SOA]), signing.gap("a", "m", &[RecordType::NS])];
     let deny = |name: &str, gaps: &[Vec<Record>]| {
         let kept = signing.denial(Rcode::NXDOMAIN, gaps);
-        zone.deny(&path(name), RecordType::A, kept.rcode, &kept.authority, context()).is_ok()
+        zone.verify_denial(&path(name), RecordType::A, kept.rcode, &kept.authority, context()).is_ok()
     };
     assert!(deny("b", &gaps));
     assert!(!deny("b", &gaps[1..]), "a wildcard may exist");
@@ -271,13 +271,13 @@ fn clock_may_be_off_by_a_tenth_of_the_lifetime() {
     let at = |shift| signing.sign_at("www", RecordType::A, &[192, 0, 2, 1], shift);
     let limit = DAY + 2 * DAY / 10;
 
-    for (sign, fault) in [(1, Fault::NotYetValid), (-1, Fault::Expired)] {
-        assert_eq!(verify(&zone, &at(sign * limit), &[]), Ok(Presence::Exists));
+    for (sign, fault) in [(1, ValidationFault::NotYetValid), (-1, ValidationFault::Expired)] {
+        assert_eq!(verify(&zone, &at(sign * limit), &[]), Ok(ProvenExistence::Exists));
         assert_eq!(verify(&zone, &at(sign * (limit + 1)), &[]), Err(fault));
 
         let mut forged = at(sign * limit);
         forged[0].rdata[3] = 66;
-        assert_eq!(verify(&zone, &forged, &[]), Err(Fault::WrongSignature));
+        assert_eq!(verify(&zone, &forged, &[]), Err(ValidationFault::WrongSignature));
     }
 }
 
@@ -290,7 +290,7 @@ fn clock_skew_is_between_an_hour_and_a_day() {
         records[1].rdata[8..12].copy_from_slice(&(expires as u32).to_be_bytes());
         records[1].rdata[12..16].copy_from_slice(&((expires - lifetime) as u32).to_be_bytes());
 
-        let set = RecordSet::find(&records, &records[0].owner, RecordType::A).unwrap();
+        let set = SignedRecordSet::find(&records, &records[0].owner, RecordType::A).unwrap();
         set.signatures[0].seconds_left(now()).ok()
     };
 
@@ -304,17 +304,17 @@ fn clock_skew_is_between_an_hour_and_a_day() {
 #[test]
 fn short_key_counts_only_if_every_ds_proves_one() {
     let zone = Signing::new("org", 3);
-    let short = keys::ZoneKey::read(&short_key(257)).unwrap().digest(path("org").wire()).unwrap();
+    let short = keys::ZoneKey::from_dnskey_data(&short_key(257)).unwrap().to_ds_data(path("org").wire()).unwrap();
     let long = zone.digest(ED25519);
     let only_short = answer(zone.sign("org", RecordType::DNSKEY, &short_key(257)));
     let is_signed =
         |digests: Vec<Vec<u8>>, keys: &Kept| zone.open(&digests, keys).map(|opened| opened.is_some());
 
     assert_eq!(is_signed(vec![short.clone()], &only_short), Ok(false));
-    assert_eq!(is_signed(vec![long.clone()], &only_short), Err(Fault::NoTrustedKey));
+    assert_eq!(is_signed(vec![long.clone()], &only_short), Err(ValidationFault::NoTrustedKey));
 
     let both = vec![short, long];
-    assert_eq!(is_signed(both.clone(), &only_short), Err(Fault::NoTrustedKey));
+    assert_eq!(is_signed(both.clone(), &only_short), Err(ValidationFault::NoTrustedKey));
     assert_eq!(is_signed(both, &zone.keys_with(&[short_key(257)])), Ok(true));
 }
 
@@ -322,7 +322,7 @@ fn short_key_counts_only_if_every_ds_proves_one() {
 fn short_data_key_counts_only_in_a_verified_set() {
     let zone = Signing::new("org", 3);
     let is_signed = |keys: &Kept| {
-        zone.open(&[zone.digest(ED25519)], keys).map(|opened| !opened.unwrap().may_sign_weakly())
+        zone.open(&[zone.digest(ED25519)], keys).map(|opened| !opened.unwrap().may_sign_with_short_key())
     };
     let mut long = Signing::new("org", 4).key();
     long[1] = 0;
@@ -333,7 +333,7 @@ fn short_data_key_counts_only_in_a_verified_set() {
     assert_eq!(is_signed(&both), Ok(true));
 
     let hidden = both.answer.iter().filter(|record| record.rdata[..] != long[..]).cloned();
-    assert_eq!(is_signed(&answer(hidden.collect())), Err(Fault::WrongSignature));
+    assert_eq!(is_signed(&answer(hidden.collect())), Err(ValidationFault::WrongSignature));
 }
 
 #[test]
@@ -348,7 +348,7 @@ fn dname_hides_only_the_names_below_it() {
     ];
 
     for gaps in [plain, hashed] {
-        assert_eq!(deny("d", RecordType::MX, Rcode::NOERROR, &gaps), Some(Presence::Exists));
+        assert_eq!(deny("d", RecordType::MX, Rcode::NOERROR, &gaps), Some(ProvenExistence::Exists));
         assert_eq!(deny("d", RecordType::A, Rcode::NOERROR, &gaps), None);
         assert_eq!(deny("x.d", RecordType::A, Rcode::NXDOMAIN, &gaps), None);
     }
@@ -367,12 +367,12 @@ fn proof_decides_between_nxdomain_and_no_data() {
 
     for rcode in [Rcode::NOERROR, Rcode::NXDOMAIN] {
         for (name, qtype, expect) in [
-            ("b", RecordType::A, Some(Presence::Absent)),
-            ("b.empty", RecordType::A, Some(Presence::Absent)),
-            ("empty", RecordType::A, Some(Presence::Exists)),
-            ("a.empty", RecordType::MX, Some(Presence::Exists)),
-            ("x.w", RecordType::MX, Some(Presence::Exists)),
-            ("u", RecordType::DS, Some(Presence::Delegation)),
+            ("b", RecordType::A, Some(ProvenExistence::Absent)),
+            ("b.empty", RecordType::A, Some(ProvenExistence::Absent)),
+            ("empty", RecordType::A, Some(ProvenExistence::Exists)),
+            ("a.empty", RecordType::MX, Some(ProvenExistence::Exists)),
+            ("x.w", RecordType::MX, Some(ProvenExistence::Exists)),
+            ("u", RecordType::DS, Some(ProvenExistence::Delegation)),
             ("a.empty", RecordType::A, None),
             ("x.w", RecordType::A, None),
             ("to", RecordType::A, None),
@@ -392,7 +392,7 @@ fn any_is_denied_only_for_a_name_without_data() {
     };
 
     assert_eq!(with_types(&[RecordType::A, RecordType::RRSIG, RecordType::NSEC]), None);
-    assert_eq!(with_types(&[RecordType::RRSIG, RecordType::NSEC]), Some(Presence::Exists));
+    assert_eq!(with_types(&[RecordType::RRSIG, RecordType::NSEC]), Some(ProvenExistence::Exists));
 }
 
 #[test]
@@ -401,8 +401,8 @@ fn dname_above_a_trust_anchor_is_ignored() {
     let kept = answer(signing.sign("corp.org", RecordType::DNAME, path("other.org").wire()));
     let is_redirected = |top: usize| {
         let name = path("www.in.corp.org");
-        let found = steps::split(&kept, &name, RecordType::A, |_| top, |_, _| false).unwrap();
-        matches!(found.first(), Some(steps::Step::Dname(..)))
+        let found = steps::split_at_aliases(&kept, &name, RecordType::A, |_| top, |_, _| false).unwrap();
+        matches!(found.first(), Some(steps::AnswerStep::Dname(..)))
     };
 
     assert!(is_redirected(2));
@@ -429,34 +429,34 @@ fn opt_out_nxdomain_has_to_deny_the_wildcard() {
         deny("x", RecordType::A, Rcode::NXDOMAIN, &gaps)
     };
 
-    assert_eq!(with_wildcard(&[]), Some(Presence::Open));
+    assert_eq!(with_wildcard(&[]), Some(ProvenExistence::Open));
     assert_eq!(with_wildcard(&[RecordType::A]), None);
 
     let gaps = [apex, gap];
     assert_eq!(deny("x", RecordType::A, Rcode::NXDOMAIN, &gaps), None);
-    assert_eq!(deny("x", RecordType::DS, Rcode::NOERROR, &gaps), Some(Presence::Open));
+    assert_eq!(deny("x", RecordType::DS, Rcode::NOERROR, &gaps), Some(ProvenExistence::Open));
     assert_eq!(deny("x", RecordType::DS, Rcode::NOERROR, &gaps[1..]), None);
 }
 
 #[test]
 fn deepest_anchor_or_exemption_counts() {
     let text = format!("in.corp.org. DS 1 13 2 {}", "ab".repeat(32));
-    let mut settings = Validation::new(Some(&text), now).unwrap();
-    settings.exempt(&Name::parse("corp.org").unwrap());
+    let mut settings = ValidationSettings::new(Some(&text), now).unwrap();
+    settings.exempt_domain(&Name::parse("corp.org").unwrap());
 
-    assert_eq!(settings.closest(&path("www.org")), (2, &Trust::Anchor(anchors::built_in())));
-    assert_eq!(settings.closest(&path("www.corp.org")), (1, &Trust::Exempt));
-    assert!(matches!(settings.closest(&path("www.in.corp.org")), (1, Trust::Anchor(_))));
+    assert_eq!(settings.find_closest_trust_setting(&path("www.org")), (2, &DomainTrust::Anchor(anchors::built_in_root_anchors())));
+    assert_eq!(settings.find_closest_trust_setting(&path("www.corp.org")), (1, &DomainTrust::Exempt));
+    assert!(matches!(settings.find_closest_trust_setting(&path("www.in.corp.org")), (1, DomainTrust::Anchor(_))));
 }
 
 #[test]
 fn only_names_without_a_public_owner_are_private() {
     for name in ["nas.lan", "nas", "nas.fritz.box", "nas.home.arpa", "1.1.168.192.in-addr.arpa"] {
-        assert!(is_private(&path(name)), "{name}");
+        assert!(is_private_name(&path(name)), "{name}");
     }
     for name in [".", "org", "www.example.org", "my.box", "www.newexample", "1.1.1.1.in-addr.arpa"]
     {
-        assert!(!is_private(&path(name)), "{name}");
+        assert!(!is_private_name(&path(name)), "{name}");
     }
 }
 
@@ -468,12 +468,12 @@ fn an_unused_short_key_leaves_a_zone_signed() {
         .unwrap()
         .unwrap();
     let signs_weakly = |soa: &[Record]| {
-        zone.signs_weakly(&answer(soa.to_vec()), context()).map_err(|bogus| bogus.fault)
+        zone.signs_only_with_short_key(&answer(soa.to_vec()), context()).map_err(|bogus| bogus.fault)
     };
 
     let mut soa = signing.sign("org", RecordType::SOA, &[0; 22]);
     assert_eq!(signs_weakly(&soa), Ok(false));
-    assert_eq!(signs_weakly(&soa[..1]), Err(Fault::Unsigned));
+    assert_eq!(signs_weakly(&soa[..1]), Err(ValidationFault::Unsigned));
 
     // The signature only claims to be made by the short key.
     let mut forged = soa[1].rdata.to_vec();
@@ -481,17 +481,17 @@ fn an_unused_short_key_leaves_a_zone_signed() {
     forged[16..18]
         .copy_from_slice(&DNSKEY::calculate_key_tag_internal(&short_key(256)).to_be_bytes());
     soa[1].rdata = forged.into();
-    assert_eq!(signs_weakly(&soa), Err(Fault::WrongSignature));
+    assert_eq!(signs_weakly(&soa), Err(ValidationFault::WrongSignature));
 }
 
 #[test]
 fn old_dates_do_not_excuse_a_wrong_signature() {
     let (signing, zone) = root();
     let mut records = signing.sign_at("time", RecordType::A, &[192, 0, 2, 1], -9 * DAY);
-    assert_eq!(verify(&zone, &records, &[]), Err(Fault::Expired));
+    assert_eq!(verify(&zone, &records, &[]), Err(ValidationFault::Expired));
 
     records[0].rdata = vec![192, 0, 2, 66].into();
-    assert_eq!(verify(&zone, &records, &[]), Err(Fault::WrongSignature));
+    assert_eq!(verify(&zone, &records, &[]), Err(ValidationFault::WrongSignature));
 }
 
 #[test]
@@ -504,21 +504,21 @@ fn a_sha1_digest_does_not_count_beside_sha256() {
     ];
 
     assert!(signing.open(&digests[..1], &signing.keys()).unwrap().is_some());
-    assert_eq!(signing.open(&digests, &signing.keys()).err(), Some(Fault::NoTrustedKey));
+    assert_eq!(signing.open(&digests, &signing.keys()).err(), Some(ValidationFault::NoTrustedKey));
 }
 
 #[test]
 fn all_sets_of_a_question_share_one_budget() {
     let (signing, zone) = root();
     let records = signing.sign("www", RecordType::A, &[192, 0, 2, 1]);
-    let set = RecordSet::find(&records, path("www").wire(), RecordType::A).unwrap();
+    let set = SignedRecordSet::find(&records, path("www").wire(), RecordType::A).unwrap();
 
     let question = context();
     for _ in 0..crate::limits::DNSSEC_WORK_MAX {
-        assert!(zone.verify(&set, &[], question).is_ok());
+        assert!(zone.verify_record_set(&set, &[], question).is_ok());
     }
-    assert_eq!(zone.verify(&set, &[], question).err().unwrap().fault, Fault::TooLarge);
-    assert!(zone.verify(&set, &[], context()).is_ok());
+    assert_eq!(zone.verify_record_set(&set, &[], question).err().unwrap().fault, ValidationFault::TooLarge);
+    assert!(zone.verify_record_set(&set, &[], context()).is_ok());
 }
 
 #[test]
@@ -533,6 +533,6 @@ fn a_zone_cannot_sign_a_wildcard_above_its_apex() {
         }
         verify(&zone, &records, &gap)
     };
-    assert_eq!(expand("*.sub.w"), Ok(Presence::Absent));
-    assert_eq!(expand("*.w"), Err(Fault::WrongSignature));
+    assert_eq!(expand("*.sub.w"), Ok(ProvenExistence::Absent));
+    assert_eq!(expand("*.w"), Err(ValidationFault::WrongSignature));
 }

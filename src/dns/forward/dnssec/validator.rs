@@ -14,7 +14,7 @@ use foldhash::quality::RandomState;
 use lru::LruCache;
 use tokio::sync::Semaphore;
 
-use super::{Bogus, Validation, forgeries::Forgeries, zone::Zone};
+use super::{BogusError, ValidationSettings, forgeries::ForgeryDetector, zone::VerifiedZone};
 use crate::{
     limits::{DNSSEC_BACKGROUND_MAX, DNSSEC_KEYS_REFETCH, DNSSEC_ZONES_MAX},
     time::{Clock, Tick},
@@ -23,43 +23,43 @@ use crate::{
 
 /// The state of validation in one network.
 pub(crate) struct Validator {
-    pub(super) settings: Validation,
+    pub(super) settings: ValidationSettings,
     /// Returns milliseconds on a monotonic clock.
     pub(super) ticks: Clock,
     /// By the cache key of a name, which its route gives.
-    slots: Mutex<LruCache<Box<[u8]>, Slot, RandomState>>,
+    slots: Mutex<LruCache<Box<[u8]>, ZoneCutSlot, RandomState>>,
     /// Permits for validations that continue after their client's timeout.
     pub(super) background: Semaphore,
     /// Whether each upstream has sent the root's keys without signatures, and no signature since.
     pub(super) strips: Vec<AtomicBool>,
     /// Why the root's keys were rejected last time.
-    pub(super) root_failure: Mutex<Option<Bogus>>,
-    pub forgeries: Mutex<Forgeries>,
+    pub(super) root_failure: Mutex<Option<BogusError>>,
+    pub forgeries: Mutex<ForgeryDetector>,
 }
 
 #[derive(Default)]
-struct Slot {
-    known: Option<Known>,
+struct ZoneCutSlot {
+    known: Option<CachedZoneCut>,
     /// Held while the name's queries are running.
     fetching: Arc<tokio::sync::Mutex<()>>,
 }
 
-struct Known {
-    cut: Result<Cut, Bogus>,
+struct CachedZoneCut {
+    cut: Result<ZoneCut, BogusError>,
     since: Tick,
     until: Tick,
 }
 
 /// Which zone begins at a name.
 #[derive(Clone)]
-pub(super) enum Cut {
+pub(super) enum ZoneCut {
     None,
     Unsigned,
-    Signed(Arc<Zone>),
+    Signed(Arc<VerifiedZone>),
 }
 
 impl Validator {
-    pub(crate) fn new(settings: Validation, upstreams: usize, ticks: Clock) -> Validator {
+    pub(crate) fn new(settings: ValidationSettings, upstreams: usize, ticks: Clock) -> Validator {
         let most = NonZeroUsize::new(DNSSEC_ZONES_MAX).unwrap_or(NonZeroUsize::MIN);
         Validator {
             settings,
@@ -73,26 +73,26 @@ impl Validator {
     }
 
     /// Which zone begins at a name, if that is cached.
-    pub(super) fn cached(&self, key: &[u8]) -> Option<Result<Cut, Bogus>> {
+    pub(super) fn cached_zone_cut(&self, key: &[u8]) -> Option<Result<ZoneCut, BogusError>> {
         let now = self.ticks.now();
         let mut slots = lock(&self.slots);
         let known = slots.get(key)?.known.as_ref()?;
         (now < known.until).then(|| known.cut.clone())
     }
 
-    pub(super) fn store(&self, key: Box<[u8]>, cut: Result<Cut, Bogus>, lifetime: Duration) {
+    pub(super) fn cache_zone_cut(&self, key: Box<[u8]>, cut: Result<ZoneCut, BogusError>, lifetime: Duration) {
         let since = self.ticks.now();
-        let known = Known { cut, since, until: since + lifetime };
-        lock(&self.slots).get_or_insert_mut(key, Slot::default).known = Some(known);
+        let known = CachedZoneCut { cut, since, until: since + lifetime };
+        lock(&self.slots).get_or_insert_mut(key, ZoneCutSlot::default).known = Some(known);
     }
 
     /// The lock that is held while the queries for a name are running.
-    pub(super) fn lock_of(&self, key: Box<[u8]>) -> Arc<tokio::sync::Mutex<()>> {
-        lock(&self.slots).get_or_insert(key, Slot::default).fetching.clone()
+    pub(super) fn fetch_lock_for(&self, key: Box<[u8]>) -> Arc<tokio::sync::Mutex<()>> {
+        lock(&self.slots).get_or_insert(key, ZoneCutSlot::default).fetching.clone()
     }
 
     /// Drops the keys of a zone, which may have a new key. Returns false if they were fetched just now.
-    pub(super) fn forget(&self, key: &[u8]) -> bool {
+    pub(super) fn forget_zone_keys(&self, key: &[u8]) -> bool {
         let now = self.ticks.now();
         let mut slots = lock(&self.slots);
         let Some(slot) = slots.get_mut(key) else { return true };
@@ -102,17 +102,17 @@ impl Validator {
     }
 
     /// Forgets all keys and delegations.
-    pub(crate) fn flush(&self) {
+    pub(crate) fn flush_cache(&self) {
         lock(&self.slots).clear();
     }
 
     /// Whether the upstream with this index removes signatures.
-    pub(crate) fn strips(&self, upstream: usize) -> bool {
+    pub(crate) fn strips_signatures(&self, upstream: usize) -> bool {
         self.strips[upstream].load(Ordering::Relaxed)
     }
 
     /// Why the root's signed keys are rejected, so that no public name resolves.
-    pub(crate) fn root_failure(&self) -> Option<Bogus> {
+    pub(crate) fn root_failure(&self) -> Option<BogusError> {
         lock(&self.root_failure).clone()
     }
 }

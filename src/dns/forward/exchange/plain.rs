@@ -23,18 +23,18 @@ use tokio::{
 };
 
 use super::{
-    ExchangeError, FLAGS, HEADER, Question, RD, bare_refusal, read, read_from_stream,
-    with_small_size, without_edns,
+    ExchangeError, FLAGS_OFFSET, HEADER_BYTES, Question, FLAG_RD, rcode_without_question, parse_response, parse_stream_response,
+    shrink_udp_payload_size, strip_edns,
 };
 use crate::{
     dns::{
         Rcode,
         forward::{
             bailiwick::Bailiwick,
-            policy::Transmit,
-            ports::{DATAGRAM_BYTES, Port, Ports},
+            policy::SendParams,
+            ports::{DATAGRAM_BYTES, PooledSocket, UdpSocketPool},
             reply::{self, Asked, Fault, Kept, Response},
-            signals::Signals,
+            signals::ResendSignals,
         },
         special,
     },
@@ -49,12 +49,12 @@ const TCP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a denied name waits for the response to its query in lower case.
 const LOWER_CASE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Dropped queries after which a server is asked without EDNS alone (choice: one may have been lost on the way).
-const DROPPED_MAX: u32 = 3;
+const DROPPED_EDNS_QUERIES_MAX: u32 = 3;
 /// Response codes of servers that do not support EDNS or its version.
-const NO_EDNS: [Rcode; 3] = [Rcode::FORMERR, Rcode::NOTIMP, Rcode::BADVERS];
+const NO_EDNS_RCODES: [Rcode; 3] = [Rcode::FORMERR, Rcode::NOTIMP, Rcode::BADVERS];
 
 /// Returns unpredictable bits.
-type Draw<'a> = &'a (dyn Fn() -> [u64; 5] + Send + Sync);
+type RandomBitsFn<'a> = &'a (dyn Fn() -> [u64; 5] + Send + Sync);
 
 /// The letter case of queries to a server. Resolvers in VPNs, container engines and routers may compare names
 /// exactly, and then deny or forward a name in random case.
@@ -72,7 +72,7 @@ impl LetterCase {
     /// Chooses for an upstream. Random case guards against forged responses from the internet, which cannot come
     /// from a private address. An upstream of a rule is likely to have names of its own.
     pub(in crate::dns::forward) fn for_server(address: IpAddr, is_from_rule: bool) -> LetterCase {
-        if special::is_private(address) {
+        if special::is_private_address(address) {
             return LetterCase::Lower;
         }
         if !is_from_rule {
@@ -111,24 +111,24 @@ pub struct Plain {
     /// Set for a delegated server.
     pub(in crate::dns::forward) bailiwick: Option<Bailiwick>,
     case: LetterCase,
-    ports: Ports,
+    ports: UdpSocketPool,
     /// Permits for queries that have a socket.
     sockets: Semaphore,
 }
 
 /// A question, and the form in which it is sent.
 #[derive(Clone, Copy)]
-struct Request<'a> {
+struct OutgoingQuery<'a> {
     question: &'a Question,
-    draw: Draw<'a>,
-    signals: &'a Signals,
+    draw: RandomBitsFn<'a>,
+    signals: &'a ResendSignals,
     is_lower: bool,
     has_edns: bool,
 }
 
 /// What has been sent from one port.
 #[derive(Default)]
-struct Sends {
+struct SendHistory {
     has_resent: bool,
     has_omitted_edns: bool,
     /// Sends that offered only 512 bytes, and may still cause a truncated response.
@@ -141,7 +141,7 @@ struct Sends {
 }
 
 /// A datagram that ends the wait for the server.
-enum Datagram {
+enum DatagramOutcome {
     Answer(Kept),
     Truncated,
     /// It matches the query, but has no usable records.
@@ -161,18 +161,18 @@ impl Plain {
             changes_case: AtomicBool::new(false),
             bailiwick: None,
             case: LetterCase::Random,
-            ports: Ports::default(),
+            ports: UdpSocketPool::default(),
             sockets: Semaphore::new(Semaphore::MAX_PERMITS),
         }
     }
 
     /// Creates an upstream that may get several questions from one port. The clock has milliseconds.
-    pub(in crate::dns::forward) fn upstream(
+    pub(in crate::dns::forward) fn for_upstream(
         server: SocketAddr,
         case: LetterCase,
         clock: Clock,
     ) -> Plain {
-        Plain { case, ports: Ports::new(clock), ..Plain::new(server) }
+        Plain { case, ports: UdpSocketPool::new(clock), ..Plain::new(server) }
     }
 
     /// Lets further queries wait while so many have a socket.
@@ -181,7 +181,7 @@ impl Plain {
     }
 
     /// Creates a server that is asked without RD, so that one that leads back here cannot make a loop.
-    pub(in crate::dns::forward) fn authoritative(server: SocketAddr, zone: Name) -> Plain {
+    pub(in crate::dns::forward) fn for_authoritative(server: SocketAddr, zone: Name) -> Plain {
         let case = LetterCase::for_server(server.ip(), false);
         Plain { bailiwick: Some(Bailiwick::new(zone)), case, ..Plain::new(server) }
     }
@@ -192,8 +192,8 @@ impl Plain {
     ///
     /// # Errors
     /// [`ExchangeError`].
-    pub async fn ask(&self, question: &Question, draw: Draw<'_>) -> Result<Kept, ExchangeError> {
-        self.exchange(question, draw, &Signals::without_driver()).await
+    pub async fn ask(&self, question: &Question, draw: RandomBitsFn<'_>) -> Result<Kept, ExchangeError> {
+        self.exchange(question, draw, &ResendSignals::without_driver()).await
     }
 
     /// Asks, and resends when `signals` says so. [`ExchangeError::Refusal`] is a datagram without a question. Any other error response
@@ -201,19 +201,19 @@ impl Plain {
     pub(in crate::dns::forward) async fn exchange(
         &self,
         question: &Question,
-        draw: Draw<'_>,
-        signals: &Signals,
+        draw: RandomBitsFn<'_>,
+        signals: &ResendSignals,
     ) -> Result<Kept, ExchangeError> {
         let is_lower = self.case == LetterCase::Lower || self.changes_case.load(Ordering::Relaxed);
-        let request = Request { question, draw, signals, is_lower, has_edns: !self.lacks_edns() };
-        let kept = self.ask_with_fallbacks(request).await?;
+        let request = OutgoingQuery { question, draw, signals, is_lower, has_edns: !self.lacks_edns() };
+        let kept = self.query_with_fallbacks(request).await?;
         if is_lower || !self.case.may_have_caused(&kept) {
             return Ok(kept);
         }
 
         // The outcome is not remembered: one domain could then turn off random case for all names.
-        let request = Request { is_lower: true, has_edns: !self.lacks_edns(), ..request };
-        match Box::pin(timeout(LOWER_CASE_TIMEOUT, self.ask_with_fallbacks(request))).await {
+        let request = OutgoingQuery { is_lower: true, has_edns: !self.lacks_edns(), ..request };
+        match Box::pin(timeout(LOWER_CASE_TIMEOUT, self.query_with_fallbacks(request))).await {
             Ok(Ok(again)) if again.is_answer() => Ok(again),
             _ => Ok(kept),
         }
@@ -222,17 +222,17 @@ impl Plain {
     fn lacks_edns(&self) -> bool {
         // A gap in the link can look like dropped queries, so any answer to EDNS overrules them.
         let drops_edns = !self.knows_edns.load(Ordering::Relaxed)
-            && self.dropped.load(Ordering::Relaxed) >= DROPPED_MAX;
+            && self.dropped.load(Ordering::Relaxed) >= DROPPED_EDNS_QUERIES_MAX;
         drops_edns || self.rejects_edns.load(Ordering::Relaxed)
     }
 
     /// Asks again in another form if the server changes the letter case, or rejects EDNS.
-    async fn ask_with_fallbacks(&self, mut request: Request<'_>) -> Result<Kept, ExchangeError> {
+    async fn query_with_fallbacks(&self, mut request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
         let had_edns = request.has_edns;
         loop {
-            let mut result = self.ask_over_udp(request).await;
+            let mut result = self.query_over_udp(request).await;
             if let Err(ExchangeError::Fault(Fault::OtherCase)) = result {
-                result = Box::pin(self.ask_after_other_case(request)).await;
+                result = Box::pin(self.retry_after_case_mismatch(request)).await;
             }
 
             let rcode = match &result {
@@ -240,7 +240,7 @@ impl Plain {
                 Err(ExchangeError::Refusal(rcode)) => *rcode,
                 Err(_) => return result,
             };
-            if request.has_edns && NO_EDNS.contains(&rcode) {
+            if request.has_edns && NO_EDNS_RCODES.contains(&rcode) {
                 request.has_edns = false;
                 continue;
             }
@@ -253,38 +253,38 @@ impl Plain {
     }
 
     /// A response in another letter case may be forged. TCP does not rely on the case, and lower case is the last resort.
-    async fn ask_after_other_case(&self, request: Request<'_>) -> Result<Kept, ExchangeError> {
+    async fn retry_after_case_mismatch(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
         if request.is_lower {
-            return self.ask_over_tcp(request).await;
+            return self.query_over_tcp(request).await;
         }
-        if let Ok(Ok(kept)) = timeout(TCP_TIMEOUT, self.ask_over_tcp(request)).await {
+        if let Ok(Ok(kept)) = timeout(TCP_TIMEOUT, self.query_over_tcp(request)).await {
             return Ok(kept);
         }
 
-        let kept = self.ask_over_udp(Request { is_lower: true, ..request }).await?;
+        let kept = self.query_over_udp(OutgoingQuery { is_lower: true, ..request }).await?;
         self.changes_case.store(true, Ordering::Relaxed);
         Ok(kept)
     }
 
     /// Sends the query from one port until its response comes. TCP runs beside that, because a network may block it.
-    async fn ask_over_udp(&self, request: Request<'_>) -> Result<Kept, ExchangeError> {
-        let (message, asked) = self.message(request);
+    async fn query_over_udp(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
+        let (message, asked) = self.build_message(request);
         let _permit = self.sockets.acquire().await;
-        let mut port = self.ports.open(self.server).await?;
+        let mut port = self.ports.acquire_socket(self.server).await?;
         port.socket.send(&message).await?;
 
-        let mut sends = Sends::default();
+        let mut sends = SendHistory::default();
         let mut tcp: Option<BoxFuture<'_, Result<Kept, ExchangeError>>> = None;
         loop {
             let datagram = tokio::select! {
                 biased;
-                datagram = self.receive(&mut port, &asked, &mut sends.mismatches) => datagram?,
-                result = finish(&mut tcp) => match result {
+                datagram = self.receive_matching_datagram(&mut port, &asked, &mut sends.mismatches) => datagram?,
+                result = await_optional_future(&mut tcp) => match result {
                     // The full size may still do.
                     Err(_) if !sends.needs_tcp => continue,
                     result => return result,
                 },
-                transmit = request.signals.next_resend() => {
+                transmit = request.signals.wait_for_resend() => {
                     self.resend(&port, &message, request, transmit, &mut sends)?;
                     continue;
                 }
@@ -293,8 +293,8 @@ impl Plain {
             let has_edns = request.has_edns
                 && (!sends.has_omitted_edns || reply::has_opt(&port.buffer, &asked));
             match datagram {
-                Datagram::Answer(kept) => {
-                    if has_edns && !NO_EDNS.contains(&kept.rcode) {
+                DatagramOutcome::Answer(kept) => {
+                    if has_edns && !NO_EDNS_RCODES.contains(&kept.rcode) {
                         self.knows_edns.store(true, Ordering::Relaxed);
                     } else if sends.has_omitted_edns && kept.is_answer() {
                         self.dropped.fetch_add(1, Ordering::Relaxed);
@@ -302,26 +302,26 @@ impl Plain {
 
                     // The responses to other sends would reach the port's next query.
                     if !sends.has_resent {
-                        self.ports.give_back(port);
+                        self.ports.release_socket(port);
                     }
                     return Ok(kept);
                 }
-                Datagram::Truncated => {
+                DatagramOutcome::Truncated => {
                     request.signals.report_response();
                     sends.is_truncated = true;
                     sends.needs_tcp |= sends.small == 0;
                     sends.small = sends.small.saturating_sub(1);
                     tcp.get_or_insert_with(|| {
-                        Box::pin(self.ask_over_tcp(Request { has_edns, ..request }))
+                        Box::pin(self.query_over_tcp(OutgoingQuery { has_edns, ..request }))
                     });
                 }
-                Datagram::Invalid(fault) => {
+                DatagramOutcome::Invalid(fault) => {
                     sends.needs_tcp = true;
-                    tcp.get_or_insert_with(|| Box::pin(self.ask_after_fault(request, fault)));
+                    tcp.get_or_insert_with(|| Box::pin(self.retry_over_tcp_after_fault(request, fault)));
                 }
-                Datagram::Forged => {
+                DatagramOutcome::Forged => {
                     sends.needs_tcp = true;
-                    tcp.get_or_insert_with(|| Box::pin(self.ask_over_tcp(request)));
+                    tcp.get_or_insert_with(|| Box::pin(self.query_over_tcp(request)));
                 }
             }
         }
@@ -329,11 +329,11 @@ impl Plain {
 
     fn resend(
         &self,
-        port: &Port,
+        port: &PooledSocket,
         message: &[u8],
-        request: Request<'_>,
-        transmit: Transmit,
-        sends: &mut Sends,
+        request: OutgoingQuery<'_>,
+        transmit: SendParams,
+        sends: &mut SendHistory,
     ) -> io::Result<()> {
         if sends.needs_tcp {
             return Ok(());
@@ -350,7 +350,7 @@ impl Plain {
         }
         if transmit.is_small {
             sends.small += 1;
-            return send(&with_small_size(message));
+            return send(&shrink_udp_payload_size(message));
         }
         if !transmit.may_omit_edns || self.knows_edns.load(Ordering::Relaxed) {
             return send(message);
@@ -361,21 +361,21 @@ impl Plain {
             send(message)?;
         }
         sends.has_omitted_edns = true;
-        send(&without_edns(message))
+        send(&strip_edns(message))
     }
 
-    /// Waits for a datagram that matches the query. After [`Datagram::Forged`] it waits for ever.
-    async fn receive(
+    /// Waits for a datagram that matches the query. After [`DatagramOutcome::Forged`] it waits for ever.
+    async fn receive_matching_datagram(
         &self,
-        port: &mut Port,
+        port: &mut PooledSocket,
         asked: &Asked,
         mismatches: &mut usize,
-    ) -> Result<Datagram, ExchangeError> {
+    ) -> Result<DatagramOutcome, ExchangeError> {
         if *mismatches >= FORWARD_MISMATCHES_MAX {
             return pending().await;
         }
 
-        let Port { socket, buffer, .. } = port;
+        let PooledSocket { socket, buffer, .. } = port;
         while *mismatches < FORWARD_MISMATCHES_MAX {
             buffer.clear();
             let len = match socket.recv_buf(buffer).await {
@@ -385,43 +385,43 @@ impl Plain {
             if len >= DATAGRAM_BYTES {
                 // Its id may be wrong, so it counts towards the limit.
                 *mismatches += 1;
-                return Ok(Datagram::Truncated);
+                return Ok(DatagramOutcome::Truncated);
             }
 
-            if let Some(rcode) = bare_refusal(buffer, asked) {
+            if let Some(rcode) = rcode_without_question(buffer, asked) {
                 return Err(ExchangeError::Refusal(rcode));
             }
-            match read(buffer, asked, self.bailiwick.as_ref()) {
-                Ok(Response::Whole(kept)) => return Ok(Datagram::Answer(kept)),
-                Ok(Response::Truncated) => return Ok(Datagram::Truncated),
+            match parse_response(buffer, asked, self.bailiwick.as_ref()) {
+                Ok(Response::Whole(kept)) => return Ok(DatagramOutcome::Answer(kept)),
+                Ok(Response::Truncated) => return Ok(DatagramOutcome::Truncated),
                 Err(fault @ (Fault::OtherCase | Fault::Referral)) => return Err(fault.into()),
                 Err(fault @ Fault::BesideTheQuestion) if self.bailiwick.is_some() => {
                     return Err(fault.into());
                 }
-                Err(fault @ (Fault::BesideTheQuestion | Fault::Malformed)) if len >= HEADER => {
-                    return Ok(Datagram::Invalid(fault));
+                Err(fault @ (Fault::BesideTheQuestion | Fault::Malformed)) if len >= HEADER_BYTES => {
+                    return Ok(DatagramOutcome::Invalid(fault));
                 }
                 // The genuine response may still arrive.
                 Err(_) => *mismatches += 1,
             }
         }
-        Ok(Datagram::Forged)
+        Ok(DatagramOutcome::Forged)
     }
 
     /// A middlebox may have damaged the datagram. If TCP brings nothing better, the fault is the server's response.
-    async fn ask_after_fault(
+    async fn retry_over_tcp_after_fault(
         &self,
-        request: Request<'_>,
+        request: OutgoingQuery<'_>,
         fault: Fault,
     ) -> Result<Kept, ExchangeError> {
-        match timeout(TCP_TIMEOUT, self.ask_over_tcp(request)).await {
+        match timeout(TCP_TIMEOUT, self.query_over_tcp(request)).await {
             Ok(Ok(kept)) => Ok(kept),
             _ => Err(fault.into()),
         }
     }
 
-    async fn ask_over_tcp(&self, request: Request<'_>) -> Result<Kept, ExchangeError> {
-        let (message, asked) = self.message(request);
+    async fn query_over_tcp(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
+        let (message, asked) = self.build_message(request);
         let mut stream = sockets::connect(self.server).await?;
         let framed = [&(message.len() as u16).to_be_bytes()[..], &message].concat();
         stream.write_all(&framed).await?;
@@ -430,11 +430,11 @@ impl Plain {
         let mut response = vec![0; usize::from(len)];
         stream.read_exact(&mut response).await?;
 
-        Ok(read_from_stream(&mut response, &asked, self.bailiwick.as_ref())?)
+        Ok(parse_stream_response(&mut response, &asked, self.bailiwick.as_ref())?)
     }
 
     /// Builds the message with a new id, and what its response has to match.
-    fn message(&self, request: Request<'_>) -> (Vec<u8>, Asked) {
+    fn build_message(&self, request: OutgoingQuery<'_>) -> (Vec<u8>, Asked) {
         let mut random = (request.draw)();
         if request.is_lower {
             random[1..].fill(0);
@@ -442,17 +442,17 @@ impl Plain {
 
         let (mut message, asked) = request.question.ask(random);
         if self.bailiwick.is_some() {
-            message[FLAGS] &= !RD;
+            message[FLAGS_OFFSET] &= !FLAG_RD;
         }
         if !request.has_edns {
-            message = without_edns(&message);
+            message = strip_edns(&message);
         }
         (message, asked)
     }
 }
 
 /// Waits for a future and removes it. Without one it waits for ever.
-async fn finish<T>(slot: &mut Option<BoxFuture<'_, T>>) -> T {
+async fn await_optional_future<T>(slot: &mut Option<BoxFuture<'_, T>>) -> T {
     let Some(future) = slot else { return pending().await };
     let output = future.await;
     *slot = None;

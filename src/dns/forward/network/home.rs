@@ -7,7 +7,7 @@ use std::{
 
 use tokio::time::timeout;
 
-use super::{Network, question};
+use super::{ForwardingState, question_for_key};
 use crate::{
     dns::{
         Rcode, Special, Upstream, Upstreams,
@@ -15,11 +15,11 @@ use crate::{
             Ambient,
             cache::Key,
             exchange::Question,
-            flights::NoAnswer,
+            flights::NoAnswerReason,
             home::{HomeResolvers, HomeZones},
-            policy::Purpose,
+            policy::QueryPurpose,
             reply::Kept,
-            servers::{Protocol, Servers},
+            servers::{UpstreamProtocol, ServerSet},
         },
         query_name::QueryName,
     },
@@ -29,43 +29,43 @@ use crate::{
 };
 
 /// The home's zones and resolvers in one network.
-pub(super) struct Home {
+pub(super) struct HomeResolverState {
     zones: HomeZones,
     /// Whether the home's names take another way than public names.
     is_separate: bool,
-    nearby: Group,
-    announced: Group,
-    loopback: Group,
+    nearby: ResolverGroup,
+    announced: ResolverGroup,
+    loopback: ResolverGroup,
     /// All of the network's resolvers that may be asked. A mobile network has them at public addresses.
-    for_dns64: Group,
+    for_dns64: ResolverGroup,
 }
 
 /// Resolvers that are expected to give the same answers.
-struct Group {
+struct ResolverGroup {
     resolvers: Vec<Upstream>,
-    servers: Servers,
+    servers: ServerSet,
     /// Consecutive queries without a response.
     failures: AtomicU32,
 }
 
-impl Home {
+impl HomeResolverState {
     pub(crate) fn new(
         upstreams: &Upstreams,
-        protocol: impl Fn(&Upstream) -> Protocol,
+        protocol: impl Fn(&Upstream) -> UpstreamProtocol,
         ambient: Ambient,
-    ) -> Home {
-        let group = |resolvers: Vec<Upstream>| Group {
-            servers: Servers::new(&resolvers, &protocol, ambient).configured(upstreams),
+    ) -> HomeResolverState {
+        let group = |resolvers: Vec<Upstream>| ResolverGroup {
+            servers: ServerSet::new(&resolvers, &protocol, ambient).with_settings(upstreams),
             resolvers,
             failures: AtomicU32::new(0),
         };
 
         let resolvers = upstreams.home_resolvers();
         let are_defaults = resolvers.announced.is_empty() && resolvers.nearby == upstreams.usual();
-        let is_separate = resolvers.exist() && !are_defaults;
+        let is_separate = resolvers.has_any() && !are_defaults;
 
         let HomeResolvers { nearby, announced, loopback } = resolvers;
-        Home {
+        HomeResolverState {
             zones: HomeZones::new(&upstreams.home),
             is_separate,
             nearby: group(nearby),
@@ -76,7 +76,7 @@ impl Home {
     }
 
     /// The groups that are asked for a name, in order.
-    fn groups(&self, name: &QueryName) -> Vec<&Group> {
+    fn groups_for_name(&self, name: &QueryName) -> Vec<&ResolverGroup> {
         let mut groups = vec![&self.nearby, &self.announced];
         if Special::default().look_up(name, RecordType::A).is_none() {
             groups.push(&self.loopback);
@@ -87,14 +87,14 @@ impl Home {
     }
 }
 
-impl Group {
-    async fn ask(&self, question: &Question) -> Option<Kept> {
-        let order = self.servers.order();
+impl ResolverGroup {
+    async fn query_resolvers(&self, question: &Question) -> Option<Kept> {
+        let order = self.servers.query_order();
         let response =
-            timeout(HOME_TIMEOUT, self.servers.ask(&order, question, Purpose::Lookup)).await;
-        let response = response.unwrap_or(Err(NoAnswer::Timeout));
+            timeout(HOME_TIMEOUT, self.servers.query_until_answered(&order, question, QueryPurpose::Lookup)).await;
+        let response = response.unwrap_or(Err(NoAnswerReason::Timeout));
 
-        if matches!(response, Ok(_) | Err(NoAnswer::BareRefusal(_))) || self.has_refused() {
+        if matches!(response, Ok(_) | Err(NoAnswerReason::BareRefusal(_))) || self.has_refused() {
             self.failures.store(0, Ordering::Relaxed);
         } else {
             self.failures.fetch_add(1, Ordering::Relaxed);
@@ -109,7 +109,7 @@ impl Group {
     }
 }
 
-impl Network {
+impl ForwardingState {
     /// Whether a name goes to the resolvers of the home network instead of the default upstreams.
     pub(super) fn is_home_name(&self, name: &QueryName) -> bool {
         self.home.is_separate && self.is_in_home_zone(name)
@@ -124,7 +124,7 @@ impl Network {
 
     /// Whether the answer to a question may be private to this network.
     pub(super) fn is_private_to_network(&self, key: &Key) -> bool {
-        QueryName::read(key.bare_name()).is_some_and(|name| self.home.zones.contains(&name))
+        QueryName::read(key.name_without_scope()).is_some_and(|name| self.home.zones.contains(&name))
     }
 
     /// Whether the resolvers of the home network get a question.
@@ -141,21 +141,21 @@ impl Network {
     }
 
     /// Asks one group after the other, until a group knows the name.
-    pub(super) async fn ask_home(&self, key: &Key) -> Result<Kept, NoAnswer> {
-        let name = QueryName::read(&key.name).ok_or(NoAnswer::Upstreams)?;
-        let question = question(key);
+    pub(super) async fn query_home_resolvers(&self, key: &Key) -> Result<Kept, NoAnswerReason> {
+        let name = QueryName::read(&key.name).ok_or(NoAnswerReason::Upstreams)?;
+        let question = question_for_key(key);
 
         let mut denial = None;
         let mut has_failed = false;
-        for group in self.home.groups(&name) {
-            match group.ask(&question).await {
+        for group in self.home.groups_for_name(&name) {
+            match group.query_resolvers(&question).await {
                 Some(kept) if kept.rcode != Rcode::NXDOMAIN => return Ok(kept),
                 Some(kept) => denial = Some(kept),
                 None => has_failed = true,
             }
         }
 
-        let mut denial = denial.ok_or(NoAnswer::Upstreams)?;
+        let mut denial = denial.ok_or(NoAnswerReason::Upstreams)?;
         if has_failed {
             // The silent resolver may know the name. A denial without an SOA is not cached.
             denial.authority = Box::default();
@@ -174,38 +174,38 @@ impl Network {
         if !self.is_home_name(name) {
             return Vec::new();
         }
-        self.home.groups(name).into_iter().flat_map(|group| group.resolvers.clone()).collect()
+        self.home.groups_for_name(name).into_iter().flat_map(|group| group.resolvers.clone()).collect()
     }
 
     /// The network's resolvers that are not asked until the user agrees.
-    pub(crate) fn awaiting_consent(&self) -> Vec<Upstream> {
+    pub(crate) fn resolvers_needing_consent(&self) -> Vec<Upstream> {
         self.upstreams.resolvers_awaiting_consent()
     }
 
     /// The resolvers that would get this name with the user's consent.
-    pub(crate) fn awaiting_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
+    pub(crate) fn resolvers_needing_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
         if !self.is_in_home_zone(name) {
             return Vec::new();
         }
 
-        let mut resolvers = self.awaiting_consent();
+        let mut resolvers = self.resolvers_needing_consent();
         resolvers.retain(|resolver| self.upstreams.home.nearby.contains(resolver));
         resolvers
     }
 
     /// The network's resolvers, if they do not respond to queries for the home's names.
-    pub(crate) fn silent_home_resolvers(&self) -> Vec<Upstream> {
+    pub(crate) fn unresponsive_home_resolvers(&self) -> Vec<Upstream> {
         let group = &self.home.announced;
         let is_silent = group.failures.load(Ordering::Relaxed) >= HOME_FAILURES_REPORTED;
         if is_silent { group.resolvers.clone() } else { Vec::new() }
     }
 
     /// Asks the network's resolvers that are no upstreams. `None` if there is none to ask, or no response.
-    pub(crate) async fn ask_for_dns64(&self, question: &Question) -> Option<Kept> {
-        self.home.for_dns64.ask(question).await
+    pub(crate) async fn query_dns64_resolvers(&self, question: &Question) -> Option<Kept> {
+        self.home.for_dns64.query_resolvers(question).await
     }
 
-    /// Whether [`Network::ask_for_dns64`] has a resolver to ask.
+    /// Whether [`ForwardingState::query_dns64_resolvers`] has a resolver to ask.
     pub(crate) fn has_resolver_for_dns64(&self) -> bool {
         !self.home.for_dns64.resolvers.is_empty()
     }

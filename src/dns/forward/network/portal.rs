@@ -1,6 +1,6 @@
 //! Portal mode: the network's own resolvers replace the default upstreams and validation, so that a login page can open.
 //!
-//! It is a [`Network`] of its own, so new rules end it. Its answers lose AD and get a TTL of zero: neither djdns nor a client
+//! It is a [`ForwardingState`] of its own, so new rules end it. Its answers lose AD and get a TTL of zero: neither djdns nor a client
 //! caches them. Nothing that arrives from the network calls this module.
 
 use std::sync::{
@@ -8,7 +8,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use super::Network;
+use super::ForwardingState;
 use crate::{
     dns::{
         Overrides, Upstream, Upstreams,
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// What a network in portal mode remembers.
-pub(super) struct Portal {
+pub(super) struct PortalModeState {
     /// The settings that apply again afterwards.
     suspended: Upstreams,
     /// On the clock of the caller, which ends portal mode.
@@ -36,39 +36,39 @@ pub(crate) enum PortalUnavailable {
 
 impl Forward {
     /// Turns portal mode on, or moves its deadline.
-    pub(crate) fn start_portal(&self, until: Tick) -> Result<(), PortalUnavailable> {
+    pub(crate) fn start_portal_mode(&self, until: Tick) -> Result<(), PortalUnavailable> {
         let current = lock(&self.0.network);
         let suspended =
             current.portal.as_ref().map_or(&current.upstreams, |portal| &portal.suspended).clone();
 
         let mut network = current.with_upstreams(portal_upstreams(&suspended)?);
-        network.portal = Some(Portal { suspended, until });
-        self.switch_to(current, network);
+        network.portal = Some(PortalModeState { suspended, until });
+        self.replace_network(current, network);
         Ok(())
     }
 
     /// Ends portal mode if `is_due` accepts its deadline. Returns whether it has ended.
-    pub(crate) fn end_portal(&self, is_due: impl FnOnce(Tick) -> bool) -> bool {
+    pub(crate) fn end_portal_mode_if(&self, is_due: impl FnOnce(Tick) -> bool) -> bool {
         let current = lock(&self.0.network);
         let Some(portal) = current.portal.as_ref().filter(|portal| is_due(portal.until)) else {
             return false;
         };
 
         let network = current.with_upstreams(portal.suspended.clone());
-        self.switch_to(current, network);
+        self.replace_network(current, network);
         true
     }
 
     /// The resolvers and the deadline of portal mode, if it is on.
-    pub(crate) fn portal(&self) -> Option<(Vec<Upstream>, Tick)> {
-        let network = self.network();
+    pub(crate) fn portal_mode_status(&self) -> Option<(Vec<Upstream>, Tick)> {
+        let network = self.current_network();
         let until = network.portal.as_ref()?.until;
         Some((network.upstreams.usual().to_vec(), until))
     }
 
     /// Whether portal mode is off, and would change where names go or how they are checked.
     pub(crate) fn can_start_portal(&self) -> bool {
-        let network = self.network();
+        let network = self.current_network();
         network.portal.is_none() && portal_upstreams(&network.upstreams).is_ok()
     }
 
@@ -78,24 +78,24 @@ impl Forward {
     }
 
     /// Replaces the network without handing on its cache. A caller that has read it holds the lock, so no new rules are lost.
-    pub(in crate::dns::forward) fn switch_to(
+    pub(in crate::dns::forward) fn replace_network(
         &self,
-        mut current: MutexGuard<'_, Arc<Network>>,
-        network: Network,
+        mut current: MutexGuard<'_, Arc<ForwardingState>>,
+        network: ForwardingState,
     ) {
         self.0.is_portal_on.store(network.portal.is_some(), Ordering::Relaxed);
         let old = std::mem::replace(&mut *current, Arc::new(network));
         drop(current);
 
         self.0.changes.fetch_add(1, Ordering::Relaxed);
-        old.end();
+        old.cancel_running_queries();
     }
 }
 
-impl Network {
-    fn with_upstreams(&self, upstreams: Upstreams) -> Network {
+impl ForwardingState {
+    fn with_upstreams(&self, upstreams: Upstreams) -> ForwardingState {
         let overrides = Overrides::clone(&self.overrides.load());
-        Network::new(Rules { upstreams, overrides, roots: self.roots.clone() }, self.ambient)
+        ForwardingState::new(Rules { upstreams, overrides, roots: self.roots.clone() }, self.ambient)
     }
 }
 
@@ -115,7 +115,7 @@ fn portal_upstreams(configured: &Upstreams) -> Result<Upstreams, PortalUnavailab
 }
 
 /// An answer in portal mode.
-pub(super) fn untrusted(mut kept: Kept) -> Kept {
+pub(super) fn mark_untrusted(mut kept: Kept) -> Kept {
     for record in kept.answer.iter_mut().chain(&mut kept.authority) {
         record.ttl = 0;
     }
@@ -146,22 +146,22 @@ mod tests {
     }
 
     fn upstream_of(forward: &Forward, name: &str) -> String {
-        forward.network().upstreams.for_name(Name::parse(name).unwrap().wire())[0].to_string()
+        forward.current_network().upstreams.for_name(Name::parse(name).unwrap().wire())[0].to_string()
     }
 
     #[test]
     fn portal_mode_replaces_only_default_upstreams() {
         let forward = forwarder("192.0.2.53", &["192.168.1.1"]);
-        forward.start_portal(Tick(5)).unwrap();
+        forward.start_portal_mode(Tick(5)).unwrap();
         assert_eq!(upstream_of(&forward, "www.example"), "192.168.1.1");
         assert_eq!(upstream_of(&forward, "www.corp.example"), "10.0.0.1");
 
         // A second start keeps the suspended settings, and the first deadline no longer ends it.
-        forward.start_portal(Tick(9)).unwrap();
-        assert!(!forward.end_portal(|until| until == Tick(5)));
+        forward.start_portal_mode(Tick(9)).unwrap();
+        assert!(!forward.end_portal_mode_if(|until| until == Tick(5)));
 
         let epoch = forward.epoch();
-        assert!(forward.end_portal(|until| until == Tick(9)));
+        assert!(forward.end_portal_mode_if(|until| until == Tick(9)));
         assert_eq!(upstream_of(&forward, "www.example"), "192.0.2.53");
         assert_ne!(forward.epoch(), epoch);
     }
@@ -169,17 +169,17 @@ mod tests {
     #[test]
     fn new_rules_end_portal_mode() {
         let forward = forwarder("192.0.2.53", &["192.168.1.1"]);
-        forward.start_portal(Tick(5)).unwrap();
+        forward.start_portal_mode(Tick(5)).unwrap();
         forward.set_rules(rules("192.0.2.54", &["192.168.1.1"]));
 
-        assert_eq!(forward.portal(), None);
-        assert!(!forward.end_portal(|_| true));
+        assert_eq!(forward.portal_mode_status(), None);
+        assert!(!forward.end_portal_mode_if(|_| true));
         assert_eq!(upstream_of(&forward, "www.example"), "192.0.2.54");
     }
 
     #[test]
     fn portal_mode_needs_another_resolver() {
-        let start = |announced: &[&str]| forwarder("192.168.1.1", announced).start_portal(Tick(5));
+        let start = |announced: &[&str]| forwarder("192.168.1.1", announced).start_portal_mode(Tick(5));
         assert_eq!(start(&[]), Err(PortalUnavailable::NoResolver));
         assert_eq!(start(&["192.168.1.1"]), Err(PortalUnavailable::NotNeeded));
     }

@@ -3,20 +3,20 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
-use super::{Network, key, question};
+use super::{ForwardingState, cache_key_for, question_for_key};
 use crate::{
     dns::{
         Answer, Source, Wanted,
         answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
         forward::{
-            cache::{Freshness, Hit, Key, Rejection},
-            dnssec::{Delegated, Route, WorkBudget},
-            flights::{FlightResult, Joined, NoAnswer},
-            policy::Purpose,
-            servers::Servers,
+            cache::{Freshness, Hit, Key, FailureReason},
+            dnssec::{SignedDelegation, ValidationRoute, WorkBudget},
+            flights::{SharedQueryResult, LeaderOrFollower, NoAnswerReason},
+            policy::QueryPurpose,
+            servers::ServerSet,
         },
         query_name::QueryName,
-        zone_resolver::{Budget, Zone, ZoneError},
+        zone_resolver::{AttemptBudget, DelegatedZone, ZoneError},
     },
     id::Id,
     limits::ZONE_SERVER_SETS_MAX,
@@ -25,15 +25,15 @@ use crate::{
     util::mutex::lock,
 };
 
-impl Network {
+impl ForwardingState {
     /// The cached answer of a zone, or its referral to a zone that has the name. The newest wins, unless it is stale.
-    pub(crate) fn cached_in_zone(&self, wanted: &Wanted, zone: &Zone) -> Option<Hit> {
+    pub(crate) fn find_cached_zone_answer(&self, wanted: &Wanted, zone: &DelegatedZone) -> Option<Hit> {
         let name = &wanted.name;
         let lowest = usize::from(wanted.qtype == RecordType::DS);
         let cuts = lowest..name.cut_at(zone.name.wire())?;
         let referrals =
             cuts.map(|label| referral_key(name.suffix(label), zone, wanted.checking_disabled));
-        let keys = referrals.chain([key(wanted).scoped(&zone.scope)]);
+        let keys = referrals.chain([cache_key_for(wanted).with_scope(&zone.scope)]);
 
         let now = (self.ambient.now)();
         let mut cache = lock(&self.cache);
@@ -43,12 +43,12 @@ impl Network {
 
     /// Queries some servers of a zone. `None` means that the caller has to try again: the network was replaced, or the
     /// query that sent an equal question has given up.
-    pub(crate) async fn ask_zone(
+    pub(crate) async fn query_zone(
         self: &Arc<Self>,
         wanted: &Wanted,
-        zone: &Zone,
+        zone: &DelegatedZone,
         addresses: &[SocketAddr],
-        queries: &Budget,
+        queries: &AttemptBudget,
     ) -> Option<Result<Answer<'static>, ZoneError>> {
         if queries.is_spent() {
             return Some(Err(ZoneError::OverBudget));
@@ -57,26 +57,26 @@ impl Network {
         // A failure counts only for these servers: the zone may have others.
         let set = server_set_id(&zone.scope, addresses);
         let servers = self.zone_servers(set, zone, addresses);
-        let flight_key = key(wanted).scoped(&set);
+        let flight_key = cache_key_for(wanted).with_scope(&set);
         if let Some(error) = self.cached_failure(&flight_key) {
             return Some(Err(error));
         }
 
-        let result = match self.flights.join(&flight_key)? {
-            Joined::Other(receiver) => receiver.await.ok()?,
-            Joined::First(mut flight) => {
-                let query = self.clone().ask_and_keep(
-                    key(wanted),
+        let result = match self.flights.join_or_start(&flight_key)? {
+            LeaderOrFollower::Other(receiver) => receiver.await.ok()?,
+            LeaderOrFollower::First(mut flight) => {
+                let query = self.clone().query_zone_and_cache(
+                    cache_key_for(wanted),
                     zone.clone(),
                     set,
                     servers.clone(),
                     queries.clone(),
                 );
-                let running = Box::pin(async move { flight.run(query).await });
-                match self.cached_in_zone(wanted, zone) {
+                let running = Box::pin(async move { flight.run_and_notify_waiters(query).await });
+                match self.find_cached_zone_answer(wanted, zone) {
                     // The refresh continues after the client has received the stale answer.
                     Some(_) => {
-                        tokio::spawn(running).await.unwrap_or(Some(Err(NoAnswer::Upstreams)))?
+                        tokio::spawn(running).await.unwrap_or(Some(Err(NoAnswerReason::Upstreams)))?
                     }
                     None => running.await?,
                 }
@@ -87,9 +87,9 @@ impl Network {
             Ok(kept) => {
                 Some(Ok(Answer { source: Source::Forwarded, ..kept.answer(&wanted.name, 0) }))
             }
-            Err(NoAnswer::OverBudget) => None,
-            Err(NoAnswer::Bogus(rejection)) => Some(Err(ZoneError::Bogus(rejection.error.clone()))),
-            Err(_) => Some(Err(ZoneError::Servers(servers.errors()))),
+            Err(NoAnswerReason::OverBudget) => None,
+            Err(NoAnswerReason::Bogus(rejection)) => Some(Err(ZoneError::Bogus(rejection.error.clone()))),
+            Err(_) => Some(Err(ZoneError::Servers(servers.describe_errors()))),
         }
     }
 
@@ -100,31 +100,31 @@ impl Network {
             return None;
         }
 
-        let error = cache.rejection(key)?.error.clone();
+        let error = cache.last_rejection(key)?.error.clone();
         Some(match error.code {
             EDE_NO_REACHABLE_AUTHORITY => ZoneError::Servers(error.text.into_owned()),
             _ => ZoneError::Bogus(error),
         })
     }
 
-    async fn ask_and_keep(
+    async fn query_zone_and_cache(
         self: Arc<Self>,
         key: Key,
-        zone: Zone,
+        zone: DelegatedZone,
         set: Id,
-        servers: Arc<Servers>,
-        queries: Budget,
-    ) -> FlightResult {
+        servers: Arc<ServerSet>,
+        queries: AttemptBudget,
+    ) -> SharedQueryResult {
         let response = match &self.validator {
             Some(validator) if !zone.digests.is_empty() && !key.checking_disabled => {
-                let delegated = Delegated { zone: &zone, servers: &servers, queries: &queries };
+                let delegated = SignedDelegation { zone: &zone, servers: &servers, queries: &queries };
                 let work = WorkBudget::default();
-                let route = Route { network: &self, delegated: Some(delegated), work: &work };
-                Box::pin(validator.resolve_by(route, &key)).await
+                let route = ValidationRoute { network: &self, delegated: Some(delegated), work: &work };
+                Box::pin(validator.resolve_via_route(route, &key)).await
             }
             _ => {
-                let purpose = Purpose::Delegation(&queries);
-                let response = servers.ask(&servers.order(), &question(&key), purpose).await;
+                let purpose = QueryPurpose::Delegation(&queries);
+                let response = servers.query_until_answered(&servers.query_order(), &question_for_key(&key), purpose).await;
                 response.map(|(_, kept)| kept)
             }
         };
@@ -137,27 +137,27 @@ impl Network {
                 Some(cut) => {
                     cache.keep(referral_key(cut, &zone, key.checking_disabled), kept.clone(), now);
                 }
-                None => cache.keep(key.scoped(&zone.scope), kept.clone(), now),
+                None => cache.keep(key.with_scope(&zone.scope), kept.clone(), now),
             },
             // Another query may have the budget for this question.
-            Err(NoAnswer::OverBudget) => {}
-            Err(NoAnswer::Bogus(rejection)) => {
-                cache.reject(key.scoped(&set), rejection.clone(), Tick(now));
+            Err(NoAnswerReason::OverBudget) => {}
+            Err(NoAnswerReason::Bogus(rejection)) => {
+                cache.record_rejection(key.with_scope(&set), rejection.clone(), Tick(now));
             }
             Err(_) => {
                 let error = ExtendedError {
                     code: EDE_NO_REACHABLE_AUTHORITY,
-                    text: servers.errors().into(),
+                    text: servers.describe_errors().into(),
                 };
-                cache.reject(key.scoped(&set), Arc::new(Rejection { error, by: None }), Tick(now));
+                cache.record_rejection(key.with_scope(&set), Arc::new(FailureReason { error, by: None }), Tick(now));
             }
         }
         result
     }
 
     /// The servers with their statistics. Zones share none, so that a broken zone cannot slow down another.
-    fn zone_servers(&self, set: Id, zone: &Zone, addresses: &[SocketAddr]) -> Arc<Servers> {
-        let create = || Arc::new(Servers::for_zone(&zone.name.to_name(), addresses, self.ambient));
+    fn zone_servers(&self, set: Id, zone: &DelegatedZone, addresses: &[SocketAddr]) -> Arc<ServerSet> {
+        let create = || Arc::new(ServerSet::for_zone(&zone.name.to_name(), addresses, self.ambient));
         let mut sets = lock(&self.zone_servers);
         let servers = sets.get_or_insert(set, create).clone();
 
@@ -168,11 +168,11 @@ impl Network {
     }
 
     /// A server of a zone above `name` that has answered for a name outside that zone, and that name.
-    pub(crate) fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+    pub(crate) fn find_out_of_zone_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
         let sets = lock(&self.zone_servers);
         // The last used servers come first. Others may belong to an earlier delegation.
-        let (_, servers) = sets.iter().find(|(_, servers)| servers.serve(name))?;
-        servers.foreign_answer()
+        let (_, servers) = sets.iter().find(|(_, servers)| servers.is_zone_at_or_above(name))?;
+        servers.find_out_of_zone_answer()
     }
 }
 
@@ -184,12 +184,12 @@ pub(crate) fn server_set_id(scope: &Id, addresses: &[SocketAddr]) -> Id {
 /// The key of a zone's referral to `cut`. It has the type OPT, for which no client can ask.
 ///
 /// A signed zone's referral for a query with CD is not validated, so other queries must not use it.
-fn referral_key(cut: &[u8], zone: &Zone, checking_disabled: bool) -> Key {
+fn referral_key(cut: &[u8], zone: &DelegatedZone, checking_disabled: bool) -> Key {
     let key = Key {
         name: cut.into(),
         qtype: RecordType::OPT.0,
         dnssec_ok: false,
         checking_disabled: checking_disabled && !zone.digests.is_empty(),
     };
-    key.scoped(&zone.scope)
+    key.with_scope(&zone.scope)
 }

@@ -6,7 +6,7 @@ use crate::{limits::*, page::record::RecordType, time::Tick};
 
 /// The recent sends to a server, and its responses.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Health {
+pub(crate) struct ServerHealth {
     /// The delay of the slowest recent answer. Each faster answer lowers it by a 64th. If it fell sooner, slow names would
     /// be sent twice, which counts against the rate limit of a Pi-hole.
     slowest: Option<Duration>,
@@ -22,20 +22,20 @@ pub(crate) struct Health {
     answered_types: u128,
 }
 
-impl Health {
+impl ServerHealth {
     /// The time from the first send of a query to the second.
-    pub(crate) fn pause(&self) -> Duration {
+    pub(crate) fn first_retry_delay(&self) -> Duration {
         let Some(slowest) = self.slowest else { return FORWARD_HEDGE_MAX };
         (slowest * 2).clamp(FORWARD_HEDGE_MIN, RETRY_PAUSE_MAX)
     }
 
     /// The number of its responses of any kind.
-    pub(crate) fn responses(&self) -> u64 {
+    pub(crate) fn response_count(&self) -> u64 {
         self.responses
     }
 
     /// For how long it has sent nothing.
-    pub(crate) fn quiet_for(&self, now: Tick) -> Duration {
+    pub(crate) fn time_since_response(&self, now: Tick) -> Duration {
         self.quiet_since.map_or(Duration::ZERO, |since| now.since(since))
     }
 
@@ -44,18 +44,18 @@ impl Health {
     }
 
     /// Whether it may be a router that drops all queries of this type: it has answered, but never for the type.
-    pub(crate) fn may_drop(&self, qtype: RecordType) -> bool {
-        qtype != RecordType::A && self.answered_types != 0 && self.answered_types & bit(qtype) == 0
+    pub(crate) fn may_drop_query_type(&self, qtype: RecordType) -> bool {
+        qtype != RecordType::A && self.answered_types != 0 && self.answered_types & record_type_bit(qtype) == 0
     }
 
     /// Whether a query may be sent again. While the server is silent, one resend in each pause finds out when that ends.
     pub(super) fn may_resend(&self, now: Tick) -> bool {
-        let has_paused = |since: Tick| now >= since + self.pause();
+        let has_paused = |since: Tick| now >= since + self.first_retry_delay();
         !self.unanswered_since.is_some_and(has_paused) || self.resent_at.is_none_or(has_paused)
     }
 
     /// Whether a copy of a query is due. That counts as sent.
-    pub(super) fn take_copy(&mut self, now: Tick) -> bool {
+    pub(super) fn take_probe_if_due(&mut self, now: Tick) -> bool {
         let is_due = self.copied_at.is_none_or(|last| now >= last + FORWARD_PROBE_EVERY);
         if is_due {
             self.copied_at = Some(now);
@@ -83,16 +83,16 @@ impl Health {
     pub(super) fn on_answer(&mut self, qtype: RecordType, now: Tick) {
         self.on_response(now);
         self.answered_at = Some(now);
-        self.answered_types |= bit(qtype);
+        self.answered_types |= record_type_bit(qtype);
     }
 
     /// Records how long an answer took.
-    pub(crate) fn add_delay(&mut self, delay: Duration) {
+    pub(crate) fn record_latency(&mut self, delay: Duration) {
         let decayed = self.slowest.unwrap_or_default() * 63 / 64;
         self.slowest = Some(delay.max(decayed).min(RETRY_PAUSE_MAX));
     }
 }
 
-fn bit(qtype: RecordType) -> u128 {
+fn record_type_bit(qtype: RecordType) -> u128 {
     1 << (u32::from(qtype.0) % u128::BITS)
 }

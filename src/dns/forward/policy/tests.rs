@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BinaryHeap, ops::Range};
 
 use super::{
-    connections::{Candidate, Choice, Silence},
+    connections::{CandidateConnection, ConnectionChoice, SilenceTimer},
     *,
 };
 use crate::{
@@ -32,7 +32,7 @@ struct Packet {
     at: u64,
     server: usize,
     lookup: usize,
-    transmit: Transmit,
+    transmit: SendParams,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -96,7 +96,7 @@ struct Outcome {
     at: u64,
     took: u64,
     /// The server that has answered.
-    result: Result<usize, NoAnswer>,
+    result: Result<usize, NoAnswerReason>,
 }
 
 struct Run {
@@ -132,14 +132,14 @@ enum Event {
 struct Query<'a> {
     lookup: usize,
     is_copy: bool,
-    retry: Retry<'a>,
+    retry: RetryState<'a>,
     wakes_at: u64,
     /// The connections that have it, with the time of the send.
     carriers: Vec<(usize, Tick)>,
 }
 
 struct Connection {
-    silence: Silence,
+    silence: SilenceTimer,
     ready_at: u64,
     dies_at: u64,
     queries: usize,
@@ -165,7 +165,7 @@ fn simulate(scenario: &Scenario, lookups: &[(u64, RecordType)], seed: u64) -> Ru
         Question { raw, dnssec_ok: false, checking_disabled: false }
     };
     let questions: Vec<Question> = lookups.iter().enumerate().map(question).collect();
-    let budget = Budget::new(usize::MAX);
+    let budget = AttemptBudget::new(usize::MAX);
 
     let upstreams: Vec<Upstream> =
         scenario.upstreams.iter().map(|text| text.parse().unwrap()).collect();
@@ -177,7 +177,7 @@ fn simulate(scenario: &Scenario, lookups: &[(u64, RecordType)], seed: u64) -> Ru
     let open = |(at, _): &(u64, RecordType)| Outcome {
         at: *at,
         took: 0,
-        result: Err(NoAnswer::OverBudget),
+        result: Err(NoAnswerReason::OverBudget),
     };
     let outcomes = lookups.iter().map(open).collect();
     let begin =
@@ -194,7 +194,7 @@ fn simulate(scenario: &Scenario, lookups: &[(u64, RecordType)], seed: u64) -> Ru
     };
 
     let purpose =
-        if scenario.is_delegated { Purpose::Delegation(&budget) } else { Purpose::Lookup };
+        if scenario.is_delegated { QueryPurpose::Delegation(&budget) } else { QueryPurpose::Lookup };
     while let Some(Reverse((now, event))) = simulation.events.pop() {
         simulation.now = now;
         match event {
@@ -211,14 +211,14 @@ fn simulate(scenario: &Scenario, lookups: &[(u64, RecordType)], seed: u64) -> Ru
 }
 
 impl<'a> Simulation<'a> {
-    fn look_up(&mut self, lookup: usize, question: &'a Question, purpose: Purpose<'a>) {
+    fn look_up(&mut self, lookup: usize, question: &'a Question, purpose: QueryPurpose<'a>) {
         let now = Tick(self.now);
         let Run { pool, upstreams, .. } = &mut self.run;
         let order = pool.order(upstreams, now.0);
-        self.start(lookup, false, Retry::new(question, purpose, &order, now));
+        self.start(lookup, false, RetryState::new(question, purpose, &order, now));
     }
 
-    fn start(&mut self, lookup: usize, is_copy: bool, retry: Retry<'a>) {
+    fn start(&mut self, lookup: usize, is_copy: bool, retry: RetryState<'a>) {
         self.queries.push(Some(Query {
             lookup,
             is_copy,
@@ -238,12 +238,12 @@ impl<'a> Simulation<'a> {
     fn poll(&mut self, id: usize) {
         let now = Tick(self.now);
         while let Some(query) = &mut self.queries[id] {
-            match query.retry.poll(&mut self.run.pool, now) {
-                Action::Start(server, transmit) | Action::Resend(server, transmit) => {
+            match query.retry.next_action(&mut self.run.pool, now) {
+                RetryAction::Start(server, transmit) | RetryAction::Resend(server, transmit) => {
                     let packet = Packet { at: now.0, server, lookup: query.lookup, transmit };
                     self.send(id, packet);
                 }
-                Action::Overdue(server) => {
+                RetryAction::Overdue(server) => {
                     query.retry.record_silence(
                         &mut self.run.pool,
                         server,
@@ -251,12 +251,12 @@ impl<'a> Simulation<'a> {
                         now,
                     );
                 }
-                Action::Wait(pause) => {
+                RetryAction::Wait(pause) => {
                     assert!(!pause.is_zero(), "a driver would spin");
                     query.wakes_at = (now + pause).0;
                     return self.events.push(Reverse((query.wakes_at, Event::Timer { query: id })));
                 }
-                Action::GiveUp(failure) => self.finish(id, Err(failure)),
+                RetryAction::GiveUp(failure) => self.finish(id, Err(failure)),
             }
         }
     }
@@ -288,31 +288,31 @@ impl<'a> Simulation<'a> {
     fn choose_connection(
         &mut self,
         id: usize,
-        transmit: Transmit,
+        transmit: SendParams,
         round_trip: u64,
     ) -> Option<usize> {
         let now = Tick(self.now);
         let carriers = &mut self.queries[id].as_mut().unwrap().carriers;
         let all = &mut self.connections;
-        let is_open = |index: &usize| !all[*index].is_closed && !all[*index].silence.is_final(now);
+        let is_open = |index: &usize| !all[*index].is_closed && !all[*index].silence.is_connection_dead(now);
         let open: Vec<usize> = (0..all.len()).filter(is_open).collect();
         assert!(open.len() <= SECURE_CONNECTIONS_MAX);
 
-        let candidate = |index: &usize| Candidate {
+        let candidate = |index: &usize| CandidateConnection {
             silence: all[*index].silence,
             queries: all[*index].queries,
             sent_at: carriers.iter().rfind(|(carrier, _)| carrier == index).map(|(_, at)| *at),
         };
-        let candidates: Vec<Candidate> = open.iter().map(candidate).collect();
+        let candidates: Vec<CandidateConnection> = open.iter().map(candidate).collect();
 
-        let index = match connections::choose(&candidates, transmit.pause, true, now) {
-            Choice::Skip => unreachable!("it may open a connection"),
-            Choice::Keep(index) => {
+        let index = match connections::choose_connection(&candidates, transmit.pause, true, now) {
+            ConnectionChoice::Skip => unreachable!("it may open a connection"),
+            ConnectionChoice::Keep(index) => {
                 all[open[index]].silence.on_send(now);
                 return None;
             }
-            Choice::Send(index) => open[index],
-            Choice::Open { replaced } => {
+            ConnectionChoice::Send(index) => open[index],
+            ConnectionChoice::Open { replaced } => {
                 if let Some(index) = replaced {
                     all[open[index]].is_closed = true;
                 }
@@ -324,7 +324,7 @@ impl<'a> Simulation<'a> {
                 }
 
                 let ready_at = now.0 + 2 * round_trip;
-                let silence = Silence::default();
+                let silence = SilenceTimer::default();
                 all.push(Connection { silence, ready_at, dies_at, queries: 0, is_closed: false });
                 all.len() - 1
             }
@@ -352,11 +352,11 @@ impl<'a> Simulation<'a> {
                 let question = query.retry.question;
                 let preferred =
                     if query.is_copy { Vec::new() } else { pool.listed_before(server, upstreams) };
-                for (other, lifetime) in take_copies(pool, &preferred, server, now) {
+                for (other, lifetime) in select_upstreams_to_probe(pool, &preferred, server, now) {
                     self.start(
                         lookup,
                         true,
-                        Retry::new(question, Purpose::Probe(lifetime), &[other], now),
+                        RetryState::new(question, QueryPurpose::Probe(lifetime), &[other], now),
                     );
                 }
                 return self.finish(id, Ok(server));
@@ -370,7 +370,7 @@ impl<'a> Simulation<'a> {
         self.poll(id);
     }
 
-    fn finish(&mut self, id: usize, result: Result<usize, NoAnswer>) {
+    fn finish(&mut self, id: usize, result: Result<usize, NoAnswerReason>) {
         let query = self.queries[id].take().unwrap();
         for (index, _) in query.carriers {
             self.connections[index].queries -= 1;
@@ -432,7 +432,7 @@ fn pauses_grow_and_every_second_send_is_small() {
     }
     assert_eq!(
         (run.outcomes[1].took, &run.outcomes[1].result),
-        (LIFETIME, &Err(NoAnswer::Timeout))
+        (LIFETIME, &Err(NoAnswerReason::Timeout))
     );
 }
 
@@ -502,7 +502,7 @@ fn an_error_response_does_not_wait_for_a_dead_spare() {
     let run = simulate(&scenario(TWO, Box::new(link)), &lookups_at(&[0, 10_000]), 1);
 
     assert_eq!(run.outcomes[0].took, LIFETIME, "the spare may only be in a gap");
-    assert!(run.outcomes[1].took < 1600 && run.outcomes[1].result == Err(NoAnswer::Upstreams));
+    assert!(run.outcomes[1].took < 1600 && run.outcomes[1].result == Err(NoAnswerReason::Upstreams));
 }
 
 #[test]
@@ -571,11 +571,11 @@ fn the_fastest_upstream_is_replaced_after_one_pause() {
 #[test]
 fn errors_end_a_query_at_once() {
     let cases = [
-        (Reply::Servfail, NoAnswer::Upstreams),
-        (Reply::NoRoute, NoAnswer::Unreachable),
+        (Reply::Servfail, NoAnswerReason::Upstreams),
+        (Reply::NoRoute, NoAnswerReason::Unreachable),
         (
             Reply::BareRefusal,
-            NoAnswer::BareRefusal("192.0.2.1: it responds with REFUSED".to_owned()),
+            NoAnswerReason::BareRefusal("192.0.2.1: it responds with REFUSED".to_owned()),
         ),
     ];
     for (reply, expect) in cases {
@@ -624,7 +624,7 @@ fn a_router_that_drops_one_type_has_no_outage() {
 
     let run = simulate(&scenario(ONE, Box::new(link)), &lookups, 1);
     assert_eq!(run.failures(), 5);
-    assert!(!run.pool.are_silent(&run.upstreams));
+    assert!(!run.pool.are_all_unresponsive(&run.upstreams));
     assert!(!run.pool.has_lasting_outage(&run.upstreams, Tick(60_000)));
 }
 

@@ -12,7 +12,7 @@ use crate::{
 
 /// How a query has failed at an upstream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::dns::forward) enum Failure {
+pub(in crate::dns::forward) enum UpstreamFailureKind {
     Silence,
     /// The query has not reached it, so any other name would have failed too.
     Unreachable,
@@ -24,21 +24,21 @@ pub(in crate::dns::forward) enum Failure {
 
 /// The domains that have failed at one upstream.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Domains {
+pub(super) struct FailedDomains {
     /// At most [`OUTAGE_DOMAINS_MIN`], in wire form.
     known: Vec<Box<[u8]>>,
     /// Whether a failure did not depend on the name.
     has_all: bool,
 }
 
-impl Domains {
+impl FailedDomains {
     fn add(&mut self, domain: &[u8]) {
-        if !self.show_outage() && !self.known.iter().any(|known| **known == *domain) {
+        if !self.indicates_outage() && !self.known.iter().any(|known| **known == *domain) {
             self.known.push(domain.into());
         }
     }
 
-    fn show_outage(&self) -> bool {
+    fn indicates_outage(&self) -> bool {
         self.has_all || self.known.len() >= OUTAGE_DOMAINS_MIN
     }
 }
@@ -49,37 +49,37 @@ impl Pool {
     pub(in crate::dns::forward) fn record_failure(
         &mut self,
         n: usize,
-        failure: Failure,
+        failure: UpstreamFailureKind,
         question: Option<&Question>,
         why: String,
         now: Tick,
     ) -> bool {
         let domain = match question {
-            Some(question) => self.domain(n, question, failure),
+            Some(question) => self.domain_to_blame(n, question, failure),
             // All probes count as one domain.
             None => Some(QueryName::ROOT.wire().into()),
         };
         let refusal = match failure {
-            Failure::Silence | Failure::Unreachable => None,
-            Failure::Response(rcode) => rcode,
-            Failure::BareRefusal(rcode) => Some(rcode),
+            UpstreamFailureKind::Silence | UpstreamFailureKind::Unreachable => None,
+            UpstreamFailureKind::Response(rcode) => rcode,
+            UpstreamFailureKind::BareRefusal(rcode) => Some(rcode),
         };
 
         // Error responses have shown that the upstream is there, so they are no evidence of silence.
         let state = &mut self.states[n];
         if self.servers[n].refusal.is_some() && refusal.is_none() {
-            state.failed = Domains::default();
+            state.failed = FailedDomains::default();
         }
         match (failure, domain) {
-            (Failure::Unreachable, _) => state.failed.has_all = true,
-            (Failure::BareRefusal(_), _) | (_, None) => {}
+            (UpstreamFailureKind::Unreachable, _) => state.failed.has_all = true,
+            (UpstreamFailureKind::BareRefusal(_), _) | (_, None) => {}
             (_, Some(domain)) => state.failed.add(&domain),
         }
-        if let Failure::Response(_) = failure {
-            state.timed_out = Domains::default();
+        if let UpstreamFailureKind::Response(_) = failure {
+            state.timed_out = FailedDomains::default();
         }
         state.last_failure = Some(failure);
-        let is_outage = state.failed.show_outage();
+        let is_outage = state.failed.indicates_outage();
 
         let is_news = self.failed(n, why, now.0);
         let server = &mut self.servers[n];
@@ -92,7 +92,7 @@ impl Pool {
 
     /// Records a lookup that has run its whole time, in which the upstream has sent nothing.
     pub(in crate::dns::forward) fn record_timeout(&mut self, n: usize, question: &Question) {
-        if let Some(domain) = self.domain(n, question, Failure::Silence) {
+        if let Some(domain) = self.domain_to_blame(n, question, UpstreamFailureKind::Silence) {
             self.states[n].timed_out.add(&domain);
         }
     }
@@ -100,18 +100,18 @@ impl Pool {
     /// Records a response that is neither an answer nor a failure of the upstream. It ends the upstream's silence.
     pub(in crate::dns::forward) fn record_response(&mut self, n: usize, now: Tick) {
         self.states[n].health.on_response(now);
-        self.states[n].timed_out = Domains::default();
-        if let Some(Failure::Silence | Failure::Unreachable) = self.states[n].last_failure {
+        self.states[n].timed_out = FailedDomains::default();
+        if let Some(UpstreamFailureKind::Silence | UpstreamFailureKind::Unreachable) = self.states[n].last_failure {
             self.clear_failures(n);
         }
     }
 
     /// Records a bare refusal. Returns true if the upstream does nothing else: it has never answered, or not for three domains.
-    pub(in crate::dns::forward) fn refuses_all(&mut self, n: usize, question: &Question) -> bool {
-        if let Some(domain) = self.domain(n, question, Failure::Response(None)) {
+    pub(in crate::dns::forward) fn record_bare_refusal(&mut self, n: usize, question: &Question) -> bool {
+        if let Some(domain) = self.domain_to_blame(n, question, UpstreamFailureKind::Response(None)) {
             self.states[n].refused.add(&domain);
         }
-        self.servers[n].round_trip.is_none() || self.states[n].refused.show_outage()
+        self.servers[n].round_trip.is_none() || self.states[n].refused.indicates_outage()
     }
 
     pub(super) fn clear_failures(&mut self, n: usize) {
@@ -120,15 +120,15 @@ impl Pool {
 
         let state = &mut self.states[n];
         state.last_failure = None;
-        state.failed = Domains::default();
-        state.refused = Domains::default();
-        state.timed_out = Domains::default();
+        state.failed = FailedDomains::default();
+        state.refused = FailedDomains::default();
+        state.timed_out = FailedDomains::default();
     }
 
     /// The domain that a failure counts for. `None` if the upstream may merely drop queries of this type.
-    fn domain(&self, n: usize, question: &Question, failure: Failure) -> Option<Box<[u8]>> {
+    fn domain_to_blame(&self, n: usize, question: &Question, failure: UpstreamFailureKind) -> Option<Box<[u8]>> {
         let state = &self.states[n];
-        if failure == Failure::Silence && state.health.may_drop(question.qtype()) {
+        if failure == UpstreamFailureKind::Silence && state.health.may_drop_query_type(question.qtype()) {
             return None;
         }
 
@@ -139,7 +139,7 @@ impl Pool {
     }
 
     /// Whether none of the candidates answers any more. Clients then get expired answers at once.
-    pub(in crate::dns::forward) fn are_silent(&self, candidates: &[Upstream]) -> bool {
+    pub(in crate::dns::forward) fn are_all_unresponsive(&self, candidates: &[Upstream]) -> bool {
         let is_silent = |server: &Server| {
             server.failures >= FORWARD_FAILURES_OUTAGE && server.refusal.is_none()
         };
@@ -161,9 +161,9 @@ impl Pool {
             }
 
             // A server without a route fails at once, so no client waits for it.
-            let is_gone = state.timed_out.show_outage()
-                && state.health.quiet_for(now) >= LASTING_OUTAGE_AFTER;
-            if !is_gone && state.last_failure != Some(Failure::Unreachable) {
+            let is_gone = state.timed_out.indicates_outage()
+                && state.health.time_since_response(now) >= LASTING_OUTAGE_AFTER;
+            if !is_gone && state.last_failure != Some(UpstreamFailureKind::Unreachable) {
                 return false;
             }
             has_outage |= is_gone;
@@ -184,42 +184,42 @@ mod tests {
     }
 
     /// Fails three lookups of a name, and returns whether the upstream is silent then.
-    fn visit(pool: &mut Pool, name: &str, failure: Failure) -> bool {
+    fn visit(pool: &mut Pool, name: &str, failure: UpstreamFailureKind) -> bool {
         let raw = [Name::parse(name).unwrap().wire(), &[0, 1, 0, 1]].concat().into();
         let question = Question { raw, dnssec_ok: false, checking_disabled: false };
         for _ in 0..6 {
             pool.record_failure(0, failure, Some(&question), String::new(), Tick(0));
         }
-        pool.are_silent(&upstream())
+        pool.are_all_unresponsive(&upstream())
     }
 
     #[test]
     fn an_outage_needs_different_domains() {
         let mut pool = Pool::new(upstream());
         for name in ["www.dead.example", "cdn.dead.example", "dead.example", "gone.example"] {
-            assert!(!visit(&mut pool, name, Failure::Silence), "{name}");
+            assert!(!visit(&mut pool, name, UpstreamFailureKind::Silence), "{name}");
         }
-        assert!(visit(&mut pool, "third.example", Failure::Silence));
-        assert!(!pool.are_silent(&[]));
+        assert!(visit(&mut pool, "third.example", UpstreamFailureKind::Silence));
+        assert!(!pool.are_all_unresponsive(&[]));
 
         pool.answered(0, Duration::from_millis(1));
-        assert!(!visit(&mut pool, ".", Failure::Silence));
+        assert!(!visit(&mut pool, ".", UpstreamFailureKind::Silence));
     }
 
     #[test]
     fn an_unreachable_upstream_is_down_for_any_name() {
         let mut pool = Pool::new(upstream());
-        assert!(visit(&mut pool, "dead.example", Failure::Unreachable));
-        assert!(visit(&mut pool, "dead.example", Failure::Silence));
+        assert!(visit(&mut pool, "dead.example", UpstreamFailureKind::Unreachable));
+        assert!(visit(&mut pool, "dead.example", UpstreamFailureKind::Silence));
     }
 
     #[test]
     fn error_responses_are_no_evidence_of_silence() {
         let mut pool = Pool::new(upstream());
         for name in ["a.example", "b.example", "c.example"] {
-            assert!(!visit(&mut pool, name, Failure::Response(Some(Rcode::SERVFAIL))));
+            assert!(!visit(&mut pool, name, UpstreamFailureKind::Response(Some(Rcode::SERVFAIL))));
         }
-        assert!(!visit(&mut pool, "dead.example", Failure::Silence));
+        assert!(!visit(&mut pool, "dead.example", UpstreamFailureKind::Silence));
     }
 
     #[test]
@@ -230,7 +230,7 @@ mod tests {
 
         let names = ["a.corp.example", "b.corp.example", "c.corp.example"];
         assert_eq!(
-            names.map(|name| visit(&mut pool, name, Failure::Silence)),
+            names.map(|name| visit(&mut pool, name, UpstreamFailureKind::Silence)),
             [false, false, true]
         );
     }

@@ -11,7 +11,7 @@ use crate::{
 
 impl Pool {
     /// The candidates that are in use, as they are listed.
-    fn listed(&self, candidates: &[Upstream]) -> Vec<usize> {
+    fn usable_in_listed_order(&self, candidates: &[Upstream]) -> Vec<usize> {
         let mut listed = Vec::with_capacity(candidates.len());
         for candidate in candidates {
             let is_it = |server: &Server| !server.looped && server.upstream == *candidate;
@@ -21,21 +21,21 @@ impl Pool {
         listed
     }
 
-    pub(in crate::dns::forward) fn is_listed(&self) -> bool {
+    pub(in crate::dns::forward) fn uses_listed_order(&self) -> bool {
         self.order == UpstreamOrder::Listed
     }
 
     /// The candidates in their listed order. Candidates that another has replaced come last.
-    pub(super) fn listed_order(&self, candidates: &[Upstream]) -> Vec<usize> {
-        let listed = self.listed(candidates);
+    pub(super) fn failover_order(&self, candidates: &[Upstream]) -> Vec<usize> {
+        let listed = self.usable_in_listed_order(candidates);
         let (mut order, replaced): (Vec<usize>, Vec<usize>) =
-            listed.iter().partition(|n| !self.is_replaced(**n, &listed));
+            listed.iter().partition(|n| !self.has_failed_over(**n, &listed));
         order.extend(replaced);
         order
     }
 
     /// Whether an upstream is down while another answers. In a gap of the link none answers, and a filter keeps its place.
-    fn is_replaced(&self, n: usize, listed: &[usize]) -> bool {
+    fn has_failed_over(&self, n: usize, listed: &[usize]) -> bool {
         let since = Tick(self.servers[n].failing_since);
         let works =
             |other: &usize| !self.is_down(*other) && self.health(*other).has_answered_since(since);
@@ -54,11 +54,11 @@ impl Pool {
         n: usize,
         candidates: &[Upstream],
     ) -> Vec<usize> {
-        if !self.is_listed() || candidates.first() == Some(&self.servers[n].upstream) {
+        if !self.uses_listed_order() || candidates.first() == Some(&self.servers[n].upstream) {
             return Vec::new();
         }
 
-        let mut listed = self.listed(candidates);
+        let mut listed = self.usable_in_listed_order(candidates);
         listed.truncate(listed.iter().position(|other| *other == n).unwrap_or(0));
         listed
     }

@@ -18,11 +18,11 @@ use crate::{
 };
 
 /// Codes that describe the upstream's service to djdns. Clients would take them for the state of djdns.
-const NOT_PASSED_ON: [u16; 4] =
+const UNFORWARDED_EDE_CODES: [u16; 4] =
     [EDE_NOT_READY, EDE_PROHIBITED, EDE_NOT_AUTHORITATIVE, EDE_NOT_SUPPORTED];
 
 /// The codes and texts of the extended errors in an OPT record.
-pub(super) fn in_opt(opt: &Record) -> impl Iterator<Item = (u16, &[u8])> {
+pub(super) fn parse_extended_errors(opt: &Record) -> impl Iterator<Item = (u16, &[u8])> {
     let mut options = &opt.rdata[..];
     iter::from_fn(move || {
         loop {
@@ -39,13 +39,13 @@ pub(super) fn in_opt(opt: &Record) -> impl Iterator<Item = (u16, &[u8])> {
 }
 
 /// Reduces an upstream's text to printable ASCII.
-fn printable(text: &[u8]) -> String {
+fn to_printable_ascii(text: &[u8]) -> String {
     let text = text.iter().filter(|byte| (b' '..=b'~').contains(*byte));
     text.take(EDE_TEXT_BYTES_MAX).map(|byte| char::from(*byte)).collect()
 }
 
 /// What an upstream has done to a name, if the code says that its policy has replaced the answer (RFC 8914 sections 4.16 to 4.18).
-fn policy(code: u16) -> Option<&'static str> {
+fn describe_blocking_policy(code: u16) -> Option<&'static str> {
     match code {
         15 => Some("blocked"),
         16 => Some("censored"),
@@ -57,16 +57,16 @@ fn policy(code: u16) -> Option<&'static str> {
 impl Kept {
     /// The authority section without the OPT record.
     pub(in crate::dns::forward) fn authority_records(&self) -> &[Record] {
-        &self.authority[..self.authority.len() - usize::from(self.opt().is_some())]
+        &self.authority[..self.authority.len() - usize::from(self.opt_record().is_some())]
     }
 
-    fn opt(&self) -> Option<&Record> {
+    fn opt_record(&self) -> Option<&Record> {
         self.authority.last().filter(|record| record.rtype == RecordType::OPT)
     }
 
     /// Removes the OPT record, which is no part of a zone.
     pub(in crate::dns::forward) fn take_opt(&mut self) -> Option<Record> {
-        self.opt()?;
+        self.opt_record()?;
         let mut records = mem::take(&mut self.authority).into_vec();
         let opt = records.pop();
         self.authority = records.into();
@@ -82,30 +82,30 @@ impl Kept {
     }
 
     /// The extended error of a validating upstream that has rejected the answer (RFC 8914 sections 4.7 to 4.13, and code 25).
-    pub(in crate::dns::forward) fn verdict(&self) -> Option<ExtendedError> {
-        let opt = self.opt().filter(|_| self.rcode == Rcode::SERVFAIL)?;
-        let (code, text) = in_opt(opt).find(|(code, _)| matches!(code, 6..=12 | 25))?;
-        Some(ExtendedError { code, text: printable(text).into() })
+    pub(in crate::dns::forward) fn validation_error(&self) -> Option<ExtendedError> {
+        let opt = self.opt_record().filter(|_| self.rcode == Rcode::SERVFAIL)?;
+        let (code, text) = parse_extended_errors(opt).find(|(code, _)| matches!(code, 6..=12 | 25))?;
+        Some(ExtendedError { code, text: to_printable_ascii(text).into() })
     }
 
     /// The extended error of an upstream that blocks the name.
-    pub(in crate::dns::forward) fn block(&self) -> Option<ExtendedError> {
-        let (code, text) = in_opt(self.opt()?).find(|(code, _)| policy(*code).is_some())?;
-        Some(self.attributed(code, text))
+    pub(in crate::dns::forward) fn blocking_error(&self) -> Option<ExtendedError> {
+        let (code, text) = parse_extended_errors(self.opt_record()?).find(|(code, _)| describe_blocking_policy(*code).is_some())?;
+        Some(self.attribute_error_to_upstream(code, text))
     }
 
     /// The extended errors that clients get.
-    pub(super) fn errors(&self) -> Vec<ExtendedError> {
-        let Some(opt) = self.opt() else { return Vec::new() };
-        let errors = in_opt(opt).filter(|(code, _)| !NOT_PASSED_ON.contains(code));
-        errors.take(UPSTREAM_ERRORS_MAX).map(|(code, text)| self.attributed(code, text)).collect()
+    pub(super) fn errors_for_clients(&self) -> Vec<ExtendedError> {
+        let Some(opt) = self.opt_record() else { return Vec::new() };
+        let errors = parse_extended_errors(opt).filter(|(code, _)| !UNFORWARDED_EDE_CODES.contains(code));
+        errors.take(UPSTREAM_ERRORS_MAX).map(|(code, text)| self.attribute_error_to_upstream(code, text)).collect()
     }
 
     /// An error whose text names the upstream, as RFC 8914 section 3 asks of a forwarder.
-    fn attributed(&self, code: u16, text: &[u8]) -> ExtendedError {
-        let action = policy(code).unwrap_or("reported");
+    fn attribute_error_to_upstream(&self, code: u16, text: &[u8]) -> ExtendedError {
+        let action = describe_blocking_policy(code).unwrap_or("reported");
         let upstream = self.from.as_deref().unwrap_or("the upstream resolver");
-        let text = printable(text);
+        let text = to_printable_ascii(text);
         let colon = if text.is_empty() { "" } else { ": " };
 
         let mut text = format!("{action} by {upstream}{colon}{text}");
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn many_long_or_broken_errors_are_limited() {
-        let errors = response(0, &option(0, &[b'x'; 900]).repeat(9)).errors();
+        let errors = response(0, &option(0, &[b'x'; 900]).repeat(9)).errors_for_clients();
         assert_eq!(errors.len(), UPSTREAM_ERRORS_MAX);
         assert_eq!(errors[0].text.len(), EDE_TEXT_BYTES_MAX);
 
@@ -164,9 +164,9 @@ mod tests {
 
     #[test]
     fn only_servfail_is_a_verdict() {
-        assert!(response(2, &option(6, b"")).verdict().is_some());
-        assert!(response(0, &option(6, b"")).verdict().is_none());
-        assert!(response(5, &option(15, b"")).block().is_some());
-        assert!(response(5, &option(18, b"")).block().is_none());
+        assert!(response(2, &option(6, b"")).validation_error().is_some());
+        assert!(response(0, &option(6, b"")).validation_error().is_none());
+        assert!(response(5, &option(15, b"")).blocking_error().is_some());
+        assert!(response(5, &option(18, b"")).blocking_error().is_none());
     }
 }

@@ -11,7 +11,7 @@ use std::{
 use tokio::time::sleep;
 
 use crate::{
-    dns::forward::{Ambient, policy::connections::Silence},
+    dns::forward::{Ambient, policy::connections::SilenceTimer},
     limits::SECURE_IDLE,
     time::Tick,
     util::mutex::lock,
@@ -23,7 +23,7 @@ pub struct Activity {
     pub(super) random: fn() -> [u64; 5],
     /// The time of the last query, in milliseconds.
     asked: AtomicU64,
-    silence: Mutex<Silence>,
+    silence: Mutex<SilenceTimer>,
 }
 
 impl Activity {
@@ -32,7 +32,7 @@ impl Activity {
         Activity { now, random, asked: AtomicU64::new(now()), silence: Mutex::default() }
     }
 
-    pub(super) fn silence(&self) -> Silence {
+    pub(super) fn silence_timer(&self) -> SilenceTimer {
         *lock(&self.silence)
     }
 
@@ -42,12 +42,12 @@ impl Activity {
         lock(&self.silence).on_send(now);
     }
 
-    pub(super) fn heard(&self) {
+    pub(super) fn record_response(&self) {
         lock(&self.silence).on_response();
     }
 
     /// Returns after [`SECURE_IDLE`] without a question.
-    pub(super) async fn idle(&self) {
+    pub(super) async fn wait_until_idle(&self) {
         loop {
             let since = (self.now)().saturating_sub(self.asked.load(Ordering::Relaxed));
             match SECURE_IDLE.checked_sub(Duration::from_millis(since)) {

@@ -18,7 +18,7 @@ use tokio::{
 };
 use tokio_rustls::client::TlsStream;
 
-use super::{Meeting, Trouble, UNCONNECTED};
+use super::{UpstreamTlsClient, Trouble, CONNECT_TIMEOUT_MESSAGE};
 use crate::{
     dns::{
         Upstream, Upstreams,
@@ -28,7 +28,7 @@ use crate::{
             exchange::{ExchangeError, LetterCase, Plain, Question},
             reply::{Kept, Record},
         },
-        upstream::{Transport, is_no_server},
+        upstream::{Transport, is_invalid_server_address},
     },
     limits::*,
     page::{name::Name, record::RecordType},
@@ -37,7 +37,7 @@ use crate::{
 };
 
 /// The ways to find the address of one upstream.
-pub(super) struct Bootstrap {
+pub(super) struct HostnameConnector {
     host: Name,
     port: u16,
     /// Addresses from the overrides or the hosts file. If there are any, no resolver is asked.
@@ -48,7 +48,7 @@ pub(super) struct Bootstrap {
 }
 
 /// A finished step on the way to a connection.
-enum Event {
+enum ConnectEvent {
     LookupDue,
     /// The addresses of one lookup, or why it has none.
     LookedUp(Result<Vec<IpAddr>, String>),
@@ -59,16 +59,16 @@ enum Event {
 
 /// The errors so far.
 #[derive(Default)]
-struct Errors {
+struct BootstrapErrors {
     lookup: Option<String>,
     has_address: bool,
     /// The error of the slowest attempt, which got furthest. An address family without a route fails at once.
     connection: Option<(Trouble, Duration)>,
 }
 
-impl Bootstrap {
+impl HostnameConnector {
     /// Returns `None` for an upstream with an address.
-    pub(crate) fn new(upstream: &Upstream, upstreams: &Upstreams, ambient: Ambient) -> Option<Bootstrap> {
+    pub(crate) fn new(upstream: &Upstream, upstreams: &Upstreams, ambient: Ambient) -> Option<HostnameConnector> {
         let host = upstream.host_to_look_up()?;
         let fixed = upstreams.host_addresses.iter().filter(|(name, _)| *name == host);
         let fixed = fixed.map(|(_, ip)| *ip).collect();
@@ -79,56 +79,56 @@ impl Bootstrap {
         for address in plain.chain(&upstreams.home.resolvers).map(|upstream| upstream.address) {
             if resolvers.iter().all(|(known, _)| *known != address) {
                 let case = LetterCase::for_server(address.ip(), false);
-                let resolver = Plain::upstream(address, case, Clock(ambient.now));
+                let resolver = Plain::for_upstream(address, case, Clock(ambient.now));
                 resolvers.push((address, Arc::new(resolver)));
             }
         }
         resolvers.truncate(BOOTSTRAP_RESOLVERS_MAX);
 
         let port = upstream.address.port();
-        Some(Bootstrap { host, port, fixed, resolvers, last_good: Mutex::default(), ambient })
+        Some(HostnameConnector { host, port, fixed, resolvers, last_good: Mutex::default(), ambient })
     }
 
     /// Takes over the address that worked in the previous network, since the new network's resolver may not tell it.
-    pub(crate) fn inherit(&self, old: &Bootstrap) {
+    pub(crate) fn inherit_address(&self, old: &HostnameConnector) {
         let address = *lock(&old.last_good);
         *lock(&self.last_good) =
             address.filter(|ip| self.fixed.is_empty() || self.fixed.contains(ip));
     }
 
     /// Opens a TLS connection to the first address that passes the handshake.
-    pub(crate) async fn connect(&self, meeting: &Meeting) -> Result<TlsStream<TcpStream>, Trouble> {
-        let mut errors = Errors::default();
-        let stream = timeout(BOOTSTRAP_TIMEOUT, self.race(meeting, &mut errors)).await;
-        stream.ok().flatten().ok_or_else(|| self.trouble(errors))
+    pub(crate) async fn connect(&self, meeting: &UpstreamTlsClient) -> Result<TlsStream<TcpStream>, Trouble> {
+        let mut errors = BootstrapErrors::default();
+        let stream = timeout(BOOTSTRAP_TIMEOUT, self.race_lookups_and_connects(meeting, &mut errors)).await;
+        stream.ok().flatten().ok_or_else(|| self.summarize_errors(errors))
     }
 
-    async fn race(&self, meeting: &Meeting, errors: &mut Errors) -> Option<TlsStream<TcpStream>> {
-        let mut events: FuturesUnordered<BoxFuture<'_, Event>> = FuturesUnordered::new();
+    async fn race_lookups_and_connects(&self, meeting: &UpstreamTlsClient, errors: &mut BootstrapErrors) -> Option<TlsStream<TcpStream>> {
+        let mut events: FuturesUnordered<BoxFuture<'_, ConnectEvent>> = FuturesUnordered::new();
         let mut tried: Vec<IpAddr> = Vec::new();
         let mut has_looked_up = false;
 
         let last_good = *lock(&self.last_good);
         if let Some(ip) = last_good {
-            events.push(Box::pin(ready(Event::LookedUp(Ok(vec![ip])))));
+            events.push(Box::pin(ready(ConnectEvent::LookedUp(Ok(vec![ip])))));
             events.push(Box::pin(async {
                 sleep(BOOTSTRAP_HEAD_START).await;
-                Event::LookupDue
+                ConnectEvent::LookupDue
             }));
         } else {
-            events.push(Box::pin(ready(Event::LookupDue)));
+            events.push(Box::pin(ready(ConnectEvent::LookupDue)));
         }
 
         loop {
             match events.next().await? {
-                Event::LookupDue => {
+                ConnectEvent::LookupDue => {
                     if !mem::replace(&mut has_looked_up, true) {
-                        for lookup in self.lookups() {
+                        for lookup in self.start_address_lookups() {
                             events.push(lookup);
                         }
                     }
                 }
-                Event::LookedUp(Ok(addresses)) => {
+                ConnectEvent::LookedUp(Ok(addresses)) => {
                     errors.has_address = true;
                     for ip in addresses {
                         if tried.len() < BOOTSTRAP_ADDRESSES_MAX && !tried.contains(&ip) {
@@ -137,35 +137,35 @@ impl Bootstrap {
                         }
                     }
                 }
-                Event::LookedUp(Err(why)) => errors.lookup = Some(why),
-                Event::Connected(ip, stream) => {
+                ConnectEvent::LookedUp(Err(why)) => errors.lookup = Some(why),
+                ConnectEvent::Connected(ip, stream) => {
                     tracing::debug!(host = %self.host, %ip, "found the address of an upstream");
                     *lock(&self.last_good) = Some(ip);
                     return Some(*stream);
                 }
-                Event::Failed(trouble, took) => {
+                ConnectEvent::Failed(trouble, took) => {
                     if errors.connection.as_ref().is_none_or(|(_, slowest)| took >= *slowest) {
                         errors.connection = Some((trouble, took));
                     }
-                    events.push(Box::pin(ready(Event::LookupDue)));
+                    events.push(Box::pin(ready(ConnectEvent::LookupDue)));
                 }
             }
         }
     }
 
-    async fn try_address(&self, meeting: &Meeting, ip: IpAddr) -> Event {
-        let started = self.ambient.tick();
+    async fn try_address(&self, meeting: &UpstreamTlsClient, ip: IpAddr) -> ConnectEvent {
+        let started = self.ambient.current_tick();
         match meeting.connect(SocketAddr::new(ip, self.port)).await {
-            Ok(stream) => Event::Connected(ip, Box::new(stream)),
-            Err(trouble) => Event::Failed(trouble, self.ambient.tick().since(started)),
+            Ok(stream) => ConnectEvent::Connected(ip, Box::new(stream)),
+            Err(trouble) => ConnectEvent::Failed(trouble, self.ambient.current_tick().since(started)),
         }
     }
 
     /// The lookups of both address types at every resolver. One resolver may block the name, or belong to a portal.
-    fn lookups(&self) -> Vec<BoxFuture<'static, Event>> {
-        let mut lookups: Vec<BoxFuture<'static, Event>> = Vec::new();
+    fn start_address_lookups(&self) -> Vec<BoxFuture<'static, ConnectEvent>> {
+        let mut lookups: Vec<BoxFuture<'static, ConnectEvent>> = Vec::new();
         if !self.fixed.is_empty() {
-            lookups.push(Box::pin(ready(Event::LookedUp(Ok(self.fixed.clone())))));
+            lookups.push(Box::pin(ready(ConnectEvent::LookedUp(Ok(self.fixed.clone())))));
             return lookups;
         }
 
@@ -175,18 +175,18 @@ impl Bootstrap {
                     [self.host.wire(), &qtype.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
                 let question =
                     Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
-                lookups.push(Box::pin(look_up(*address, resolver.clone(), question, self.ambient)));
+                lookups.push(Box::pin(look_up_address(*address, resolver.clone(), question, self.ambient)));
             }
         }
         lookups
     }
 
-    fn trouble(&self, errors: Errors) -> Trouble {
+    fn summarize_errors(&self, errors: BootstrapErrors) -> Trouble {
         if let Some((trouble, _)) = errors.connection {
             return trouble;
         }
         if errors.has_address {
-            return Trouble::Connect(UNCONNECTED.to_owned());
+            return Trouble::Connect(CONNECT_TIMEOUT_MESSAGE.to_owned());
         }
 
         let why = errors.lookup.as_deref().unwrap_or("this machine knows no resolver to ask");
@@ -196,12 +196,12 @@ impl Bootstrap {
     }
 }
 
-async fn look_up(
+async fn look_up_address(
     address: SocketAddr,
     resolver: Arc<Plain>,
     question: Question,
     ambient: Ambient,
-) -> Event {
+) -> ConnectEvent {
     let asking = Box::pin(resolver.ask(&question, &ambient.random));
     let response = match timeout(BOOTSTRAP_LOOKUP_TIMEOUT, asking).await {
         Ok(Ok(kept)) if !kept.is_answer() => Err(ExchangeError::Refusal(kept.rcode)),
@@ -210,7 +210,7 @@ async fn look_up(
     };
 
     let resolver = Upstream { address, transport: Transport::Plain };
-    Event::LookedUp(match response.as_ref().map(addresses) {
+    ConnectEvent::LookedUp(match response.as_ref().map(extract_usable_addresses) {
         Ok(found) if found.is_empty() => Err(format!("{resolver} has none for its name")),
         Ok(found) => Ok(found),
         Err(error) => Err(format!("the lookup at {resolver} failed ({error})")),
@@ -218,12 +218,12 @@ async fn look_up(
 }
 
 /// The first addresses in a response that a server can have.
-fn addresses(kept: &Kept) -> Vec<IpAddr> {
+fn extract_usable_addresses(kept: &Kept) -> Vec<IpAddr> {
     let address = |record: &Record| match record.rtype {
         RecordType::A => <[u8; 4]>::try_from(&record.rdata[..]).ok().map(IpAddr::from),
         RecordType::AAAA => <[u8; 16]>::try_from(&record.rdata[..]).ok().map(IpAddr::from),
         _ => None,
     };
-    let usable = kept.answer.iter().filter_map(address).filter(|ip| !is_no_server(*ip));
+    let usable = kept.answer.iter().filter_map(address).filter(|ip| !is_invalid_server_address(*ip));
     usable.take(BOOTSTRAP_ADDRESSES_PER_RESPONSE).collect()
 }

@@ -12,15 +12,15 @@ use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::sleep;
 
 use super::{
-    Connector, Trouble, UNCONNECTED,
-    connection::{Connection, Outcome},
+    Connector, Trouble, CONNECT_TIMEOUT_MESSAGE,
+    connection::{UpstreamConnection, ConnectionQueryOutcome},
 };
 use crate::{
     dns::forward::{
         exchange::Question,
-        policy::connections::{self, Candidate, Choice},
+        policy::connections::{self, CandidateConnection, ConnectionChoice},
         reply::Kept,
-        signals::Signals,
+        signals::ResendSignals,
     },
     time::Tick,
     util::mutex::lock,
@@ -28,14 +28,14 @@ use crate::{
 
 /// A query that has lost so many connections pauses before the next (choice: a server that closes every connection is
 /// not flooded with handshakes).
-const LOSSES_WITHOUT_PAUSE: u32 = 8;
-const LOSS_PAUSE: Duration = Duration::from_millis(20);
+const RECONNECTS_WITHOUT_DELAY: u32 = 8;
+const RECONNECT_DELAY: Duration = Duration::from_millis(20);
 
 /// The connections that check the certificate in one way.
-pub(super) struct Channel {
+pub(super) struct UpstreamConnectionPool {
     pub connector: Arc<Connector>,
     /// The oldest first.
-    connections: Mutex<Vec<Arc<Connection>>>,
+    connections: Mutex<Vec<Arc<UpstreamConnection>>>,
     /// The number of the next connection.
     next_number: AtomicU64,
     /// Why the last connection could not be opened, unless a query has been answered since.
@@ -43,12 +43,12 @@ pub(super) struct Channel {
 }
 
 /// The sends of one query: the number of each connection, and the time.
-type Sends = Vec<(u64, Tick)>;
+type QuerySendLog = Vec<(u64, Tick)>;
 
-impl Channel {
-    pub(crate) fn new(connector: Connector) -> Channel {
+impl UpstreamConnectionPool {
+    pub(crate) fn new(connector: Connector) -> UpstreamConnectionPool {
         let connector = Arc::new(connector);
-        Channel {
+        UpstreamConnectionPool {
             connector,
             connections: Mutex::default(),
             next_number: AtomicU64::new(0),
@@ -60,26 +60,26 @@ impl Channel {
     ///
     /// Servers end connections after some time or some queries, whatever else is waiting. So the end counts only
     /// against the first query of a connection, which fails the second time.
-    pub(crate) async fn ask(&self, question: &Question, signals: &Signals) -> Result<Kept, Trouble> {
+    pub(crate) async fn query_until_answered(&self, question: &Question, signals: &ResendSignals) -> Result<Kept, Trouble> {
         let mut responses = FuturesUnordered::new();
-        let mut sends = Sends::new();
+        let mut sends = QuerySendLog::new();
         let mut failed_open: Option<(u64, Trouble)> = None;
         let mut has_lost_as_first = false;
         let mut losses = 0;
 
         loop {
             let failed = failed_open.as_ref().map(|(number, _)| *number);
-            if let Some(connection) = self.choose(&mut sends, signals.pause(), failed) {
-                responses.push(async move { (connection.number, connection.ask(question).await) });
+            if let Some(connection) = self.choose_connection(&mut sends, signals.retry_delay(), failed) {
+                responses.push(async move { (connection.number, connection.send_query(question).await) });
             }
 
-            let (number, Outcome { is_first, result }) = tokio::select! {
+            let (number, ConnectionQueryOutcome { is_first, result }) = tokio::select! {
                 biased;
                 response = responses.next() => match response {
                     Some(response) => response,
                     None => return Err(failed_open.map_or(Trouble::Closed, |(_, trouble)| trouble)),
                 },
-                _ = signals.next_resend() => {
+                _ = signals.wait_for_resend() => {
                     failed_open = None;
                     continue;
                 }
@@ -92,11 +92,11 @@ impl Channel {
                     *lock(&self.connect_error) = Some(trouble.clone());
                     failed_open = Some((number, trouble));
                 }
-                Err(trouble) if trouble.is_lost() && !(is_first && has_lost_as_first) => {
+                Err(trouble) if trouble.is_connection_lost() && !(is_first && has_lost_as_first) => {
                     has_lost_as_first |= is_first;
                     losses += 1;
-                    if losses >= LOSSES_WITHOUT_PAUSE {
-                        sleep(LOSS_PAUSE).await;
+                    if losses >= RECONNECTS_WITHOUT_DELAY {
+                        sleep(RECONNECT_DELAY).await;
                     }
                 }
                 result => {
@@ -108,42 +108,42 @@ impl Channel {
     }
 
     /// The connection on which a query is sent now, if any. `failed` is a connection that could not be opened for it.
-    fn choose(
+    fn choose_connection(
         &self,
-        sends: &mut Sends,
+        sends: &mut QuerySendLog,
         pause: Duration,
         failed: Option<u64>,
-    ) -> Option<Arc<Connection>> {
-        let now = self.connector.ambient.tick();
+    ) -> Option<Arc<UpstreamConnection>> {
+        let now = self.connector.ambient.current_tick();
         let mut all = lock(&self.connections);
         all.retain(|connection| {
-            connection.is_alive() && !connection.activity.silence().is_final(now)
+            connection.is_alive() && !connection.activity.silence_timer().is_connection_dead(now)
         });
 
-        let candidate = |connection: &Arc<Connection>| {
+        let candidate = |connection: &Arc<UpstreamConnection>| {
             let sent_at =
                 sends.iter().rfind(|(other, _)| *other == connection.number).map(|(_, time)| *time);
             // Each send holds a reference.
             let queries = Arc::strong_count(connection) - 1;
-            Candidate { silence: connection.activity.silence(), queries, sent_at }
+            CandidateConnection { silence: connection.activity.silence_timer(), queries, sent_at }
         };
         let is_older =
-            |connection: &&Arc<Connection>| failed.is_none_or(|failed| connection.number < failed);
-        let candidates: Vec<Candidate> = all.iter().take_while(is_older).map(candidate).collect();
+            |connection: &&Arc<UpstreamConnection>| failed.is_none_or(|failed| connection.number < failed);
+        let candidates: Vec<CandidateConnection> = all.iter().take_while(is_older).map(candidate).collect();
 
-        let index = match connections::choose(&candidates, pause, failed.is_none(), now) {
-            Choice::Skip => return None,
-            Choice::Keep(index) => {
+        let index = match connections::choose_connection(&candidates, pause, failed.is_none(), now) {
+            ConnectionChoice::Skip => return None,
+            ConnectionChoice::Keep(index) => {
                 all[index].activity.expect_response(now);
                 return None;
             }
-            Choice::Send(index) => index,
-            Choice::Open { replaced } => {
+            ConnectionChoice::Send(index) => index,
+            ConnectionChoice::Open { replaced } => {
                 if let Some(index) = replaced {
                     all.remove(index);
                 }
                 let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-                all.push(Arc::new(Connection::open(self.connector.clone(), number)));
+                all.push(Arc::new(UpstreamConnection::open(self.connector.clone(), number)));
                 all.len() - 1
             }
         };
@@ -155,11 +155,11 @@ impl Channel {
     }
 
     /// Why queries are unanswered, as far as that is known.
-    pub(crate) fn cause_of_silence(&self) -> Trouble {
+    pub(crate) fn no_response_reason(&self) -> Trouble {
         if lock(&self.connections).iter().any(|connection| connection.is_established()) {
             return Trouble::Silence;
         }
         let error = lock(&self.connect_error).clone();
-        error.unwrap_or_else(|| Trouble::Connect(UNCONNECTED.to_owned()))
+        error.unwrap_or_else(|| Trouble::Connect(CONNECT_TIMEOUT_MESSAGE.to_owned()))
     }
 }

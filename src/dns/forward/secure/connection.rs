@@ -13,7 +13,7 @@ use tokio::{
 };
 use tokio_rustls::client::TlsStream;
 
-use super::{Activity, Connector, HTTP2, Trouble, UNCONNECTED, doh, dot, http1};
+use super::{Activity, Connector, ALPN_HTTP2, Trouble, CONNECT_TIMEOUT_MESSAGE, doh, dot, http1};
 use crate::{
     dns::{
         forward::{exchange::Question, reply::Kept},
@@ -23,12 +23,12 @@ use crate::{
 };
 
 /// A connection that is open or being opened. It closes with its last reference.
-pub(super) struct Connection {
+pub(super) struct UpstreamConnection {
     /// Later connections have higher numbers.
     pub number: u64,
     pub activity: Arc<Activity>,
     /// `None` during the handshake.
-    session: watch::Receiver<Option<Result<Arc<Session>, Trouble>>>,
+    session: watch::Receiver<Option<Result<Arc<EstablishedSession>, Trouble>>>,
     /// Whether a query was lost. The connection then gets no more, even if its task is still running.
     is_lost: AtomicBool,
     has_had_query: AtomicBool,
@@ -36,21 +36,21 @@ pub(super) struct Connection {
 }
 
 /// What has become of a query on one connection.
-pub(super) struct Outcome {
+pub(super) struct ConnectionQueryOutcome {
     /// Whether it was sent before all other queries of the connection.
     pub is_first: bool,
     pub result: Result<Kept, Trouble>,
 }
 
 /// A connection after its handshake.
-struct Session {
-    speech: Speech,
+struct EstablishedSession {
+    speech: SessionProtocol,
     task: AbortHandle,
 }
 
-impl Connection {
+impl UpstreamConnection {
     /// Starts the handshake in a task of its own, because it may take longer than the first query waits.
-    pub(crate) fn open(connector: Arc<Connector>, number: u64) -> Connection {
+    pub(crate) fn open(connector: Arc<Connector>, number: u64) -> UpstreamConnection {
         let activity = Arc::new(Activity::new(connector.ambient));
         let (sender, session) = watch::channel(None);
 
@@ -60,12 +60,12 @@ impl Connection {
                 result = timeout(SECURE_CONNECT, connect(&connector, task_activity)) => result,
                 () = sender.closed() => return,
             };
-            let result = result.unwrap_or_else(|_| Err(Trouble::Connect(UNCONNECTED.to_owned())));
+            let result = result.unwrap_or_else(|_| Err(Trouble::Connect(CONNECT_TIMEOUT_MESSAGE.to_owned())));
             // The connection may have been dropped meanwhile.
             let _ = sender.send(Some(result.map(Arc::new)));
         });
 
-        Connection {
+        UpstreamConnection {
             number,
             activity,
             session,
@@ -91,22 +91,22 @@ impl Connection {
     }
 
     /// Sends a query, as soon as the handshake is done and a stream is free.
-    pub(crate) async fn ask(&self, question: &Question) -> Outcome {
+    pub(crate) async fn send_query(&self, question: &Question) -> ConnectionQueryOutcome {
         let (session, _stream) = match self.wait_for_stream().await {
             Ok(ready) => ready,
-            Err(trouble) => return Outcome { is_first: false, result: Err(trouble) },
+            Err(trouble) => return ConnectionQueryOutcome { is_first: false, result: Err(trouble) },
         };
 
         // The end of the handshake wakes the waiting queries in any order, so the first place is taken only now.
         let is_first = !self.has_had_query.swap(true, Ordering::Relaxed);
-        let result = self.exchange(&session, question).await;
-        if result.as_ref().is_err_and(Trouble::is_lost) {
+        let result = self.query_on_session(&session, question).await;
+        if result.as_ref().is_err_and(Trouble::is_connection_lost) {
             self.is_lost.store(true, Ordering::Relaxed);
         }
-        Outcome { is_first, result }
+        ConnectionQueryOutcome { is_first, result }
     }
 
-    async fn wait_for_stream(&self) -> Result<(Arc<Session>, SemaphorePermit<'_>), Trouble> {
+    async fn wait_for_stream(&self) -> Result<(Arc<EstablishedSession>, SemaphorePermit<'_>), Trouble> {
         let mut receiver = self.session.clone();
         let session =
             receiver.wait_for(Option::is_some).await.map_err(|_| Trouble::Closed)?.clone();
@@ -116,18 +116,18 @@ impl Connection {
         Ok((session, stream))
     }
 
-    async fn exchange(&self, session: &Session, question: &Question) -> Result<Kept, Trouble> {
+    async fn query_on_session(&self, session: &EstablishedSession, question: &Question) -> Result<Kept, Trouble> {
         match &session.speech {
-            Speech::Doh(send, url) => doh::ask(send.clone(), url, question, &self.activity).await,
-            Speech::Http1(connections, connector) => {
+            SessionProtocol::Doh(send, url) => doh::send_query(send.clone(), url, question, &self.activity).await,
+            SessionProtocol::Http1(connections, connector) => {
                 let connect = async {
-                    let stream = connector.open().await?;
+                    let stream = connector.connect().await?;
                     // The server has changed, and gets a connection of the other kind.
                     if is_http2(&stream) { Err(Trouble::Closed) } else { Ok(stream) }
                 };
-                Box::pin(connections.ask(question, &self.activity, connect)).await
+                Box::pin(connections.send_query(question, &self.activity, connect)).await
             }
-            Speech::Dot(jobs) => {
+            SessionProtocol::Dot(jobs) => {
                 let (answered, answer) = oneshot::channel();
                 let job = dot::Job { question: question.clone(), answered };
                 jobs.send(job).await.map_err(|_| Trouble::Closed)?;
@@ -138,48 +138,48 @@ impl Connection {
 }
 
 /// The protocol on the connection.
-enum Speech {
+enum SessionProtocol {
     Dot(mpsc::Sender<dot::Job>),
     Doh(h2::client::SendRequest<bytes::Bytes>, http::Uri),
     /// Opens further connections itself.
-    Http1(Arc<http1::Connections>, Arc<Connector>),
+    Http1(Arc<http1::Http1Pool>, Arc<Connector>),
 }
 
 /// Opens the connection, and starts the task that runs it.
-async fn connect(connector: &Arc<Connector>, activity: Arc<Activity>) -> Result<Session, Trouble> {
+async fn connect(connector: &Arc<Connector>, activity: Arc<Activity>) -> Result<EstablishedSession, Trouble> {
     let address = connector.upstream.address;
-    let stream = connector.open().await?;
+    let stream = connector.connect().await?;
     let (speech, task) = match &connector.upstream.transport {
         Transport::Https { host, path } if !is_http2(&stream) => {
-            let url = doh::url(host, address.port(), path).map_err(Trouble::Connect)?;
-            let connections = Arc::new(http1::Connections::new(url, stream).await?);
+            let url = doh::build_query_url(host, address.port(), path).map_err(Trouble::Connect)?;
+            let connections = Arc::new(http1::Http1Pool::new(url, stream).await?);
             let open = Arc::downgrade(&connections);
             let task = tokio::spawn(async move {
-                activity.idle().await;
+                activity.wait_until_idle().await;
                 open.upgrade().inspect(|open| open.close_idle());
             });
-            (Speech::Http1(connections, connector.clone()), task)
+            (SessionProtocol::Http1(connections, connector.clone()), task)
         }
         Transport::Https { host, path } => {
-            let url = doh::url(host, address.port(), path).map_err(Trouble::Connect)?;
-            let (send, connection) = doh::begin(stream).await?;
+            let url = doh::build_query_url(host, address.port(), path).map_err(Trouble::Connect)?;
+            let (send, connection) = doh::start_http2(stream).await?;
             let task = tokio::spawn(async move {
                 tokio::select! {
                     ended = connection => drop(ended),
-                    () = activity.idle() => {}
+                    () = activity.wait_until_idle() => {}
                 }
             });
-            (Speech::Doh(send, url), task)
+            (SessionProtocol::Doh(send, url), task)
         }
         Transport::Tls { .. } | Transport::Plain => {
             let (jobs, taken) = mpsc::channel(SECURE_WAITING_MAX);
             let task = tokio::spawn(async move { dot::run(stream, taken, &activity).await });
-            (Speech::Dot(jobs), task)
+            (SessionProtocol::Dot(jobs), task)
         }
     };
-    Ok(Session { speech, task: task.abort_handle() })
+    Ok(EstablishedSession { speech, task: task.abort_handle() })
 }
 
 fn is_http2(stream: &TlsStream<TcpStream>) -> bool {
-    stream.get_ref().1.alpn_protocol() == Some(HTTP2)
+    stream.get_ref().1.alpn_protocol() == Some(ALPN_HTTP2)
 }

@@ -18,13 +18,13 @@ use crate::{
 };
 
 /// Content type of DNS messages (RFC 8484 section 6).
-const MESSAGE: &str = "application/dns-message";
+const DNS_MESSAGE_CONTENT_TYPE: &str = "application/dns-message";
 
 /// Builds the URL for questions.
 ///
 /// # Errors
 /// A sentence, if the parts form no valid URL.
-pub(crate) fn url(host: &str, port: u16, path: &str) -> Result<Uri, String> {
+pub(crate) fn build_query_url(host: &str, port: u16, path: &str) -> Result<Uri, String> {
     let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
     let authority = if port == 443 { host } else { format!("{host}:{port}") };
     let url = Uri::builder().scheme("https").authority(authority).path_and_query(path).build();
@@ -35,20 +35,20 @@ pub(crate) fn url(host: &str, port: u16, path: &str) -> Result<Uri, String> {
 ///
 /// # Errors
 /// [`Trouble::Http`].
-pub(crate) async fn begin<S: AsyncRead + AsyncWrite + Unpin>(
+pub(crate) async fn start_http2<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
 ) -> Result<(SendRequest<Bytes>, Connection<S, Bytes>), Trouble> {
     let mut builder = client::Builder::new();
     builder.enable_push(false).max_header_list_size(SECURE_HEADERS_BYTES_MAX);
     builder.initial_max_send_streams(SECURE_WAITING_MAX);
-    builder.handshake(stream).await.map_err(|error| lost(&error))
+    builder.handshake(stream).await.map_err(|error| from_h2_error(&error))
 }
 
 /// Sends one question and returns the answer.
 ///
 /// # Errors
 /// [`Trouble`].
-pub(crate) async fn ask(
+pub(crate) async fn send_query(
     send: SendRequest<Bytes>,
     url: &Uri,
     question: &Question,
@@ -56,25 +56,25 @@ pub(crate) async fn ask(
 ) -> Result<Kept, Trouble> {
     // With id 0, equal questions have equal bytes (RFC 8484 section 4.1).
     let (message, asked) = question.padded(0);
-    let request = request(url, message.len())?;
-    let mut send = send.ready().await.map_err(|error| lost(&error))?;
-    let (response, mut body) = send.send_request(request, false).map_err(|error| lost(&error))?;
-    body.send_data(message.into(), true).map_err(|error| lost(&error))?;
-    let response = response.await.map_err(|error| lost(&error))?;
-    activity.heard();
-    check(&response)?;
-    let age = age(response.headers());
-    let mut content = content(response.into_body()).await?;
+    let request = build_request(url, message.len())?;
+    let mut send = send.ready().await.map_err(|error| from_h2_error(&error))?;
+    let (response, mut body) = send.send_request(request, false).map_err(|error| from_h2_error(&error))?;
+    body.send_data(message.into(), true).map_err(|error| from_h2_error(&error))?;
+    let response = response.await.map_err(|error| from_h2_error(&error))?;
+    activity.record_response();
+    check_response(&response)?;
+    let age = http_cache_age(response.headers());
+    let mut content = read_body(response.into_body()).await?;
     let mut kept = heard(&mut content, &asked).map_err(Trouble::Fault)?;
     kept.age(age);
     Ok(kept)
 }
 
 /// Builds the head of a request for a message of this length.
-pub(crate) fn request(url: &Uri, length: usize) -> Result<Request<()>, Trouble> {
+pub(crate) fn build_request(url: &Uri, length: usize) -> Result<Request<()>, Trouble> {
     let request = Request::post(url.clone())
-        .header(header::ACCEPT, MESSAGE)
-        .header(header::CONTENT_TYPE, MESSAGE)
+        .header(header::ACCEPT, DNS_MESSAGE_CONTENT_TYPE)
+        .header(header::CONTENT_TYPE, DNS_MESSAGE_CONTENT_TYPE)
         .header(header::CONTENT_LENGTH, length)
         .body(());
     request.map_err(|error| Trouble::Connect(error.to_string()))
@@ -82,30 +82,30 @@ pub(crate) fn request(url: &Uri, length: usize) -> Result<Request<()>, Trouble> 
 
 /// Checks that the response contains a DNS message. A DNS error comes with status 200 too (RFC 8484 section
 /// 4.2.1). Other statuses have no message, and redirects are not followed.
-pub(crate) fn check<B>(response: &Response<B>) -> Result<(), Trouble> {
+pub(crate) fn check_response<B>(response: &Response<B>) -> Result<(), Trouble> {
     if response.status() != http::StatusCode::OK {
         return Err(Trouble::Status(response.status().as_u16()));
     }
     let content_type = response.headers().get(header::CONTENT_TYPE);
     let content_type = content_type.and_then(|value| value.to_str().ok()).unwrap_or_default();
     let bare = content_type.split(';').next().unwrap_or_default().trim();
-    match bare.eq_ignore_ascii_case(MESSAGE) {
+    match bare.eq_ignore_ascii_case(DNS_MESSAGE_CONTENT_TYPE) {
         true => Ok(()),
-        false => Err(Trouble::ContentType(bare.chars().take(CONTENT_TYPE_SHOWN).collect())),
+        false => Err(Trouble::ContentType(bare.chars().take(CONTENT_TYPE_CHARS_SHOWN).collect())),
     }
 }
 
 /// Characters of a wrong content type that are shown (choice).
-const CONTENT_TYPE_SHOWN: usize = 40;
+const CONTENT_TYPE_CHARS_SHOWN: usize = 40;
 
 /// Seconds that an HTTP cache has kept the answer (RFC 8484 section 5.1, RFC 9111 section 5.1).
-pub(crate) fn age(headers: &HeaderMap) -> u32 {
+pub(crate) fn http_cache_age(headers: &HeaderMap) -> u32 {
     let age = headers.get(header::AGE).and_then(|value| value.to_str().ok());
     age.map_or(0, |text| text.trim().parse().unwrap_or(0))
 }
 
 /// Reads the body, up to the size of a DNS message.
-async fn content(mut body: h2::RecvStream) -> Result<Vec<u8>, Trouble> {
+async fn read_body(mut body: h2::RecvStream) -> Result<Vec<u8>, Trouble> {
     let mut content = Vec::new();
     while let Some(part) = body.data().await {
         let part = part.map_err(|_| Trouble::Cut)?;
@@ -118,7 +118,7 @@ async fn content(mut body: h2::RecvStream) -> Result<Vec<u8>, Trouble> {
     Ok(content)
 }
 
-fn lost(error: &h2::Error) -> Trouble {
+fn from_h2_error(error: &h2::Error) -> Trouble {
     match error.is_io() || error.is_go_away() && error.is_remote() {
         true => Trouble::Closed,
         false => Trouble::Http(error.to_string()),
@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn url_has_port_and_brackets_where_needed() {
         let check = |host, port, expect: &str| {
-            assert_eq!(url(host, port, "/dns-query").unwrap().to_string(), expect);
+            assert_eq!(build_query_url(host, port, "/dns-query").unwrap().to_string(), expect);
         };
         check("dns.example", 443, "https://dns.example/dns-query");
         check("dns.example", 8443, "https://dns.example:8443/dns-query");
@@ -143,11 +143,11 @@ mod tests {
     fn only_dns_messages_with_status_200_are_read() {
         let response = |status: u16, content_type: &str| {
             let response = Response::builder().status(status);
-            check(&response.header("content-type", content_type).body(()).unwrap())
+            check_response(&response.header("content-type", content_type).body(()).unwrap())
         };
         assert!(response(200, "application/dns-message").is_ok());
         assert!(response(200, "Application/DNS-message; charset=x").is_ok());
         assert!(matches!(response(200, "text/html"), Err(Trouble::ContentType(_))));
-        assert!(matches!(response(302, MESSAGE), Err(Trouble::Status(302))));
+        assert!(matches!(response(302, DNS_MESSAGE_CONTENT_TYPE), Err(Trouble::Status(302))));
     }
 }

@@ -88,12 +88,12 @@ impl<W> Pipeline<W> {
             }
             let rest = self.begun.split_off(end);
             let mut message = std::mem::replace(&mut self.begun, rest);
-            self.take(&mut message[2..], give)?;
+            self.dispatch_response(&mut message[2..], give)?;
         }
         Ok(())
     }
 
-    fn take(
+    fn dispatch_response(
         &mut self,
         message: &mut [u8],
         give: &mut impl FnMut(W, Result<Kept, Trouble>),
@@ -107,7 +107,7 @@ impl<W> Pipeline<W> {
                 }
                 give(who, answer);
             }
-            None if id.is_some_and(|id| self.was_given_up(id)) => {}
+            None if id.is_some_and(|id| self.was_abandoned(id)) => {}
             None => {
                 self.unasked += 1;
                 if self.unasked > FORWARD_MISMATCHES_MAX {
@@ -118,7 +118,7 @@ impl<W> Pipeline<W> {
         Ok(())
     }
 
-    fn was_given_up(&mut self, id: u16) -> bool {
+    fn was_abandoned(&mut self, id: u16) -> bool {
         let place = self.given_up.iter().position(|given_up_id| *given_up_id == id);
         place.is_some_and(|place| self.given_up.remove(place).is_some())
     }
@@ -140,7 +140,7 @@ impl<W> Pipeline<W> {
     }
 }
 
-type Waiting = Pipeline<oneshot::Sender<Result<Kept, Trouble>>>;
+type PendingDotQueries = Pipeline<oneshot::Sender<Result<Kept, Trouble>>>;
 
 /// Sends questions and distributes answers until the server closes the connection, it is idle, or `jobs` is
 /// closed.
@@ -150,7 +150,7 @@ pub async fn run<S: AsyncRead + AsyncWrite>(
     activity: &Activity,
 ) {
     let (mut reader, mut writer) = tokio::io::split(stream);
-    let mut waiting = Waiting::default();
+    let mut waiting = PendingDotQueries::default();
     let mut chunk = vec![0; CHUNK_BYTES];
     let mut batch = Vec::new();
     let mut can_send = true;
@@ -158,14 +158,14 @@ pub async fn run<S: AsyncRead + AsyncWrite>(
         tokio::select! {
             read = reader.read(&mut chunk) => {
                 let Ok(len @ 1..) = read else { break None };
-                activity.heard();
+                activity.record_response();
                 let give = &mut |who: oneshot::Sender<_>, answer| drop(who.send(answer));
                 if let Err(trouble) = waiting.receive(&chunk[..len], give) {
                     break Some(trouble);
                 }
             }
             count = jobs.recv_many(&mut batch, SECURE_WAITING_MAX), if can_send => {
-                let framed = frame(&mut waiting, batch.drain(..), activity);
+                let framed = frame_queries(&mut waiting, batch.drain(..), activity);
                 let sent = timeout(FORWARD_ATTEMPT, send(&mut writer, &framed)).await;
                 match sent {
                     // If the server has closed the connection, its last answers are still to be read.
@@ -173,7 +173,7 @@ pub async fn run<S: AsyncRead + AsyncWrite>(
                     _ => break None,
                 }
             }
-            () = activity.idle() => break None,
+            () = activity.wait_until_idle() => break None,
         }
     };
     drop(jobs);
@@ -185,7 +185,7 @@ pub async fn run<S: AsyncRead + AsyncWrite>(
 /// Bytes that are read at once (choice: the largest TLS record).
 const CHUNK_BYTES: usize = 16 * 1024;
 
-fn frame(waiting: &mut Waiting, jobs: impl Iterator<Item = Job>, activity: &Activity) -> Vec<u8> {
+fn frame_queries(waiting: &mut PendingDotQueries, jobs: impl Iterator<Item = Job>, activity: &Activity) -> Vec<u8> {
     waiting.forget(oneshot::Sender::is_closed);
     let mut framed = Vec::new();
     for job in jobs.filter(|job| !job.answered.is_closed()) {

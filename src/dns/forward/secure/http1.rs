@@ -23,23 +23,23 @@ use crate::{
 };
 
 /// A connection. It closes when this is dropped.
-type Sender = SendRequest<Full<Bytes>>;
+type Http1Sender = SendRequest<Full<Bytes>>;
 
 /// The connections to one server.
-pub(crate) struct Connections {
+pub(crate) struct Http1Pool {
     url: Uri,
-    idle: Mutex<Vec<Sender>>,
+    idle: Mutex<Vec<Http1Sender>>,
     permits: Semaphore,
 }
 
-impl Connections {
+impl Http1Pool {
     /// Starts with the connection on which the server chose HTTP/1.1.
     ///
     /// # Errors
     /// [`Trouble::Closed`].
-    pub(crate) async fn new(url: Uri, first: TlsStream<TcpStream>) -> Result<Connections, Trouble> {
-        let idle = Mutex::new(vec![begin(first).await?]);
-        Ok(Connections { url, idle, permits: Semaphore::new(SECURE_HTTP1_CONNECTIONS_MAX) })
+    pub(crate) async fn new(url: Uri, first: TlsStream<TcpStream>) -> Result<Http1Pool, Trouble> {
+        let idle = Mutex::new(vec![start_http1(first).await?]);
+        Ok(Http1Pool { url, idle, permits: Semaphore::new(SECURE_HTTP1_CONNECTIONS_MAX) })
     }
 
     /// Closes the connections that have no query.
@@ -51,7 +51,7 @@ impl Connections {
     ///
     /// # Errors
     /// [`Trouble`].
-    pub(crate) async fn ask(
+    pub(crate) async fn send_query(
         &self,
         question: &Question,
         activity: &Activity,
@@ -60,28 +60,28 @@ impl Connections {
         let _permit = self.permits.acquire().await.map_err(|_| Trouble::Closed)?;
         loop {
             let Some(sender) = lock(&self.idle).pop() else { break };
-            match self.exchange(sender, question, activity).await {
+            match self.query_on_connection(sender, question, activity).await {
                 // A server may close an idle connection at any moment (RFC 9112 section 9.5).
                 Err(Trouble::Closed) => {}
                 result => return result,
             }
         }
-        self.exchange(begin(connect.await?).await?, question, activity).await
+        self.query_on_connection(start_http1(connect.await?).await?, question, activity).await
     }
 
-    async fn exchange(
+    async fn query_on_connection(
         &self,
-        mut sender: Sender,
+        mut sender: Http1Sender,
         question: &Question,
         activity: &Activity,
     ) -> Result<Kept, Trouble> {
         let (message, asked) = question.padded(0);
-        let request = self.request(message)?;
+        let request = self.build_request(message)?;
         sender.ready().await.map_err(|_| Trouble::Closed)?;
-        let response = sender.send_request(request).await.map_err(|error| lost(&error))?;
-        activity.heard();
-        doh::check(&response)?;
-        let age = doh::age(response.headers());
+        let response = sender.send_request(request).await.map_err(|error| from_hyper_error(&error))?;
+        activity.record_response();
+        doh::check_response(&response)?;
+        let age = doh::http_cache_age(response.headers());
         let body = Limited::new(response.into_body(), usize::from(u16::MAX)).collect().await;
         let body = body.map_err(|error| match error.is::<LengthLimitError>() {
             true => Trouble::TooLong,
@@ -94,8 +94,8 @@ impl Connections {
     }
 
     /// The request of [`doh`], with the host in a header and only the path as its target (RFC 9112 section 3.2).
-    fn request(&self, message: Vec<u8>) -> Result<Request<Full<Bytes>>, Trouble> {
-        let mut request = doh::request(&self.url, message.len())?;
+    fn build_request(&self, message: Vec<u8>) -> Result<Request<Full<Bytes>>, Trouble> {
+        let mut request = doh::build_request(&self.url, message.len())?;
         let parts = self.url.clone().into_parts();
         let host = parts.authority.and_then(|host| HeaderValue::from_str(host.as_str()).ok());
         request.headers_mut().extend(host.map(|host| (header::HOST, host)));
@@ -104,17 +104,17 @@ impl Connections {
     }
 }
 
-async fn begin(stream: TlsStream<TcpStream>) -> Result<Sender, Trouble> {
+async fn start_http1(stream: TlsStream<TcpStream>) -> Result<Http1Sender, Trouble> {
     let mut builder = http1::Builder::new();
     builder.max_buf_size(SECURE_HEADERS_BYTES_MAX as usize);
     let (sender, connection) =
-        builder.handshake(TokioIo::new(stream)).await.map_err(|error| lost(&error))?;
+        builder.handshake(TokioIo::new(stream)).await.map_err(|error| from_hyper_error(&error))?;
     // Its errors reach the sender.
     tokio::spawn(connection);
     Ok(sender)
 }
 
-fn lost(error: &hyper::Error) -> Trouble {
+fn from_hyper_error(error: &hyper::Error) -> Trouble {
     match error.is_parse() {
         true => Trouble::Connect(format!("it speaks neither HTTP/2 nor HTTP/1.1: {error}")),
         false => Trouble::Closed,

@@ -76,26 +76,26 @@ impl Roots {
 
 /// Whether the validity of certificates is compared with the clock.
 #[derive(Clone, Copy)]
-pub(crate) enum Dates {
+pub(crate) enum CertificateDateCheck {
     Checked,
     Ignored,
 }
 
 /// The TLS settings for one server. Remembered sessions shorten later handshakes (RFC 8446 section 2.2).
-pub(crate) struct Meeting {
+pub(crate) struct UpstreamTlsClient {
     name: Result<ServerName<'static>, String>,
     config: Result<Arc<ClientConfig>, String>,
     /// Whether the last handshake failed because of the certificate's dates.
     has_wrong_dates: AtomicBool,
 }
 
-impl Meeting {
+impl UpstreamTlsClient {
     /// Expects a certificate for `name`. `alpn` has the protocols, best first (RFC 7301).
-    pub(crate) fn new(name: &str, alpn: &[&[u8]], roots: &Roots, dates: Dates) -> Meeting {
-        Meeting {
+    pub(crate) fn new(name: &str, alpn: &[&[u8]], roots: &Roots, dates: CertificateDateCheck) -> UpstreamTlsClient {
+        UpstreamTlsClient {
             name: ServerName::try_from(name.to_owned())
                 .map_err(|_| format!("{name} is not a valid server name for a TLS certificate")),
-            config: config(alpn, roots, dates),
+            config: build_client_config(alpn, roots, dates),
             has_wrong_dates: AtomicBool::new(false),
         }
     }
@@ -109,16 +109,16 @@ impl Meeting {
         let config = self.config.clone().map_err(Trouble::Connect)?;
         let no_stream = |error: io::Error| match exchange::is_own(&error) {
             true => Trouble::Machine(error.to_string()),
-            false => Trouble::Connect(unreached(&error)),
+            false => Trouble::Connect(describe_connect_error(&error)),
         };
         let stream = TcpStream::connect(address).await.map_err(no_stream)?;
         stream.set_nodelay(true).map_err(no_stream)?;
         let connector = TlsConnector::from(config);
         let stream = connector.connect(name.clone(), stream).await;
         let error = stream.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
-        let has_wrong_dates = error.and_then(undated::valid_date).is_some();
+        let has_wrong_dates = error.and_then(undated::nearest_valid_date).is_some();
         self.has_wrong_dates.store(has_wrong_dates, Ordering::Relaxed);
-        stream.map_err(|error| Trouble::Connect(untrusted(&error, &name.to_str())))
+        stream.map_err(|error| Trouble::Connect(describe_handshake_error(&error, &name.to_str())))
     }
 
     /// Whether the last handshake failed because of the certificate's dates.
@@ -127,7 +127,7 @@ impl Meeting {
     }
 }
 
-fn config(alpn: &[&[u8]], roots: &Roots, dates: Dates) -> Result<Arc<ClientConfig>, String> {
+fn build_client_config(alpn: &[&[u8]], roots: &Roots, dates: CertificateDateCheck) -> Result<Arc<ClientConfig>, String> {
     if roots.store.is_empty() {
         return Err(
             "this machine has no root certificates. Install the package ca-certificates, or set \
@@ -142,9 +142,9 @@ fn config(alpn: &[&[u8]], roots: &Roots, dates: Dates) -> Result<Arc<ClientConfi
     let verifier = WebPkiServerVerifier::builder_with_provider(roots.store.clone(), provider);
     let verifier = verifier.build().map_err(|error| error.to_string())?;
     let builder = match dates {
-        Dates::Checked => builder.with_webpki_verifier(verifier),
-        Dates::Ignored => {
-            let verifier = Arc::new(undated::AtValidDate(verifier));
+        CertificateDateCheck::Checked => builder.with_webpki_verifier(verifier),
+        CertificateDateCheck::Ignored => {
+            let verifier = Arc::new(undated::DateIgnoringVerifier(verifier));
             builder.dangerous().with_custom_certificate_verifier(verifier)
         }
     };
@@ -153,7 +153,7 @@ fn config(alpn: &[&[u8]], roots: &Roots, dates: Dates) -> Result<Arc<ClientConfi
     Ok(Arc::new(config))
 }
 
-fn unreached(error: &io::Error) -> String {
+fn describe_connect_error(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::ConnectionRefused => "nothing listens there (connection refused)".to_owned(),
         _ => format!("it cannot be reached: {error}"),
@@ -161,17 +161,17 @@ fn unreached(error: &io::Error) -> String {
 }
 
 /// Describes a failed handshake.
-fn untrusted(error: &io::Error, name: &str) -> String {
+fn describe_handshake_error(error: &io::Error, name: &str) -> String {
     let Some(tls) = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) else {
         return match error.kind() {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
                 "it closed the connection instead of speaking TLS".to_owned()
             }
-            _ => unreached(error),
+            _ => describe_connect_error(error),
         };
     };
     match tls {
-        Error::InvalidCertificate(fault) => certificate(fault, name),
+        Error::InvalidCertificate(fault) => describe_certificate_error(fault, name),
         Error::InvalidMessage(_) | Error::InappropriateMessage { .. } => {
             "it does not speak TLS".to_owned()
         }
@@ -184,10 +184,10 @@ fn untrusted(error: &io::Error, name: &str) -> String {
     }
 }
 
-fn certificate(fault: &CertificateError, name: &str) -> String {
+fn describe_certificate_error(fault: &CertificateError, name: &str) -> String {
     match fault {
         CertificateError::NotValidForNameContext { presented, .. } => {
-            format!("its certificate is for {}, not {name}", names(presented))
+            format!("its certificate is for {}, not {name}", format_certificate_names(presented))
         }
         CertificateError::NotValidForName => format!("its certificate is not for {name}"),
         CertificateError::ExpiredContext { time, not_after } => {
@@ -221,7 +221,7 @@ fn clock_advice(now: Timestamp) -> String {
 
 /// The names in a certificate. rustls reports them as `DnsName("dns.example")`. They are escaped, since the
 /// server chose them.
-fn names(presented: &[String]) -> String {
+fn format_certificate_names(presented: &[String]) -> String {
     let bare = |name: &String| {
         let inside = name.split_once('(').map_or(&name[..], |(_, inside)| inside);
         inside.trim_end_matches(')').trim_matches('"').escape_default().to_string()
@@ -247,7 +247,7 @@ mod tests {
     #[test]
     fn errors_name_their_cause() {
         let check = |error: Error, expect: &str| {
-            let text = untrusted(&io::Error::other(error), "dns.example");
+            let text = describe_handshake_error(&io::Error::other(error), "dns.example");
             assert!(text.contains(expect), "{text}");
         };
         let wrong = |presented: &[&str]| {
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn missing_root_certificates_are_an_error() {
-        let meeting = Meeting::new("dns.example", &[b"dot"], &Roots::default(), Dates::Checked);
+        let meeting = UpstreamTlsClient::new("dns.example", &[b"dot"], &Roots::default(), CertificateDateCheck::Checked);
         assert!(meeting.config.unwrap_err().contains("ca-certificates"));
     }
 }

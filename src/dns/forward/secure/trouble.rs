@@ -37,7 +37,7 @@ pub enum Trouble {
 
 impl Trouble {
     /// Whether the connection failed, so that a new one may help.
-    pub(super) fn is_lost(&self) -> bool {
+    pub(super) fn is_connection_lost(&self) -> bool {
         matches!(self, Trouble::Closed | Trouble::Cut | Trouble::Http(_))
     }
 }

@@ -19,7 +19,7 @@ use tokio_rustls::rustls::{
 use crate::{dns::query_name::QueryName, page::name::Name};
 
 /// The defaults of operating systems and routers, with the names below them.
-static WELL_KNOWN: LazyLock<Vec<Name>> = LazyLock::new(|| {
+static WELL_KNOWN_TIME_SERVERS: LazyLock<Vec<Name>> = LazyLock::new(|| {
     let names = [
         "pool.ntp.org",
         "ntp.ubuntu.com",
@@ -41,12 +41,12 @@ static WELL_KNOWN: LazyLock<Vec<Name>> = LazyLock::new(|| {
 
 /// Whether a name is a well-known time server, or a time server that this machine is `configured` to use.
 pub(crate) fn is_time_server(name: &QueryName, configured: &[Name]) -> bool {
-    WELL_KNOWN.iter().any(|known| name.cut_at(known.wire()).is_some())
+    WELL_KNOWN_TIME_SERVERS.iter().any(|known| name.cut_at(known.wire()).is_some())
         || configured.iter().any(|server| server.wire() == name.wire())
 }
 
 /// The valid date that is closest to the rejected one, if a certificate was rejected for its dates.
-pub(crate) fn valid_date(error: &Error) -> Option<UnixTime> {
+pub(crate) fn nearest_valid_date(error: &Error) -> Option<UnixTime> {
     match error {
         Error::InvalidCertificate(
             CertificateError::NotValidYetContext { not_before: date, .. }
@@ -58,12 +58,12 @@ pub(crate) fn valid_date(error: &Error) -> Option<UnixTime> {
 
 /// Verifies a chain at a date at which all of its certificates are valid.
 #[derive(Debug)]
-pub(crate) struct AtValidDate(pub Arc<WebPkiServerVerifier>);
+pub(crate) struct DateIgnoringVerifier(pub Arc<WebPkiServerVerifier>);
 
 /// Certificates of a chain that may each move the date (choice: public chains have three).
-const MOVES_MAX: usize = 6;
+const DATE_ADJUSTMENTS_MAX: usize = 6;
 
-impl ServerCertVerifier for AtValidDate {
+impl ServerCertVerifier for DateIgnoringVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -74,8 +74,8 @@ impl ServerCertVerifier for AtValidDate {
     ) -> Result<ServerCertVerified, Error> {
         let verify = |date| self.0.verify_server_cert(end_entity, intermediates, name, ocsp, date);
         let mut result = verify(now);
-        for _ in 0..MOVES_MAX {
-            let Some(date) = result.as_ref().err().and_then(valid_date) else { break };
+        for _ in 0..DATE_ADJUSTMENTS_MAX {
+            let Some(date) = result.as_ref().err().and_then(nearest_valid_date) else { break };
             result = verify(date);
         }
         result

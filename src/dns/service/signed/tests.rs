@@ -17,8 +17,8 @@ use crate::{
     dns::{
         PageMeta, Resolver, Seeking, Transport, View, Wanted,
         answer::Part,
-        service::{Begun, Started},
-        shutdown::Shutdown,
+        service::{MessageDispatch, QueryStartOutcome},
+        shutdown::ShutdownSignal,
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
     features::updates::{
@@ -38,7 +38,7 @@ const PERMITS: usize = crate::limits::PAGE_QUERIES_RESERVED + 4;
 
 const NOW: u64 = 1_700_000_000;
 const SECRET: [u8; 24] = [3; 24];
-const UDP: Via = Via::Datagram(4000);
+const UDP: TransportKind = TransportKind::Datagram(4000);
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
@@ -134,27 +134,27 @@ impl Server {
         Server { service, recorder, disk, permits, stop, client: "127.0.0.1" }
     }
 
-    async fn send(&self, message: &[u8], via: Via) -> Vec<u8> {
+    async fn send(&self, message: &[u8], via: TransportKind) -> Vec<u8> {
         let transport = match via {
-            Via::Datagram(_) => Transport::Udp,
-            Via::Stream => Transport::Stream,
+            TransportKind::Datagram(_) => Transport::Udp,
+            TransportKind::Stream => Transport::Stream,
             _ => Transport::Https,
         };
         let client = Client { address: self.client.parse().unwrap(), transport };
-        let waiting = match self.service.begin(message, client, via) {
-            Begun::Now(response, _) => return response,
-            Begun::WouldBlock(waiting) => waiting,
-            Begun::Silence(_) | Begun::Transfer(_) => return Vec::new(),
+        let waiting = match self.service.dispatch_message(message, client, via) {
+            MessageDispatch::Now(response, _) => return response,
+            MessageDispatch::WouldBlock(waiting) => waiting,
+            MessageDispatch::Silence(_) | MessageDispatch::Transfer(_) => return Vec::new(),
         };
         let permit = self.permits.clone().try_acquire_owned().ok();
-        match waiting.start(permit, &Shutdown::when(self.stop.subscribe())) {
-            Started::Now(finished) => finished.into_response().0,
-            Started::Later(answering) => answering.await.into_response().0,
+        match waiting.start(permit, &ShutdownSignal::from_receiver(self.stop.subscribe())) {
+            QueryStartOutcome::Now(finished) => finished.into_response().0,
+            QueryStartOutcome::Later(answering) => answering.await.into_response().0,
         }
     }
 
     /// The response code, flags, TSIG error, whether the signature is valid, and the extended error.
-    async fn ask(&self, request: &[u8], via: Via) -> String {
+    async fn ask(&self, request: &[u8], via: TransportKind) -> String {
         let bytes = self.send(request, via).await;
         let response = Message::from_vec(&bytes).unwrap();
         let mut words = vec![Rcode(response.metadata.response_code.into()).to_string()];
@@ -163,7 +163,7 @@ impl Server {
         if let Some(signed) = tsig::take(&bytes).unwrap() {
             let asked = tsig::take(request).unwrap().unwrap();
             words.extend((signed.record.error != 0).then(|| signed.record.error.to_string()));
-            let is_valid = signed.check(&key(&signed.key()), asked.mac(), signed.time()).is_ok();
+            let is_valid = signed.check(&key(&signed.key()), asked.mac(), signed.time_signed()).is_ok();
             words.extend(is_valid.then(|| "signed".to_owned()));
         }
         let error = response.edns.as_ref().and_then(|edns| edns.option(EdnsCode::from(15)));
@@ -173,7 +173,7 @@ impl Server {
         words.join(" ")
     }
 
-    async fn expect(&self, request: &[u8], via: Via, start: &str) {
+    async fn expect(&self, request: &[u8], via: TransportKind, start: &str) {
         let found = self.ask(request, via).await;
         assert!(found.starts_with(start), "`{found}` is not `{start}`");
     }
@@ -220,7 +220,7 @@ fn update(octet: u8) -> Vec<u8> {
 #[tokio::test]
 async fn signed_updates_are_applied() {
     let server = Server::new();
-    for (n, via) in (0..).zip([UDP, Via::Stream, Via::Request]) {
+    for (n, via) in (0..).zip([UDP, TransportKind::Stream, TransportKind::Request]) {
         assert_eq!(server.ask(&sign(update(n), NOW), via).await, "NOERROR signed");
     }
     let longer = Key::new(name("router"), Algorithm::Sha512, &SECRET).unwrap();
@@ -297,9 +297,9 @@ async fn a_replay_does_not_undo_a_later_update() {
     let first = sign(update(1), NOW + 100);
     let second = sign(update(2), NOW + 100);
     let replayed = "NOTAUTH 18 signed - the update is a replay";
-    server.expect(&first, Via::Stream, "NOERROR").await;
-    server.expect(&second, Via::Stream, "NOERROR").await;
-    server.expect(&first, Via::Stream, replayed).await;
+    server.expect(&first, TransportKind::Stream, "NOERROR").await;
+    server.expect(&second, TransportKind::Stream, "NOERROR").await;
+    server.expect(&first, TransportKind::Stream, replayed).await;
     let mut other_id = first.clone();
     other_id[0] ^= 1;
     server.expect(&other_id, UDP, replayed).await;
@@ -348,12 +348,12 @@ async fn every_signed_query_gets_a_signed_response() {
         // The first response is too long only with its signature.
         server.expect(&signed("forwarded.org", 450), UDP, "NOERROR tc signed").await;
         server.expect(&signed("forwarded.org", 900), UDP, "NOERROR tc signed").await;
-        server.expect(&signed("forwarded.org", 900), Via::Stream, "NOERROR signed").await;
+        server.expect(&signed("forwarded.org", 900), TransportKind::Stream, "NOERROR signed").await;
         let _all = server.permits.acquire_many(PERMITS as u32).await.unwrap();
         server.expect(&signed("forwarded.org", 301), UDP, "SERVFAIL signed").await;
     }
-    server.expect(&sign(query("home.ct", 252), NOW), Via::Request, "REFUSED signed").await;
-    server.expect(&sign(query("ct", 252), NOW), Via::Stream, "REFUSED signed").await;
+    server.expect(&sign(query("home.ct", 252), NOW), TransportKind::Request, "REFUSED signed").await;
+    server.expect(&sign(query("ct", 252), NOW), TransportKind::Stream, "REFUSED signed").await;
     server.expect(&sign_with(query("localhost", 1), key("who"), NOW), UDP, "NOTAUTH 17").await;
 }
 

@@ -47,14 +47,14 @@ fn new_zone() -> PublicZone {
     PublicZone::new(Name::parse("example.org").unwrap(), &[])
 }
 
-fn update(zone: &mut PublicZone, pages: &[&Page]) -> Changed {
+fn update(zone: &mut PublicZone, pages: &[&Page]) -> ZoneChangeScope {
     zone.update(pages[0], &|id| pages.iter().find(|page| page.id() == *id).copied().cloned())
 }
 
 /// Each owner with its type, and the last octet of an address.
 fn names(zone: &PublicZone) -> String {
     let mut names = Vec::new();
-    for entry in zone.state().iter().filter_map(|(_, leaf)| entry_of(leaf)) {
+    for entry in zone.state().iter().filter_map(|(_, leaf)| decode_leaf_entry(leaf)) {
         names.extend(entry.sets.iter().map(|set| match set.rtype {
             RecordType::A => format!("{}={}", entry.owner, set.rdata[0].0[3]),
             rtype => format!("{}={rtype}", entry.owner),
@@ -72,15 +72,15 @@ fn zone_has_the_names_of_all_subpages() {
     let top =
         found("example.org", &["www A 192.0.2.1", &link("home", &home), "old.home A 192.0.2.9"]);
     let mut zone = new_zone();
-    assert_eq!(update(&mut zone, &[&top, &home, &deep]), Changed::Subpages);
+    assert_eq!(update(&mut zone, &[&top, &home, &deep]), ZoneChangeScope::Subpages);
     assert_eq!(names(&zone), "home=2 lab.home=PAGE nas.home=3 www=1 x.lab.home=4");
-    assert_eq!(update(&mut zone, &[&top, &home, &deep]), Changed::Nothing);
+    assert_eq!(update(&mut zone, &[&top, &home, &deep]), ZoneChangeScope::Nothing);
     let later = sealed(&home, &["@", "nas A 192.0.2.5", "tv A 192.0.2.6"]);
-    assert_eq!(update(&mut zone, &[&top, &later, &deep]), Changed::Subpages);
+    assert_eq!(update(&mut zone, &[&top, &later, &deep]), ZoneChangeScope::Subpages);
     assert_eq!(names(&zone), "home=PAGE lab.home=PAGE nas.home=5 tv.home=6 www=1 x.lab.home=4");
     // The user has chosen another history of the subpage.
     let top = sealed(&top, &["www", "nas.home A 192.0.2.9"]);
-    assert_eq!(update(&mut zone, &[&top, &later, &deep]), Changed::Page);
+    assert_eq!(update(&mut zone, &[&top, &later, &deep]), ZoneChangeScope::Page);
     update(&mut zone, &[&top, &home, &deep]);
     assert_eq!(names(&zone), "home=2 lab.home=PAGE nas.home=3 x.lab.home=4");
     update(&mut zone, &[&sealed(&top, &["home"]), &home, &deep]);
@@ -97,7 +97,7 @@ fn missing_subpage_keeps_its_last_names() {
     update(&mut zone, &[&top]);
     assert_eq!(names(&zone), "home=1 www=1", "the claimed name, before its page arrives");
     update(&mut zone, &[&top, &home]);
-    assert_eq!(zone.absent().count(), 0);
+    assert_eq!(zone.missing_subpages().count(), 0);
     let saved: Vec<Rdata> = zone.subpage_entries().map(|entry| Rdata(entry.into())).collect();
     let restarted = PublicZone::new(zone.name.clone(), &saved);
     assert_eq!((saved.len(), restarted.subpage_entries().count()), (2, 2));
@@ -105,7 +105,7 @@ fn missing_subpage_keeps_its_last_names() {
         update(&mut zone, &[&top]);
         assert_eq!(names(&zone), "home=2 nas.home=3 www=1");
         let lacking = Lacking { page: home.id(), name: home.name().clone() };
-        assert!(zone.absent().eq([(lacking, Absence::Missing)]));
+        assert!(zone.missing_subpages().eq([(lacking, SubpageAbsenceReason::Missing)]));
         update(&mut zone, &[&sealed(&top, &["home"])]);
         assert_eq!(names(&zone), "www=1");
     }
@@ -134,5 +134,5 @@ fn large_subpage_displaces_no_small_subpage() {
     let mut zone = new_zone();
     update(&mut zone, &[&top, &large, &small]);
     assert_eq!(names(&zone), "a=PAGE b=2");
-    assert!(zone.absent().map(|(_, absence)| absence).eq([Absence::TooLarge]));
+    assert!(zone.missing_subpages().map(|(_, absence)| absence).eq([SubpageAbsenceReason::TooLarge]));
 }

@@ -39,14 +39,14 @@ impl Story {
     }
 
     fn change(&mut self, serial: u32) {
-        self.checks.set_newest(&page(), serial);
-        self.checks.accepted(address(), page(), Tick(self.now));
+        self.checks.set_newest_serial(&page(), serial);
+        self.checks.on_notify_accepted(address(), page(), Tick(self.now));
     }
 
     /// Answers the next query with this serial, or with SERVFAIL.
-    fn answer(&mut self, serial: Option<u32>) -> Option<Finding> {
-        self.now = self.checks.next().unwrap().0;
-        let (_, query) = self.checks.due(at(self.now), &key(), || 9).remove(0);
+    fn answer(&mut self, serial: Option<u32>) -> Option<SerialCheckResult> {
+        self.now = self.checks.next_query_at().unwrap().0;
+        let (_, query) = self.checks.take_due_queries(at(self.now), &key(), || 9).remove(0);
         let record = |rtype: u8, data: &[u8]| {
             [&[0xc0, 12, 0, rtype, 0, 1, 0, 0, 0, 60, 0, data.len() as u8][..], data].concat()
         };
@@ -60,13 +60,13 @@ impl Story {
             let asked = tsig::take(&query).unwrap().unwrap();
             asked.signer(key()).sign(&mut answer, at(self.now).seconds);
         }
-        self.checks.receive(address(), &answer, at(self.now), &key())
+        self.checks.on_soa_response(address(), &answer, at(self.now), &key())
     }
 
     /// Gives the same answer until a problem is reported, and describes the problem.
     fn stand_still(&mut self, serial: Option<u32>) -> String {
         let start = self.now;
-        while !matches!(self.answer(serial), Some(Finding::Problem(_))) {
+        while !matches!(self.answer(serial), Some(SerialCheckResult::Problem(_))) {
             assert!(self.problem().is_none() && self.now < start + 2 * LAG);
         }
         assert!(self.now >= start + LAG);
@@ -74,7 +74,7 @@ impl Story {
     }
 
     fn problem(&self) -> Option<String> {
-        self.checks.problem(address(), at(self.now)).map(|problem| problem.to_string())
+        self.checks.find_lag_problem(address(), at(self.now)).map(|problem| problem.to_string())
     }
 }
 
@@ -86,11 +86,11 @@ fn secondary_is_named_while_it_stands_still() {
     assert_eq!(story.stand_still(Some(6)).lines().next(), Some(expect));
     assert_eq!(story.answer(Some(6)), None, "it is logged once");
     assert_eq!((story.answer(Some(7)), story.problem()), (None, None));
-    assert_eq!(story.checks.next(), Some(Tick(story.now) + SERIAL_CHECK_INTERVAL));
+    assert_eq!(story.checks.next_query_at(), Some(Tick(story.now) + SERIAL_CHECK_INTERVAL));
     story.change(8);
     assert!(story.stand_still(None).contains("it has no copy"));
-    story.checks.forget(&page());
-    assert_eq!((story.problem(), story.checks.next()), (None, None));
+    story.checks.forget_page(&page());
+    assert_eq!((story.problem(), story.checks.next_query_at()), (None, None));
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn higher_serial_counts_once_and_only_signed() {
     let mut story = Story { has_key: false, ..Story::new() };
     assert_eq!(story.answer(Some(50)), None);
     story.has_key = true;
-    assert_eq!(story.answer(Some(50)), Some(Finding::Ahead(page(), 50)));
+    assert_eq!(story.answer(Some(50)), Some(SerialCheckResult::Ahead(page(), 50)));
     story.change(51);
     assert_eq!(story.answer(Some(90)), None);
     story.now -= 1000;
@@ -119,7 +119,7 @@ fn signing_secondary_is_judged_by_its_transfers() {
     let mut story = Story { signs_zone: true, ..Story::new() };
     for (newest, theirs) in [(7, 3), (9, 20)] {
         story.change(newest);
-        story.checks.transferred(address().ip(), &page(), newest, Tick(story.now));
+        story.checks.on_transfer_completed(address().ip(), &page(), newest, Tick(story.now));
         assert_eq!((story.answer(Some(theirs)), story.problem()), (None, None));
     }
     // It may transfer from another address.

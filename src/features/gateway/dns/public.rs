@@ -12,7 +12,7 @@ use crate::{
 
 /// The page that this node trusts for a page's name, if it has the whole page.
 pub(crate) fn page<'v>(view: &'v View, name: &Name) -> Option<&'v PageView> {
-    view.walk(name).pop().filter(|page| page.meta().name == *name && !page.is_light())
+    view.walk(name).pop().filter(|page| page.meta().name == *name && !page.is_light_copy())
 }
 
 /// The ids of the served pages.

@@ -177,7 +177,7 @@ fn own_programs_get_the_gateway() {
 #[test]
 fn behind_a_forwarder_names_keep_their_addresses() {
     let own = [127, 0, 0, 1];
-    let keeping = view().with_gateway(GATEWAY.into(), &[name("club")]).keeping_addresses(true);
+    let keeping = view().with_gateway(GATEWAY.into(), &[name("club")]).with_web_addresses_kept(true);
     let ask = |asked, qtype| responses_of(keeping.clone(), own, asked, qtype);
 
     for qtype in [RecordType::A, RecordType::AAAA, RecordType::HTTPS] {

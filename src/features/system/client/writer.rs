@@ -130,7 +130,7 @@ pub(crate) fn is_of_vpn(root: &Root, server: &str) -> bool {
 
 /// Whether a server is private, and is reached through a tunnel now.
 pub(crate) fn is_of_tunnel(root: &Root, server: &str) -> bool {
-    let private = server.parse().ok().filter(|ip| root.is_real() && special::is_private(*ip));
+    let private = server.parse().ok().filter(|ip| root.is_real() && special::is_private_address(*ip));
     let Some(interface) = private.and_then(interface_to) else { return false };
     TUNNEL_TYPES.contains(&root.text(&format!("{INTERFACES_DIR}/{interface}/type")).trim())
 }

@@ -12,12 +12,12 @@ use crate::{
         Answer, Client, Query, Source,
         answer::CLASS_IN,
         service::{
-            Exchange, Job, JobResult, Parsed, Reader, Route, SignedHandler, Taken, Via, Work,
+            RequestContext, SignedMessageJob, JobResult, ParsedMessage, QueryingCredential, MessageRoute, SignedMessageHandler, TsigParseResult, TransportKind, PendingWork,
         },
         transfer::{
             Transfers,
             metrics::RunningTransfer,
-            tsig::{Malformed, Signed, Signing},
+            tsig::{Malformed, Signed, ResponseSigner},
         },
     },
     features::updates::{Update, Updates},
@@ -43,7 +43,7 @@ struct SignedTransfer {
 /// A query of a credential for one of its names, which waits for the name's unsealed records.
 struct SignedQuery {
     updates: Arc<dyn Updates>,
-    reader: Arc<Reader>,
+    reader: Arc<QueryingCredential>,
     name: Name,
 }
 
@@ -51,24 +51,24 @@ impl UpdateService {
     /// Verifies the signature of a message, and notes in `exchange` how the response is signed.
     pub(crate) fn route(
         self: &Arc<Self>,
-        taken: Taken,
-        parsed: Parsed<'_>,
-        exchange: &mut Exchange,
-    ) -> Route {
-        let Parsed { query, is_allowed, .. } = parsed;
+        taken: TsigParseResult,
+        parsed: ParsedMessage<'_>,
+        exchange: &mut RequestContext,
+    ) -> MessageRoute {
+        let ParsedMessage { query, is_allowed, .. } = parsed;
         let verified = match taken {
-            Ok(None) if !query.is_update() => return Route::Query,
-            Ok(None) => Err(Box::new((Rejection::Unsigned, Signing::None))),
-            Err(Malformed) => Err(Box::new((Rejection::Malformed, Signing::None))),
+            Ok(None) if !query.is_update() => return MessageRoute::Query,
+            Ok(None) => Err(Box::new((Rejection::Unsigned, ResponseSigner::None))),
+            Err(Malformed) => Err(Box::new((Rejection::Malformed, ResponseSigner::None))),
             Ok(Some(signed)) => self.verify(signed),
         };
         let routed = match verified {
             Ok(holder) => {
-                exchange.signing = Signing::Signer(holder.signer());
+                exchange.signing = ResponseSigner::Signer(holder.signer());
                 self.route_verified(holder, parsed, exchange)
             }
             // It is refused like any query from that address, and learns nothing about keys.
-            Err(_) if !is_allowed => Ok(Route::Query),
+            Err(_) if !is_allowed => Ok(MessageRoute::Query),
             Err(refused) => {
                 let (rejection, signing) = *refused;
                 exchange.signing = signing;
@@ -76,26 +76,26 @@ impl UpdateService {
             }
         };
         routed.unwrap_or_else(|rejection| {
-            Route::Answer(Box::new(self.reject(query, exchange.client, &rejection)))
+            MessageRoute::Answer(Box::new(self.reject(query, exchange.client, &rejection)))
         })
     }
 
     fn route_verified(
         self: &Arc<Self>,
         holder: Holder,
-        Parsed { request, query, via, is_allowed, transfers }: Parsed<'_>,
-        exchange: &mut Exchange,
-    ) -> Result<Route, Rejection> {
+        ParsedMessage { request, query, via, is_allowed, transfers }: ParsedMessage<'_>,
+        exchange: &mut RequestContext,
+    ) -> Result<MessageRoute, Rejection> {
         if !is_allowed {
             return Err(Rejection::NotAllowed);
         }
         let updates = self.clone();
         if query.is_update() {
-            let port = if let Via::Datagram(port) = via { Some(port) } else { None };
+            let port = if let TransportKind::Datagram(port) = via { Some(port) } else { None };
             let update = read(query, request)?;
             let source = (exchange.client.address, port);
             let job = SignedUpdate { updates, holder, update, source };
-            return Ok(Route::Wait(Work::Job(Box::new(job))));
+            return Ok(MessageRoute::Wait(PendingWork::Job(Box::new(job))));
         }
         let is_transfer = query.is_transfer()
             && query.fault.is_none()
@@ -104,23 +104,23 @@ impl UpdateService {
             let name = query.question.as_ref().map(|question| question.path.to_name());
             let Some(name) = name.filter(|name| name.is_at_or_below(&holder.credential.name))
             else {
-                return Ok(Route::Query);
+                return Ok(MessageRoute::Query);
             };
             let reader =
-                Arc::new(Reader { credential: holder.credential, unsealed: OnceLock::new() });
+                Arc::new(QueryingCredential { credential: holder.credential, unsealed: OnceLock::new() });
             exchange.reader = Some(reader.clone());
             let job = SignedQuery { updates: self.updates.clone(), reader, name };
-            return Ok(Route::Wait(Work::Job(Box::new(job))));
+            return Ok(MessageRoute::Wait(PendingWork::Job(Box::new(job))));
         };
-        if via != Via::Stream {
-            return Ok(Route::needs_tcp());
+        if via != TransportKind::Stream {
+            return Ok(MessageRoute::refuse_transfer_without_tcp());
         }
-        Ok(match transfers.reserve(query, exchange.client) {
+        Ok(match transfers.reserve_slot(query, exchange.client) {
             Ok(running) => {
                 let job = SignedTransfer { updates, holder, transfers, running };
-                Route::Wait(Work::Job(Box::new(job)))
+                MessageRoute::Wait(PendingWork::Job(Box::new(job)))
             }
-            Err(answer) => Route::Answer(answer),
+            Err(answer) => MessageRoute::Answer(answer),
         })
     }
 }
@@ -134,26 +134,26 @@ fn transfer_key_rejection(query: &Query<'_>, request: Option<&Request>) -> Rejec
     read(query, request).err().unwrap_or(Rejection::TransferKey)
 }
 
-impl SignedHandler for Arc<UpdateService> {
+impl SignedMessageHandler for Arc<UpdateService> {
     fn knows_key(&self, signed: &Signed) -> bool {
         self.knows(signed)
     }
 
-    fn time(&self) -> u64 {
+    fn signing_time(&self) -> u64 {
         self.now()
     }
 
-    fn handle(&self, taken: Taken, parsed: Parsed<'_>, exchange: &mut Exchange) -> Route {
+    fn handle(&self, taken: TsigParseResult, parsed: ParsedMessage<'_>, exchange: &mut RequestContext) -> MessageRoute {
         self.route(taken, parsed, exchange)
     }
 
-    fn refuse_update(&self, parsed: Parsed<'_>, client: Client) -> Answer<'static> {
+    fn refuse_update(&self, parsed: ParsedMessage<'_>, client: Client) -> Answer<'static> {
         let rejection = transfer_key_rejection(parsed.query, parsed.request);
         self.reject(parsed.query, client, &rejection)
     }
 }
 
-impl Job for SignedUpdate {
+impl SignedMessageJob for SignedUpdate {
     fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult> {
         let SignedUpdate { updates, holder, update, source } = *self;
         Box::pin(async move {
@@ -169,7 +169,7 @@ impl Job for SignedUpdate {
     }
 }
 
-impl Job for SignedQuery {
+impl SignedMessageJob for SignedQuery {
     fn run<'q>(self: Box<Self>, _: &'q Query<'_>, _: Client) -> BoxFuture<'q, JobResult> {
         let SignedQuery { updates, reader, name } = *self;
         let read = move || {
@@ -183,7 +183,7 @@ impl Job for SignedQuery {
     }
 }
 
-impl Job for SignedTransfer {
+impl SignedMessageJob for SignedTransfer {
     fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult> {
         let SignedTransfer { updates, holder, transfers, running } = *self;
         Box::pin(async move {
@@ -192,7 +192,7 @@ impl Job for SignedTransfer {
                     let signer = holder.signer();
                     let credential = holder.credential;
                     let transfer =
-                        transfers.for_credential(query, &page, credential, signer, running);
+                        transfers.start_for_credential(query, &page, credential, signer, running);
                     JobResult::Transfer(Box::new(transfer))
                 }
                 Err(rejection) => {

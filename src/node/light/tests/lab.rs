@@ -316,7 +316,7 @@ impl Lab {
             let view = self.node.view().load_full();
             let lacking = Answer::look_up(&view, &path, rtype).lacking;
             let Some(Lacking { page, name: missing }) =
-                lacking.filter(|link| view.is_light(&link.page))
+                lacking.filter(|link| view.is_light_copy(&link.page))
             else {
                 return fetched;
             };

@@ -1,38 +1,38 @@
 //! Reads the statements `trust-anchors`, `managed-keys` and `trusted-keys` of BIND's configuration.
 
-use super::{Entry, Located, read_name};
+use super::{AnchorRecord, SyntaxErrorAt, read_name};
 use crate::page::{name::Name, rdata, record::RecordType};
 
 const STATEMENTS: [&str; 3] = ["trust-anchors", "managed-keys", "trusted-keys"];
 const PUNCTUATION: [char; 3] = ['{', '}', ';'];
 
 /// Whether a text begins with one of the statements.
-pub(super) fn is_statement(text: &str) -> bool {
-    let mut words = Words { text, rest: text };
+pub(super) fn starts_with_anchor_statement(text: &str) -> bool {
+    let mut words = ConfigTokenizer { text, rest: text };
     words.next_word().is_ok_and(|word| STATEMENTS.contains(&word))
 }
 
-pub(super) fn read(text: &str) -> Result<Vec<Entry>, Located> {
-    let mut words = Words { text, rest: text };
+pub(super) fn parse_statements(text: &str) -> Result<Vec<AnchorRecord>, SyntaxErrorAt> {
+    let mut words = ConfigTokenizer { text, rest: text };
     let mut entries = Vec::new();
 
     while words.skip_comments() {
-        words.require(&STATEMENTS)?;
-        words.require(&["{"])?;
+        words.expect_one_of(&STATEMENTS)?;
+        words.expect_one_of(&["{"])?;
         loop {
             match words.next_word()? {
                 "}" => break,
                 zone => entries.push(read_entry(zone, &mut words)?),
             }
         }
-        words.require(&[";"])?;
+        words.expect_one_of(&[";"])?;
     }
     Ok(entries)
 }
 
 /// Reads the rest of `zone [kind] number number number "data";`.
-fn read_entry(zone: &str, words: &mut Words<'_>) -> Result<Entry, Located> {
-    let at = words.at();
+fn read_entry(zone: &str, words: &mut ConfigTokenizer<'_>) -> Result<AnchorRecord, SyntaxErrorAt> {
+    let at = words.offset();
     let zone = read_name(zone.as_bytes(), &Name::root()).map_err(|cause| (at, cause))?;
 
     let mut rtype = RecordType::DNSKEY;
@@ -48,17 +48,17 @@ fn read_entry(zone: &str, words: &mut Words<'_>) -> Result<Entry, Located> {
 
     let rdata = rdata::parse_text(rtype, &fields.join(" "), &zone)
         .map_err(|refusal| (at, format!("the {rtype} record is invalid: {refusal}")))?;
-    Ok(Entry { zone, rtype, rdata, is_trusted: true })
+    Ok(AnchorRecord { zone, rtype, rdata, is_trusted: true })
 }
 
 /// Splits a text into words, quoted strings and punctuation.
-struct Words<'t> {
+struct ConfigTokenizer<'t> {
     text: &'t str,
     rest: &'t str,
 }
 
-impl<'t> Words<'t> {
-    fn at(&self) -> usize {
+impl<'t> ConfigTokenizer<'t> {
+    fn offset(&self) -> usize {
         self.text.len() - self.rest.len()
     }
 
@@ -77,14 +77,14 @@ impl<'t> Words<'t> {
         }
     }
 
-    fn next_word(&mut self) -> Result<&'t str, Located> {
+    fn next_word(&mut self) -> Result<&'t str, SyntaxErrorAt> {
         if !self.skip_comments() {
             return Err((self.text.trim_end().len(), "the file ends before `};`".to_owned()));
         }
 
         let rest = self.rest;
         let (word, after) = if let Some(quoted) = rest.strip_prefix('"') {
-            quoted.split_once('"').ok_or_else(|| (self.at(), "a quote is not closed".to_owned()))?
+            quoted.split_once('"').ok_or_else(|| (self.offset(), "a quote is not closed".to_owned()))?
         } else if rest.starts_with(PUNCTUATION) {
             rest.split_at(1)
         } else {
@@ -97,11 +97,11 @@ impl<'t> Words<'t> {
     }
 
     /// Reads one of these words. An error names the first.
-    fn require(&mut self, allowed: &[&str]) -> Result<(), Located> {
+    fn expect_one_of(&mut self, allowed: &[&str]) -> Result<(), SyntaxErrorAt> {
         let word = self.next_word()?;
         if allowed.contains(&word) {
             return Ok(());
         }
-        Err((self.at(), format!("expected `{}`, found `{}`", allowed[0], word.escape_debug())))
+        Err((self.offset(), format!("expected `{}`, found `{}`", allowed[0], word.escape_debug())))
     }
 }

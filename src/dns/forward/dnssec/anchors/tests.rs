@@ -8,14 +8,14 @@ use super::*;
 const KEY: &str = "l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4=";
 const HASH: &str = "3AA5AB37EFCE57F737FC1627013FEE07BDF241BD10F3B1964AB55C78E79A304B";
 
-fn example() -> Anchors {
+fn example() -> DsRecordsByZone {
     let digest = rdata::parse_text(RecordType::DS, &format!("3613 15 2 {HASH}"), &Name::root());
-    Anchors::from([(Name::parse("example.com").unwrap(), vec![digest.unwrap()])])
+    DsRecordsByZone::from([(Name::parse("example.com").unwrap(), vec![digest.unwrap()])])
 }
 
 #[test]
 fn built_in_keys_have_the_published_digests() {
-    let digests: Vec<String> = built_in().iter().map(|digest| HEXUPPER.encode(digest)).collect();
+    let digests: Vec<String> = built_in_root_anchors().iter().map(|digest| HEXUPPER.encode(digest)).collect();
     assert_eq!(
         digests,
         [
@@ -41,7 +41,7 @@ fn all_formats_give_the_same_anchor() {
         ),
         format!("trusted-keys{{example.com. 257 3 15 \"{KEY}\";}};\nmanaged-keys {{ }};"),
     ] {
-        assert_eq!(read(&text), Ok(example()), "{text}");
+        assert_eq!(parse_anchors(&text), Ok(example()), "{text}");
     }
 }
 
@@ -54,9 +54,9 @@ fn pending_and_revoked_keys_are_not_trusted() {
     let untrusted = line(257, &other, "1 [ ADDPEND ]") + &line(385, &other, "2 [  VALID  ]");
 
     for state in ["2 [  VALID  ]", "3 [ MISSING ]"] {
-        assert_eq!(read(&format!("{untrusted}{}", line(257, KEY, state))), Ok(example()));
+        assert_eq!(parse_anchors(&format!("{untrusted}{}", line(257, KEY, state))), Ok(example()));
     }
-    assert!(matches!(read(&untrusted), Err(AnchorError::NoUsableKey(_))));
+    assert!(matches!(parse_anchors(&untrusted), Err(AnchorError::NoUsableKey(_))));
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn errors_name_the_line() {
         ("trust-anchors {\n", "line 1, the file ends before `};`"),
         ("trust-anchors { };\noptions { };", "line 2, expected `trust-anchors`, found `options`"),
     ] {
-        let message = read(text).unwrap_err().to_string();
+        let message = parse_anchors(text).unwrap_err().to_string();
         assert!(message.contains(expect), "{text}: {message}");
     }
 }
