@@ -76,7 +76,7 @@ pub mod tally;
 pub(crate) mod turnout;
 pub(crate) mod vote_flow;
 
-pub(crate) use lineage::Hindrance;
+pub(crate) use lineage::BlockingOperation;
 pub use queries::Ratified;
 pub use ratification::{Fault, State};
 pub use roster::RosterChangeRefusal;
@@ -88,7 +88,7 @@ pub use self::{
 };
 
 use ballot::Choice;
-use evidence::Apart;
+use evidence::UncountedStatements;
 use history::{Outcome, Past};
 use lending::{Flow, Lending};
 use node_power::Seating;
@@ -143,17 +143,17 @@ pub struct Proposal {
 
 /// One register: its operations, and those of them that are ratified, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Standing {
+struct RegisterState {
     operations: OrdSet<Id>,
     chain: Vec<Id>,
 }
 
 /// One slot of an author, for an operation or for a batch (P5, G5b).
-type Slot = (PublicKey, Kind, u32);
+type AuthorSlot = (PublicKey, Kind, u32);
 
 /// The order of operations that compete for a slot: newest base first, by its time, then smaller
 /// id.
-type Rank = (Reverse<u64>, Id);
+type SlotPriority = (Reverse<u64>, Id);
 
 /// A page with all statements admitted since its newest seal.
 #[derive(Clone)]
@@ -166,8 +166,8 @@ pub struct Governance {
     by_base: OrdSet<(u64, Id)>,
     /// The operations or batches in each slot of an author, at most two each: the first counts
     /// (P5).
-    slots: OrdMap<Slot, OrdSet<Rank>>,
-    registers: OrdMap<Register, Standing>,
+    slots: OrdMap<AuthorSlot, OrdSet<SlotPriority>>,
+    registers: OrdMap<Register, RegisterState>,
     batches: OrdMap<Id, Statement>,
     /// The batches that list an operation, whether or not either is known.
     batches_of: OrdMap<Id, OrdSet<Id>>,
@@ -192,7 +192,7 @@ pub struct Governance {
     lending: Lending,
     evidence: OrdMap<PublicKey, (Statement, Statement)>,
     /// Statements that may still become evidence of a contradiction.
-    apart: Apart,
+    apart: UncountedStatements,
     /// When this node stored the open operations whose base is old (S6).
     arrivals: OrdMap<Id, u64>,
     /// When this node first had the newest seal (S6).
@@ -226,13 +226,13 @@ impl Governance {
         if statement.is_covered() {
             return Err(Refusal::NotCovered);
         }
-        let touched = self.take(statement)?;
-        Ok(self.walk_all(touched))
+        let touched = self.admit_statement(statement)?;
+        Ok(self.reratify_registers(touched))
     }
 }
 
 /// Orders operations by approving power, then by the smaller id (G9).
-fn preference(proposal: &Proposal) -> (u128, Reverse<Id>) {
+fn preference_key(proposal: &Proposal) -> (u128, Reverse<Id>) {
     (proposal.flow.tally().approve, Reverse(proposal.statement.id()))
 }
 

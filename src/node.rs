@@ -615,7 +615,7 @@ impl Node {
     /// Puts a stored page into the state, in place of its older version.
     pub(crate) fn put(&self, state: &mut State, mut page: Governance) {
         let id = page.page().id();
-        page.note_arrivals(self.now(), &|operation| {
+        page.record_arrival_times(self.now(), &|operation| {
             petitions::requested::stored_at(self, &id, operation)
         });
 

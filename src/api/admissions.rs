@@ -42,5 +42,5 @@ pub(crate) struct HeldAdmissions {
 
 /// The founder's key and the number of expected friends, while a page is being founded.
 pub(crate) fn founder(page: &PageReport) -> Option<(&str, u32)> {
-    founding::founder(page.roster.iter().map(|seat| (seat.key.as_str(), seat.power)))
+    founding::find_founder(page.roster.iter().map(|seat| (seat.key.as_str(), seat.power)))
 }

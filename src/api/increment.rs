@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    api::problem::Problem, governance::route::Route, id::Id, page::name::Name, time::Timestamp,
+    api::problem::Problem, governance::route::BundleRoute, id::Id, page::name::Name, time::Timestamp,
 };
 
 /// The result of reading or writing an incremental bundle.
@@ -24,7 +24,7 @@ pub struct VisitReport {
     pub next_seal: Option<PendingSeal>,
     /// Why this machine signs nothing, although it has a seat.
     pub silence: Option<Silence>,
-    pub route: Route,
+    pub route: BundleRoute,
 }
 
 /// What was new in a file.

@@ -2,7 +2,7 @@
 
 use super::request::Draft;
 use crate::{
-    governance::machines::{Machine, MachineList},
+    governance::machines::{ListedMachine, MachineList},
     id::Id,
     key::PublicKey,
     page::name::Name,
@@ -49,8 +49,8 @@ impl MemberMachines {
     pub(crate) fn of(draft: &Draft, member: PublicKey) -> MemberMachines {
         let mut machines = Vec::new();
         if let Some(presence) = &draft.presence {
-            let list = MachineList::of(presence);
-            let listed = list.machines.iter().map(|Machine { node, name, added, .. }| {
+            let list = MachineList::from_presence(presence);
+            let listed = list.machines.iter().map(|ListedMachine { node, name, added, .. }| {
                 (node, name.as_str(), Some(Timestamp(added / 1000)))
             });
             let name = if presence.has_stamps() { SEALING_MACHINE } else { FIRST_MACHINE };

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     governance::{
-        owners::{Registry, direct::Companion},
+        owners::{OwnerRegistry, direct::OwnerRecordChange},
         petition::edit::Edit,
     },
     id::Id,
@@ -21,9 +21,9 @@ pub enum OwnersRequest {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum OwnersAnswer {
-    Registry(Box<Registry>),
+    Registry(Box<OwnerRegistry>),
     Undecided(Box<OwnersRequests>),
-    Companions(Vec<Companion>),
+    Companions(Vec<OwnerRecordChange>),
 }
 
 /// The undecided requests to a page whose authors are recorded as owners.
@@ -32,7 +32,7 @@ pub struct OwnersRequests {
     /// The signed petitions, each with the edit that the node finds for it.
     pub petitions: Vec<(Rdata, Edit)>,
     /// Covers the names of these petitions.
-    pub registry: Registry,
+    pub registry: OwnerRegistry,
     /// The participants who have a machine.
     pub moderators: Vec<PublicKey>,
     /// Whether requests from other machines arrive at this node.

@@ -6,7 +6,7 @@ use super::change::{Change, EntryChange};
 use crate::{
     governance::{
         operation::{RosterChange, SetLink},
-        owners::recorded_name,
+        owners::owned_name_for_record,
     },
     id::Id,
     key::RawKey,
@@ -116,7 +116,7 @@ impl ProposedChange {
             if let ProposedChange::Entry(entry) = change
                 && *is_wanted
                 && entry.after.is_empty()
-                && recorded_name(&entry.owner).is_none()
+                && owned_name_for_record(&entry.owner).is_none()
             {
                 removed.extend(entry.before.clone().filter(|before| !before.is_empty()));
             }

@@ -13,7 +13,7 @@ use super::{
     proposal::ProposalState,
 };
 use crate::{
-    governance::{corrections::REPLACED, owners::Standing},
+    governance::{corrections::REPLACED_REASON, owners::AuthorRelation},
     id::Id,
     key::PublicKey,
     page::{
@@ -75,7 +75,7 @@ pub struct Petition {
     pub(crate) is_whole: bool,
     /// How its author stands to the names. Only in a host's lists, while a request for records waits.
     #[serde(default)]
-    pub(crate) standing: Option<Standing>,
+    pub(crate) standing: Option<AuthorRelation>,
     /// Some of the other waiting requests for its names, the requests of other keys first.
     #[serde(default)]
     pub(crate) related: Vec<mark::Related>,
@@ -219,7 +219,7 @@ impl Petition {
     /// Whether a later change of its author has taken its place before it was granted.
     pub(crate) fn is_replaced(&self) -> bool {
         self.is_withdrawn()
-            && self.reason == REPLACED
+            && self.reason == REPLACED_REASON
             && !self.parts.iter().any(RequestPart::is_granted)
             && !self.proposal_state.is_some_and(ProposalState::is_accepted)
     }
@@ -277,7 +277,7 @@ impl Petition {
 #[cfg(test)]
 impl Petition {
     /// A waiting request of the key with the seed `author`.
-    pub(crate) fn example_for(id: u8, author: u8, name: &str, standing: Standing) -> Petition {
+    pub(crate) fn example_for(id: u8, author: u8, name: &str, standing: AuthorRelation) -> Petition {
         let example = Petition::example(id, PetitionState::Waiting);
         let owner = Owner::parse(name, &example.page).unwrap();
         let parts = vec![RequestPart::new(example.id, owner.clone())];

@@ -25,7 +25,7 @@ pub enum PlanRequest {
     OpenNames(Id, PublicKey),
     /// These entries of a page, with the open changes of this author.
     Entries(Id, Option<PublicKey>, Vec<Owner>),
-    /// See `Governance::rows_to_replace`.
+    /// See `Governance::replacement_ballot_rows`.
     RowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> },
     /// The other operations that this author wants of the batches with these operations.
     RestOfBatches { page: Id, author: PublicKey, replaced: Vec<Id> },

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::shares::Shares;
-pub(crate) use crate::governance::successors::readers::{Doubt, Hearing, Support};
-use crate::{governance::successors::comparison::Comparison, id::Id, page::name::Name};
+pub(crate) use crate::governance::successors::readers::{NotOfferedReason, MemberActivity, SuccessorSupport};
+use crate::{governance::successors::comparison::SuccessorComparison, id::Id, page::name::Name};
 
 /// A page and its endorsed successors, in brief.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,7 +14,7 @@ pub struct ReaderNews {
     /// The page's name, or the first digits of its id where the name leads to another page.
     pub selector: String,
     pub shares: Shares,
-    pub hearing: Hearing,
+    pub hearing: MemberActivity,
     /// The most power first.
     pub successors: Vec<Candidate>,
 }
@@ -29,7 +29,7 @@ pub struct Candidate {
     pub compared: Option<(Name, Differences)>,
 }
 
-/// The numbers of a [`Comparison`].
+/// The numbers of a [`SuccessorComparison`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Differences {
     /// The names with other records. `None` for a light copy, which cannot compare them.
@@ -58,8 +58,8 @@ pub(crate) struct OutdatedLink {
 }
 
 impl ReaderNews {
-    pub(crate) fn support(&self, candidate: &Candidate) -> Support {
-        self.hearing.support(candidate.page, candidate.power)
+    pub(crate) fn support(&self, candidate: &Candidate) -> SuccessorSupport {
+        self.hearing.classify_support(candidate.page, candidate.power)
     }
 
     /// Whether the strongest successor can be followed in one step.
@@ -68,8 +68,8 @@ impl ReaderNews {
     }
 }
 
-impl From<&Comparison> for Differences {
-    fn from(comparison: &Comparison) -> Differences {
+impl From<&SuccessorComparison> for Differences {
+    fn from(comparison: &SuccessorComparison) -> Differences {
         Differences {
             records: Some(comparison.records.count),
             added: comparison.added.count,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{draft::PageSelector, report::Participant};
 use crate::{
     api::subject::Subject,
-    governance::lent_seats::Risk,
+    governance::lent_seats::SingleNodeRisk,
     id::Id,
     key::{PublicKey, RawKey},
     page::name::Name,
@@ -60,7 +60,7 @@ pub struct NodePower {
     pub borrowed: usize,
     /// Its share of the page's power, in basis points.
     pub share_bp: u32,
-    pub risk: Option<Risk>,
+    pub risk: Option<SingleNodeRisk>,
 }
 
 /// What the loan of a seat would do.

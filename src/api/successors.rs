@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{draft::PageSelector, error::successor::SuccessorError, shares::Shares};
 pub(crate) use crate::governance::successors::comparison::{
-    Comparison, Founding, RecordDifference, Sample,
+    SuccessorComparison, GenesisDifferences, RecordDifference, TruncatedList,
 };
 use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
@@ -21,11 +21,11 @@ pub struct Succession {
     pub track1_power: u64,
     pub track2_power: u64,
     /// Who is still heard, which decides what a reader is offered (G17).
-    pub hearing: crate::governance::successors::readers::Hearing,
+    pub hearing: crate::governance::successors::readers::MemberActivity,
     /// Whether this machine has only a light copy of the page. It then knows each successor only as it was founded.
     pub is_light: bool,
     /// The most power first. The page that this machine has switched to is always listed.
-    pub successors: Sample<Successor>,
+    pub successors: TruncatedList<Successor>,
     /// The successor that the user has switched to on this machine.
     pub switched_to: Option<Id>,
     /// The user's keys that are participants of the old page.
@@ -33,14 +33,14 @@ pub struct Succession {
     /// The number of the old page's changes that are offered again on `switched_to`.
     pub missed_changes: usize,
     /// The members of `switched_to` whom the old page no longer has.
-    pub missed_removals: Sample<PublicKey>,
+    pub missed_removals: TruncatedList<PublicKey>,
 }
 
 /// A page that participants of the old page endorse.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Successor {
     pub page: Id,
-    pub endorsers: Sample<PublicKey>,
+    pub endorsers: TruncatedList<PublicKey>,
     /// The endorsers' power on the old page.
     pub power: u64,
     /// Whether a key of the user endorses it.
@@ -69,8 +69,8 @@ pub struct StoredSuccessor {
     /// A third page that the successor's name leads to here, and that a switch would replace.
     pub displaces: Option<Id>,
     /// `None` unless it was requested.
-    pub comparison: Option<Comparison>,
-    /// When each member of [`Comparison::left_out`] was last seen, if that is known.
+    pub comparison: Option<SuccessorComparison>,
+    /// When each member of [`SuccessorComparison::left_out`] was last seen, if that is known.
     pub last_seen: Vec<Option<Timestamp>>,
     /// The same for successors that were founded with the same name, records, roster and parameters.
     #[serde(default)]
@@ -139,7 +139,7 @@ pub enum SuccessorAnswer {
     Equal(Option<Id>),
     /// Whether the successor is stored now.
     Fetched(bool),
-    MissedChanges(Sample<RecordDifference>),
+    MissedChanges(TruncatedList<RecordDifference>),
     Done,
     IsSealOverdue(bool),
     IsLockedBySilence(bool),
@@ -217,7 +217,7 @@ impl Succession {
 
         !is_member
             && self.switched_to != Some(successor.page)
-            && !self.hearing.support(successor.page, successor.power).is_offered()
+            && !self.hearing.classify_support(successor.page, successor.power).is_offered()
     }
 
     /// The page that stands for a successor and all its equals. All machines list the successors in one order.

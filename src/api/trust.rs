@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{draft::PageSelector, failure::Failure, links::NewLink};
 use crate::{
-    governance::known_seal::{Agreement, KnownSeal},
+    governance::known_seal::{KnownSealAgreement, KnownSeal},
     id::Id,
     key::PublicKey,
     page::name::Name,
@@ -47,7 +47,7 @@ pub enum TrustAnswer {
 pub struct Compared {
     pub page: Id,
     pub name: Name,
-    pub agreement: Agreement,
+    pub agreement: KnownSealAgreement,
     /// Whether the copy's names resolve on this machine.
     pub is_in_use: bool,
 }

@@ -13,7 +13,7 @@ use super::{
     sentence::Review,
 };
 use crate::{
-    governance::owners::direct::Companion,
+    governance::owners::direct::OwnerRecordChange,
     id::Id,
     key::{PublicKey, RawKey},
     page::entry::Rdata,
@@ -65,7 +65,7 @@ pub struct BallotDraft {
     /// For each prefix the id of an operation, or the id of a batch for all its operations.
     pub targets: Vec<Id>,
     /// The changes of owners' records that belong to the targets (G15).
-    pub companions: Vec<Companion>,
+    pub companions: Vec<OwnerRecordChange>,
     /// The targets that an approval does not cover as a whole, with the operations that it covers.
     #[serde(default)]
     pub remainders: Vec<(Id, Vec<Id>)>,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{Beacon, Short, Verified, web_address::WebAddress};
 use crate::{
-    governance::{Governance, host_addresses::HOST_ENTRY, statement::Statement},
+    governance::{Governance, host_addresses::HOST_ENTRY_PREFIX, statement::Statement},
     key::PublicKey,
     limits::{
         BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
@@ -161,7 +161,7 @@ pub(crate) fn host_names_of(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
         let (name, port) = presence
             .beacons
             .iter()
-            .find_map(|entry| entry.strip_prefix(HOST_ENTRY))?
+            .find_map(|entry| entry.strip_prefix(HOST_ENTRY_PREFIX))?
             .rsplit_once(':')?;
         let port =
             port.parse().ok().filter(|port| *port == 443 || *port >= INTRODUCTION_PORT_MIN)?;

@@ -27,7 +27,7 @@ use crate::{
         signing::Acquaintances,
     },
     clock,
-    governance::petition::citation::Citation,
+    governance::petition::citation::RequestCitation,
     page::{change::ChangeKind, name::Owner},
     text::{
         bare,
@@ -299,7 +299,7 @@ fn details(
         out += &format!("    {}\n", diff_line(&line, style));
     }
     for ballot in &operation.votes {
-        let reason = match review.map_or(&*ballot.reason, |_| Citation::own_reason(&ballot.reason))
+        let reason = match review.map_or(&*ballot.reason, |_| RequestCitation::strip_from_reason(&ballot.reason))
         {
             "" => String::new(),
             reason => format!(": {reason}"),

@@ -10,7 +10,7 @@ use crate::{
         trust::{HoleCause, TrustFault},
     },
     control::calls::{self, transfer},
-    governance::increment::Increment,
+    governance::increment::IncrementalBundle,
     id::{Id, Kind},
     limits::FOUNDING_ENTRIES_MAX,
     node::log::replay,
@@ -68,7 +68,7 @@ impl Client {
     /// # Errors
     /// If the bundle is invalid, or has another page.
     pub fn import_bundle(&mut self, bundle: &[u8], page: Option<&str>) -> Result<ImportedBundle> {
-        if Increment::is_in(bundle) {
+        if IncrementalBundle::matches_file_header(bundle) {
             let report = carry_increment(self, bundle, page)?;
             let received = report.received.unwrap_or_default();
             let is_new = received.seals + received.statements + received.signatures > 0;
@@ -170,8 +170,8 @@ pub(crate) fn check_id(file: &[u8], expected: Id) -> Result<()> {
 
 /// The id of the page in a bundle, or of the first page in the file of a tree.
 fn page_in(file: &[u8]) -> Result<Id> {
-    if Increment::is_in(file) {
-        let increment = Increment::read(file).map_err(IncrementError::from);
+    if IncrementalBundle::matches_file_header(file) {
+        let increment = IncrementalBundle::decode(file).map_err(IncrementError::from);
         return Ok(increment.map_err(ClientError::refused)?.page());
     }
 

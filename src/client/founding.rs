@@ -257,7 +257,7 @@ impl Client {
         let power = friends.map_or(1, founding::founder_power);
         let mut new = NewPage { zone, ..NewPage::new(name).participant(key.public(), power) };
         if friends.is_some() {
-            new.parameters = founding::parameters();
+            new.parameters = founding::founding_parameters();
         }
         let page = self.create_page_with_slots(&new, &founding::slots_for_zone, true)?.page.id;
 

@@ -4,7 +4,7 @@ use super::{Result, signing};
 use crate::{
     api::{error::action::ActionError, machines::MemberMachine, request::Draft},
     governance::{
-        machines::{Lane, Machine, MachineList},
+        machines::{MachineLane, ListedMachine, MachineList},
         presence::Presence,
     },
     key::{PublicKey, RawKey},
@@ -34,33 +34,33 @@ pub(super) fn list_machine(
     name: &str,
     stamp: u64,
 ) -> bool {
-    let mut list = MachineList::of(presence);
+    let mut list = MachineList::from_presence(presence);
     if list.get(node).is_some() {
         return true;
     }
-    let mut lane = Lane::derived(&draft.page, &presence.participant, node);
+    let mut lane = MachineLane::for_unlisted_machine(&draft.page, &presence.participant, node);
     // The sealing machine has been using its derived lane.
     if !presence.node.contains(node) {
         let others = list.machines.iter().map(|machine| &machine.node).chain(&presence.node);
-        let taken: Vec<Lane> = others.map(|other| Lane::of(&draft.page, presence, other)).collect();
-        lane = lane.between(&taken);
+        let taken: Vec<MachineLane> = others.map(|other| MachineLane::for_machine(&draft.page, presence, other)).collect();
+        lane = lane.pick_in_widest_gap(&taken);
     }
-    let is_inserted = list.insert(Machine {
+    let is_inserted = list.insert(ListedMachine {
         node: *node,
         lane,
         added: stamp,
         named: stamp,
         name: name.to_owned(),
     });
-    list.write(presence);
+    list.write_to_presence(presence);
     is_inserted
 }
 
 /// Removes a machine for good.
 pub(super) fn unlist_machine(presence: &mut Presence, node: &RawKey) {
-    let mut list = MachineList::of(presence);
+    let mut list = MachineList::from_presence(presence);
     list.remove(node, presence.sequence);
-    list.write(presence);
+    list.write_to_presence(presence);
 }
 
 impl MemberMachine {

@@ -201,7 +201,7 @@ impl Client {
 }
 
 fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
-    let mut list = MachineList::of(presence);
+    let mut list = MachineList::from_presence(presence);
     for machine in &mut list.machines {
         if machine.node == *node {
             (machine.name, machine.named) = (name.to_owned(), presence.sequence);
@@ -212,7 +212,7 @@ fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
             )));
         }
     }
-    list.write(presence);
+    list.write_to_presence(presence);
     Ok(())
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Client, ClientError, Petition, Result, SignOptions, participant};
 use crate::{
-    api::petition::mark::Mark, governance::owners::recorded_name, id::Id, key::PublicKey,
+    api::petition::mark::Mark, governance::owners::owned_name_for_record, id::Id, key::PublicKey,
     page::name::Owner,
 };
 
@@ -35,7 +35,7 @@ impl Filter {
     pub(crate) fn matches(&self, request: &Petition) -> bool {
         let is_named = |top: &Owner| {
             let names = request.parts.iter().map(|part| &part.owner);
-            let names = names.map(|name| recorded_name(name).unwrap_or_else(|| name.clone()));
+            let names = names.map(|name| owned_name_for_record(name).unwrap_or_else(|| name.clone()));
             names.flat_map(|name| std::iter::successors(Some(name), Owner::parent)).any(|ancestor| ancestor == *top)
         };
         let text = self.text.to_lowercase();
@@ -143,7 +143,7 @@ mod tests {
             links::{CheckedLink, LinkCheck, SealChange},
             petition::mark::LinkStanding,
         },
-        governance::owners::Standing,
+        governance::owners::AuthorRelation,
         key::SecretKey,
         page::name::Name,
     };
@@ -151,10 +151,10 @@ mod tests {
     fn requests() -> [Petition; 4] {
         let owner = SecretKey::from_seed(&[2; 32]).public();
         [
-            Petition::example_for(0xa1, 1, "blog", Standing::Free),
-            Petition::example_for(0xa2, 2, "www.shop", Standing::FromOwner),
-            Petition::example_for(0xb3, 3, "shop", Standing::NotFromOwner(owner)),
-            Petition::example_for(0xb4, 3, "@", Standing::CannotBeOwned),
+            Petition::example_for(0xa1, 1, "blog", AuthorRelation::Free),
+            Petition::example_for(0xa2, 2, "www.shop", AuthorRelation::FromOwner),
+            Petition::example_for(0xb3, 3, "shop", AuthorRelation::NotFromOwner(owner)),
+            Petition::example_for(0xb4, 3, "@", AuthorRelation::CannotBeOwned),
         ]
     }
 
@@ -182,8 +182,8 @@ mod tests {
 
     #[test]
     fn approving_all_only_moves_a_link_forward() {
-        let stranger = Standing::NotFromOwner(SecretKey::from_seed(&[2; 32]).public());
-        let owner = Standing::FromOwner;
+        let stranger = AuthorRelation::NotFromOwner(SecretKey::from_seed(&[2; 32]).public());
+        let owner = AuthorRelation::FromOwner;
         let request = |standing, seal, link_standing| {
             let check = LinkCheck::Passed;
             let link =

@@ -28,10 +28,10 @@ use crate::{
     clock,
     control::calls,
     governance::{
-        owners::record_name,
+        owners::owner_record_name,
         petition::{
             Petition as SignedPetition, Refusal, Refusing,
-            request::{self, Wanted},
+            request::{self, RequestedEntry},
         },
     },
     id::Id,
@@ -112,11 +112,11 @@ impl Client {
         page_name: &Name,
         key: &SecretKey,
         steps: &[(Owner, Vec<Step>)],
-    ) -> Result<Option<Wanted>> {
+    ) -> Result<Option<RequestedEntry>> {
         let [(name, steps)] = steps else { return Ok(None) };
         let [step @ (Step::Link(_) | Step::Relink(_))] = &steps[..] else { return Ok(None) };
 
-        let names = [name.clone()].into_iter().chain(record_name(name, page_name)).collect();
+        let names = [name.clone()].into_iter().chain(owner_record_name(name, page_name)).collect();
         let draft = self.draft_request(page, key, names)?;
         let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
         let record = draft.entries.get(1).cloned().unwrap_or_default();
@@ -151,7 +151,7 @@ impl Client {
         draft: &RequestDraft,
         key: &SecretKey,
         message: &str,
-        wanted: &[Wanted],
+        wanted: &[RequestedEntry],
     ) -> Result<Petition> {
         let petitions = self.sign_request(draft, key, message, wanted)?;
         self.submit_petitions(draft, &petitions)
@@ -163,7 +163,7 @@ impl Client {
         draft: &RequestDraft,
         key: &SecretKey,
         message: &str,
-        wanted: &[Wanted],
+        wanted: &[RequestedEntry],
     ) -> Result<Vec<SignedPetition>> {
         let links =
             wanted.iter().filter_map(|entry| NewLink::in_records(&draft.name, &entry.owner, &entry.sets));
@@ -173,7 +173,7 @@ impl Client {
         let now = clock::timestamp();
         let next = draft.newest.next();
         let created = if next < now + PETITION_AHEAD_MAX { now.max(next) } else { now };
-        request::sign(&draft.page, key, created.0, message, wanted)
+        request::sign_petitions(&draft.page, key, created.0, message, wanted)
             .map_err(|refusal| ClientError::refused(format!("the request is not valid: {refusal}")))
     }
 
@@ -304,7 +304,7 @@ impl Client {
                 self.signed_petition(&part.id.to_string())?.1
             });
         }
-        let mut requests = request::group(parts, |part| part).into_iter();
+        let mut requests = request::group_petitions(parts, |part| part).into_iter();
         match (requests.next(), requests.next()) {
             (Some(request), None) if request.is_whole => Ok((report, request.parts)),
             _ => Err(ActionError::IncompleteRequest { request: report.id }.into()),

@@ -24,7 +24,7 @@ use crate::{
     clock,
     control::calls,
     governance::{
-        machines::{Lane, MachineList},
+        machines::{MachineLane, MachineList},
         presence::{Presence, is_name},
         speakers::OLD_NODE_LOST,
         statement::{Body, Statement},
@@ -613,9 +613,9 @@ fn sign(
     key: &SecretKey,
     change: &mut dyn FnMut(&Draft, &mut Presence) -> Result<()>,
 ) -> Result<(Statement, Presence)> {
-    let list = MachineList::of(&before);
+    let list = MachineList::from_presence(&before);
     let seals_here = draft.node.is_some_and(|own| before.node == [own] && !list.is_removed(&own));
-    list.write(&mut before);
+    list.write_to_presence(&mut before);
     if seals_here {
         list_this_machine(draft, &mut before);
     }
@@ -624,7 +624,7 @@ fn sign(
         before.beacons.retain(|entry| entry != OLD_NODE_LOST);
     }
     let in_lane = |presence: &Presence, least: u64| {
-        draft.node.map_or(least, |own| Lane::of(&draft.page, presence, &own).sequence(least))
+        draft.node.map_or(least, |own| MachineLane::for_machine(&draft.page, presence, &own).next_sequence(least))
     };
     let mut presence =
         Presence { sequence: in_lane(&before, draft.presence_sequence), ..before.clone() };

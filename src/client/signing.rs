@@ -31,9 +31,9 @@ use crate::{
     demo,
     governance::{
         ballot::{Ballot, Batch, Choice},
-        machines::{Lane, SEQUENCE_STEP},
+        machines::{MachineLane, SEQUENCE_STEP},
         operation::{Change, Operation},
-        petition::citation::Citation,
+        petition::citation::RequestCitation,
         presence::is_name,
         statement::{Body, Statement},
     },
@@ -497,11 +497,11 @@ pub(crate) fn ballots(
 pub(crate) fn citing_ballots(
     draft: &Draft,
     key: &SecretKey,
-    requests: &[(Citation, Vec<Id>)],
+    requests: &[(RequestCitation, Vec<Id>)],
     reason: &str,
 ) -> Result<Vec<Statement>> {
     let parts = requests.iter().flat_map(|(citation, operations)| {
-        operations.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), citation.reason(reason)))
+        operations.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), citation.format_ballot_reason(reason)))
     });
     ballots_in_sequence(draft, key, Choice::Approve, parts)
 }
@@ -516,7 +516,7 @@ pub(super) fn ballots_in_sequence(
     // Each machine of a key has its own sequences, so two machines never sign the same sequence (G11).
     let (first, step) = match (&draft.presence, &draft.node) {
         (Some(presence), Some(node)) => {
-            (Lane::of(&draft.page, presence, node).sequence(draft.sequence), SEQUENCE_STEP)
+            (MachineLane::for_machine(&draft.page, presence, node).next_sequence(draft.sequence), SEQUENCE_STEP)
         }
         _ => (draft.sequence, 1),
     };

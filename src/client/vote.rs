@@ -19,8 +19,8 @@ use crate::{
     control::calls,
     governance::{
         ballot::Choice,
-        corrections::{REPLACED, marked},
-        owners::direct::Companion,
+        corrections::{REPLACED_REASON, append_mark},
+        owners::direct::OwnerRecordChange,
         statement::Statement,
     },
     id::Id,
@@ -348,7 +348,7 @@ impl Client {
     }
 
     /// The changes of owners' records that a vote covers too (G15). The user is told about each new owner.
-    fn covered_companions(&self, companions: Vec<Companion>, choice: Choice) -> Vec<Id> {
+    fn covered_companions(&self, companions: Vec<OwnerRecordChange>, choice: Choice) -> Vec<Id> {
         let mut covered = Vec::new();
         for companion in companions {
             if companion.can_pass_alone && choice == Choice::Approve {
@@ -369,12 +369,12 @@ fn markings(vote: &Vote<'_>, ballot: &BallotDraft) -> Vec<Marking> {
     // An approval leaves the dropped operations out. Another vote on the whole batch overwrites their marks.
     if vote.choice != Choice::Approve {
         let operations = ballot.dropped.clone();
-        return vec![Marking { operations, choice: Choice::Withdraw, reason: REPLACED.to_owned() }];
+        return vec![Marking { operations, choice: Choice::Withdraw, reason: REPLACED_REASON.to_owned() }];
     }
 
     let mut markings = Vec::new();
     for (marks, operations) in &ballot.marks {
-        let reason = marked(vote.reason, marks);
+        let reason = append_mark(vote.reason, marks);
         markings.push(Marking { operations: operations.clone(), choice: vote.choice, reason });
     }
     markings

@@ -51,7 +51,7 @@ pub fn petition_report(
         expires: Timestamp(expires),
         responses: Vec::new(),
     };
-    let edit = Edit::read(petition.asking()).1;
+    let edit = Edit::split_from_message(petition.asking()).1;
     let found = petitions::with_progress(page, petition, edit.as_ref(), progress, Timestamp(now));
     // The page may show that the petition was taken up.
     let state = if found.state == PetitionState::Unknown { state } else { found.state.word() };

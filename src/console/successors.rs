@@ -117,7 +117,7 @@ pub(super) fn cards(console: &Console<'_>, succession: &Succession) -> Markup {
                 }
             }
         }
-        @if successors.more() > 0 { p .dim { "And " (counted(successors.more(), "further page")) " with less support." } }
+        @if successors.omitted_count() > 0 { p .dim { "And " (counted(successors.omitted_count(), "further page")) " with less support." } }
     }
 }
 

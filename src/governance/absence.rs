@@ -18,7 +18,7 @@ impl Governance {
         for presence in sealed_presences.values().filter_map(Statement::as_presence) {
             seating.set_further_machines(presence.participant, presence.further_machines());
         }
-        Governance::counted(page, past, sealed_presences, seating)
+        Governance::with_power_counted(page, past, sealed_presences, seating)
     }
 
     /// [`Governance::with_past`] right after a seal has replaced the roster `before`. It reads only the presences that have changed.
@@ -36,20 +36,20 @@ impl Governance {
             seating.set_further_machines(key.raw(), machines);
         }
 
-        Governance::counted(self.page.clone(), self.past.clone(), sealed_presences, seating)
+        Governance::with_power_counted(self.page.clone(), self.past.clone(), sealed_presences, seating)
     }
 
     /// Counts the lent power and the power of each node. `seating` has the further machines already.
-    fn counted(
+    fn with_power_counted(
         page: Page,
         past: Past,
         sealed_presences: OrdMap<PublicKey, Statement>,
         seating: Seating,
     ) -> Governance {
-        let mut governance = Governance::silent(page, past, sealed_presences);
+        let mut governance = Governance::without_open_statements(page, past, sealed_presences);
 
         let now = governance.page.head().time;
-        let ends = governance.sealed_presences.values().filter_map(end);
+        let ends = governance.sealed_presences.values().filter_map(absence_end_time);
         governance.ends = ends.filter(|(until, _)| *until > now).collect();
 
         governance.lending = governance.count_lending();
@@ -59,7 +59,7 @@ impl Governance {
 
     /// A page without open statements. Lent power and the power of each node are still to be
     /// counted.
-    pub(super) fn silent(
+    pub(super) fn without_open_statements(
         page: Page,
         past: Past,
         sealed_presences: OrdMap<PublicKey, Statement>,
@@ -86,7 +86,7 @@ impl Governance {
             ends: OrdSet::new(),
             lending: Lending::new(Arc::new([])),
             evidence: OrdMap::new(),
-            apart: Apart::default(),
+            apart: UncountedStatements::default(),
             page,
         }
     }
@@ -94,8 +94,8 @@ impl Governance {
     fn count_lending(&self) -> Lending {
         let powers = self.page.roster().iter().map(|(_, power)| power).collect();
         let rows = |presence: &Statement| {
-            let position = self.position(&presence.author())?;
-            Some((position, self.rows_of(presence.as_presence()?)?))
+            let position = self.roster_position(&presence.author())?;
+            Some((position, self.lending_rows(presence.as_presence()?)?))
         };
         Lending::from_rows(powers, self.sealed_presences.values().filter_map(rows))
     }
@@ -106,17 +106,17 @@ impl Governance {
     }
 
     /// A participant's position in the roster.
-    pub(super) fn position(&self, key: &PublicKey) -> Option<u32> {
+    pub(super) fn roster_position(&self, key: &PublicKey) -> Option<u32> {
         // A roster has at most a million rows.
         self.page.roster().position(key).map(|position| position as u32)
     }
 
     /// How a presence lends power under the newest seal; none while its participant votes.
-    fn rows_of(&self, presence: &Presence) -> Option<Rows> {
+    fn lending_rows(&self, presence: &Presence) -> Option<Rows> {
         if !presence.lends_at(self.page.head().time) {
             return None;
         }
-        let to = |key: RawKey| self.position(&PublicKey::admit(key).ok()?);
+        let to = |key: RawKey| self.roster_position(&PublicKey::admit(key).ok()?);
         Rows::new(presence.away.iter().map(|(key, bp)| Row { to: to(*key), bp: *bp }))
     }
 
@@ -140,7 +140,7 @@ impl Governance {
             let new = (presence.sequence, Reverse(statement.id()));
             let is_contradiction = said.sequence == presence.sequence;
             if new < (said.sequence, Reverse(newest.id())) || is_sealed && is_contradiction {
-                return self.keep_evidence(statement, newest.clone(), is_contradiction);
+                return self.keep_conflicting_presence(statement, newest.clone(), is_contradiction);
             }
             contradicted = is_contradiction.then(|| newest.clone());
         }
@@ -152,70 +152,70 @@ impl Governance {
             }
         }
         if let Some(newest) = contradicted {
-            let _ = self.keep_evidence(statement, newest, true);
+            let _ = self.keep_conflicting_presence(statement, newest, true);
         }
-        let nodes = self.nodes_of(&author);
-        self.forget_end(&author);
+        let nodes = self.signing_nodes_for(&author);
+        self.unschedule_absence_end(&author);
         self.presences.insert(author, statement.clone());
-        self.await_end(&author);
-        self.reseat(&author, nodes);
-        Ok(self.lend_again(&author))
+        self.schedule_absence_end(&author);
+        self.move_seat_power(&author, nodes);
+        Ok(self.update_lending(&author))
     }
 
     /// Takes sealed presences as the newest ones, unless a newer one is known. Lent power is not
     /// counted again by this.
-    pub(super) fn seal_presences<'s>(&mut self, sealed: impl Iterator<Item = &'s Statement>) {
+    pub(super) fn apply_sealed_presences<'s>(&mut self, sealed: impl Iterator<Item = &'s Statement>) {
         let sequence = |presence: &Statement| presence.as_presence().map(|said| said.sequence);
         for statement in sealed {
             let author = statement.author();
-            let nodes = self.nodes_of(&author);
-            self.forget_end(&author);
+            let nodes = self.signing_nodes_for(&author);
+            self.unschedule_absence_end(&author);
             let other = self.presences.get(&author).filter(|other| *other != statement).cloned();
             if self.presences.get(&author).and_then(sequence) <= sequence(statement) {
                 self.presences.remove(&author);
             }
             if let Some(other) = other.filter(|other| sequence(other) == sequence(statement)) {
-                self.note_pair(statement, &other);
+                self.record_contradiction(statement, &other);
             }
             self.sealed_presences.insert(author, statement.clone());
-            self.await_end(&author);
-            self.reseat(&author, nodes);
+            self.schedule_absence_end(&author);
+            self.move_seat_power(&author, nodes);
         }
     }
 
     /// Moves a participant's power from the nodes named `before` to those named by its presences.
-    pub(super) fn reseat(&mut self, author: &PublicKey, before: [Option<PublicKey>; 2]) {
+    pub(super) fn move_seat_power(&mut self, author: &PublicKey, before: [Option<PublicKey>; 2]) {
         self.seat_cache = Arc::default();
 
         let Some(power) = self.page.roster().power(author).map(u64::from) else { return };
-        self.seating.leave(before, power);
-        self.seating.take(self.nodes_of(author), power);
+        self.seating.remove_seat(before, power);
+        self.seating.add_seat(self.signing_nodes_for(author), power);
         let newest = self.presence(author).and_then(Statement::as_presence);
         let machines = newest.map(Presence::further_machines).unwrap_or_default();
         self.seating.set_further_machines(author.raw(), machines);
     }
 
     /// Drops the planned end of a presence that is being replaced: it closes no window (S6).
-    fn forget_end(&mut self, author: &PublicKey) {
-        if let Some(end) = self.presence(author).and_then(end) {
+    fn unschedule_absence_end(&mut self, author: &PublicKey) {
+        if let Some(end) = self.presence(author).and_then(absence_end_time) {
             self.ends.remove(&end);
         }
     }
 
-    fn await_end(&mut self, author: &PublicKey) {
+    fn schedule_absence_end(&mut self, author: &PublicKey) {
         let now = self.page.head().time;
-        let end = self.presence(author).and_then(end);
+        let end = self.presence(author).and_then(absence_end_time);
         self.ends.extend(end.filter(|(until, _)| *until > now));
     }
 
     /// Keeps a presence that does not count if it proves that its author contradicted itself (G11).
-    fn keep_evidence(
+    fn keep_conflicting_presence(
         &mut self,
         statement: &Statement,
         newest: Statement,
         is_contradiction: bool,
     ) -> Result<OrdSet<Register>, Refusal> {
-        match is_contradiction && self.note_pair(&newest, statement) {
+        match is_contradiction && self.record_contradiction(&newest, statement) {
             true => Ok(OrdSet::new()),
             false => Err(Refusal::OldPresence),
         }
@@ -223,10 +223,10 @@ impl Governance {
 
     /// Lends a participant's power as its newest presence says, or not at all. Returns the
     /// registers whose tallies changed.
-    pub(super) fn lend_again(&mut self, key: &PublicKey) -> OrdSet<Register> {
-        let Some(position) = self.position(key) else { return OrdSet::new() };
+    pub(super) fn update_lending(&mut self, key: &PublicKey) -> OrdSet<Register> {
+        let Some(position) = self.roster_position(key) else { return OrdSet::new() };
         let presence = self.presence(key).and_then(Statement::as_presence);
-        let rows = presence.and_then(|presence| self.rows_of(presence));
+        let rows = presence.and_then(|presence| self.lending_rows(presence));
         if self.lending.rows(position) == rows.as_ref() {
             return OrdSet::new();
         }
@@ -248,7 +248,7 @@ impl Governance {
     }
 
     /// Ends the absences whose time has passed with the newest seal (G10).
-    pub(super) fn end_absences(&mut self) -> OrdSet<Register> {
+    pub(super) fn end_expired_absences(&mut self) -> OrdSet<Register> {
         let now = self.page.head().time;
         let mut touched = OrdSet::new();
         while let Some((until, key)) = self.ends.get_min().copied() {
@@ -256,14 +256,14 @@ impl Governance {
                 break;
             }
             self.ends.remove(&(until, key));
-            touched.extend(self.lend_again(&key));
+            touched.extend(self.update_lending(&key));
         }
         touched
     }
 }
 
 /// The time at which a presence stops lending without a new one.
-fn end(statement: &Statement) -> Option<(u64, PublicKey)> {
+fn absence_end_time(statement: &Statement) -> Option<(u64, PublicKey)> {
     let until = statement.as_presence()?.until;
     (until > 0).then(|| (until, statement.author()))
 }

@@ -10,7 +10,7 @@ use super::{
 
 impl Governance {
     /// Admits one statement; returns the registers to be walked again.
-    pub(super) fn take(&mut self, statement: &Statement) -> Result<OrdSet<Register>, Refusal> {
+    pub(super) fn admit_statement(&mut self, statement: &Statement) -> Result<OrdSet<Register>, Refusal> {
         if statement.page() != self.page.id() {
             return Err(Refusal::OtherPage(statement.page()));
         }
@@ -19,18 +19,18 @@ impl Governance {
         }
 
         let before = self.evidence.get(&statement.author()).cloned();
-        match self.take_counted(statement) {
-            Err(refusal) if refusal.is_order() => self.set_apart(statement, before, refusal),
+        match self.admit_participant_statement(statement) {
+            Err(refusal) if refusal.depends_on_arrival_order() => self.record_refused_statement(statement, before, refusal),
             Err(refusal) => Err(refusal),
             Ok(touched) => {
-                self.contradict(statement, before);
+                self.detect_contradiction(statement, before);
                 Ok(touched)
             }
         }
     }
 
     /// Admits a participant's statement that counts, or that contradicts one that counts.
-    pub(super) fn take_counted(
+    pub(super) fn admit_participant_statement(
         &mut self,
         statement: &Statement,
     ) -> Result<OrdSet<Register>, Refusal> {
@@ -55,7 +55,7 @@ impl Governance {
             return Err(Refusal::Known);
         }
 
-        let base_time = self.base_time(statement, &operation.base)?;
+        let base_time = self.base_seal_time(statement, &operation.base)?;
         let max = self.page.parameters().open_operations_max;
         let max = self.past.slots_since(base_time, max);
         if operation.slot >= max {
@@ -63,7 +63,7 @@ impl Governance {
         }
 
         let register = operation.change.register();
-        if self.is_past(&register, &operation.change.parent()) {
+        if self.is_replaced_version(&register, &operation.change.parent()) {
             return Err(Refusal::PastVersion(operation.change.parent()));
         }
         let sets = self.check_change(&operation.change)?;
@@ -79,15 +79,15 @@ impl Governance {
         let proposal = Proposal { statement: statement.clone(), sets, base_time, cast, flow };
         self.operations.insert(id, proposal);
 
-        self.settle_waiting(&id);
-        self.settle_all(&id);
+        self.release_waiting_rows(&id);
+        self.recount_all_votes(&id);
         touched.insert(register);
         Ok(touched)
     }
 
     /// The time of the seal that a statement is based on. Its author took part under that seal and
     /// under every seal since.
-    fn base_time(&self, statement: &Statement, base: &Id) -> Result<u64, Refusal> {
+    fn base_seal_time(&self, statement: &Statement, base: &Id) -> Result<u64, Refusal> {
         let Some(base_time) = self.past.time(base) else {
             return Err(Refusal::UnknownBase(*base));
         };
@@ -110,7 +110,7 @@ impl Governance {
             // A change of another roster version is judged when that version is sealed (G4).
             Change::SetRoster(set) if set.parent != self.page.roster_version() => Ok(None),
             Change::SetRoster(set) => {
-                roster::check(self.page.roster(), self.page.parameters(), &set.change)?;
+                roster::check_change(self.page.roster(), self.page.parameters(), &set.change)?;
                 Ok(None)
             }
         }
@@ -133,18 +133,18 @@ impl Governance {
 
         let is_open = |target: &Id| ended(target).is_none();
         let counted: Vec<Id> = targets()
-            .filter(|target| is_open(target) && self.outranks(statement, ballot, target))
+            .filter(|target| is_open(target) && self.outranks_earlier_ballot(statement, ballot, target))
             .collect();
         if counted.is_empty() {
-            return match self.note_contradiction_with_newest(statement, ballot) {
+            return match self.record_ballot_contradiction(statement, ballot) {
                 true => Ok(OrdSet::new()),
-                false if self.is_kept(statement) => Err(Refusal::Known),
+                false if self.is_ballot_retained(statement) => Err(Refusal::Known),
                 false => Err(Refusal::Outranked),
             };
         }
 
         let is_new = |target: &&Id| {
-            !self.knows(target) && !self.rows.get(*target).is_some_and(|r| r.contains_key(&voter))
+            !self.knows_vote_target(target) && !self.rows.get(*target).is_some_and(|r| r.contains_key(&voter))
         };
         let waiting = counted.iter().filter(is_new).count();
         let waiting = waiting + self.waiting.get(&voter).copied().unwrap_or(0);
@@ -155,22 +155,22 @@ impl Governance {
             self.waiting.insert(voter, waiting);
         }
 
-        self.note_ballot(statement, ballot);
+        self.record_ballot(statement, ballot);
         let mut touched = OrdSet::new();
         for target in counted {
             let before = self.rows.entry(target).or_default().insert(voter, statement.clone());
             if let Some(before) = before.filter(|before| is_contradiction(before, statement)) {
-                self.note_pair(&before, statement);
+                self.record_contradiction(&before, statement);
             }
-            for operation in self.operations_behind(&target) {
-                touched.extend(self.settle(&operation, &voter));
+            for operation in self.operations_for_target(&target) {
+                touched.extend(self.recount_vote(&operation, &voter));
             }
         }
         Ok(touched)
     }
 
     /// Whether this ballot outranks the voter's earlier ballot on `target` (G5).
-    fn outranks(&self, statement: &Statement, ballot: &Ballot, target: &Id) -> bool {
+    fn outranks_earlier_ballot(&self, statement: &Statement, ballot: &Ballot, target: &Id) -> bool {
         let earlier = self.rows.get(target).and_then(|rows| rows.get(&statement.author()));
         let precedence = ballot.precedence(statement.id(), None);
         earlier.and_then(|earlier| Some(earlier.as_ballot()?.precedence(earlier.id(), None)))
@@ -179,18 +179,18 @@ impl Governance {
 
     /// Keeps a ballot as evidence if it contradicts its voter's newest, in either order of arrival
     /// (G11). Returns whether it is kept.
-    fn note_contradiction_with_newest(&mut self, statement: &Statement, ballot: &Ballot) -> bool {
+    fn record_ballot_contradiction(&mut self, statement: &Statement, ballot: &Ballot) -> bool {
         let newest = self.newest_ballot.get(&statement.author()).cloned();
         newest.is_some_and(|newest| {
             let sequence = newest.as_ballot().map(|newest| newest.sequence);
             sequence == Some(ballot.sequence)
                 && newest.id() != statement.id()
-                && self.note_pair(&newest, statement)
+                && self.record_contradiction(&newest, statement)
         })
     }
 
     /// Whether this very ballot is its voter's newest, or one of two that contradict each other.
-    fn is_kept(&self, statement: &Statement) -> bool {
+    fn is_ballot_retained(&self, statement: &Statement) -> bool {
         let voter = statement.author();
         let pair =
             self.evidence.get(&voter).into_iter().flat_map(|(first, second)| [first, second]);
@@ -198,9 +198,9 @@ impl Governance {
     }
 
     /// Remembers the voter's newest ballot, and two different ones with one sequence (G11).
-    fn note_ballot(&mut self, statement: &Statement, ballot: &Ballot) {
+    fn record_ballot(&mut self, statement: &Statement, ballot: &Ballot) {
         let voter = statement.author();
-        self.note_contradiction_with_newest(statement, ballot);
+        self.record_ballot_contradiction(statement, ballot);
         let newest = self.newest_ballot.get(&voter).and_then(Statement::as_ballot);
         if newest.is_none_or(|newest| newest.sequence < ballot.sequence) {
             self.newest_ballot.insert(voter, statement.clone());
@@ -223,17 +223,17 @@ impl Governance {
             return Err(Refusal::Closed(id, outcome));
         }
 
-        let base_time = self.base_time(statement, &batch.base)?;
+        let base_time = self.base_seal_time(statement, &batch.base)?;
         let Some(mut touched) = self.take_slot(statement, batch.slot, base_time)? else {
             return Ok(OrdSet::new());
         };
         self.by_base.insert((base_time, id));
         self.batches.insert(id, statement.clone());
 
-        self.settle_waiting(&id);
+        self.release_waiting_rows(&id);
         for operation in &batch.operations {
             self.batches_of.entry(*operation).or_default().insert(id);
-            touched.extend(self.settle_all(operation));
+            touched.extend(self.recount_all_votes(operation));
         }
         Ok(touched)
     }
@@ -244,12 +244,12 @@ impl Governance {
         outcomes.collect::<Option<Vec<Outcome>>>()?.last().copied()
     }
 
-    pub(super) fn knows(&self, target: &Id) -> bool {
+    pub(super) fn knows_vote_target(&self, target: &Id) -> bool {
         self.operations.contains_key(target) || self.batches.contains_key(target)
     }
 
     /// Stops counting ballot rows as waiting for this operation or batch.
-    fn settle_waiting(&mut self, target: &Id) {
+    fn release_waiting_rows(&mut self, target: &Id) {
         for voter in self.rows.get(target).into_iter().flat_map(|rows| rows.keys()) {
             if let Some(count) = self.waiting.get_mut(voter) {
                 *count -= 1;
@@ -258,7 +258,7 @@ impl Governance {
     }
 
     /// The known operations that a ballot row naming `target` counts on.
-    pub(crate) fn operations_behind(&self, target: &Id) -> Vec<Id> {
+    pub(crate) fn operations_for_target(&self, target: &Id) -> Vec<Id> {
         match self.batches.get(target).and_then(|batch| batch.as_batch()) {
             Some(batch) => batch.operations.clone(),
             None => vec![*target],
@@ -266,20 +266,20 @@ impl Governance {
     }
 
     /// Counts all ballots on this operation again.
-    pub(super) fn settle_all(&mut self, operation: &Id) -> Option<Register> {
+    pub(super) fn recount_all_votes(&mut self, operation: &Id) -> Option<Register> {
         let named = self.batches_of.get(operation).into_iter().flatten().chain([operation]);
         let voters: OrdSet<PublicKey> = named
             .filter_map(|target| self.rows.get(target))
             .flat_map(|rows| rows.keys().copied())
             .collect();
-        let touched = voters.iter().filter_map(|voter| self.settle(operation, voter));
+        let touched = voters.iter().filter_map(|voter| self.recount_vote(operation, voter));
         touched.last()
     }
 
     /// Counts one voter's ballot on one operation again; returns its register if that changed.
-    fn settle(&mut self, operation: &Id, voter: &PublicKey) -> Option<Register> {
-        let position = self.position(voter)?;
-        let cast = self.effective(operation, voter);
+    fn recount_vote(&mut self, operation: &Id, voter: &PublicKey) -> Option<Register> {
+        let position = self.roster_position(voter)?;
+        let cast = self.effective_vote(operation, voter);
         let proposal = self.operations.get_mut(operation)?;
         let before = proposal.cast.get(voter);
         if before == cast.as_ref() {
@@ -295,9 +295,9 @@ impl Governance {
     }
 
     /// The ballot of `voter` that counts on `operation`, directly or through a batch (G5, G5b).
-    fn effective(&self, operation: &Id, voter: &PublicKey) -> Option<Cast> {
+    fn effective_vote(&self, operation: &Id, voter: &PublicKey) -> Option<Cast> {
         let author = self.operations.get(operation)?.statement.author();
-        let batches = self.batches_for(operation, &author).map(|batch| Some(batch.id()));
+        let batches = self.batches_containing(operation, &author).map(|batch| Some(batch.id()));
         let targets = batches.chain([None]);
         let row = |batch: Option<Id>| -> Option<(Precedence, Cast)> {
             let target = batch.unwrap_or(*operation);
@@ -312,7 +312,7 @@ impl Governance {
 
     /// The batches through which a row counts on an operation of this author: the author's own,
     /// each the one that counts in its slot (G5b).
-    pub(super) fn batches_for(
+    pub(super) fn batches_containing(
         &self,
         operation: &Id,
         author: &PublicKey,

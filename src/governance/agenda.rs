@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{petition::citation::Citation, *};
+use super::{petition::citation::RequestCitation, *};
 
 /// A batch, or an operation outside batches.
 pub(crate) struct AgendaItem<'p> {
@@ -18,13 +18,13 @@ pub(crate) struct AgendaItem<'p> {
 }
 
 /// The batches in the order of their ids, and then the other operations. Abandoned proposals are left out.
-pub(crate) fn of(page: &Governance) -> Vec<AgendaItem<'_>> {
+pub(crate) fn list_items(page: &Governance) -> Vec<AgendaItem<'_>> {
     let mut items = Vec::new();
     let mut listed = BTreeSet::new();
 
     for is_replaced in [false, true] {
         for batch in page.batches().filter(|batch| page.is_batch_replaced(batch) == is_replaced) {
-            let mut item = AgendaItem::of_batch(page, batch);
+            let mut item = AgendaItem::from_batch(page, batch);
 
             // A replaced batch stays together for a co-author.
             if is_replaced {
@@ -34,7 +34,7 @@ pub(crate) fn of(page: &Governance) -> Vec<AgendaItem<'_>> {
                 }
             }
 
-            for operation in item.operations.iter().filter(|proposal| counts_on(page, batch, proposal)) {
+            for operation in item.operations.iter().filter(|proposal| batch_vote_counts_for(page, batch, proposal)) {
                 listed.insert(operation.statement.id());
             }
             if !item.operations.is_empty() {
@@ -45,7 +45,7 @@ pub(crate) fn of(page: &Governance) -> Vec<AgendaItem<'_>> {
 
     for operation in page.proposals() {
         if !listed.contains(&operation.statement.id()) && !page.is_abandoned(operation) {
-            items.push(AgendaItem::of_operation(page, operation));
+            items.push(AgendaItem::from_operation(page, operation));
         }
     }
     items
@@ -55,7 +55,7 @@ pub(crate) fn of(page: &Governance) -> Vec<AgendaItem<'_>> {
 pub(crate) fn stranded_operations(page: &Governance) -> BTreeSet<Id> {
     let mut stranded = BTreeSet::new();
     for batch in page.batches().filter(|batch| !page.is_batch_replaced(batch)) {
-        stranded.extend(AgendaItem::of_batch(page, batch).stranded);
+        stranded.extend(AgendaItem::from_batch(page, batch).stranded);
     }
     stranded
 }
@@ -66,8 +66,8 @@ pub(crate) fn batch_of<'p>(page: &'p Governance, operation: &Proposal) -> Option
     let author = operation.statement.author();
 
     let batch = page
-        .batches_for(&id, &author)
-        .find(|batch| parts(batch).len() > 1 && !page.is_batch_replaced(batch))?;
+        .batches_containing(&id, &author)
+        .find(|batch| batch_operations(batch).len() > 1 && !page.is_batch_replaced(batch))?;
     page.batch(&batch.id())
 }
 
@@ -75,12 +75,12 @@ impl<'p> AgendaItem<'p> {
     /// The item of an open batch or operation, also if it is abandoned or a part of a batch.
     pub(crate) fn find(page: &'p Governance, id: &Id) -> Option<AgendaItem<'p>> {
         match page.batch(id) {
-            Some(batch) => Some(AgendaItem::of_batch(page, batch)),
-            None => Some(AgendaItem::of_operation(page, page.proposal(id)?)),
+            Some(batch) => Some(AgendaItem::from_batch(page, batch)),
+            None => Some(AgendaItem::from_operation(page, page.proposal(id)?)),
         }
     }
 
-    fn of_operation(page: &'p Governance, operation: &'p Proposal) -> AgendaItem<'p> {
+    fn from_operation(page: &'p Governance, operation: &'p Proposal) -> AgendaItem<'p> {
         let statement = &operation.statement;
         let mut item =
             AgendaItem { page, statement, operations: Vec::new(), stranded: BTreeSet::new() };
@@ -94,12 +94,12 @@ impl<'p> AgendaItem<'p> {
         item
     }
 
-    fn of_batch(page: &'p Governance, statement: &'p Statement) -> AgendaItem<'p> {
+    fn from_batch(page: &'p Governance, statement: &'p Statement) -> AgendaItem<'p> {
         let mut item =
             AgendaItem { page, statement, operations: Vec::new(), stranded: BTreeSet::new() };
 
-        let mut units: BTreeMap<Id, Unit<'_>> = BTreeMap::new();
-        for operation in parts(statement).iter().filter_map(|id| page.proposal(id)) {
+        let mut units: BTreeMap<Id, AtomicChangeGroup<'_>> = BTreeMap::new();
+        for operation in batch_operations(statement).iter().filter_map(|id| page.proposal(id)) {
             if !page.is_abandoned(operation) {
                 item.operations.push(operation);
             }
@@ -108,11 +108,11 @@ impl<'p> AgendaItem<'p> {
             if operation.sets().is_some() && operation.statement.author() == statement.author() {
                 let source = granting_ballot(operation).unwrap_or(statement);
                 let unit = units.entry(source.id());
-                unit.or_insert(Unit { page, source, open: Vec::new() }).open.push(operation);
+                unit.or_insert(AtomicChangeGroup { page, source, open: Vec::new() }).open.push(operation);
             }
         }
 
-        for unit in units.values().filter(|unit| unit.is_broken()) {
+        for unit in units.values().filter(|unit| unit.has_failed_change()) {
             for operation in unit.open.iter().filter(|proposal| page.state(proposal) != State::Ratified) {
                 item.stranded.insert(operation.statement.id());
             }
@@ -129,33 +129,33 @@ impl<'p> AgendaItem<'p> {
     }
 
     /// Whether an approval of this operation would apply only a part of a batch.
-    pub(crate) fn strands(&self, operation: &Proposal) -> bool {
+    pub(crate) fn is_operation_stranded(&self, operation: &Proposal) -> bool {
         self.stranded.contains(&operation.statement.id())
     }
 
     /// Whether no operation is left that should get an approval.
     pub(crate) fn is_stranded(&self) -> bool {
-        !self.stranded.is_empty() && self.remainder().is_some_and(|rest| rest.is_empty())
+        !self.stranded.is_empty() && self.approvable_operations().is_some_and(|rest| rest.is_empty())
     }
 
     /// Its operations that are offered to voters.
-    pub(crate) fn offered(&self) -> impl Iterator<Item = &'p Proposal> {
+    pub(crate) fn votable_operations(&self) -> impl Iterator<Item = &'p Proposal> {
         self.operations.iter().copied().filter(|operation| {
             self.page.state(operation) == State::Open
-                && !self.strands(operation)
+                && !self.is_operation_stranded(operation)
                 && !self.page.has_failed_parent(operation)
         })
     }
 
     /// Its operations that more approvals could put into effect, also if they are stranded.
-    pub(crate) fn viable(&self) -> impl Iterator<Item = &'p Proposal> {
+    pub(crate) fn viable_operations(&self) -> impl Iterator<Item = &'p Proposal> {
         self.operations.iter().copied().filter(|operation| {
-            self.page.state(operation) == State::Open && !has_lost(self.page, operation)
+            self.page.state(operation) == State::Open && !has_lost_to_rival(self.page, operation)
         })
     }
 
     /// The later batch that has replaced this batch, and has all of its operations that are still wanted.
-    pub(crate) fn correction(&self) -> Option<&'p Statement> {
+    pub(crate) fn correcting_batch(&self) -> Option<&'p Statement> {
         if !self.is_batch() || !self.page.is_batch_replaced(self.statement) {
             return None;
         }
@@ -165,30 +165,30 @@ impl<'p> AgendaItem<'p> {
         let mut later = None;
         for operation in &self.operations {
             let id = operation.statement.id();
-            let mut batches = self.page.batches_for(&id, &author);
+            let mut batches = self.page.batches_containing(&id, &author);
             later = Some(batches.find(|batch| !self.page.is_batch_replaced(batch))?.id());
         }
         self.page.batch(&later?)
     }
 
     /// Whether its author has withdrawn or rejected all of it.
-    pub(crate) fn is_disowned(&self) -> bool {
-        let operations = self.page.operations_behind(&self.id());
+    pub(crate) fn is_withdrawn_by_author(&self) -> bool {
+        let operations = self.page.operations_for_target(&self.id());
         let mut open = operations.iter().filter_map(|id| self.page.proposal(id)).peekable();
-        open.peek().is_some() && open.all(|operation| self.page.is_disowned(operation))
+        open.peek().is_some() && open.all(|operation| self.page.is_withdrawn_by_author(operation))
     }
 
     /// The operations that an approval should cover, if some are abandoned or stranded. `None` means the whole item.
-    pub(crate) fn remainder(&self) -> Option<Vec<Id>> {
+    pub(crate) fn approvable_operations(&self) -> Option<Vec<Id>> {
         let mut remainder = Vec::new();
         let mut has_abandoned = false;
 
-        for id in self.page.operations_behind(&self.id()) {
+        for id in self.page.operations_for_target(&self.id()) {
             let Some(operation) = self.page.proposal(&id) else { continue };
             let is_served = !self.stranded.is_empty() && is_in_effect(self.page, &id);
             if operation.sets().is_some() && self.page.is_abandoned(operation) {
                 has_abandoned = true;
-            } else if !self.strands(operation) && !is_served {
+            } else if !self.is_operation_stranded(operation) && !is_served {
                 remainder.push(id);
             }
         }
@@ -199,8 +199,8 @@ impl<'p> AgendaItem<'p> {
 
     /// Whether some names of a batch are changed already, although the batch asks for one decision.
     pub(crate) fn is_partly_in_effect(&self) -> bool {
-        self.offered().any(|proposal| proposal.sets().is_some() && granting_ballot(proposal).is_none())
-            && parts(self.statement).iter().any(|id| is_in_effect(self.page, id))
+        self.votable_operations().any(|proposal| proposal.sets().is_some() && granting_ballot(proposal).is_none())
+            && batch_operations(self.statement).iter().any(|id| is_in_effect(self.page, id))
     }
 }
 
@@ -213,20 +213,20 @@ pub(crate) fn is_in_effect(page: &Governance, id: &Id) -> bool {
 }
 
 /// Changes of names that only make sense together: a batch, or one of the requests that a batch grants.
-struct Unit<'p> {
+struct AtomicChangeGroup<'p> {
     page: &'p Governance,
     /// The batch, or the ballot that cites the request.
     source: &'p Statement,
     open: Vec<&'p Proposal>,
 }
 
-impl Unit<'_> {
+impl AtomicChangeGroup<'_> {
     /// Whether one of the changes has failed, so that the other changes must not take effect either.
-    fn is_broken(&self) -> bool {
+    fn has_failed_change(&self) -> bool {
         let page = self.page;
         let ids: Vec<Id> = match self.source.as_ballot() {
             Some(ballot) => ballot.rows.iter().map(|(id, _)| *id).collect(),
-            None => parts(self.source).to_vec(),
+            None => batch_operations(self.source).to_vec(),
         };
         if let ([_], [only]) = (&ids[..], &self.open[..]) {
             return would_split_batch(page, only);
@@ -239,7 +239,7 @@ impl Unit<'_> {
 
         // An approval reopens all of a withdrawn batch, so none of its changes may have lost meanwhile.
         if self.open.iter().all(|proposal| page.is_abandoned(proposal)) {
-            return self.open.iter().any(|proposal| has_lost(page, proposal));
+            return self.open.iter().any(|proposal| has_lost_to_rival(page, proposal));
         }
 
         let is_removal = |proposal: &Proposal| proposal.sets().is_some_and(RecordSets::is_empty);
@@ -249,10 +249,10 @@ impl Unit<'_> {
         let mut has_wanted_removal = false;
         for operation in &self.open {
             if page.is_abandoned(operation) {
-                has_withdrawn |= !is_removal(operation) && is_given_up(page, operation);
+                has_withdrawn |= !is_removal(operation) && is_abandoned_by_author(page, operation);
                 continue;
             }
-            if has_lost(page, operation) {
+            if has_lost_to_rival(page, operation) {
                 return true;
             }
 
@@ -287,37 +287,37 @@ impl Unit<'_> {
     }
 }
 
-fn parts(statement: &Statement) -> &[Id] {
+fn batch_operations(statement: &Statement) -> &[Id] {
     statement.as_batch().map_or(&[], |batch| &batch.operations)
 }
 
 /// Whether a ballot on a batch counts for one of its operations.
-fn counts_on(page: &Governance, batch: &Statement, operation: &Proposal) -> bool {
+fn batch_vote_counts_for(page: &Governance, batch: &Statement, operation: &Proposal) -> bool {
     let id = operation.statement.id();
     let author = operation.statement.author();
-    page.batches_for(&id, &author).any(|counting| counting.id() == batch.id())
+    page.batches_containing(&id, &author).any(|counting| counting.id() == batch.id())
 }
 
 /// The ballot by which its author has proposed an operation for a request (G13).
 fn granting_ballot(operation: &Proposal) -> Option<&Statement> {
-    let statement = &operation.own_cast()?.ballot;
-    Citation::read(&statement.as_ballot()?.reason).map(|_| statement)
+    let statement = &operation.author_vote()?.ballot;
+    RequestCitation::parse_ballot_reason(&statement.as_ballot()?.reason).map(|_| statement)
 }
 
 /// Whether another operation keeps this operation from taking effect.
-fn has_lost(page: &Governance, operation: &Proposal) -> bool {
+fn has_lost_to_rival(page: &Governance, operation: &Proposal) -> bool {
     match page.state(operation) {
         State::Ratified | State::Faulty(Fault::ChainFull) => false,
         State::Outvoted(_) | State::Displaced(_) | State::Faulty(_) => true,
         _ => matches!(
-            page.hindrance(operation),
-            Some(Hindrance::Rival(_) | Hindrance::FailedParent(_))
+            page.find_blocking_operation(operation),
+            Some(BlockingOperation::Rival(_) | BlockingOperation::FailedParent(_))
         ),
     }
 }
 
 /// Whether the author has withdrawn an operation, or the correction that replaced it.
-fn is_given_up(page: &Governance, operation: &Proposal) -> bool {
+fn is_abandoned_by_author(page: &Governance, operation: &Proposal) -> bool {
     let author = operation.statement.author();
     let sequence = |proposal: &Proposal| proposal.last_vote(&author).map(|vote| vote.sequence);
 
@@ -331,6 +331,6 @@ fn would_split_batch(page: &Governance, operation: &Proposal) -> bool {
     if operation.sets().is_none() || page.chain(&operation.register()).is_empty() {
         return false;
     }
-    let Some(Hindrance::Rival(rival)) = page.hindrance(operation) else { return false };
+    let Some(BlockingOperation::Rival(rival)) = page.find_blocking_operation(operation) else { return false };
     page.proposal(&rival).is_some_and(|rival| batch_of(page, rival).is_some())
 }

@@ -20,7 +20,7 @@ use crate::{
 
 /// The part that a node signs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Attesting {
+struct AttestationBody {
     node: RawKey,
     height: u64,
     /// The id of the seal at this height; at height 0 the page id.
@@ -31,14 +31,14 @@ struct Attesting {
 
 /// A well-formed attestation with a valid signature. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Attestation(Arc<Inner>);
+pub struct Attestation(Arc<AttestationData>);
 
 #[derive(Debug, PartialEq, Eq)]
-struct Inner {
+struct AttestationData {
     id: Id,
     page: Id,
     node: PublicKey,
-    said: Attesting,
+    said: AttestationBody,
     bytes: Vec<u8>,
 }
 
@@ -60,11 +60,11 @@ impl Attestation {
     /// since 1970.
     pub fn sign(key: &SecretKey, page: &Id, head: &Head, time: u64) -> Attestation {
         let node = key.public();
-        let said = Attesting { node: node.raw(), height: head.height, seal: head.seal, time };
+        let said = AttestationBody { node: node.raw(), height: head.height, seal: head.seal, time };
         let body = codec::encode(&said);
         let id = Id::of(Kind::Attestation, &body);
         let bytes = envelope::sign(Kind::Attestation, page, body, key);
-        Attestation(Arc::new(Inner { id, page: *page, node, said, bytes }))
+        Attestation(Arc::new(AttestationData { id, page: *page, node, said, bytes }))
     }
 
     /// Reads an attestation: one strict encoding, within limits, signed by the node that it names.
@@ -72,21 +72,21 @@ impl Attestation {
     /// # Errors
     /// The first [`AttestationRefusal`] found.
     pub fn admit(bytes: &[u8]) -> Result<Attestation, AttestationRefusal> {
-        let (attestation, envelope) = Attestation::read(bytes)?;
+        let (attestation, envelope) = Attestation::parse_unverified(bytes)?;
         envelope.verify(Kind::Attestation, &attestation.node())?;
         Ok(attestation)
     }
 
     /// Reads and checks everything but the signature.
-    fn read(bytes: &[u8]) -> Result<(Attestation, Envelope), AttestationRefusal> {
+    fn parse_unverified(bytes: &[u8]) -> Result<(Attestation, Envelope), AttestationRefusal> {
         let envelope = Envelope::decode(bytes, ATTESTATION_BYTES_MAX + ENVELOPE_BYTES)?;
         if envelope.kind != Kind::Attestation as u8 {
             return Err(AttestationRefusal::OtherKind(envelope.kind));
         }
-        let said: Attesting = codec::decode(&envelope.body.0, ATTESTATION_BYTES_MAX)?;
+        let said: AttestationBody = codec::decode(&envelope.body.0, ATTESTATION_BYTES_MAX)?;
         let node = PublicKey::admit(said.node)?;
         let id = envelope.id(Kind::Attestation);
-        let inner = Inner { id, page: envelope.page, node, said, bytes: bytes.to_vec() };
+        let inner = AttestationData { id, page: envelope.page, node, said, bytes: bytes.to_vec() };
         Ok((Attestation(Arc::new(inner)), envelope))
     }
 
@@ -165,7 +165,7 @@ mod tests {
             assert_eq!(Attestation::admit(bytes).err(), Some(expect));
         };
         let body = |node: RawKey| {
-            codec::encode(&Attesting { node, height: 3, seal: head().seal, time: 100 })
+            codec::encode(&AttestationBody { node, height: 3, seal: head().seal, time: 100 })
         };
         let other = SecretKey::from_seed(&[8; 32]);
         let raw = key().public().raw();

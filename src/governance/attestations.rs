@@ -36,7 +36,7 @@ pub use picture::{Candidate, Freshness, Picture, Stale, Voice};
 #[derive(Clone, Debug, Default)]
 pub struct Attestations {
     heard: OrdMap<PublicKey, NodeAttestations>,
-    certified: Option<Certified>,
+    certified: Option<NewestCertificate>,
     evidence: OrdMap<PublicKey, (Attestation, Attestation)>,
     /// All of these attestations by their ids.
     said: OrdMap<Id, Attestation>,
@@ -58,14 +58,14 @@ struct NodeAttestations {
 
 /// The newest certificate: its seal, and the nodes that committed to it.
 #[derive(Clone, Debug)]
-struct Certified {
+struct NewestCertificate {
     head: Head,
     nodes: OrdSet<PublicKey>,
 }
 
 /// The newest seal by one node's attestation or commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Word {
+struct SealClaim {
     height: u64,
     seal: Id,
     time: u64,
@@ -113,15 +113,15 @@ impl Attestations {
             None if page.is_named(&node) => NodeAttestations::default(),
             None => return Err(FieldRefusal::NoSeat(node)),
         };
-        heard.settle(now);
-        let contradicted = heard.contradicted(attestation);
+        heard.promote_due(now);
+        let contradicted = heard.find_contradiction(attestation);
         // Between two seals a participant can name many nodes, one after the other; this bounds
         // their number.
         if self.heard.len() > 2 * page.page().roster().len() {
-            self.forget_unnamed(page);
+            self.drop_unlisted_nodes(page);
         }
-        let is_new = heard.take(attestation, now);
-        self.edit(&node, |field| drop(field.heard.insert(node, heard)));
+        let is_new = heard.insert_if_newer(attestation, now);
+        self.update_node(&node, |field| drop(field.heard.insert(node, heard)));
         let is_evidence = contradicted.is_some_and(|other| self.keep_evidence(&other, attestation));
         Ok(is_new || is_evidence)
     }
@@ -151,7 +151,7 @@ impl Attestations {
             return false;
         }
         let node = pair.0.node();
-        self.edit(&node, |field| drop(field.evidence.insert(node, pair)));
+        self.update_node(&node, |field| drop(field.evidence.insert(node, pair)));
         true
     }
 
@@ -161,15 +161,15 @@ impl Attestations {
     pub fn sealed(&mut self, page: &Governance, seal: &Seal, certificate: &Certificate) {
         let nodes = certificate.commits.iter();
         let nodes = nodes.filter_map(|commit| PublicKey::admit(commit.node).ok()).collect();
-        self.certified = Some(Certified { head: seal.head(), nodes });
-        self.forget_unnamed(page);
+        self.certified = Some(NewestCertificate { head: seal.head(), nodes });
+        self.drop_unlisted_nodes(page);
     }
 
-    fn forget_unnamed(&mut self, page: &Governance) {
+    fn drop_unlisted_nodes(&mut self, page: &Governance) {
         let nodes = self.heard.keys().chain(self.evidence.keys());
         let unnamed: Vec<PublicKey> = nodes.filter(|node| !page.is_named(node)).copied().collect();
         for node in unnamed {
-            self.edit(&node, |field| {
+            self.update_node(&node, |field| {
                 field.heard.remove(&node);
                 field.evidence.remove(&node);
             });
@@ -177,22 +177,22 @@ impl Attestations {
     }
 
     /// Changes the attestations of a node, and updates the index by id.
-    fn edit(&mut self, node: &PublicKey, change: impl FnOnce(&mut Attestations)) {
+    fn update_node(&mut self, node: &PublicKey, change: impl FnOnce(&mut Attestations)) {
         let ids =
-            |field: &Attestations| -> Vec<Attestation> { field.held_of(node).cloned().collect() };
+            |field: &Attestations| -> Vec<Attestation> { field.all_for_node(node).cloned().collect() };
         ids(self).iter().for_each(|said| drop(self.said.remove(&said.id())));
         change(self);
         self.said.extend(ids(self).into_iter().map(|said| (said.id(), said)));
     }
 
     /// All attestations of a node, some of them twice.
-    fn held_of(&self, node: &PublicKey) -> impl Iterator<Item = &Attestation> {
+    fn all_for_node(&self, node: &PublicKey) -> impl Iterator<Item = &Attestation> {
         let evidence = self.evidence.get(node).into_iter().flat_map(|(first, other)| [first, other]);
-        self.heard_of(node).chain(evidence)
+        self.latest_for_node(node).chain(evidence)
     }
 
     /// The newest attestation of a node, and one that is not due yet.
-    fn heard_of(&self, node: &PublicKey) -> impl Iterator<Item = &Attestation> {
+    fn latest_for_node(&self, node: &PublicKey) -> impl Iterator<Item = &Attestation> {
         let heard = self.heard.get(node).into_iter();
         heard.flat_map(|heard| heard.newest.iter().chain(&heard.ahead))
     }
@@ -201,7 +201,7 @@ impl Attestations {
     /// has not attested this seal within six hours.
     pub fn is_due(&self, page: &Governance, node: &PublicKey, now: u64) -> bool {
         let head = page.page().head();
-        let is_said = self.newest_word(node).is_some_and(|word| {
+        let is_said = self.newest_claim(node).is_some_and(|word| {
             let renewed = word.time.saturating_add(ATTESTATION_RENEWED_AFTER.as_secs());
             (word.height, word.seal) == (head.height, head.seal) && now < renewed
         });
@@ -212,59 +212,59 @@ impl Attestations {
     /// in all earlier ones, so that the node never contradicts itself.
     pub fn attest(&self, page: &Governance, node: &SecretKey, now: u64) -> Attestation {
         let public = node.public();
-        let before = self.heard_of(&public);
+        let before = self.latest_for_node(&public);
         let after = before.map(|said| said.time().saturating_add(1)).max();
         let time = now.max(after.unwrap_or(0));
         Attestation::sign(node, &page.page().id(), &page.page().head(), time)
     }
 
     /// This node's newest attestation or commit, due or not.
-    fn newest_word(&self, node: &PublicKey) -> Option<Word> {
-        let heard = self.heard_of(node).map(Word::of);
-        heard.chain(self.commit(node)).max_by_key(Word::rank)
+    fn newest_claim(&self, node: &PublicKey) -> Option<SealClaim> {
+        let heard = self.latest_for_node(node).map(SealClaim::from_attestation);
+        heard.chain(self.commit_claim(node)).max_by_key(SealClaim::priority_key)
     }
 
     /// This node's newest attestation or commit that is valid at `now`.
-    fn word(&self, node: &PublicKey, now: u64) -> Option<Word> {
-        let heard = self.heard_of(node).map(Word::of);
+    fn valid_claim_at(&self, node: &PublicKey, now: u64) -> Option<SealClaim> {
+        let heard = self.latest_for_node(node).map(SealClaim::from_attestation);
         let due = heard.filter(|word| word.time <= now);
         // A seal was due on arrival, by the tolerance for seals (S4).
         let until = now.saturating_add(SEAL_AHEAD.as_secs());
-        let commit = self.commit(node).filter(|word| word.time <= until);
+        let commit = self.commit_claim(node).filter(|word| word.time <= until);
         let valid = due.chain(commit).filter(|word| !has_expired(word.time, now));
-        valid.max_by_key(Word::rank)
+        valid.max_by_key(SealClaim::priority_key)
     }
 
     /// The time and height of a node's latest attestation or commit that is not dated after `now`.
     pub(crate) fn last_signed(&self, node: &PublicKey, now: u64) -> Option<(u64, u64)> {
-        let words = self.heard_of(node).map(Word::of).chain(self.commit(node));
+        let words = self.latest_for_node(node).map(SealClaim::from_attestation).chain(self.commit_claim(node));
         words.map(|word| (word.time, word.height)).filter(|(time, _)| *time <= now).max()
     }
 
     /// The nodes with an attestation or a commit that is dated `time` or later. A node may be listed twice.
-    pub(crate) fn signed_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
-        self.signers(time, time)
+    pub(crate) fn nodes_signed_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
+        self.recent_signers(time, time)
     }
 
     /// The nodes that have shown since `time` that they are online (S3). A seal of that same second may be older.
-    pub(crate) fn online_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
-        self.signers(time, time.saturating_add(1))
+    pub(crate) fn nodes_online_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
+        self.recent_signers(time, time.saturating_add(1))
     }
 
     /// The nodes with an attestation that is dated `time` or later, or a commit that is dated `sealed` or later.
-    fn signers(&self, time: u64, sealed: u64) -> impl Iterator<Item = &PublicKey> {
+    fn recent_signers(&self, time: u64, sealed: u64) -> impl Iterator<Item = &PublicKey> {
         let attested = self.heard.keys();
-        let attested = attested.filter(move |node| self.heard_of(node).any(|attestation| attestation.time() >= time));
+        let attested = attested.filter(move |node| self.latest_for_node(node).any(|attestation| attestation.time() >= time));
         let certified =
             self.certified.iter().filter(move |certified| certified.head.time >= sealed);
         attested.chain(certified.flat_map(|certified| &certified.nodes))
     }
 
     /// The commit of a node to the newest seal.
-    fn commit(&self, node: &PublicKey) -> Option<Word> {
+    fn commit_claim(&self, node: &PublicKey) -> Option<SealClaim> {
         let certified = self.certified.as_ref()?;
         let Head { height, seal, time } = certified.head;
-        let word = Word { height, seal, time, is_commit: true };
+        let word = SealClaim { height, seal, time, is_commit: true };
         certified.nodes.contains(node).then_some(word)
     }
 
@@ -298,10 +298,10 @@ impl Attestations {
         let past = self.evidence.iter().filter(|(_, (first, _))| is_over(first));
         let past: Vec<PublicKey> = past.map(|(node, _)| *node).collect();
         for node in &silent {
-            self.edit(node, |field| drop(field.heard.remove(node)));
+            self.update_node(node, |field| drop(field.heard.remove(node)));
         }
         for node in &past {
-            self.edit(node, |field| drop(field.evidence.remove(node)));
+            self.update_node(node, |field| drop(field.evidence.remove(node)));
         }
         !silent.is_empty() || !past.is_empty()
     }
@@ -309,14 +309,14 @@ impl Attestations {
 
 impl NodeAttestations {
     /// Makes an attestation that has become due the newest one.
-    fn settle(&mut self, now: u64) {
+    fn promote_due(&mut self, now: u64) {
         if let Some(due) = self.ahead.take_if(|ahead| ahead.time() <= now) {
-            self.take(&due, now);
+            self.insert_if_newer(&due, now);
         }
     }
 
     /// Keeps an attestation if it counts before the kept one; returns whether it does.
-    fn take(&mut self, said: &Attestation, now: u64) -> bool {
+    fn insert_if_newer(&mut self, said: &Attestation, now: u64) -> bool {
         let rank = |said: &Attestation| (said.time(), Reverse(said.id()));
         let (place, is_better) = if said.time() <= now {
             let is_newer = self.newest.as_ref().is_none_or(|held| rank(held) < rank(said));
@@ -333,27 +333,27 @@ impl NodeAttestations {
     }
 
     /// A kept attestation that contradicts this one.
-    fn contradicted(&self, said: &Attestation) -> Option<Attestation> {
+    fn find_contradiction(&self, said: &Attestation) -> Option<Attestation> {
         self.newest.iter().chain(&self.ahead).find(|held| held.contradicts(said)).cloned()
     }
 }
 
-impl Word {
-    fn of(said: &Attestation) -> Word {
+impl SealClaim {
+    fn from_attestation(said: &Attestation) -> SealClaim {
         let height = said.height();
         let seal = said.seal();
         let time = said.time();
-        Word { height, seal, time, is_commit: false }
+        SealClaim { height, seal, time, is_commit: false }
     }
 
     /// Of two nodes for one seat the newer attestation counts; at one time, that of the smaller
     /// node.
-    fn of_seat((word, node): &(Word, PublicKey)) -> (impl Ord + use<>, Reverse<PublicKey>) {
-        (word.rank(), Reverse(*node))
+    fn seat_priority_key((word, node): &(SealClaim, PublicKey)) -> (impl Ord + use<>, Reverse<PublicKey>) {
+        (word.priority_key(), Reverse(*node))
     }
 
     /// The newer counts; at one time the commit, whose seal is held here, then the smaller id.
-    fn rank(&self) -> (u64, bool, Reverse<Id>) {
+    fn priority_key(&self) -> (u64, bool, Reverse<Id>) {
         (self.time, self.is_commit, Reverse(self.seal))
     }
 }

@@ -9,25 +9,25 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 use crate::{id::Id, key::RawKey, page::record::RecordType};
 
 /// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
-pub(super) const COAUTHORED: &str = " (proposed the same)";
+pub(super) const COAUTHOR_MARK: &str = " (proposed the same)";
 
-/// Follows the reason of an approval by which its voter imports a zone file, before any [`COAUTHORED`].
-pub(super) const IMPORTED: &str = " (from a zone file)";
+/// Follows the reason of an approval by which its voter imports a zone file, before any [`COAUTHOR_MARK`].
+pub(super) const IMPORT_MARK: &str = " (from a zone file)";
 
 /// Begins the mark of an approval by which its voter adds the first records of some types, as in ` (adds A, AAAA)`. The mark
-/// follows the reason, before any [`COAUTHORED`].
-pub(super) const ADDS: &str = " (adds ";
+/// follows the reason, before any [`COAUTHOR_MARK`].
+pub(super) const ADDITION_MARK_PREFIX: &str = " (adds ";
 
 /// A ballot's reason without the marks of a co-author, of an import and of an addition.
-pub(crate) fn unmarked(reason: &str) -> &str {
-    let reason = reason.strip_suffix(COAUTHORED).unwrap_or(reason);
-    let reason = reason.strip_suffix(IMPORTED).unwrap_or(reason);
-    split_addition(reason).map_or(reason, |(own, _)| own)
+pub(crate) fn strip_reason_marks(reason: &str) -> &str {
+    let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
+    let reason = reason.strip_suffix(IMPORT_MARK).unwrap_or(reason);
+    split_addition_mark(reason).map_or(reason, |(own, _)| own)
 }
 
 /// The reason before the mark of an addition, and the types in the mark.
-pub(super) fn split_addition(reason: &str) -> Option<(&str, Vec<RecordType>)> {
-    let (own, list) = reason.strip_suffix(')')?.rsplit_once(ADDS)?;
+pub(super) fn split_addition_mark(reason: &str) -> Option<(&str, Vec<RecordType>)> {
+    let (own, list) = reason.strip_suffix(')')?.rsplit_once(ADDITION_MARK_PREFIX)?;
 
     let mut types = Vec::new();
     for word in list.split(", ") {

@@ -19,7 +19,7 @@ const RECORD_RESERVE_BYTES: usize = 1024 * 1024;
 const ITEM_HEAD_BYTES: usize = 3;
 
 /// A seat, and the precommit of its node.
-pub(super) type Signer<'a> = (Speaker<'a>, Signature);
+pub(super) type SeatPrecommit<'a> = (Speaker<'a>, Signature);
 
 /// Whether the record of a seal can list so many ids, and enclose so many presences with these bytes in all (P5).
 pub(crate) fn fits_record(ids: usize, presences: usize, presence_bytes: usize) -> bool {
@@ -29,15 +29,15 @@ pub(crate) fn fits_record(ids: usize, presences: usize, presence_bytes: usize) -
 
 impl Governance {
     /// The certificate of all signers, or only of a quorum if the record would be too large.
-    pub(super) fn certify(
+    pub(super) fn build_certificate(
         &self,
         contents: &Contents,
         round: u32,
-        mut signers: Vec<Signer<'_>>,
+        mut signers: Vec<SeatPrecommit<'_>>,
     ) -> Certificate {
-        let enclosed_bytes: usize = signers.iter().map(enclosed_bytes).sum();
+        let enclosed_bytes: usize = signers.iter().map(enclosed_presence_bytes).sum();
         if !fits_record(contents.ids().count() + signers.len(), signers.len(), enclosed_bytes) {
-            self.keep_quorum(&mut signers);
+            self.trim_signers_to_quorum(&mut signers);
         }
 
         let mut commits: BTreeMap<RawKey, Commit> = BTreeMap::new();
@@ -60,12 +60,12 @@ impl Governance {
     }
 
     /// Keeps the signers that need no enclosed presence, and as few other signers as a quorum needs.
-    fn keep_quorum(&self, signers: &mut Vec<Signer<'_>>) {
+    fn trim_signers_to_quorum(&self, signers: &mut Vec<SeatPrecommit<'_>>) {
         let roster = self.page.roster();
         let power =
-            |(speaker, _): &Signer<'_>| roster.power(&speaker.participant).map_or(0, u64::from);
+            |(speaker, _): &SeatPrecommit<'_>| roster.power(&speaker.participant).map_or(0, u64::from);
         signers
-            .order_by_key(|signer| (signer.0.unsealed.is_some(), Reverse(power(signer)), enclosed_bytes(signer)));
+            .order_by_key(|signer| (signer.0.unsealed.is_some(), Reverse(power(signer)), enclosed_presence_bytes(signer)));
 
         let needed = quorum(self.page.parameters().track2_bp, roster.total());
         let mut signed = 0;
@@ -77,6 +77,6 @@ impl Governance {
     }
 }
 
-fn enclosed_bytes((speaker, _): &Signer<'_>) -> usize {
+fn enclosed_presence_bytes((speaker, _): &SeatPrecommit<'_>) -> usize {
     speaker.unsealed.map_or(0, |presence| presence.bytes().len())
 }

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    seal::{Certificate, CertificateRefusal, NamedNode, Seal, SealRecord, Seats, quorum},
+    seal::{Certificate, CertificateRefusal, PresenceNode, Seal, SealRecord, Seats, quorum},
     statement::{Statement, StatementRefusal},
 };
 use crate::{
@@ -140,7 +140,7 @@ impl ChainProof {
     }
 
     /// About the length of [`ChainProof::encode`].
-    pub(crate) fn bytes(&self) -> usize {
+    pub(crate) fn estimated_bytes(&self) -> usize {
         let Certificate { commits, presences, .. } = &self.certificate;
         let seats: usize = commits.iter().map(|commit| commit.seats.len()).sum();
         let enclosed: usize = presences.iter().map(|presence| presence.0.len()).sum();
@@ -166,31 +166,31 @@ impl ChainProof {
     /// that the proof's maker lied or failed.
     pub fn check(&self, known: &Known) -> Result<Known, ChainRefusal> {
         let below = self.below.first().map(|(seal, excerpt)| (seal, excerpt));
-        self.judge(known, below, || read(&self.known, known))
+        self.verify_from_known(known, below, || read_seal_roster(&self.known, known))
     }
 
     /// Checks that the seal follows from the known one, whose participants are `stood`. `below` is
     /// the seal right below with the signers under it; none when that is the known one.
-    fn judge(
+    fn verify_from_known(
         &self,
         known: &Known,
         below: Option<(&Seal, &Excerpt)>,
-        stood: impl FnOnce() -> Result<Standing, ChainRefusal>,
+        stood: impl FnOnce() -> Result<SealRoster, ChainRefusal>,
     ) -> Result<Known, ChainRefusal> {
         let seal = &self.seal;
         if seal.page != known.page {
             return Err(ChainRefusal::OtherPage(seal.page));
         }
-        let place = self.place(known, below.map(|(seal, _)| seal))?;
+        let place = self.resolve_previous_seal(known, below.map(|(seal, _)| seal))?;
         let before = stood()?;
         let Some((_, excerpt)) = below else {
-            self.signers(&before)?;
+            self.verify_signers(&before)?;
             return Ok(Known::seal(seal));
         };
-        let deciding = read(excerpt, &place)?;
-        let signers = self.signers(&deciding)?;
-        let trusted = signers.iter().filter(|key| before.sealed_before(&deciding, key));
-        let signed = before.roll.power(trusted);
+        let deciding = read_seal_roster(excerpt, &place)?;
+        let signers = self.verify_signers(&deciding)?;
+        let trusted = signers.iter().filter(|key| before.is_continuing_participant(&deciding, key));
+        let signed = before.roll.sum_power(trusted);
         let quorum = before.roll.quorum();
         let total = before.roll.total;
         if signed < quorum {
@@ -201,7 +201,7 @@ impl ChainProof {
     }
 
     /// The seal right below: one from the proof, above the known one, or the known one itself.
-    fn place(&self, known: &Known, below: Option<&Seal>) -> Result<Known, ChainRefusal> {
+    fn resolve_previous_seal(&self, known: &Known, below: Option<&Seal>) -> Result<Known, ChainRefusal> {
         let seal = &self.seal;
         let below = match below {
             None => *known,
@@ -209,7 +209,7 @@ impl ChainProof {
                 return Err(ChainRefusal::OtherPage(below.page));
             }
             Some(below) => {
-                follows(below.height, below.time, &known.head)?;
+                check_seal_order(below.height, below.time, &known.head)?;
                 Known::seal(below)
             }
         };
@@ -221,17 +221,17 @@ impl ChainProof {
         if Some(seal.height) != below.head.height.checked_add(1) {
             return Err(ChainRefusal::Height { height: seal.height, below: below.head.height });
         }
-        follows(seal.height, seal.time, &below.head)?;
+        check_seal_order(seal.height, seal.time, &below.head)?;
         Ok(below)
     }
 
     /// The participants whose seats signed. They must hold a quorum among the `deciding` ones.
-    fn signers(&self, deciding: &Standing) -> Result<BTreeSet<PublicKey>, ChainRefusal> {
+    fn verify_signers(&self, deciding: &SealRoster) -> Result<BTreeSet<PublicKey>, ChainRefusal> {
         let sealed = |key: &PublicKey| deciding.presences.get(key).copied();
-        let seats = Seats::with_nodes(|key| deciding.joined_by(key), sealed);
+        let seats = Seats::with_nodes(|key| deciding.admitting_operation(key), sealed);
         let seats = seats.enclose(&self.seal.page, &self.certificate.presences)?;
         let signers = self.certificate.signers(&self.seal, &seats)?;
-        let signed = deciding.roll.power(&signers);
+        let signed = deciding.roll.sum_power(&signers);
         let quorum = deciding.roll.quorum();
         let total = deciding.roll.total;
         if signed < quorum {
@@ -279,64 +279,64 @@ pub fn verify_chain(known: Known, newest: u64, source: Source) -> Result<Chain, 
 }
 
 /// The participants of one seal, as far as a proof shows them.
-struct Standing {
+struct SealRoster {
     /// Its seats are without their presences.
     roll: Roll,
-    presences: BTreeMap<PublicKey, NamedNode>,
+    presences: BTreeMap<PublicKey, PresenceNode>,
 }
 
-impl Standing {
+impl SealRoster {
     /// Checks the presences of a roll.
-    fn new(page: &Id, mut roll: Roll) -> Result<Standing, ChainRefusal> {
+    fn new(page: &Id, mut roll: Roll) -> Result<SealRoster, ChainRefusal> {
         let mut presences = BTreeMap::new();
         for (key, seat) in &mut roll.seats {
             if let Some(bytes) = seat.presence.take() {
                 presences.insert(*key, check_presence(page, *key, &bytes)?);
             }
         }
-        Ok(Standing { roll, presences })
+        Ok(SealRoster { roll, presences })
     }
 
     /// Whether a participant took part here already, and its later presence is no older. With an
     /// old presence, a node that the participant replaced long ago could sign for it. A participant
     /// that left and joined again counts as new and does not count.
-    fn sealed_before(&self, later: &Standing, key: &PublicKey) -> bool {
-        let joined_by = self.joined_by(key);
+    fn is_continuing_participant(&self, later: &SealRoster, key: &PublicKey) -> bool {
+        let joined_by = self.admitting_operation(key);
         joined_by.is_some()
-            && joined_by == later.joined_by(key)
-            && later.sequence(key) >= self.sequence(key)
+            && joined_by == later.admitting_operation(key)
+            && later.presence_sequence(key) >= self.presence_sequence(key)
     }
 
     /// The operation that added a participant, none for a founder. `None` for a key that does not
     /// take part.
-    fn joined_by(&self, key: &PublicKey) -> Option<Option<Id>> {
+    fn admitting_operation(&self, key: &PublicKey) -> Option<Option<Id>> {
         self.roll.seats.get(key).map(|seat| seat.joined_by)
     }
 
-    fn sequence(&self, key: &PublicKey) -> Option<u64> {
+    fn presence_sequence(&self, key: &PublicKey) -> Option<u64> {
         Some(self.presences.get(key)?.sequence)
     }
 }
 
-fn read(excerpt: &Excerpt, under: &Known) -> Result<Standing, ChainRefusal> {
+fn read_seal_roster(excerpt: &Excerpt, under: &Known) -> Result<SealRoster, ChainRefusal> {
     let height = under.head.height;
     let roll = Roll::read(excerpt, &under.state_root);
     let roll = roll.map_err(|why| ChainRefusal::Roll { height, why })?;
     roll.parameters.check().map_err(|why| ChainRefusal::Parameters { height, why })?;
-    Standing::new(&under.page, roll)
+    SealRoster::new(&under.page, roll)
 }
 
 /// Checks that a participant has signed the presence of her seat, for this page.
-fn check_presence(page: &Id, key: PublicKey, bytes: &[u8]) -> Result<NamedNode, ChainRefusal> {
+fn check_presence(page: &Id, key: PublicKey, bytes: &[u8]) -> Result<PresenceNode, ChainRefusal> {
     let statement = Statement::admit(bytes);
     let statement = statement.map_err(|why| ChainRefusal::Presence { participant: key, why })?;
 
     let is_own = statement.author() == key && statement.page() == *page;
-    NamedNode::of(&statement).filter(|_| is_own).ok_or(ChainRefusal::NoPresence(key))
+    PresenceNode::from_statement(&statement).filter(|_| is_own).ok_or(ChainRefusal::NoPresence(key))
 }
 
 /// Whether a seal can come after another: it must be higher, and later.
-fn follows(height: u64, time: u64, below: &Head) -> Result<(), ChainRefusal> {
+fn check_seal_order(height: u64, time: u64, below: &Head) -> Result<(), ChainRefusal> {
     if height <= below.height {
         return Err(ChainRefusal::Height { height, below: below.height });
     }
@@ -348,7 +348,7 @@ fn follows(height: u64, time: u64, below: &Head) -> Result<(), ChainRefusal> {
 
 impl Roll {
     /// The power of these participants, as far as the proof shows them.
-    fn power<'k>(&self, keys: impl IntoIterator<Item = &'k PublicKey>) -> u64 {
+    fn sum_power<'k>(&self, keys: impl IntoIterator<Item = &'k PublicKey>) -> u64 {
         keys.into_iter()
             .filter_map(|key| self.seats.get(key))
             .map(|seat| u64::from(seat.power))

@@ -10,7 +10,7 @@ impl Governance {
     /// The open statements, in an order in which they are admitted.
     pub(crate) fn open_statements(&self) -> Vec<Statement> {
         let operations = self.operations.values().map(|proposal| &proposal.statement);
-        let ballots = self.ballots();
+        let ballots = self.counted_ballots();
         let all = self.presences.values().chain(operations).chain(self.batches.values());
         all.chain(ballots.values()).cloned().collect()
     }
@@ -18,10 +18,10 @@ impl Governance {
     /// Writes everything but the sealed page. Returns `None` if it could not be read back exactly.
     pub(crate) fn write_checkpoint(&self, to: &mut Writer) -> Option<()> {
         let open = self.open_statements();
-        if !self.counts_like(&Governance::with_open(self.page.clone(), &self.past, &open)) {
+        if !self.has_same_derived_state(&Governance::with_open_statements(self.page.clone(), &self.past, &open)) {
             return None;
         }
-        self.past.write(to);
+        self.past.write_checkpoint(to);
         write_statements(to, &mut open.iter());
         write_statements(to, &mut self.newest_ballot.values());
         write_statements(to, &mut self.evidence.values().flat_map(|(first, other)| [first, other]));
@@ -32,8 +32,8 @@ impl Governance {
 
     /// Reads what [`Governance::write_checkpoint`] wrote for this sealed page.
     pub(crate) fn read_checkpoint(page: Page, from: &mut Reader) -> Option<Governance> {
-        let past = Past::read(from)?;
-        let mut page = Governance::with_open(page, &past, &read_statements(from)?);
+        let past = Past::read_checkpoint(from)?;
+        let mut page = Governance::with_open_statements(page, &past, &read_statements(from)?);
         for ballot in read_statements(from)? {
             page.newest_ballot.insert(ballot.author(), ballot);
         }
@@ -48,23 +48,23 @@ impl Governance {
     }
 
     /// A page with exactly this past and these open statements, without newest ballots and evidence.
-    fn with_open(page: Page, past: &Past, open: &[Statement]) -> Governance {
+    fn with_open_statements(page: Page, past: &Past, open: &[Statement]) -> Governance {
         let mut page = Governance::with_past(page, past.clone());
         page.waits_are_bounded = false;
-        open.iter().for_each(|statement| drop(page.take(statement)));
-        page.walk_all(page.registers.keys().cloned().collect());
+        open.iter().for_each(|statement| drop(page.admit_statement(statement)));
+        page.reratify_registers(page.registers.keys().cloned().collect());
         Governance {
             past: past.clone(),
             waits_are_bounded: true,
             newest_ballot: OrdMap::new(),
             evidence: OrdMap::new(),
-            apart: Apart::default(),
+            apart: UncountedStatements::default(),
             ..page
         }
     }
 
     /// Whether both agree in all that a checkpoint does not contain.
-    pub(super) fn counts_like(&self, other: &Governance) -> bool {
+    pub(super) fn has_same_derived_state(&self, other: &Governance) -> bool {
         // A new field has to be written or compared.
         let Governance {
             page: _,

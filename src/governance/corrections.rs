@@ -3,28 +3,28 @@
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
 use super::{
-    ballot::{ADDS, Ballot, COAUTHORED, IMPORTED, split_addition, unmarked},
-    petition::citation::Citation,
+    ballot::{ADDITION_MARK_PREFIX, Ballot, COAUTHOR_MARK, IMPORT_MARK, split_addition_mark, strip_reason_marks},
+    petition::citation::RequestCitation,
     *,
 };
 use crate::{limits::REASON_BYTES_MAX, page::record::RecordType, util::plural::joined};
 
 /// The reason of the ballot by which an author replaces her own operations or batches.
-pub(crate) const REPLACED: &str = "replaced by a later change";
+pub(crate) const REPLACED_REASON: &str = "replaced by a later change";
 
 /// The reason of a co-author's approval.
 pub(crate) fn coauthor_reason(own: &str) -> String {
-    marked(own, COAUTHORED)
+    append_mark(own, COAUTHOR_MARK)
 }
 
 /// The reason of the approval with which an author imports a zone file. Her next zone file replaces these changes.
 pub(crate) fn import_reason(own: &str) -> String {
-    marked(own, IMPORTED)
+    append_mark(own, IMPORT_MARK)
 }
 
 /// Whether a reason was made by [`import_reason`].
 pub(crate) fn is_import(reason: &str) -> bool {
-    reason.strip_suffix(COAUTHORED).unwrap_or(reason).ends_with(IMPORTED)
+    reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason).ends_with(IMPORT_MARK)
 }
 
 /// The reason of the approval with which an author adds the first records of these types to a name.
@@ -34,25 +34,25 @@ pub(crate) fn addition_reason(own: &str, types: &[RecordType]) -> String {
     if types.is_empty() {
         return own.to_owned();
     }
-    marked(own, &format!("{ADDS}{})", joined(types, ", ")))
+    append_mark(own, &format!("{ADDITION_MARK_PREFIX}{})", joined(types, ", ")))
 }
 
 /// The types in a reason that was made by [`addition_reason`].
 pub(crate) fn added_types(reason: &str) -> Vec<RecordType> {
-    let reason = reason.strip_suffix(COAUTHORED).unwrap_or(reason);
-    split_addition(reason).map(|(_, types)| types).unwrap_or_default()
+    let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
+    split_addition_mark(reason).map(|(_, types)| types).unwrap_or_default()
 }
 
 /// The marks of a co-author or of an addition, which a later approval of the same voter has to repeat.
 pub(crate) fn lasting_marks(reason: &str) -> Option<&str> {
-    let is_lasting = reason.ends_with(COAUTHORED) || !added_types(reason).is_empty();
-    is_lasting.then(|| &reason[unmarked(reason).len()..])
+    let is_lasting = reason.ends_with(COAUTHOR_MARK) || !added_types(reason).is_empty();
+    is_lasting.then(|| &reason[strip_reason_marks(reason).len()..])
 }
 
 /// The mark is omitted if the reason would exceed its length limit.
-pub(crate) fn marked(own: &str, mark: &str) -> String {
+pub(crate) fn append_mark(own: &str, mark: &str) -> String {
     let fits = own.len() + mark.len() <= REASON_BYTES_MAX;
-    if fits && Citation::read(own).is_none() { format!("{own}{mark}") } else { own.to_owned() }
+    if fits && RequestCitation::parse_ballot_reason(own).is_none() { format!("{own}{mark}") } else { own.to_owned() }
 }
 
 /// A participant's newest vote on an operation.
@@ -67,19 +67,19 @@ pub(crate) struct LastVote {
 
 impl LastVote {
     pub(crate) fn new(ballot: &Ballot, choice: Choice) -> LastVote {
-        let is_coauthor = choice == Choice::Approve && ballot.reason.ends_with(COAUTHORED);
-        let cites_request = Citation::read(&ballot.reason).is_some();
+        let is_coauthor = choice == Choice::Approve && ballot.reason.ends_with(COAUTHOR_MARK);
+        let cites_request = RequestCitation::parse_ballot_reason(&ballot.reason).is_some();
         LastVote { sequence: ballot.sequence, choice, is_coauthor, cites_request }
     }
 }
 
-fn is_replacement(ballot: &Statement, choice: Option<Choice>) -> bool {
-    choice == Some(Choice::Withdraw) && ballot.as_ballot().is_some_and(|ballot| ballot.reason == REPLACED)
+fn is_replacing_ballot(ballot: &Statement, choice: Option<Choice>) -> bool {
+    choice == Some(Choice::Withdraw) && ballot.as_ballot().is_some_and(|ballot| ballot.reason == REPLACED_REASON)
 }
 
 impl Proposal {
     /// The ballot of its author, also if it is a withdrawal.
-    pub(crate) fn own_cast(&self) -> Option<&Cast> {
+    pub(crate) fn author_vote(&self) -> Option<&Cast> {
         self.cast.get(&self.statement.author())
     }
 
@@ -89,15 +89,15 @@ impl Proposal {
     }
 
     /// The request that its author's approval cites, with her own reason (G13).
-    pub(crate) fn own_citation(&self) -> Option<(Citation, &str)> {
-        let cast = self.own_cast().filter(|cast| cast.choice == Choice::Approve)?;
-        Citation::read(&cast.ballot.as_ballot()?.reason)
+    pub(crate) fn author_citation(&self) -> Option<(RequestCitation, &str)> {
+        let cast = self.author_vote().filter(|cast| cast.choice == Choice::Approve)?;
+        RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)
     }
 
     /// The requests that its approvals cite (G13).
-    pub(crate) fn citations(&self) -> impl Iterator<Item = Citation> {
+    pub(crate) fn citations(&self) -> impl Iterator<Item = RequestCitation> {
         let approvals = self.cast.values().filter(|cast| cast.choice == Choice::Approve);
-        approvals.filter_map(|cast| Some(Citation::read(&cast.ballot.as_ballot()?.reason)?.0))
+        approvals.filter_map(|cast| Some(RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)?.0))
     }
 
     /// Whether any participant rejects it.
@@ -123,7 +123,7 @@ impl Proposal {
     /// Whether its author has withdrawn it for a later change, and no co-author is left. Other participants may still approve it.
     pub(crate) fn is_replaced(&self) -> bool {
         self.sets().is_some()
-            && self.own_cast().is_some_and(|cast| is_replacement(&cast.ballot, Some(cast.choice)))
+            && self.author_vote().is_some_and(|cast| is_replacing_ballot(&cast.ballot, Some(cast.choice)))
             && !self.cast.keys().any(|voter| self.has_coauthor(voter))
     }
 }
@@ -137,13 +137,13 @@ impl Governance {
     }
 
     /// Whether the author of an operation has withdrawn her vote, or rejects it. Other participants may still approve it.
-    pub(crate) fn is_disowned(&self, proposal: &Proposal) -> bool {
-        proposal.own_cast().is_some_and(|cast| cast.choice != Choice::Approve)
+    pub(crate) fn is_withdrawn_by_author(&self, proposal: &Proposal) -> bool {
+        proposal.author_vote().is_some_and(|cast| cast.choice != Choice::Approve)
             && !self.is_key_contested(proposal)
     }
 
     /// Whether an operation is open, and not abandoned.
-    pub(crate) fn is_wanted(&self, id: &Id) -> bool {
+    pub(crate) fn is_open_and_wanted(&self, id: &Id) -> bool {
         self.operations.get(id).is_some_and(|proposal| !self.is_abandoned(proposal))
     }
 
@@ -155,7 +155,7 @@ impl Governance {
     fn replacing_ballot(&self, batch: &Statement) -> Option<&Ballot> {
         let own = self.rows.get(&batch.id())?.get(&batch.author())?;
         let ballot = own.as_ballot()?;
-        is_replacement(own, ballot.choice(&batch.id())).then_some(ballot)
+        is_replacing_ballot(own, ballot.choice(&batch.id())).then_some(ballot)
     }
 
     /// The operations that its author has put in the place of a replaced batch, also by several corrections in a row.
@@ -167,7 +167,7 @@ impl Governance {
         let is_later = |vote: LastVote| vote.sequence > replacing.sequence && !vote.cites_request;
 
         let mut found = Vec::new();
-        for id in self.operations_behind(&batch.id()) {
+        for id in self.operations_for_target(&batch.id()) {
             let Some(register) = self.proposal(&id).map(Proposal::register) else { continue };
 
             for operation in self.proposals_on(&register) {
@@ -185,7 +185,7 @@ impl Governance {
     /// The rows of the ballot by which an author replaces operations. She approves the operations in `moved` again in a new batch.
     ///
     /// A batch with no other wanted operation is replaced as a whole.
-    pub(crate) fn rows_to_replace(
+    pub(crate) fn replacement_ballot_rows(
         &self,
         author: &PublicKey,
         replaced: &[Id],
@@ -195,7 +195,7 @@ impl Governance {
         let mut batches = OrdSet::<Id>::new();
         for id in replaced.iter().chain(moved) {
             touched.insert(*id);
-            for batch in self.batches_for(id, author) {
+            for batch in self.batches_containing(id, author) {
                 if !self.is_batch_replaced(batch) {
                     batches.insert(batch.id());
                 }
@@ -205,8 +205,8 @@ impl Governance {
         let mut rows = Vec::new();
         let mut covered = OrdSet::<Id>::new();
         for batch in batches {
-            let operations = self.operations_behind(&batch);
-            if operations.iter().all(|id| touched.contains(id) || !self.is_wanted(id)) {
+            let operations = self.operations_for_target(&batch);
+            if operations.iter().all(|id| touched.contains(id) || !self.is_open_and_wanted(id)) {
                 rows.push(batch);
                 covered.extend(operations);
             }
@@ -221,10 +221,10 @@ impl Governance {
     }
 
     /// Whether an operation that is based on a seal of this time may take an occupied slot (P5).
-    pub(super) fn can_reuse(&self, contenders: &OrdSet<Rank>, base_time: u64) -> bool {
+    pub(super) fn can_reuse_slot(&self, contenders: &OrdSet<SlotPriority>, base_time: u64) -> bool {
         for (place, (Reverse(base), id)) in contenders.iter().enumerate() {
             // Two operations in one slot under one seal are evidence against their author (G11).
-            if *base >= base_time || !self.operations.contains_key(id) || self.is_wanted(id) {
+            if *base >= base_time || !self.operations.contains_key(id) || self.is_open_and_wanted(id) {
                 return false;
             }
             // A third operation drops the second. Rows that name it would then wait for ever, and use up their voters' limit.
@@ -240,8 +240,8 @@ impl Governance {
         let newest = self.page.head().time;
         self.slots.iter().any(|((key, ..), contenders)| {
             key == author
-                && self.can_reuse(contenders, u64::MAX)
-                && !self.can_reuse(contenders, newest)
+                && self.can_reuse_slot(contenders, u64::MAX)
+                && !self.can_reuse_slot(contenders, newest)
         })
     }
 }

@@ -19,14 +19,14 @@ pub(crate) fn without_signature(operation: &Statement) -> Vec<u8> {
 }
 
 /// The operations of one seal that its batches prove, each with its page and author.
-pub(crate) struct Cover(BTreeSet<(Id, Id, PublicKey)>);
+pub(crate) struct BatchCoverage(BTreeSet<(Id, Id, PublicKey)>);
 
-impl Cover {
+impl BatchCoverage {
     /// The cover by statements that the seal with these contents lists. Their signatures must have been checked.
     pub(crate) fn new<'s>(
         contents: &Contents,
         listed: impl IntoIterator<Item = &'s Statement>,
-    ) -> Cover {
+    ) -> BatchCoverage {
         let applied: BTreeSet<&Id> = contents.operations.iter().collect_tree();
         let mut rows = BTreeSet::new();
         for statement in listed {
@@ -34,11 +34,11 @@ impl Cover {
             let ids = batch.operations.iter().filter(|id| applied.contains(id));
             rows.extend(ids.map(|id| (*id, statement.page(), statement.author())));
         }
-        Cover(rows)
+        BatchCoverage(rows)
     }
 
     /// Whether an operation needs no signature of its own. Those of Track 2 always do: windows show them alone (N5).
-    pub(crate) fn proves(&self, statement: &Statement) -> bool {
+    pub(crate) fn covers_operation(&self, statement: &Statement) -> bool {
         let change = statement.as_operation().map(|operation| &operation.change);
         matches!(change, Some(Change::SetEntry(_)))
             && self.0.contains(&(statement.id(), statement.page(), statement.author()))

@@ -11,7 +11,7 @@ use super::{statement::Body, *};
 /// Statements that are kept beside the evidence itself.
 #[derive(Clone, Default)]
 #[cfg_attr(test, derive(Debug, PartialEq))]
-pub(super) struct Apart {
+pub(super) struct UncountedStatements {
     /// The last statements of each author that were refused by the rules of order: at most
     /// [`UNCOUNTED_MAX`].
     pub(super) uncounted: OrdMap<PublicKey, Vec<Statement>>,
@@ -37,14 +37,14 @@ impl Governance {
             && first.page() == self.page.id()
             && self.page.roster().power(&first.author()).is_some();
         if is_evidence {
-            self.note_pair(first, second);
+            self.record_contradiction(first, second);
         }
         is_evidence
     }
 
     /// Keeps two statements that contradict each other, unless a pair with smaller ids is kept.
     /// Returns whether it was kept.
-    pub(super) fn note_pair(&mut self, one: &Statement, other: &Statement) -> bool {
+    pub(super) fn record_contradiction(&mut self, one: &Statement, other: &Statement) -> bool {
         // Peers check evidence by its own signatures.
         if one.is_covered() || other.is_covered() {
             return false;
@@ -61,19 +61,19 @@ impl Governance {
 
     /// Looks for statements that this one contradicts: the pair that was kept `before` it came, and
     /// its author's refused ones. Returns whether the evidence changed.
-    pub(super) fn contradict(
+    pub(super) fn detect_contradiction(
         &mut self,
         statement: &Statement,
         before: Option<(Statement, Statement)>,
     ) -> bool {
-        let mut is_new = self.contradict_counted(statement);
+        let mut is_new = self.detect_ballot_contradiction(statement);
         for other in before.into_iter().flat_map(|(first, other)| [first, other]) {
-            is_new |= is_contradiction(statement, &other) && self.note_pair(statement, &other);
+            is_new |= is_contradiction(statement, &other) && self.record_contradiction(statement, &other);
         }
         let author = statement.author();
         let uncounted = self.apart.uncounted.get(&author).cloned().unwrap_or_default();
         for other in uncounted.iter().filter(|other| is_contradiction(statement, other)) {
-            if self.note_pair(statement, other) {
+            if self.record_contradiction(statement, other) {
                 self.apart.joined = Some(other.clone());
                 is_new = true;
             }
@@ -86,13 +86,13 @@ impl Governance {
     ///
     /// # Errors
     /// The refusal, when it is no evidence.
-    pub(super) fn set_apart(
+    pub(super) fn record_refused_statement(
         &mut self,
         statement: &Statement,
         before: Option<(Statement, Statement)>,
         refusal: Refusal,
     ) -> Result<OrdSet<Register>, Refusal> {
-        if self.contradict(statement, before) {
+        if self.detect_contradiction(statement, before) {
             return Ok(OrdSet::new());
         }
         if self.is_evidence(statement) {
@@ -115,7 +115,7 @@ impl Governance {
 
     /// Looks for counted ballots that this ballot contradicts, or that contradict each other as it
     /// does. A ballot newer than all others of its voter contradicts none.
-    fn contradict_counted(&mut self, statement: &Statement) -> bool {
+    fn detect_ballot_contradiction(&mut self, statement: &Statement) -> bool {
         let voter = statement.author();
         let is_newest = self.newest_ballot.get(&voter).is_some_and(|newest| newest == statement);
         if statement.as_ballot().is_none() || is_newest || self.rows.len() > EVIDENCE_ROWS_MAX {
@@ -128,7 +128,7 @@ impl Governance {
         all.sort_by_key(Statement::id);
         all.dedup();
         match &all[..] {
-            [one, other, ..] => self.note_pair(one, other),
+            [one, other, ..] => self.record_contradiction(one, other),
             _ => false,
         }
     }
@@ -137,7 +137,7 @@ impl Governance {
 impl Refusal {
     /// Whether a statement is refused only for what was admitted or sealed before it: where it
     /// arrived earlier it may have counted.
-    pub(super) fn is_order(&self) -> bool {
+    pub(super) fn depends_on_arrival_order(&self) -> bool {
         matches!(
             self,
             Refusal::Closed(..)

@@ -27,15 +27,15 @@ use crate::{
 };
 
 /// How long any rival of a seal stops its page (choice: the time in which most machines meet).
-const RECENT: Duration = Duration::from_secs(7 * 24 * 3600);
+const RECENT_SEAL_WINDOW: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Whether a seal with this date is so new that any rival counts.
 pub(super) fn is_recent(sealed: u64, now: Timestamp) -> bool {
-    now < Timestamp(sealed) + RECENT
+    now < Timestamp(sealed) + RECENT_SEAL_WINDOW
 }
 
 /// Whether a rival seal stops a page: the held seal of its height is recent, or its signers can block seals anyway.
-pub(crate) fn freezes(page: &Governance, rival: &SealRecord, now: Timestamp) -> bool {
+pub(crate) fn rival_freezes_page(page: &Governance, rival: &SealRecord, now: Timestamp) -> bool {
     if page.seal_at(rival.seal.height).is_some_and(|own| is_recent(own.time, now)) {
         return true;
     }
@@ -107,7 +107,7 @@ impl Forks {
     }
 
     /// Keeps a rival that does not stop the page. Returns whether it is new.
-    pub(crate) fn ignore(&mut self, record: SealRecord, is_dismissed: bool) -> bool {
+    pub(crate) fn record_ignored_rival(&mut self, record: SealRecord, is_dismissed: bool) -> bool {
         let is_new = self.can_ignore_more() && self.record(&record.seal.id()).is_none();
         if is_new {
             self.ignored.push((record, is_dismissed));
@@ -120,7 +120,7 @@ impl Forks {
     }
 
     /// The rivals that do not stop the page, each with whether the user has dismissed it.
-    pub(crate) fn ignored(&self) -> &[(SealRecord, bool)] {
+    pub(crate) fn ignored_rivals(&self) -> &[(SealRecord, bool)] {
         &self.ignored
     }
 
@@ -132,7 +132,7 @@ impl Forks {
     }
 
     /// [`Forks::records`] and the ignored rivals.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &SealRecord> {
+    pub(crate) fn all_rivals(&self) -> impl Iterator<Item = &SealRecord> {
         self.records.iter().chain(self.ignored.iter().map(|(record, _)| record))
     }
 
@@ -155,14 +155,14 @@ impl Forks {
 
     /// The record of a seal, if it is kept.
     pub fn record(&self, seal: &Id) -> Option<&SealRecord> {
-        self.all().find(|record| record.seal.id() == *seal)
+        self.all_rivals().find(|record| record.seal.id() == *seal)
     }
 
     /// All evidence, including that about heights with a decision.
     pub fn evidence(&self) -> impl Iterator<Item = &SealRecord> {
         let is_other =
             |record: &&SealRecord| self.decided(record.seal.height) != Some(&record.seal.id());
-        self.all().filter(is_other)
+        self.all_rivals().filter(is_other)
     }
 
     /// The undecided evidence: it stops the page, and is sent to peers.

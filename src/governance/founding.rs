@@ -21,7 +21,7 @@ pub(crate) fn founder_power(friends: u32) -> u32 {
 }
 
 /// The parameters with which the founder can add one friend each second.
-pub(crate) fn parameters() -> Parameters {
+pub(crate) fn founding_parameters() -> Parameters {
     Parameters { min_voters: 1, seal_interval: 1, ..Parameters::default() }
 }
 
@@ -32,7 +32,7 @@ pub(crate) fn slots_for_zone(names: usize) -> u32 {
 }
 
 /// The founder and the number of expected friends, if these participants and powers belong to a page that is being founded.
-pub(crate) fn founder<K>(roster: impl IntoIterator<Item = (K, u32)>) -> Option<(K, u32)> {
+pub(crate) fn find_founder<K>(roster: impl IntoIterator<Item = (K, u32)>) -> Option<(K, u32)> {
     let mut powerful = roster.into_iter().filter(|(_, power)| *power != 1);
     let (key, power) = powerful.next()?;
     let friends =
@@ -50,7 +50,7 @@ impl Governance {
             return None;
         }
 
-        founder(roster.iter()).map(|(key, friends)| (*key, friends))
+        find_founder(roster.iter()).map(|(key, friends)| (*key, friends))
     }
 
     /// Whether the founder has approved an operation. True on a page that is not being founded.
@@ -61,7 +61,7 @@ impl Governance {
     }
 
     /// Whether this is the operation by which the founder gives up deciding alone.
-    pub(crate) fn is_handover(&self, proposal: &Proposal) -> bool {
+    pub(crate) fn is_founder_handover(&self, proposal: &Proposal) -> bool {
         let Change::SetRoster(set) = &proposal.operation().change else { return false };
         let RosterChange::SetPower(new) = &set.change else { return false };
         new.power == 1
@@ -71,12 +71,12 @@ impl Governance {
 
     /// Whether a proposer leaves this operation out. Sealed now, it would leave the page without a quorum of nodes.
     pub(crate) fn awaits_nodes(&self, proposal: &Proposal) -> bool {
-        self.is_early_handover(proposal) || self.would_stall(proposal)
+        self.is_early_handover(proposal) || self.would_addition_stall_sealing(proposal)
     }
 
     /// Whether this is the handover, and a seat has no node.
     pub(super) fn is_early_handover(&self, proposal: &Proposal) -> bool {
-        self.is_handover(proposal) && self.speakers().count() < self.page.roster().len()
+        self.is_founder_handover(proposal) && self.speakers().count() < self.page.roster().len()
     }
 }
 
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn only_the_founders_power_marks_a_founding() {
-        let of = |powers: &[u32]| founder(powers.iter().copied().enumerate());
+        let of = |powers: &[u32]| find_founder(powers.iter().copied().enumerate());
         assert_eq!(of(&[founder_power(4)]), Some((0, 4)));
         assert_eq!(of(&[1, founder_power(FRIENDS_MAX), 1]), Some((1, FRIENDS_MAX)));
         let too_many = founder_power(FRIENDS_MAX + 1);

@@ -17,17 +17,17 @@ mod lacking;
 mod replacement;
 
 use super::{
-    lent_seats::Risk,
+    lent_seats::SingleNodeRisk,
     rounds::{
         Action, Electorate, Judgement, Memory, Rounds, Vote,
         messages::{SignedProposal, SignedVote, Value},
         objections::{Objections, SignedObjection},
         place::PageHeight,
-        progress::Progress,
-        waiting::Online,
+        progress::RoundProgress,
+        waiting::OnlineNodes,
     },
     seal::{SealRecord, Step},
-    seal_date::AgeBy,
+    seal_date::OperationAgeSource,
     sealing::{Lookup, SealProposal, SealRefusal, Unready},
     *,
 };
@@ -51,7 +51,7 @@ pub struct Clocks {
 
 /// A seal that may be decided.
 #[derive(Clone)]
-struct Candidate {
+struct SealCandidate {
     value: Value,
     /// The page under this seal, once the seal has been replayed.
     proposal: Option<SealProposal>,
@@ -77,8 +77,8 @@ pub struct OpenHeight {
     votes: BTreeMap<(u32, u8, RawKey, Id), SignedVote>,
     proposals: BTreeMap<u32, SignedProposal>,
     objections: Objections,
-    candidates: BTreeMap<Id, Candidate>,
-    lacking: lacking::LackingQueue,
+    candidates: BTreeMap<Id, SealCandidate>,
+    lacking: lacking::MissingStatementQueue,
     /// Statements that a candidate lists and that do not count here: the page does not keep these.
     listed: HashMap<Id, Statement>,
     /// Nodes with two different votes in one step. This one is among them if another node has its key.
@@ -89,14 +89,14 @@ pub struct OpenHeight {
     has_waited: bool,
     /// Set by [`OpenHeight::note_recalled`].
     has_recalled: bool,
-    /// Set by [`OpenHeight::note_syncing`].
+    /// Set by [`OpenHeight::set_syncing`].
     is_syncing: bool,
     /// Whether a proposal or a prevote of this node waits for the end of the sync.
     awaits_sync: bool,
     /// Other nodes that have sent all their messages since this node started.
     answered: BTreeSet<RawKey>,
     /// Set by [`OpenHeight::update_replacement`].
-    replacement: Option<replacement::Replacement>,
+    replacement: Option<replacement::NodeReplacementState>,
     /// The power that the newest seal gives this node. Only a restored node adds it up.
     sealed_power: Option<u64>,
     /// The marks of the messages that each peer has.
@@ -126,7 +126,7 @@ pub enum News {
 
 /// The stored state of an open height.
 #[derive(Serialize, Deserialize)]
-struct Journal {
+struct HeightJournal {
     place: PageHeight,
     round: u32,
     /// None or one.
@@ -143,17 +143,17 @@ impl OpenHeight {
     /// The height above the newest seal of a page, of which this node knows nothing yet.
     pub fn new(page: &Governance, node: &PublicKey) -> OpenHeight {
         let mut rounds = Rounds::new(node.raw());
-        rounds.note_moved_seats(page.moved_seats());
+        rounds.set_moved_seats(page.moved_seats());
 
         OpenHeight {
-            place: place_above(page),
+            place: next_page_height(page),
             electorate: page.electorate(),
             rounds,
             votes: BTreeMap::new(),
             proposals: BTreeMap::new(),
             objections: Objections::default(),
             candidates: BTreeMap::new(),
-            lacking: lacking::LackingQueue::default(),
+            lacking: lacking::MissingStatementQueue::default(),
             listed: HashMap::new(),
             contradicting: BTreeSet::new(),
             has_waited: false,
@@ -177,7 +177,7 @@ impl OpenHeight {
         node: &PublicKey,
         journal: &[u8],
     ) -> Result<Option<OpenHeight>, CodecRefusal> {
-        let stored: Journal = codec::decode(journal, usize::MAX)?;
+        let stored: HeightJournal = codec::decode(journal, usize::MAX)?;
         let mut open = OpenHeight::new(page, node);
         if stored.place != open.place {
             return Ok(None);
@@ -186,7 +186,7 @@ impl OpenHeight {
         let locked = stored.locked.first().copied();
         let valid = stored.valid.first().copied();
         open.rounds = Rounds::restore(node.raw(), Memory { round: stored.round, locked, valid });
-        open.rounds.note_moved_seats(page.moved_seats());
+        open.rounds.set_moved_seats(page.moved_seats());
 
         for statement in stored.statements {
             if let Ok(statement) = Statement::reopen(&statement.0) {
@@ -203,8 +203,8 @@ impl OpenHeight {
     }
 
     /// The height that a journal is about.
-    pub(crate) fn height_in(journal: &[u8]) -> Option<u64> {
-        codec::decode::<Journal>(journal, usize::MAX).ok().map(|stored| stored.place.height)
+    pub(crate) fn read_journal_height(journal: &[u8]) -> Option<u64> {
+        codec::decode::<HeightJournal>(journal, usize::MAX).ok().map(|stored| stored.place.height)
     }
 
     /// The bytes to store before anything is sent.
@@ -230,7 +230,7 @@ impl OpenHeight {
             .filter_map(|id| self.listed.get(id))
             .map(|statement| Rdata(statement.bytes().into()))
             .collect();
-        codec::encode(&Journal {
+        codec::encode(&HeightJournal {
             place: self.place,
             round,
             locked: locked.into_iter().collect(),
@@ -243,7 +243,7 @@ impl OpenHeight {
 
     /// Whether this is about the seal above the newest one of the page.
     pub fn is_above(&self, page: &Governance) -> bool {
-        self.place == place_above(page)
+        self.place == next_page_height(page)
     }
 
     /// Whether a seal is being decided.
@@ -259,19 +259,19 @@ impl OpenHeight {
     /// The state that the exchange with peers needs. `None` if no seal is being decided.
     pub fn open_rounds(&self) -> Option<OpenRounds> {
         // A silent node has to ask its peers before it can join a height that other nodes have opened.
-        let is_open = self.is_open() || (self.is_silent() && !self.votes.is_empty());
-        if is_open { Some(self.exchange()) } else { None }
+        let is_open = self.is_open() || (self.is_barred_from_voting() && !self.votes.is_empty());
+        if is_open { Some(self.peer_exchange_state()) } else { None }
     }
 
     /// The state that the exchange with peers needs, even if this node only passes messages on.
-    pub(crate) fn exchange(&self) -> OpenRounds {
+    pub(crate) fn peer_exchange_state(&self) -> OpenRounds {
         // A node that may not vote has no timer, and waits only for messages.
-        let wake_at = self.rounds.wake_at().filter(|_| !self.is_silent()).unwrap_or(u64::MAX);
+        let wake_at = self.rounds.wake_at().filter(|_| !self.is_barred_from_voting()).unwrap_or(u64::MAX);
         OpenRounds { wake_at, previous: self.place.previous, version: self.version }
     }
 
     /// Whether this node has a seat, and may not vote.
-    fn is_silent(&self) -> bool {
+    fn is_barred_from_voting(&self) -> bool {
         self.has_seat() && (self.may_fork() || !self.may_vote() || self.lacks_witnesses())
     }
 
@@ -285,8 +285,8 @@ impl OpenHeight {
     }
 
     /// Notes who is online, and the seal time in seconds since 1970 (UTC).
-    pub(crate) fn note_online(&mut self, online: &Online, unix: u64) {
-        self.rounds.note_online(online, unix, &self.electorate);
+    pub(crate) fn record_online_nodes(&mut self, online: &OnlineNodes, unix: u64) {
+        self.rounds.record_online_nodes(online, unix, &self.electorate);
     }
 
     /// Whether the nodes that are online hold a quorum.
@@ -296,18 +296,18 @@ impl OpenHeight {
 
     /// Whether this node votes, and waits for days because it knows of no quorum online.
     pub(crate) fn is_stalled(&self) -> bool {
-        self.has_seat() && !self.is_silent() && self.rounds.is_stalled(&self.electorate)
+        self.has_seat() && !self.is_barred_from_voting() && self.rounds.is_stalled(&self.electorate)
     }
 
     /// The progress of the current round.
-    pub(crate) fn progress(&self) -> Progress {
+    pub(crate) fn progress(&self) -> RoundProgress {
         self.rounds.progress(&self.electorate)
     }
 
     /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged differently.
     pub fn page_changed(&mut self, page: &Governance) {
         let before = std::mem::replace(&mut self.electorate, page.electorate());
-        self.rounds.note_moved_seats(page.moved_seats());
+        self.rounds.set_moved_seats(page.moved_seats());
         let me = self.rounds.me();
         if !before.power.contains_key(&me) && self.electorate.power.contains_key(&me) {
             self.rounds.take_seat();
@@ -317,20 +317,20 @@ impl OpenHeight {
         if before != self.electorate {
             self.version += 1;
         }
-        self.rounds.forget_freshness();
+        self.rounds.reset_seal_freshness();
         self.reset_judgements();
     }
 
     /// Notes whether a peer has open statements that are not here yet. They may take back the votes for a change, so this
     /// node meanwhile proposes no new seal, and finds no seal fresh (S4).
-    pub(crate) fn note_syncing(&mut self, is_syncing: bool) {
+    pub(crate) fn set_syncing(&mut self, is_syncing: bool) {
         self.is_syncing = is_syncing;
         if !is_syncing && std::mem::take(&mut self.awaits_sync) {
             self.reset_judgements();
         }
     }
 
-    /// Whether this node would have proposed or prevoted, but for [`OpenHeight::note_syncing`].
+    /// Whether this node would have proposed or prevoted, but for [`OpenHeight::set_syncing`].
     pub(crate) fn awaits_sync(&self) -> bool {
         self.awaits_sync
     }
@@ -348,7 +348,7 @@ impl OpenHeight {
         let is_listed = self
             .candidates
             .values()
-            .any(|candidate| candidate.proposal.is_none() && candidate.value.contents.lists(&id));
+            .any(|candidate| candidate.proposal.is_none() && candidate.value.contents.lists_statement(&id));
 
         if is_listed {
             self.listed.insert(id, statement.clone());
@@ -371,7 +371,7 @@ impl OpenHeight {
     /// because the page may need it, and its seats already count as faulty (S2).
     pub(crate) fn may_fork(&self) -> bool {
         let Electorate { quorum, total, .. } = self.electorate;
-        self.is_doubled() && Risk::with_power(self.own_power(), quorum, total) >= Some(Risk::Fork)
+        self.is_doubled() && SingleNodeRisk::for_power(self.own_power(), quorum, total) >= Some(SingleNodeRisk::Fork)
     }
 
     /// Other nodes that voted for two seals in one step, which no honest node does (S2).
@@ -398,17 +398,17 @@ impl OpenHeight {
     }
 
     /// Notes that these nodes answered about this height before a restart.
-    pub(crate) fn note_answered(&mut self, nodes: impl Iterator<Item = RawKey>) {
+    pub(crate) fn record_responding_nodes(&mut self, nodes: impl Iterator<Item = RawKey>) {
         self.answered.extend(nodes);
     }
 
     /// Whether any peer has shown all votes that it has.
-    pub(crate) fn has_answers(&self) -> bool {
+    pub(crate) fn has_peer_responses(&self) -> bool {
         !self.answered.is_empty()
     }
 
     /// The nodes with a seat that have shown all votes that they have.
-    pub(crate) fn answered_voters(&self) -> impl Iterator<Item = RawKey> {
+    pub(crate) fn responding_voters(&self) -> impl Iterator<Item = RawKey> {
         self.answered.iter().copied().filter(|node| self.electorate.power.contains_key(node))
     }
 
@@ -473,7 +473,7 @@ impl OpenHeight {
             return false;
         }
 
-        self.candidates.insert(id, Candidate { value, proposal: None, is_judged: false });
+        self.candidates.insert(id, SealCandidate { value, proposal: None, is_judged: false });
         is_named
     }
 
@@ -497,13 +497,13 @@ impl OpenHeight {
         may_propose: &mut dyn FnMut(&SealProposal) -> bool,
     ) -> Stepped {
         if page.page().roster().len() > LARGE_PAGE_MEMBERS {
-            self.rounds.note_open_statements(page.open_presences_and_ballots());
+            self.rounds.set_open_statement_count(page.count_presences_and_ballots());
         }
 
         let mut stepped = Stepped::default();
         let mut is_refused = false;
         loop {
-            self.judge(page, clocks.unix, find);
+            self.judge_candidates(page, clocks.unix, find);
 
             if self.is_syncing && self.rounds.is_to_propose(&self.electorate) {
                 self.awaits_sync = true;
@@ -511,8 +511,8 @@ impl OpenHeight {
             }
             if !is_refused && self.rounds.is_to_propose(&self.electorate) {
                 let left_out = self.objections.upheld(&self.electorate);
-                match page.propose_without(&left_out, clocks.unix, !self.has_quorum_online()) {
-                    Ok(proposal) if may_propose(&proposal) => self.propose(proposal, node),
+                match page.propose_seal_excluding(&left_out, clocks.unix, !self.has_quorum_online()) {
+                    Ok(proposal) if may_propose(&proposal) => self.propose_seal(proposal, node),
                     _ => is_refused = true,
                 }
             }
@@ -531,9 +531,9 @@ impl OpenHeight {
             for action in actions {
                 match action {
                     Action::Vote(vote) => {
-                        self.vote(&vote, node, &mut stepped);
+                        self.cast_vote(&vote, node, &mut stepped);
                         if (vote.step, vote.seal) == (Step::Prevote, None) {
-                            self.object(page, vote.round, node, find);
+                            self.raise_objections(page, vote.round, node, find);
                         }
                     }
                     Action::Propose(proposed) => {
@@ -542,7 +542,7 @@ impl OpenHeight {
                         stepped.has_spoken = true;
                     }
                     Action::Decide { round, seal } => {
-                        stepped.decided = self.decided(page, round, &seal);
+                        stepped.decided = self.build_decided_seal(page, round, &seal);
                         return stepped;
                     }
                 }
@@ -555,7 +555,7 @@ impl OpenHeight {
         }
     }
 
-    fn vote(&mut self, vote: &Vote, node: &SecretKey, stepped: &mut Stepped) {
+    fn cast_vote(&mut self, vote: &Vote, node: &SecretKey, stepped: &mut Stepped) {
         let signed = SignedVote::sign(&self.place, vote, node);
         self.votes.insert((signed.round, signed.step, signed.node, signed.seal), signed);
         stepped.has_spoken = true;
@@ -563,18 +563,18 @@ impl OpenHeight {
     }
 
     /// Objects to the registers that a proposed seal changes differently than this node would (S4).
-    fn object(&mut self, page: &Governance, round: u32, node: &SecretKey, find: Lookup) {
+    fn raise_objections(&mut self, page: &Governance, round: u32, node: &SecretKey, find: Lookup) {
         let Some(proposed) = self.proposals.get(&round) else { return };
         let candidate = self.candidates.get(&proposed.seal);
-        let Some(Candidate { value, proposal: Some(_), .. }) = candidate else { return };
+        let Some(SealCandidate { value, proposal: Some(_), .. }) = candidate else { return };
         let find = |id: &Id| self.listed.get(id).cloned().or_else(|| find(id));
-        let differing = page.differing(&value.contents, &find);
+        let differing = page.find_disputed_registers(&value.contents, &find);
         if !differing.is_empty() {
             self.objections.record(SignedObjection::sign(&self.place, round, &differing, node));
         }
     }
 
-    fn propose(&mut self, proposal: SealProposal, node: &SecretKey) {
+    fn propose_seal(&mut self, proposal: SealProposal, node: &SecretKey) {
         let value = Value { seal: proposal.seal.clone(), contents: proposal.contents.clone() };
         let id = value.seal.id();
 
@@ -582,14 +582,14 @@ impl OpenHeight {
         self.proposals.insert(proposed.round, SignedProposal::sign(&self.place, &proposed, node));
         self.version += 1;
 
-        let candidate = Candidate { value, proposal: Some(proposal), is_judged: true };
+        let candidate = SealCandidate { value, proposal: Some(proposal), is_judged: true };
         self.candidates.insert(id, candidate);
     }
 
     /// Judges the seals that the rounds are waiting for.
-    fn judge(&mut self, page: &Governance, clock: u64, find: Lookup) {
+    fn judge_candidates(&mut self, page: &Governance, clock: u64, find: Lookup) {
         for (id, candidate) in &self.candidates {
-            self.rounds.note_date(*id, page.is_dated_ahead(&candidate.value.seal, clock));
+            self.rounds.set_dated_ahead(*id, page.is_dated_ahead(&candidate.value.seal, clock));
         }
 
         for id in self.rounds.wanted(&self.electorate) {
@@ -602,7 +602,7 @@ impl OpenHeight {
             let listed = &self.listed;
             let find = |id: &Id| listed.get(id).cloned().or_else(|| find(id));
             let Some(mut judgement) = candidate.judge(page, clock, &find) else {
-                self.lacking.note_missing();
+                self.lacking.on_replay_failure();
                 continue;
             };
 
@@ -614,7 +614,7 @@ impl OpenHeight {
         }
     }
 
-    fn decided(
+    fn build_decided_seal(
         &self,
         page: &Governance,
         round: u32,
@@ -626,7 +626,7 @@ impl OpenHeight {
             let slot = (round, Step::Precommit as u8, speaker.node.raw(), *seal);
             Some((speaker, self.votes.get(&slot)?.signature))
         });
-        let certificate = page.certify(&proposal.contents, round, signers.collect());
+        let certificate = page.build_certificate(&proposal.contents, round, signers.collect());
         Some((proposal.certified(certificate), proposal))
     }
 
@@ -659,19 +659,19 @@ impl OpenHeight {
 impl fmt::Display for OpenHeight {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "height {}, ", self.place.height)?;
-        self.rounds.describe(f, &self.electorate)
+        self.rounds.format_round_state(f, &self.electorate)
     }
 }
 
 /// Proposed seals that are remembered without any vote or proposal that names them (choice).
 const CANDIDATES_MAX: usize = 8;
 
-fn place_above(page: &Governance) -> PageHeight {
+fn next_page_height(page: &Governance) -> PageHeight {
     let head = page.page().head();
     PageHeight { page: page.page().id(), height: head.height + 1, previous: head.seal }
 }
 
-impl Candidate {
+impl SealCandidate {
     /// This node's judgement of the seal. `None` if listed statements are missing.
     fn judge(&mut self, page: &Governance, clock: u64, find: Lookup) -> Option<Judgement> {
         let Value { seal, contents } = &self.value;
@@ -686,15 +686,15 @@ impl Candidate {
             },
         };
 
-        let is_fresh = page.check_due(seal, contents, clock).is_ok()
-            && page.check_fresh(proposal, clock).is_ok();
+        let is_fresh = page.check_seal_due(seal, contents, clock).is_ok()
+            && page.check_proposal_against_clock(proposal, clock).is_ok();
         Some(if is_fresh { Judgement::Fresh } else { Judgement::Replays })
     }
 }
 
 impl Governance {
     /// Whether a proposed seal has a reason, and comes no earlier than the page's interval allows (S6).
-    fn check_due(
+    fn check_seal_due(
         &self,
         seal: &seal::Seal,
         contents: &seal::Contents,
@@ -706,8 +706,8 @@ impl Governance {
         let is_early = seal.time < due && self.check_clock(clock).is_ok();
 
         let ends = self.ends.get_min().is_some_and(|(until, _)| *until <= seal.time);
-        let expires = self.expiring(seal.time).next().is_some()
-            && !self.would_expire_recent(seal.time, clock, AgeBy::Ballots);
+        let expires = self.proposals_expiring_at(seal.time).next().is_some()
+            && !self.would_expire_recent(seal.time, clock, OperationAgeSource::Ballots);
 
         if contents.is_empty() && !ends && !expires {
             return Err(Unready::Nothing);

@@ -37,7 +37,7 @@ pub enum Outcome {
 }
 
 /// A slot of an author, for an operation or a batch, with the seal on which its occupant is based.
-type Used = (Id, PublicKey, Kind, u32);
+type UsedSlot = (Id, PublicKey, Kind, u32);
 
 /// How an operation ended, with its last tally.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,8 +61,8 @@ pub struct Past {
     /// Earlier values of `open_operations_max`, by the time of the seal that replaced each.
     slots_until: OrdMap<u64, u32>,
     /// The slots that authors used under these seals, the newest [`USED_SLOTS_KEPT_MAX`], in order.
-    used: OrdSet<Used>,
-    used_order: Vector<Used>,
+    used: OrdSet<UsedSlot>,
+    used_order: Vector<UsedSlot>,
     /// How operations and batches ended, the newest [`CLOSED_KEPT_MAX`].
     closed: OrdMap<Id, Ended>,
     order: Vector<Id>,
@@ -234,7 +234,7 @@ impl Past {
     }
 
     /// The ended operations and batches in a range of ids, newest first.
-    pub(crate) fn closed_in(&self, range: RangeInclusive<Id>) -> Vec<&Id> {
+    pub(crate) fn ended_in_id_range(&self, range: RangeInclusive<Id>) -> Vec<&Id> {
         let found: Vec<&Id> = self.closed.range(range.clone()).map(|(id, _)| id).take(2).collect();
         match found.len() {
             // Only several need the order, which takes a pass over all.
@@ -251,7 +251,7 @@ impl Past {
 
 impl Past {
     /// Writes the past into a checkpoint.
-    pub(super) fn write(&self, to: &mut Writer) {
+    pub(super) fn write_checkpoint(&self, to: &mut Writer) {
         let Past { seals, by_time: _, joined, slots_until, used: _, used_order, closed, order } =
             self;
         to.count(seals.len());
@@ -280,12 +280,12 @@ impl Past {
         to.count(order.len());
         for (id, ended) in order.iter().filter_map(|id| closed.get_key_value(id)) {
             to.id(id);
-            ended.write(to);
+            ended.write_checkpoint(to);
         }
     }
 
-    /// Reads what [`Past::write`] wrote.
-    pub(super) fn read(from: &mut Reader) -> Option<Past> {
+    /// Reads what [`Past::write_checkpoint`] wrote.
+    pub(super) fn read_checkpoint(from: &mut Reader) -> Option<Past> {
         let mut past = Past::default();
         for _ in 0..from.number()? {
             let head = Head { height: from.number()?, seal: from.id()?, time: from.number()? };
@@ -305,14 +305,14 @@ impl Past {
             past.note_used(base, author, kind, from.small_number()?);
         }
         for _ in 0..from.number()? {
-            past.note(from.id()?, Ended::read(from)?);
+            past.note(from.id()?, Ended::read_checkpoint(from)?);
         }
         Some(past)
     }
 }
 
 impl Ended {
-    fn write(&self, to: &mut Writer) {
+    fn write_checkpoint(&self, to: &mut Writer) {
         let (tag, height, by) = match &self.outcome {
             Outcome::Sealed(height) => (0, height, None),
             Outcome::Superseded { height, by } => (1, height, Some(by)),
@@ -335,7 +335,7 @@ impl Ended {
         }
     }
 
-    fn read(from: &mut Reader) -> Option<Ended> {
+    fn read_checkpoint(from: &mut Reader) -> Option<Ended> {
         let outcome = match (from.byte()?, from.number()?, from.optional_id()?) {
             (0, height, None) => Outcome::Sealed(height),
             (1, height, Some(by)) => Outcome::Superseded { height, by },

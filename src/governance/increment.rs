@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Governance,
     rounds::messages::RoundMessages,
-    route::Visit,
+    route::BundleVisit,
     seal::SealRecord,
     statement::{Statement, StatementRefusal},
 };
@@ -28,17 +28,17 @@ use crate::{
 pub(crate) mod fuzz;
 
 /// The kind of the only record in such a bundle.
-const KIND: u8 = 0x31;
+const RECORD_KIND: u8 = 0x31;
 
 /// The contents of an incremental bundle, with unchecked signatures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Increment {
+pub(crate) struct IncrementalBundle {
     /// The height that a reader has to have.
     pub since: u64,
     /// The node that wrote the file, and its machine's time.
     pub writer: RawKey,
     pub time: Timestamp,
-    pub visits: Vec<Visit>,
+    pub visits: Vec<BundleVisit>,
     /// The record of each seal above `since`, with the statements that it lists.
     pub seals: Vec<(Rdata, Vec<Rdata>)>,
     /// The writer's open set.
@@ -50,7 +50,7 @@ pub(crate) struct Increment {
 }
 
 /// The seals and statements of an incremental bundle whose signatures are right. Certificates are checked later, against the page.
-pub(crate) struct Verified {
+pub(crate) struct VerifiedIncrement {
     pub seals: Vec<(SealRecord, Vec<Statement>)>,
     pub open: Vec<Statement>,
     pub listed: Vec<Statement>,
@@ -76,28 +76,28 @@ pub(crate) enum IncrementRefusal {
     Signature,
 }
 
-impl Increment {
+impl IncrementalBundle {
     /// Whether a file claims to be an incremental bundle.
-    pub(crate) fn is_in(file: &[u8]) -> bool {
-        bundle::first_kind(file) == Some(KIND)
+    pub(crate) fn matches_file_header(file: &[u8]) -> bool {
+        bundle::first_kind(file) == Some(RECORD_KIND)
     }
 
     /// Reads a file.
-    pub(crate) fn read(file: &[u8]) -> Result<Increment, IncrementRefusal> {
+    pub(crate) fn decode(file: &[u8]) -> Result<IncrementalBundle, IncrementRefusal> {
         let mut records = bundle::records(file)?;
         match (records.next(), records.next()) {
-            (Some((KIND, record)), None) => Ok(codec::decode(record, INCREMENT_BYTES_MAX)?),
+            (Some((RECORD_KIND, record)), None) => Ok(codec::decode(record, INCREMENT_BYTES_MAX)?),
             _ => Err(IncrementRefusal::OtherRecords),
         }
     }
 
     /// The file. `None` if it would be too large.
-    pub(crate) fn write(&self) -> Option<Vec<u8>> {
+    pub(crate) fn encode(&self) -> Option<Vec<u8>> {
         let record = codec::encode(self);
         if record.len() > INCREMENT_BYTES_MAX {
             return None;
         }
-        bundle::write([(KIND, &record[..])]).ok()
+        bundle::write([(RECORD_KIND, &record[..])]).ok()
     }
 
     pub(crate) fn page(&self) -> Id {
@@ -110,7 +110,7 @@ impl Increment {
     }
 
     /// Checks everything that needs no page.
-    pub(crate) fn verify(&self, known: &KnownKeys) -> Result<Verified, IncrementRefusal> {
+    pub(crate) fn verify(&self, known: &KnownKeys) -> Result<VerifiedIncrement, IncrementRefusal> {
         let RoundMessages { place, votes, proposals, objections, .. } = &self.messages;
 
         let mut seals: Vec<(SealRecord, Vec<Statement>)> = Vec::new();
@@ -121,7 +121,7 @@ impl Increment {
             if record.seal.height != height || record.seal.page != place.page {
                 return Err(IncrementRefusal::Order);
             }
-            let listed = self.admit(listed, &|bytes| Statement::admit_listed(known, bytes))?;
+            let listed = self.check_statements(listed, &|bytes| Statement::admit_listed(known, bytes))?;
             seals.push((record, listed));
         }
 
@@ -137,12 +137,12 @@ impl Increment {
             return Err(IncrementRefusal::Signature);
         }
 
-        let open = self.admit(&self.open, &|bytes| Statement::admit_by(known, bytes))?;
-        let listed = self.admit(&self.listed, &|bytes| Statement::admit_by(known, bytes))?;
-        Ok(Verified { seals, open, listed })
+        let open = self.check_statements(&self.open, &|bytes| Statement::admit_by(known, bytes))?;
+        let listed = self.check_statements(&self.listed, &|bytes| Statement::admit_by(known, bytes))?;
+        Ok(VerifiedIncrement { seals, open, listed })
     }
 
-    fn admit(&self, all: &[Rdata], admit: Admit) -> Result<Vec<Statement>, IncrementRefusal> {
+    fn check_statements(&self, all: &[Rdata], admit: StatementValidator) -> Result<Vec<Statement>, IncrementRefusal> {
         let mut statements = Vec::new();
         for bytes in all {
             let statement = admit(&bytes.0)
@@ -157,7 +157,7 @@ impl Increment {
 }
 
 /// The check of one statement.
-type Admit<'a> = &'a dyn Fn(&[u8]) -> Result<Statement, StatementRefusal>;
+type StatementValidator<'a> = &'a dyn Fn(&[u8]) -> Result<Statement, StatementRefusal>;
 
 /// Whether a page remembers another seal at this height.
 pub(crate) fn has_other_seal(page: &Governance, height: u64, seal: Id) -> bool {

@@ -42,7 +42,7 @@ pub struct ParseKnownSealError;
 
 /// How a stored copy of a page relates to a known seal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Agreement {
+pub enum KnownSealAgreement {
     /// The copy's newest seal is proved from the known seal.
     Agrees,
     /// A peer has proved the known seal, and the copy has not reached its height.
@@ -90,8 +90,8 @@ impl KnownSeal {
     }
 
     /// The known seal of the link among the records of a name.
-    pub(crate) fn in_entry(sets: &[RecordSet]) -> Option<KnownSeal> {
-        KnownSeal::in_link(&link_in(sets)?.beacons)
+    pub(crate) fn from_entry(sets: &[RecordSet]) -> Option<KnownSeal> {
+        KnownSeal::in_link(&find_link(sets)?.beacons)
     }
 
     /// Makes this the known seal of a link. In a full link it replaces the last beacon.
@@ -118,15 +118,15 @@ impl KnownSeal {
 }
 
 /// The link among the records of a name.
-pub(crate) fn link_in(sets: &[RecordSet]) -> Option<PageLink> {
+pub(crate) fn find_link(sets: &[RecordSet]) -> Option<PageLink> {
     let set = sets.iter().find(|set| set.rtype == RecordType::PAGE)?;
     PageLink::from_rdata(&set.rdata.first()?.0)
 }
 
 /// The new known seal of a link, if nothing else differs between two versions of its entry.
-pub(crate) fn only_new_seal(before: &[RecordSet], after: &[RecordSet]) -> Option<KnownSeal> {
-    let mut link = link_in(before)?;
-    let new = KnownSeal::in_entry(after)?;
+pub(crate) fn find_seal_only_change(before: &[RecordSet], after: &[RecordSet]) -> Option<KnownSeal> {
+    let mut link = find_link(before)?;
+    let new = KnownSeal::from_entry(after)?;
     if KnownSeal::in_link(&link.beacons) == Some(new) {
         return None;
     }
@@ -154,7 +154,7 @@ pub(crate) fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
         // A machine that has left the page may still have its node key.
         let presence = then.presence.as_deref().and_then(|bytes| Statement::reopen(bytes).ok());
         let node = presence.and_then(|presence| presence.as_presence()?.node());
-        let has_left = node.is_some_and(|node| !page.seating().includes(&node));
+        let has_left = node.is_some_and(|node| !page.seating().includes_node(&node));
 
         let kept = now.filter(|_| !has_left).map_or(0, |now| now.power);
         shares.keep(then.power.into(), kept.into());
@@ -268,8 +268,8 @@ mod tests {
         let before = entry(Id::ZERO, 60, &["host", &old]);
         let after = entry(Id::ZERO, 60, &["host", &new]);
 
-        assert_eq!(only_new_seal(&before, &after), Some(example(2)));
-        assert_eq!(only_new_seal(&entry(Id::ZERO, 60, &["host"]), &after), Some(example(2)));
+        assert_eq!(find_seal_only_change(&before, &after), Some(example(2)));
+        assert_eq!(find_seal_only_change(&entry(Id::ZERO, 60, &["host"]), &after), Some(example(2)));
         for other in [
             before.clone(),
             entry(Id::ZERO, 60, &["host"]),
@@ -277,7 +277,7 @@ mod tests {
             entry(Id::ZERO, 1, &["host", &new]),
             entry(Id::hash(&[b"other page"]), 60, &["host", &new]),
         ] {
-            assert_eq!(only_new_seal(&before, &other), None);
+            assert_eq!(find_seal_only_change(&before, &other), None);
         }
     }
 

@@ -27,7 +27,7 @@ use super::{ballot::Choice, tally::Tally};
 use crate::{limits::*, util::collect::CollectTree as _};
 
 /// The power that reaches a participant, in units, by hop; index 0 is hop 1.
-type Arrivals = [u64; LENDING_HOPS_MAX];
+type IncomingPower = [u64; LENDING_HOPS_MAX];
 
 /// One row of lending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,17 +52,17 @@ impl Rows {
     pub fn new(rows: impl IntoIterator<Item = Row>) -> Option<Rows> {
         let rows: Arc<[Row]> = rows.into_iter().collect();
         let sum: u64 = rows.iter().map(|row| u64::from(row.bp)).sum();
-        let fits = rows.len() <= LENDING_ROWS_MAX && sum <= WHOLE_BP;
-        fits.then_some(Rows { rows, whole: sum == WHOLE_BP })
+        let fits = rows.len() <= LENDING_ROWS_MAX && sum <= FULL_BASIS_POINTS;
+        fits.then_some(Rows { rows, whole: sum == FULL_BASIS_POINTS })
     }
 
     /// The part of `balance` that each delegate gets. The rest of `balance` abstains.
-    pub(super) fn shares(&self, balance: u64) -> impl Iterator<Item = (u32, u64)> {
+    pub(super) fn split_among_delegates(&self, balance: u64) -> impl Iterator<Item = (u32, u64)> {
         let last = self.rows.len().wrapping_sub(1);
         let mut left = balance;
         let share = move |(n, row): (usize, &Row)| {
             let takes_remainder = self.whole && n == last;
-            let share = if takes_remainder { left } else { part(balance, row.bp) };
+            let share = if takes_remainder { left } else { apply_basis_points(balance, row.bp) };
             left -= share;
             row.to.map(|to| (to, share))
         };
@@ -72,13 +72,13 @@ impl Rows {
 
 /// `floor(balance * bp / 10000)` in two steps, exact because `balance = 10000 q + r`: a product
 /// in u128 would need a division in u128, which is ten times as slow.
-fn part(balance: u64, bp: u16) -> u64 {
+fn apply_basis_points(balance: u64, bp: u16) -> u64 {
     let bp = u64::from(bp);
-    balance / WHOLE_BP * bp + balance % WHOLE_BP * bp / WHOLE_BP
+    balance / FULL_BASIS_POINTS * bp + balance % FULL_BASIS_POINTS * bp / FULL_BASIS_POINTS
 }
 
 /// Basis points of everything.
-const WHOLE_BP: u64 = 10_000;
+const FULL_BASIS_POINTS: u64 = 10_000;
 
 /// The lending on a page, and the power that reaches each participant while no ballot is cast.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,7 +88,7 @@ pub struct Lending {
     total: u64,
     rows: OrdMap<u32, Rows>,
     /// Only of participants that some power reaches.
-    arrivals: OrdMap<u32, Arrivals>,
+    arrivals: OrdMap<u32, IncomingPower>,
 }
 
 /// A change of the [`Lending`], as every [`Flow`] on it needs it to follow.
@@ -97,14 +97,14 @@ pub struct Relending {
     who: u32,
     rows_before: Option<Rows>,
     /// The earlier arrivals of participants for which they changed; sorted by position.
-    arrivals_before: Vec<(u32, Arrivals)>,
+    arrivals_before: Vec<(u32, IncomingPower)>,
 }
 
 impl Lending {
     /// A page without lending. `powers` are those of the participants, by position; their sum is at
     /// most [`TOTAL_POWER_MAX`].
     pub fn new(powers: Arc<[u32]>) -> Lending {
-        let total = powers.iter().map(|power| units(*power)).sum();
+        let total = powers.iter().map(|power| power_to_units(*power)).sum();
         Lending { powers, total, rows: OrdMap::new(), arrivals: OrdMap::new() }
     }
 
@@ -116,9 +116,9 @@ impl Lending {
     pub fn from_rows(powers: Arc<[u32]>, rows: impl IntoIterator<Item = (u32, Rows)>) -> Lending {
         let mut lending = Lending::new(powers);
         lending.rows = rows.into_iter().collect();
-        lending.rows.iter().for_each(|(who, rows)| lending.assert_known(*who, Some(rows)));
-        let all = lending.count_arrivals(|_| false);
-        lending.arrivals = (0u32..).zip(all).filter(|(_, arrivals)| *arrivals != NOTHING).collect();
+        lending.rows.iter().for_each(|(who, rows)| lending.assert_valid_positions(*who, Some(rows)));
+        let all = lending.compute_incoming_power(|_| false);
+        lending.arrivals = (0u32..).zip(all).filter(|(_, arrivals)| *arrivals != NO_INCOMING_POWER).collect();
         lending
     }
 
@@ -130,16 +130,16 @@ impl Lending {
     /// When a position is past the roster.
     #[must_use = "the flows on this lending must follow"]
     pub fn set_rows(&mut self, who: u32, rows: Option<Rows>) -> Relending {
-        self.assert_known(who, rows.as_ref());
-        let turn = Turn { who, before: self.rows.get(&who), after: rows.as_ref() };
-        let changes = turn.carry(self.own(who), |who| self.arrivals(who), |x| self.rows.get(&x));
+        self.assert_valid_positions(who, rows.as_ref());
+        let turn = LendingChange { who, before: self.rows.get(&who), after: rows.as_ref() };
+        let changes = turn.propagate(self.own_power(who), |who| self.incoming_power(who), |x| self.rows.get(&x));
         let mut arrivals_before = Vec::with_capacity(changes.len());
-        for Changed { who, before, after } in changes {
+        for IncomingPowerChange { who, before, after } in changes {
             arrivals_before.push((who, before));
-            set(&mut self.arrivals, who, Some(after).filter(|after| *after != NOTHING));
+            set_or_remove(&mut self.arrivals, who, Some(after).filter(|after| *after != NO_INCOMING_POWER));
         }
         let rows_before = self.rows.get(&who).cloned();
-        set(&mut self.rows, who, rows);
+        set_or_remove(&mut self.rows, who, rows);
         Relending { who, rows_before, arrivals_before }
     }
 
@@ -159,33 +159,33 @@ impl Lending {
     }
 
     /// The own power of a participant and the power that reaches her while no ballot is cast, in units.
-    pub(super) fn carried(&self, who: u32) -> u128 {
-        self.weight(who, &self.arrivals(who))
+    pub(super) fn own_plus_borrowed_power(&self, who: u32) -> u128 {
+        self.ballot_weight(who, &self.incoming_power(who))
     }
 
     /// The own power of a participant, in units.
-    fn own(&self, who: u32) -> u64 {
-        units(self.powers[who as usize])
+    fn own_power(&self, who: u32) -> u64 {
+        power_to_units(self.powers[who as usize])
     }
 
     /// The power of the ballot that `who` casts, given its arrivals.
-    fn weight(&self, who: u32, arrivals: &Arrivals) -> u128 {
-        u128::from(self.own(who) + arrivals.iter().sum::<u64>())
+    fn ballot_weight(&self, who: u32, arrivals: &IncomingPower) -> u128 {
+        u128::from(self.own_power(who) + arrivals.iter().sum::<u64>())
     }
 
-    fn arrivals(&self, who: u32) -> Arrivals {
-        self.arrivals.get(&who).copied().unwrap_or(NOTHING)
+    fn incoming_power(&self, who: u32) -> IncomingPower {
+        self.arrivals.get(&who).copied().unwrap_or(NO_INCOMING_POWER)
     }
 
     /// Counts all arrivals from scratch. Participants for which `casts` is true do not pass power
     /// on.
-    fn count_arrivals(&self, casts: impl Fn(u32) -> bool) -> Vec<Arrivals> {
-        let mut all = vec![NOTHING; self.powers.len()];
+    fn compute_incoming_power(&self, casts: impl Fn(u32) -> bool) -> Vec<IncomingPower> {
+        let mut all = vec![NO_INCOMING_POWER; self.powers.len()];
         let passing: Vec<(u32, &Rows)> = self.lenders().filter(|(who, _)| !casts(*who)).collect();
         for hop in 0..LENDING_HOPS_MAX {
             for (who, rows) in &passing {
-                let balance = balance(hop, self.own(*who), &all[*who as usize]);
-                for (to, share) in rows.shares(balance) {
+                let balance = balance_at_hop(hop, self.own_power(*who), &all[*who as usize]);
+                for (to, share) in rows.split_among_delegates(balance) {
                     all[to as usize][hop] += share;
                 }
             }
@@ -193,7 +193,7 @@ impl Lending {
         all
     }
 
-    fn assert_known(&self, who: u32, rows: Option<&Rows>) {
+    fn assert_valid_positions(&self, who: u32, rows: Option<&Rows>) {
         let targets = rows.into_iter().flat_map(|rows| rows.rows.iter().filter_map(|row| row.to));
         let largest = targets.chain([who]).max().unwrap_or(who);
         assert!((largest as usize) < self.powers.len(), "no participant is at {largest}");
@@ -214,7 +214,7 @@ pub struct Flow {
     /// The participants that approve or reject.
     casters: OrdMap<u32, Choice>,
     /// Arrivals that differ from those of the lending, because casters do not pass power on.
-    overrides: OrdMap<u32, Arrivals>,
+    overrides: OrdMap<u32, IncomingPower>,
     tally: Tally,
 }
 
@@ -235,15 +235,15 @@ impl Flow {
         let mut flow = Flow::new(lending);
         let casts = casts.into_iter().filter(|(_, choice)| *choice != Choice::Withdraw);
         flow.casters = casts.collect();
-        flow.casters.keys().for_each(|who| lending.assert_known(*who, None));
-        let all = lending.count_arrivals(|who| flow.casters.contains_key(&who));
+        flow.casters.keys().for_each(|who| lending.assert_valid_positions(*who, None));
+        let all = lending.compute_incoming_power(|who| flow.casters.contains_key(&who));
         for (who, choice) in flow.casters.clone() {
-            flow.count_in(choice, lending.weight(who, &all[who as usize]));
+            flow.add_to_tally(choice, lending.ballot_weight(who, &all[who as usize]));
         }
         let mut bases = lending.arrivals.iter().peekable();
-        let differs = |(who, arrivals): &(u32, Arrivals)| {
+        let differs = |(who, arrivals): &(u32, IncomingPower)| {
             let base = bases.next_if(|(other, _)| *other == who);
-            *arrivals != base.map_or(NOTHING, |(_, base)| *base)
+            *arrivals != base.map_or(NO_INCOMING_POWER, |(_, base)| *base)
         };
         flow.overrides = (0u32..).zip(all).filter(differs).collect();
         flow
@@ -256,8 +256,8 @@ impl Flow {
 
     /// The power of the ballot of `who`; none while it neither approves nor rejects.
     pub fn absorbed(&self, lending: &Lending, who: u32) -> Option<Absorbed> {
-        let lent = || self.arrivals(lending, who).iter().sum();
-        self.casters.get(&who).map(|_| Absorbed { own: lending.own(who), lent: lent() })
+        let lent = || self.incoming_power(lending, who).iter().sum();
+        self.casters.get(&who).map(|_| Absorbed { own: lending.own_power(who), lent: lent() })
     }
 
     /// Sets the ballot of `who`; a withdrawn one is none. Returns whether the tally changed. The
@@ -267,7 +267,7 @@ impl Flow {
     /// # Panics
     /// When `who` is past the roster.
     pub fn cast(&mut self, lending: &Lending, who: u32, choice: Option<Choice>) -> bool {
-        lending.assert_known(who, None);
+        lending.assert_valid_positions(who, None);
         let tally = self.tally;
         let choice = choice.filter(|choice| *choice != Choice::Withdraw);
         let before = self.casters.get(&who).copied();
@@ -275,7 +275,7 @@ impl Flow {
             return false;
         }
         if let Some(before) = before {
-            self.count_out(before, lending.weight(who, &self.arrivals(lending, who)));
+            self.remove_from_tally(before, lending.ballot_weight(who, &self.incoming_power(lending, who)));
             self.casters.remove(&who);
         }
         if before.is_some() != choice.is_some() {
@@ -284,12 +284,12 @@ impl Flow {
             let before = passes(before.is_some());
             let after = passes(choice.is_some());
             let changes =
-                self.carry(lending, &Turn { who, before, after }, |y| self.arrivals(lending, y));
-            self.take_over(lending, &changes);
+                self.propagate_change(lending, &LendingChange { who, before, after }, |y| self.incoming_power(lending, y));
+            self.apply_power_changes(lending, &changes);
         }
         if let Some(choice) = choice {
             self.casters.insert(who, choice);
-            self.count_in(choice, lending.weight(who, &self.arrivals(lending, who)));
+            self.add_to_tally(choice, lending.ballot_weight(who, &self.incoming_power(lending, who)));
         }
         self.tally != tally
     }
@@ -315,65 +315,65 @@ impl Flow {
         let arrivals_before = |y: u32| {
             let touched = &change.arrivals_before;
             let found = touched.binary_search_by_key(&y, |(who, _)| *who);
-            let base = || found.map_or_else(|_| lending.arrivals(y), |at| touched[at].1);
+            let base = || found.map_or_else(|_| lending.incoming_power(y), |at| touched[at].1);
             self.overrides.get(&y).copied().unwrap_or_else(base)
         };
         let unchanged =
-            |y| Changed { who: y, before: arrivals_before(y), after: arrivals_before(y) };
-        let mut changes: BTreeMap<u32, Changed> =
+            |y| IncomingPowerChange { who: y, before: arrivals_before(y), after: arrivals_before(y) };
+        let mut changes: BTreeMap<u32, IncomingPowerChange> =
             change.arrivals_before.iter().map(|(who, _)| (*who, unchanged(*who))).collect_tree();
         if !self.casters.contains_key(&who) {
             let turn =
-                Turn { who, before: change.rows_before.as_ref(), after: lending.rows.get(&who) };
-            let carried = self.carry(lending, &turn, arrivals_before);
+                LendingChange { who, before: change.rows_before.as_ref(), after: lending.rows.get(&who) };
+            let carried = self.propagate_change(lending, &turn, arrivals_before);
             changes.extend(carried.into_iter().map(|change| (change.who, change)));
         }
-        self.take_over(lending, changes.values());
+        self.apply_power_changes(lending, changes.values());
         self.tally != tally
     }
 
     /// The arrivals of `who` on this operation.
-    fn arrivals(&self, lending: &Lending, who: u32) -> Arrivals {
-        self.overrides.get(&who).copied().unwrap_or_else(|| lending.arrivals(who))
+    fn incoming_power(&self, lending: &Lending, who: u32) -> IncomingPower {
+        self.overrides.get(&who).copied().unwrap_or_else(|| lending.incoming_power(who))
     }
 
-    fn carry(
+    fn propagate_change(
         &self,
         lending: &Lending,
-        turn: &Turn<'_>,
-        arrivals: impl Fn(u32) -> Arrivals,
-    ) -> Vec<Changed> {
+        turn: &LendingChange<'_>,
+        arrivals: impl Fn(u32) -> IncomingPower,
+    ) -> Vec<IncomingPowerChange> {
         let passes = |x: u32| lending.rows.get(&x).filter(|_| !self.casters.contains_key(&x));
-        turn.carry(lending.own(turn.who), arrivals, passes)
+        turn.propagate(lending.own_power(turn.who), arrivals, passes)
     }
 
     /// Keeps new arrivals that differ from those of the lending, and counts those of casters.
-    fn take_over<'a>(&mut self, lending: &Lending, changes: impl IntoIterator<Item = &'a Changed>) {
-        for Changed { who, before, after } in changes {
-            if let Some(sum) = self.casters.get(who).copied().and_then(|c| self.sum(c)) {
+    fn apply_power_changes<'a>(&mut self, lending: &Lending, changes: impl IntoIterator<Item = &'a IncomingPowerChange>) {
+        for IncomingPowerChange { who, before, after } in changes {
+            if let Some(sum) = self.casters.get(who).copied().and_then(|c| self.total_mut(c)) {
                 *sum -= u128::from(before.iter().sum::<u64>());
                 *sum += u128::from(after.iter().sum::<u64>());
             }
-            let differs = *after != lending.arrivals(*who);
-            set(&mut self.overrides, *who, differs.then_some(*after));
+            let differs = *after != lending.incoming_power(*who);
+            set_or_remove(&mut self.overrides, *who, differs.then_some(*after));
         }
     }
 
-    fn count_in(&mut self, choice: Choice, weight: u128) {
+    fn add_to_tally(&mut self, choice: Choice, weight: u128) {
         self.tally.approvers += u32::from(choice == Choice::Approve);
-        if let Some(sum) = self.sum(choice) {
+        if let Some(sum) = self.total_mut(choice) {
             *sum += weight;
         }
     }
 
-    fn count_out(&mut self, choice: Choice, weight: u128) {
+    fn remove_from_tally(&mut self, choice: Choice, weight: u128) {
         self.tally.approvers -= u32::from(choice == Choice::Approve);
-        if let Some(sum) = self.sum(choice) {
+        if let Some(sum) = self.total_mut(choice) {
             *sum -= weight;
         }
     }
 
-    fn sum(&mut self, choice: Choice) -> Option<&mut u128> {
+    fn total_mut(&mut self, choice: Choice) -> Option<&mut u128> {
         match choice {
             Choice::Approve => Some(&mut self.tally.approve),
             Choice::Reject => Some(&mut self.tally.reject),
@@ -383,7 +383,7 @@ impl Flow {
 }
 
 /// A change of how one participant passes power on; `None` passes nothing.
-struct Turn<'a> {
+struct LendingChange<'a> {
     who: u32,
     before: Option<&'a Rows>,
     after: Option<&'a Rows>,
@@ -391,23 +391,23 @@ struct Turn<'a> {
 
 /// New arrivals of one participant.
 #[derive(Clone, Debug)]
-struct Changed {
+struct IncomingPowerChange {
     who: u32,
-    before: Arrivals,
-    after: Arrivals,
+    before: IncomingPower,
+    after: IncomingPower,
 }
 
-impl Turn<'_> {
+impl LendingChange<'_> {
     /// Carries a change forward, hop by hop: wherever a balance changes, the shares of the old one
     /// are taken back and those of the new one given. `own` is the power of the participant whose
     /// rows change, `arrivals` are those before the change, `passes` gives the rows of all others.
     /// Returns the changed arrivals, sorted by position.
-    fn carry<'r>(
+    fn propagate<'r>(
         &self,
         own: u64,
-        arrivals: impl Fn(u32) -> Arrivals,
+        arrivals: impl Fn(u32) -> IncomingPower,
         passes: impl Fn(u32) -> Option<&'r Rows>,
-    ) -> Vec<Changed> {
+    ) -> Vec<IncomingPowerChange> {
         if self.before == self.after {
             return Vec::new();
         }
@@ -418,16 +418,16 @@ impl Turn<'_> {
             let mut next = Vec::new();
             let mine = moved.binary_search_by_key(&self.who, |(who, _)| *who);
             let mine = mine.map_or(0, |at| moved[at].1);
-            let old = balance(hop, own, &arrivals(self.who));
-            give(&mut next, self.before, old, -1);
-            give(&mut next, self.after, old.strict_add_signed(mine), 1);
+            let old = balance_at_hop(hop, own, &arrivals(self.who));
+            add_share_deltas(&mut next, self.before, old, -1);
+            add_share_deltas(&mut next, self.after, old.strict_add_signed(mine), 1);
             for (who, delta) in moved.into_iter().filter(|(who, _)| *who != self.who) {
                 let Some(rows) = passes(who) else { continue };
                 // At hop 0 only the changed participant differs, so `own` is not needed here.
-                let old = balance(hop, own, &arrivals(who));
-                give_instead(&mut next, rows, old, old.strict_add_signed(delta));
+                let old = balance_at_hop(hop, own, &arrivals(who));
+                add_share_differences(&mut next, rows, old, old.strict_add_signed(delta));
             }
-            moved = merged(next);
+            moved = merge_deltas(next);
             changes.extend(moved.iter().map(|(who, delta)| (*who, hop, *delta)));
         }
         changes.sort_unstable_by_key(|(who, hop, _)| (*who, *hop));
@@ -438,28 +438,28 @@ impl Turn<'_> {
             for (_, hop, delta) in of_one {
                 after[*hop] = after[*hop].strict_add_signed(*delta);
             }
-            Changed { who, before, after }
+            IncomingPowerChange { who, before, after }
         };
         changes.chunk_by(|first, other| first.0 == other.0).map(changed).collect()
     }
 }
 
 /// Adds to `deltas` the shares that these rows give of a balance, or takes them back.
-fn give(deltas: &mut Vec<(u32, i64)>, rows: Option<&Rows>, balance: u64, sign: i64) {
-    let shares = rows.into_iter().flat_map(|rows| rows.shares(balance));
+fn add_share_deltas(deltas: &mut Vec<(u32, i64)>, rows: Option<&Rows>, balance: u64, sign: i64) {
+    let shares = rows.into_iter().flat_map(|rows| rows.split_among_delegates(balance));
     // Units of power fit 51 bits.
     deltas.extend(shares.map(|(to, share)| (to, sign * share as i64)));
 }
 
 /// Adds to `deltas` the difference when these rows give shares of `new` instead of `old`.
-fn give_instead(deltas: &mut Vec<(u32, i64)>, rows: &Rows, old: u64, new: u64) {
-    let shares = rows.shares(old).zip(rows.shares(new));
+fn add_share_differences(deltas: &mut Vec<(u32, i64)>, rows: &Rows, old: u64, new: u64) {
+    let shares = rows.split_among_delegates(old).zip(rows.split_among_delegates(new));
     let delta = |((to, old), (_, new)): ((u32, u64), (u32, u64))| (to, new as i64 - old as i64);
     deltas.extend(shares.map(delta).filter(|(_, delta)| *delta != 0));
 }
 
 /// One sum for each participant, sorted by position, without those that are zero.
-fn merged(mut deltas: Vec<(u32, i64)>) -> Vec<(u32, i64)> {
+fn merge_deltas(mut deltas: Vec<(u32, i64)>) -> Vec<(u32, i64)> {
     deltas.sort_unstable_by_key(|(who, _)| *who);
     deltas.dedup_by(|later, first| {
         let same = later.0 == first.0;
@@ -472,22 +472,22 @@ fn merged(mut deltas: Vec<(u32, i64)>) -> Vec<(u32, i64)> {
 
 /// The power that a participant passes on at `hop`, counted from 0: first its own, then what
 /// reached it at the hop before.
-fn balance(hop: usize, own: u64, arrivals: &Arrivals) -> u64 {
+fn balance_at_hop(hop: usize, own: u64, arrivals: &IncomingPower) -> u64 {
     hop.checked_sub(1).map_or(own, |before| arrivals[before])
 }
 
-fn units(power: u32) -> u64 {
+fn power_to_units(power: u32) -> u64 {
     u64::from(power) * POWER_UNITS as u64
 }
 
-fn set<V: Clone>(map: &mut OrdMap<u32, V>, key: u32, value: Option<V>) {
+fn set_or_remove<V: Clone>(map: &mut OrdMap<u32, V>, key: u32, value: Option<V>) {
     match value {
         Some(value) => map.insert(key, value),
         None => map.remove(&key),
     };
 }
 
-const NOTHING: Arrivals = [0; LENDING_HOPS_MAX];
+const NO_INCOMING_POWER: IncomingPower = [0; LENDING_HOPS_MAX];
 
 #[cfg(test)]
 mod tests;

@@ -23,13 +23,13 @@ use crate::{
     util::collect::CollectTree as _,
 };
 
-const MARK: &str = "lent-seat:";
+const LENT_SEAT_MARK: &str = "lent-seat:";
 
 impl Presence {
     /// The delegate to whom the seat is lent. `None` if the node is the participant's own choice, or if there is no node.
     pub(crate) fn seat_lent_to(&self) -> Option<RawKey> {
         let key = |text: &str| Some(RawKey(*Id::from_hex(text)?.as_bytes()));
-        let mark = self.beacons.iter().find_map(|entry| entry.strip_prefix(MARK))?;
+        let mark = self.beacons.iter().find_map(|entry| entry.strip_prefix(LENT_SEAT_MARK))?;
         let (node, delegate) = mark.split_once(' ')?;
 
         // Version 0.4 keeps the mark when it names another node.
@@ -46,10 +46,10 @@ impl Presence {
 
     /// Marks the present node as a loan to a delegate, or removes the mark.
     pub(crate) fn set_seat_lent_to(&mut self, delegate: Option<RawKey>) {
-        self.beacons.retain(|entry| !entry.starts_with(MARK));
+        self.beacons.retain(|entry| !entry.starts_with(LENT_SEAT_MARK));
 
         if let Some((node, delegate)) = self.node.first().zip(delegate) {
-            let mark = format!("{MARK}{} {}", Id::from_bytes(node.0), Id::from_bytes(delegate.0));
+            let mark = format!("{LENT_SEAT_MARK}{} {}", Id::from_bytes(node.0), Id::from_bytes(delegate.0));
             self.beacons.insert(0, mark);
         }
     }
@@ -67,7 +67,7 @@ impl Presence {
 
 /// The worst that one node can do with the seats that it signs for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Risk {
+pub enum SingleNodeRisk {
     /// No seal is possible without the node.
     Stall,
     /// The node can complete two different seals of one height.
@@ -76,15 +76,15 @@ pub enum Risk {
     SealAlone,
 }
 
-impl Risk {
+impl SingleNodeRisk {
     /// The risk of a node with this power. `None` if the page is safe from it.
-    pub(crate) fn with_power(power: u64, quorum: u64, total: u64) -> Option<Risk> {
+    pub(crate) fn for_power(power: u64, quorum: u64, total: u64) -> Option<SingleNodeRisk> {
         if power >= quorum {
-            Some(Risk::SealAlone)
+            Some(SingleNodeRisk::SealAlone)
         } else if power + total >= 2 * quorum {
-            Some(Risk::Fork)
+            Some(SingleNodeRisk::Fork)
         } else if power + quorum > total {
-            Some(Risk::Stall)
+            Some(SingleNodeRisk::Stall)
         } else {
             None
         }
@@ -104,14 +104,14 @@ impl Governance {
     }
 
     /// [`Governance::seats`] without the lent seats.
-    pub(crate) fn own_seats(&self) -> impl Iterator<Item = (PublicKey, PublicKey)> {
+    pub(crate) fn unlent_seats(&self) -> impl Iterator<Item = (PublicKey, PublicKey)> {
         self.seat_table().own_seats.iter().copied()
     }
 
     /// Whether a node is the sealing node or a further machine of a participant. A loan does not make it so.
     pub(crate) fn is_members_machine(&self, node: &PublicKey) -> bool {
-        self.seating.listing(node).next().is_some()
-            || self.seating.names(node) && self.own_seats().any(|(_, own)| own == *node)
+        self.seating.participants_listing(node).next().is_some()
+            || self.seating.names(node) && self.unlent_seats().any(|(_, own)| own == *node)
     }
 
     /// [`Governance::speakers`] with the lent seats last, so that the first seat of a node is its owner's.
@@ -130,14 +130,14 @@ impl Governance {
     }
 
     /// A copy of the loans, in which `members` lend by these rows.
-    fn lending_with(
+    fn simulate_lending(
         &self,
         members: &BTreeSet<PublicKey>,
         lends_to: &[(PublicKey, u16)],
     ) -> Lending {
         let positions: BTreeSet<u32> =
-            members.iter().filter_map(|key| self.position(key)).collect_tree();
-        let rows = lends_to.iter().map(|(to, bp)| Row { to: self.position(to), bp: *bp });
+            members.iter().filter_map(|key| self.roster_position(key)).collect_tree();
+        let rows = lends_to.iter().map(|(to, bp)| Row { to: self.roster_position(to), bp: *bp });
         let rows = Rows::new(rows);
         let changed = positions.iter().filter_map(|position| Some((*position, rows.clone()?)));
         let others = self.lending.lenders().filter(|(lender, _)| !positions.contains(lender));
@@ -148,12 +148,12 @@ impl Governance {
     }
 
     /// The open operations that would have enough votes if `members` lent by these rows.
-    pub(crate) fn passing_with(
+    pub(crate) fn proposals_passing_if_lent(
         &self,
         members: &BTreeSet<PublicKey>,
         lends_to: &[(PublicKey, u16)],
     ) -> Vec<&Proposal> {
-        let lending = std::cell::LazyCell::new(|| self.lending_with(members, lends_to));
+        let lending = std::cell::LazyCell::new(|| self.simulate_lending(members, lends_to));
 
         // A count visits every lender, and the operations of a batch have the same ballots.
         let mut tallies = BTreeMap::new();
@@ -162,7 +162,7 @@ impl Governance {
         for proposal in self.proposals().filter(|proposal| self.state(proposal) == State::Open) {
             let votes = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
             let ballots: Vec<(u32, Choice)> = votes
-                .filter_map(|(voter, cast)| Some((self.position(voter)?, cast.choice)))
+                .filter_map(|(voter, cast)| Some((self.roster_position(voter)?, cast.choice)))
                 .collect();
             let tally =
                 tallies.entry(ballots).or_insert_with_key(|ballots: &Vec<(u32, Choice)>| {
@@ -180,15 +180,15 @@ impl Governance {
     /// The power that `voters` would cast together if `members` lent by these rows in place of their own, in units (G7).
     ///
     /// Without rows, the power that reaches the members abstains, as it does once they have left.
-    pub(crate) fn power_cast_without(
+    pub(crate) fn power_cast_if_lent(
         &self,
         members: &BTreeSet<PublicKey>,
         lends_to: &[(PublicKey, u16)],
         voters: impl Iterator<Item = PublicKey>,
     ) -> u128 {
-        let lending = self.lending_with(members, lends_to);
+        let lending = self.simulate_lending(members, lends_to);
         let voters = voters.filter(|voter| !members.contains(voter));
-        let ballots = voters.filter_map(|voter| Some((self.position(&voter)?, Choice::Approve)));
+        let ballots = voters.filter_map(|voter| Some((self.roster_position(&voter)?, Choice::Approve)));
         Flow::count(&lending, ballots).tally().approve
     }
 }
@@ -220,7 +220,7 @@ mod tests {
         let moved = Presence { node: vec![key(101)], ..lent.clone() };
         assert_eq!(moved.own_node(), moved.node());
 
-        let malformed = Presence { beacons: vec![format!("{MARK}00 00")], ..lent };
+        let malformed = Presence { beacons: vec![format!("{LENT_SEAT_MARK}00 00")], ..lent };
         assert!(!malformed.is_seat_lent());
     }
 
@@ -234,13 +234,13 @@ mod tests {
         lent.stamp_changes(&first);
 
         let unaware = Presence { sequence: 3, ..first };
-        assert_eq!(unaware.merged_with(&lent).seat_lent_to(), Some(key(2)));
+        assert_eq!(unaware.merge_with_older(&lent).seat_lent_to(), Some(key(2)));
     }
 
     #[test]
     fn the_risk_grows_with_the_power() {
-        let risks = [30, 31, 39, 40, 69, 70].map(|power| Risk::with_power(power, 70, 100));
-        let [stall, fork, alone] = [Risk::Stall, Risk::Fork, Risk::SealAlone].map(Some);
+        let risks = [30, 31, 39, 40, 69, 70].map(|power| SingleNodeRisk::for_power(power, 70, 100));
+        let [stall, fork, alone] = [SingleNodeRisk::Stall, SingleNodeRisk::Fork, SingleNodeRisk::SealAlone].map(Some);
         assert_eq!(risks, [None, stall, stall, fork, fork, alone]);
     }
 }

@@ -36,7 +36,7 @@ use crate::{
 
 /// A verified seal, or the genesis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Checkpoint {
+pub struct VerifiedSealHead {
     pub height: u64,
     pub id: Id,
     /// Seconds since 1970 (UTC).
@@ -67,11 +67,11 @@ struct KnownRoster {
 
 /// The newest seal of a light copy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LightSeal {
-    pub newest: Checkpoint,
+pub struct LightSealState {
+    pub newest: VerifiedSealHead,
     /// The seal from which `newest` was proved. The next proof usually starts there too.
-    foot: Checkpoint,
-    genesis: Checkpoint,
+    foot: VerifiedSealHead,
+    genesis: VerifiedSealHead,
     /// The parameters under which the seal was decided.
     pub parameters: Parameters,
     /// The seats that signed, under the seal below.
@@ -88,7 +88,7 @@ pub struct LightSeal {
 
 /// Why proofs do not lead to a later seal.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LightRefusal {
+pub enum LightProofError {
     /// The peer's fault, if the proofs were requested from the genesis.
     #[error("invalid certificates: {0}")]
     Chain(Box<ChainRefusal>),
@@ -106,19 +106,19 @@ pub enum LightRefusal {
     NotFromKnownSeal(u64),
 }
 
-impl From<ChainRefusal> for LightRefusal {
-    fn from(refusal: ChainRefusal) -> LightRefusal {
-        LightRefusal::Chain(Box::new(refusal))
+impl From<ChainRefusal> for LightProofError {
+    fn from(refusal: ChainRefusal) -> LightProofError {
+        LightProofError::Chain(Box::new(refusal))
     }
 }
 
-impl Checkpoint {
-    fn of(known: &Known) -> Checkpoint {
+impl VerifiedSealHead {
+    fn from_known(known: &Known) -> VerifiedSealHead {
         let Head { height, seal, time } = known.head;
-        Checkpoint { height, id: seal, time, state_root: known.state_root }
+        VerifiedSealHead { height, id: seal, time, state_root: known.state_root }
     }
 
-    fn known(&self, page: Id) -> Known {
+    fn to_known(&self, page: Id) -> Known {
         let head = Head { height: self.height, seal: self.id, time: self.time };
         Known { page, head, state_root: self.state_root }
     }
@@ -130,7 +130,7 @@ pub(crate) fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
 }
 
 impl KnownSeat {
-    fn of(key: &PublicKey, seat: &Seat) -> KnownSeat {
+    fn from_seat(key: &PublicKey, seat: &Seat) -> KnownSeat {
         let presence = seat.presence.as_deref().and_then(|bytes| Statement::reopen(bytes).ok());
         let sequence = presence.as_ref().and_then(Statement::as_presence).map(|presence| presence.sequence);
         KnownSeat {
@@ -143,9 +143,9 @@ impl KnownSeat {
 }
 
 impl KnownRoster {
-    fn of(roll: &Roll) -> KnownRoster {
+    fn from_roll(roll: &Roll) -> KnownRoster {
         let mut seats: Vec<KnownSeat> =
-            roll.seats.iter().map(|(key, seat)| KnownSeat::of(key, seat)).collect();
+            roll.seats.iter().map(|(key, seat)| KnownSeat::from_seat(key, seat)).collect();
         seats.sort_unstable_by_key(|seat| seat.key);
         let quorum = quorum(roll.parameters.track2_bp, roll.total);
         KnownRoster { quorum, total: roll.total, seats }
@@ -160,7 +160,7 @@ impl KnownRoster {
     }
 
     /// Checks that the signers of another seal have a quorum here (T1), if all unknown seats are among them.
-    fn check(&self, signers: &KnownRoster, height: u64) -> Result<(), LightRefusal> {
+    fn check_quorum(&self, signers: &KnownRoster, height: u64) -> Result<(), LightProofError> {
         let has_signed = |seat: &&KnownSeat| {
             signers.seat(&seat.key).is_some_and(|signer| {
                 signer.joined_by == seat.joined_by && signer.sequence >= seat.sequence
@@ -170,28 +170,28 @@ impl KnownRoster {
         let unknown = self.total.saturating_sub(self.power());
         let needed = self.quorum.saturating_sub(unknown);
         if signed < needed {
-            return Err(LightRefusal::TooFewKnown { height, signed, needed });
+            return Err(LightProofError::TooFewKnown { height, signed, needed });
         }
         Ok(())
     }
 }
 
 /// The heights and ids of a proof's seal, and of the seals below it that follow from its hash.
-fn history_in(proof: &ChainProof) -> Vec<(u64, Id)> {
+fn seal_ids_in_proof(proof: &ChainProof) -> Vec<(u64, Id)> {
     let previous = |seal: &Seal| (seal.height.saturating_sub(1), seal.previous);
     let below = proof.below.first().map(|(seal, _)| previous(seal));
     below.into_iter().chain([previous(&proof.seal), (proof.seal.height, proof.seal.id())]).collect()
 }
 
-impl LightSeal {
+impl LightSealState {
     /// The page as it was founded.
-    pub fn genesis(genesis: &Genesis) -> LightSeal {
-        let start = Checkpoint::of(&Known::genesis(genesis));
+    pub fn genesis(genesis: &Genesis) -> LightSealState {
+        let start = VerifiedSealHead::from_known(&Known::genesis(genesis));
         let parameters = genesis.raw().parameters.clone();
         let total = genesis.roster().total();
         let quorum = quorum(parameters.track2_bp, total);
         let founders = genesis.roster().iter().map(|(key, _)| key.raw());
-        LightSeal {
+        LightSealState {
             newest: start,
             foot: start,
             genesis: start,
@@ -209,7 +209,7 @@ impl LightSeal {
     }
 
     pub(crate) fn known_genesis(&self) -> Known {
-        self.genesis.known(self.page())
+        self.genesis.to_known(self.page())
     }
 
     /// Whether the newest seal is this seal, or was proved directly from it.
@@ -218,12 +218,12 @@ impl LightSeal {
     }
 
     /// The height from which the newest seal is proved.
-    pub(crate) fn foot_height(&self) -> u64 {
+    pub(crate) fn proof_base_height(&self) -> u64 {
         self.foot.height
     }
 
     /// Whether the proof of the newest seal spans this height.
-    pub(crate) fn skips(&self, height: u64) -> bool {
+    pub(crate) fn proof_spans_height(&self, height: u64) -> bool {
         (self.foot.height..self.newest.height).contains(&height)
     }
 
@@ -240,7 +240,7 @@ impl LightSeal {
 
     /// Whether the signers of the newest seal have a quorum among the seats of an earlier seal.
     pub(crate) fn has_quorum_in(&self, roll: &Roll) -> bool {
-        KnownRoster::of(roll).check(&self.signers, self.newest.height).is_ok()
+        KnownRoster::from_roll(roll).check_quorum(&self.signers, self.newest.height).is_ok()
     }
 
     /// The power that signed, and the total power.
@@ -253,7 +253,7 @@ impl LightSeal {
         self.history.iter().any(|(at, id)| *at == height && id != seal)
     }
 
-    /// The keys of the leaves that [`LightSeal::with_seats`] needs. Empty if there is nothing to fetch.
+    /// The keys of the leaves that [`LightSealState::with_seats`] needs. Empty if there is nothing to fetch.
     pub fn missing_seats(&self) -> Vec<Id> {
         // A seal with more signers than the limit gets no seats at all, and is checked by its signers under the seal below.
         let signers = &self.signers.seats;
@@ -277,85 +277,85 @@ impl LightSeal {
     }
 
     /// The seal with the seats in these verified leaves of its own state. None if the state is malformed.
-    pub fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSeal> {
-        let roster = KnownRoster::of(&Roll::of_leaves(leaves).ok()?);
+    pub fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSealState> {
+        let roster = KnownRoster::from_roll(&Roll::of_leaves(leaves).ok()?);
         let others = self.others.iter().copied().filter(|key| roster.seat(key).is_some()).collect();
-        Some(LightSeal { fetched: vec![roster], others, ..self.clone() })
+        Some(LightSealState { fetched: vec![roster], others, ..self.clone() })
     }
 
     /// Verifies a ladder of proofs. Returns its last seal, if that is higher than this seal.
     ///
     /// # Errors
-    /// Any [`LightRefusal`].
-    pub fn follow(&self, proofs: &[ChainProof]) -> Result<Option<LightSeal>, LightRefusal> {
+    /// Any [`LightProofError`].
+    pub fn follow(&self, proofs: &[ChainProof]) -> Result<Option<LightSealState>, LightProofError> {
         let Some(first) = proofs.first() else { return Ok(None) };
-        let mut way = self.start(first)?;
+        let mut way = self.resolve_proof_base(first)?;
         for proof in &proofs[1..] {
             way.push(proof.check(&way[way.len() - 1])?);
         }
         let held = self.newest;
         let mut other_history = None;
         for (proof, foot) in proofs.iter().zip(&way) {
-            let mut shown = history_in(proof).into_iter();
+            let mut shown = seal_ids_in_proof(proof).into_iter();
             let Some((height, _)) = shown.find(|(at, id)| self.contradicts(*at, id)) else {
                 continue;
             };
-            if self.signers.check(&self.at(proof, foot)?.signers, height).is_ok() {
-                return Err(LightRefusal::Forked(height));
+            if self.signers.check_quorum(&self.from_verified_proof(proof, foot)?.signers, height).is_ok() {
+                return Err(LightProofError::Forked(height));
             }
             other_history.get_or_insert(height);
         }
         if let Some(height) = other_history {
-            return Err(LightRefusal::OtherHistory(height));
+            return Err(LightProofError::OtherHistory(height));
         }
         let Some(next) = proofs.iter().position(|proof| proof.seal.height > held.height) else {
             return Ok(None);
         };
-        let seal = self.at(&proofs[next], &way[next])?;
+        let seal = self.from_verified_proof(&proofs[next], &way[next])?;
         // In these two cases the proof has shown the participants of the held seal themselves.
         if way[next].head.seal != held.id && proofs[next].seal.previous != held.id {
             let known = self.fetched.first().unwrap_or(&self.signers);
-            known.check(&seal.signers, seal.newest.height)?;
+            known.check_quorum(&seal.signers, seal.newest.height)?;
         }
         match proofs.len() - 1 {
             last if last == next => Ok(Some(seal)),
-            last => Ok(Some(seal.at(&proofs[last], &way[last])?)),
+            last => Ok(Some(seal.from_verified_proof(&proofs[last], &way[last])?)),
         }
     }
 
-    /// [`LightSeal::follow`] that guards against keys without power (T4, T9).
+    /// [`LightSealState::follow`] that guards against keys without power (T4, T9).
     ///
     /// The signers of the known seal may have lost their power by that very seal. So they cannot vouch for the next seal, which
     /// has to be proved from the known seal itself.
-    pub(crate) fn follow_from(
+    pub(crate) fn verify_ladder_from_known_seal(
         &self,
         known: Option<KnownSeal>,
         proofs: &[ChainProof],
         now: Timestamp,
-    ) -> Result<Option<LightSeal>, LightRefusal> {
+    ) -> Result<Option<LightSealState>, LightProofError> {
         let held = self.newest;
         let is_at_known = known.is_some_and(|known| known.id == held.id);
         let freezes = is_recent(held.time, now) || self.can_signers_block().unwrap_or(!is_at_known);
 
         let is_proved = |next: &ChainProof| {
-            next.seal.previous == held.id || next.check(&held.known(self.page())).is_ok()
+            next.seal.previous == held.id || next.check(&held.to_known(self.page())).is_ok()
         };
         let next = proofs.iter().find(|proof| proof.seal.height > held.height);
         match self.follow(proofs) {
             Ok(Some(seal)) if is_at_known && !next.is_some_and(is_proved) => {
-                Err(LightRefusal::NotFromKnownSeal(seal.newest.height))
+                Err(LightProofError::NotFromKnownSeal(seal.newest.height))
             }
-            Err(LightRefusal::Forked(height)) if !freezes => {
-                Err(LightRefusal::OtherHistory(height))
+            Err(LightProofError::Forked(height)) if !freezes => {
+                Err(LightProofError::OtherHistory(height))
             }
             followed => followed,
         }
     }
 
     /// The verified seal from which the first proof starts, and the seal of that proof.
-    fn start(&self, first: &ChainProof) -> Result<Vec<Known>, ChainRefusal> {
-        let from = |start: &Checkpoint| {
-            let known = start.known(self.page());
+    fn resolve_proof_base(&self, first: &ChainProof) -> Result<Vec<Known>, ChainRefusal> {
+        let from = |start: &VerifiedSealHead| {
+            let known = start.to_known(self.page());
             Ok(vec![known, first.check(&known)?])
         };
         let later = [&self.newest, &self.foot].into_iter().filter(|start| start.height > 0);
@@ -363,7 +363,7 @@ impl LightSeal {
     }
 
     /// The seal of a proof that was checked from `foot`.
-    fn at(&self, proof: &ChainProof, foot: &Known) -> Result<LightSeal, ChainRefusal> {
+    fn from_verified_proof(&self, proof: &ChainProof, foot: &Known) -> Result<LightSealState, ChainRefusal> {
         let below = proof.below.first().map_or(*foot, |(seal, _)| Known::seal(seal));
         let roll = Roll::read(deciding_excerpt(proof), &below.state_root);
         let roll = roll.map_err(|why| ChainRefusal::Roll { height: below.head.height, why })?;
@@ -371,16 +371,16 @@ impl LightSeal {
         let nodes: BTreeMap<&RawKey, RawKey> = commits
             .flat_map(|commit| commit.seats.iter().map(|key| (key, commit.node)))
             .collect_tree();
-        let mut signers = KnownRoster::of(&roll);
+        let mut signers = KnownRoster::from_roll(&roll);
         signers.seats.retain(|seat| nodes.contains_key(&seat.key));
         let earlier = self.signers.seats.iter().map(|seat| &seat.key).chain(&self.others);
         let others = earlier.filter(|key| !nodes.contains_key(key)).take(LIGHT_SEATS_MAX);
         let history: BTreeSet<(u64, Id)> =
-            self.history.iter().copied().chain(history_in(proof)).collect_tree();
+            self.history.iter().copied().chain(seal_ids_in_proof(proof)).collect_tree();
         let forgotten = history.len().saturating_sub(SEALS_REPLAYED_MAX);
-        Ok(LightSeal {
-            newest: Checkpoint::of(&Known::seal(&proof.seal)),
-            foot: Checkpoint::of(foot),
+        Ok(LightSealState {
+            newest: VerifiedSealHead::from_known(&Known::seal(&proof.seal)),
+            foot: VerifiedSealHead::from_known(foot),
             genesis: self.genesis,
             parameters: roll.parameters,
             nodes: signers.seats.iter().filter_map(|seat| nodes.get(&seat.key).copied()).collect(),
@@ -440,13 +440,13 @@ mod tests {
     /// N12 refuses: a seal that cannot have a quorum at the held seal.
     #[test]
     fn only_unknown_seats_lower_the_quorum() {
-        let is_followed = |known, signers| roster(known, 2).check(&roster(signers, 2), 9).is_ok();
+        let is_followed = |known, signers| roster(known, 2).check_quorum(&roster(signers, 2), 9).is_ok();
         assert!(is_followed(0..10, 3..10) && !is_followed(0..10, 4..20));
         assert!(is_followed(0..9, 3..10) && !is_followed(0..9, 4..20));
         assert!(is_followed(0..7, 3..10) && !is_followed(0..7, 4..20));
-        assert!(roster(0..10, 2).check(&roster(0..10, 1), 9).is_err());
+        assert!(roster(0..10, 2).check_quorum(&roster(0..10, 1), 9).is_err());
         let mut rejoined = roster(0..7, 2);
         rejoined.seats[0].joined_by.push(Id::ZERO);
-        assert!(roster(0..10, 2).check(&rejoined, 9).is_err());
+        assert!(roster(0..10, 2).check_quorum(&rejoined, 9).is_err());
     }
 }

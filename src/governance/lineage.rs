@@ -16,9 +16,9 @@ use crate::{key::RawKey, util::mutex::lock};
 #[derive(Default)]
 pub(super) struct LineageCache {
     tree: OnceLock<OperationTree>,
-    hindrances: OnceLock<BTreeMap<Id, Hindrance>>,
+    hindrances: OnceLock<BTreeMap<Id, BlockingOperation>>,
     /// The same for each name with several open operations.
-    entry_hindrances: Mutex<BTreeMap<Register, BTreeMap<Id, Hindrance>>>,
+    entry_hindrances: Mutex<BTreeMap<Register, BTreeMap<Id, BlockingOperation>>>,
     /// The operations that would bring each key into the roster.
     admissions: OnceLock<BTreeMap<RawKey, Vec<Id>>>,
 }
@@ -35,15 +35,15 @@ struct Ancestry {
 }
 
 impl Ancestry {
-    fn hindrance(self, child: &Proposal) -> Option<Hindrance> {
+    fn hindrance(self, child: &Proposal) -> Option<BlockingOperation> {
         let awaited = self.stalled.filter(|_| !child.is_addition()).or(self.open);
-        self.failed.map(Hindrance::FailedParent).or(awaited.map(Hindrance::OpenParent))
+        self.failed.map(BlockingOperation::FailedParent).or(awaited.map(BlockingOperation::OpenParent))
     }
 }
 
 /// Another operation that keeps an operation from taking effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Hindrance {
+pub(crate) enum BlockingOperation {
     /// It has its votes, replaces the same version, and takes precedence.
     Rival(Id),
     /// The operation builds on it, and it will not take effect.
@@ -120,14 +120,14 @@ impl Governance {
 
             let is_pending = matches!(self.state(proposal), State::Open | State::Passed)
                 && !self.is_abandoned(proposal)
-                && matches!(self.hindrance(proposal), None | Some(Hindrance::OpenParent(_)));
+                && matches!(self.find_blocking_operation(proposal), None | Some(BlockingOperation::OpenParent(_)));
             is_pending.then_some((*member, proposal))
         })
     }
 
     /// The operations that are expected to take effect in order: the operations that have their votes, and the open
     /// operations that `is_expected` selects.
-    fn expected(
+    fn expected_operations(
         &self,
         register: &Register,
         tree: &OperationTree,
@@ -141,12 +141,12 @@ impl Governance {
             let next = next.filter_map(|proposal| match self.state(proposal) {
                 State::Ratified | State::Passed if !self.awaits_nodes(proposal) => Some((true, proposal)),
                 // An addition that is held back counts like an open addition.
-                State::Open | State::Passed if !self.is_handover(proposal) && !proposal.is_taken_back() => {
+                State::Open | State::Passed if !self.is_founder_handover(proposal) && !proposal.is_taken_back() => {
                     (self.has_founders_approval(proposal) && is_expected(proposal)).then_some((false, proposal))
                 }
                 _ => None,
             });
-            let Some((_, best)) = next.max_by_key(|(has_votes, proposal)| (*has_votes, preference(proposal)))
+            let Some((_, best)) = next.max_by_key(|(has_votes, proposal)| (*has_votes, preference_key(proposal)))
             else {
                 break;
             };
@@ -159,7 +159,7 @@ impl Governance {
     /// The version on which a participant is added: the last change that has its votes or is an open addition, so that
     /// both can become final (G4).
     pub fn version_for_newcomer(&self) -> Id {
-        let path = self.expected(&Register::Roster, self.roster_tree(), &Proposal::is_addition);
+        let path = self.expected_operations(&Register::Roster, self.roster_tree(), &Proposal::is_addition);
         path.last().map_or(self.page.roster_version(), |last| last.statement.id())
     }
 
@@ -168,7 +168,7 @@ impl Governance {
     /// It follows the changes that have their votes. Unless it `is_independent`, a change of people also follows the open
     /// changes of people that its author approves, and an addition follows any open addition. It never follows a change
     /// that would make it impossible.
-    pub(crate) fn roster_parent(
+    pub(crate) fn choose_roster_parent(
         &self,
         author: &PublicKey,
         change: &RosterChange,
@@ -177,10 +177,10 @@ impl Governance {
         let is_of_rules = |change: &RosterChange| matches!(change, RosterChange::SetParameters(_));
         let follows = |open: &Proposal| {
             let is_approved =
-                open.cast_of(author).is_some_and(|cast| cast.choice == Choice::Approve);
+                open.vote_by(author).is_some_and(|cast| cast.choice == Choice::Approve);
             // An addition can be held back for ever, and the remedy is a removal.
             !is_independent
-                && (matches!(change, RosterChange::Add(_)) || !self.would_stall(open))
+                && (matches!(change, RosterChange::Add(_)) || !self.would_addition_stall_sealing(open))
                 && !is_of_rules(change)
                 && !open.roster_change().is_some_and(is_of_rules)
                 && (is_approved || open.is_addition() && matches!(change, RosterChange::Add(_)))
@@ -191,17 +191,17 @@ impl Governance {
         if self.roster_after(change).is_err() {
             return version;
         }
-        for earlier in self.expected(&Register::Roster, self.roster_tree(), &follows) {
+        for earlier in self.expected_operations(&Register::Roster, self.roster_tree(), &follows) {
             // New rules are made from the sealed rules, and would undo an earlier change of them.
             let first = earlier
                 .roster_change()
                 .filter(|first| !(is_of_rules(first) && is_of_rules(change)));
             let after = first.and_then(|first| match &reached {
-                Some((people, rules)) => roster::apply(people, rules, first).ok(),
+                Some((people, rules)) => roster::apply_change(people, rules, first).ok(),
                 None => self.roster_after(first).ok(),
             });
             reached = after.filter(|(people, rules)| {
-                people.power(author).is_some() && roster::check(people, rules, change).is_ok()
+                people.power(author).is_some() && roster::check_change(people, rules, change).is_ok()
             });
             if reached.is_none() {
                 break;
@@ -212,7 +212,7 @@ impl Governance {
     }
 
     /// The other operation that keeps this operation from taking effect, whatever its own votes.
-    pub(crate) fn hindrance(&self, proposal: &Proposal) -> Option<Hindrance> {
+    pub(crate) fn find_blocking_operation(&self, proposal: &Proposal) -> Option<BlockingOperation> {
         let id = proposal.statement.id();
         let register = proposal.register();
 
@@ -234,9 +234,9 @@ impl Governance {
     }
 
     /// The hindrances of all operations on a register.
-    fn hindrances(&self, register: &Register, tree: &OperationTree) -> BTreeMap<Id, Hindrance> {
+    fn hindrances(&self, register: &Register, tree: &OperationTree) -> BTreeMap<Id, BlockingOperation> {
         let mut winners = BTreeMap::new();
-        for accepted in self.expected(register, tree, &|_| false) {
+        for accepted in self.expected_operations(register, tree, &|_| false) {
             winners.insert(accepted.operation().change.parent(), accepted.statement.id());
         }
 
@@ -248,7 +248,7 @@ impl Governance {
             let rival = winners.get(&parent).copied().filter(|winner| *winner != id);
             let mut ancestry = ancestries.get(&parent).copied().unwrap_or_default();
 
-            if let Some(hindrance) = rival.map(Hindrance::Rival).or(ancestry.hindrance(proposal)) {
+            if let Some(hindrance) = rival.map(BlockingOperation::Rival).or(ancestry.hindrance(proposal)) {
                 hindrances.insert(id, hindrance);
             }
             if tree.children(&id).is_empty() {
@@ -258,7 +258,7 @@ impl Governance {
             match self.state(proposal) {
                 _ if rival.is_some() || self.is_abandoned(proposal) => ancestry.failed = Some(id),
                 State::Open => ancestry.open = ancestry.open.or(Some(id)),
-                State::Passed if self.would_stall(proposal) => ancestry.stalled = Some(id),
+                State::Passed if self.would_addition_stall_sealing(proposal) => ancestry.stalled = Some(id),
                 State::Ratified | State::Passed | State::Waiting => {}
                 _ => ancestry.failed = Some(id),
             }
@@ -270,6 +270,6 @@ impl Governance {
     /// Whether votes on an operation are in vain, because it builds on an operation that will not take effect.
     pub(crate) fn has_failed_parent(&self, proposal: &Proposal) -> bool {
         self.operations.contains_key(&proposal.operation().change.parent())
-            && matches!(self.hindrance(proposal), Some(Hindrance::FailedParent(_)))
+            && matches!(self.find_blocking_operation(proposal), Some(BlockingOperation::FailedParent(_)))
     }
 }

@@ -20,24 +20,24 @@ const REMOVALS_MAX: usize = 8;
 /// The distance between two sequences of one machine (choice: sequences are milliseconds, and a vote takes about as long).
 pub(crate) const SEQUENCE_STEP: u64 = 64;
 
-const MACHINE_ENTRY: &str = "machine:";
-const STAMPS_ENTRY: &str = "changed:";
+const MACHINE_ENTRY_PREFIX: &str = "machine:";
+const STAMPS_ENTRY_PREFIX: &str = "changed:";
 
 /// A machine's position on a circle of 65536 points. It selects the machine's slots (P5) and sequences (G11).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Lane(u16);
+pub(crate) struct MachineLane(u16);
 
-impl Lane {
+impl MachineLane {
     /// The lane of a machine that is not listed. Of 256 slots, it starts at the same slot as version 0.3.
-    pub(crate) fn derived(page: &Id, participant: &RawKey, node: &RawKey) -> Lane {
+    pub(crate) fn for_unlisted_machine(page: &Id, participant: &RawKey, node: &RawKey) -> MachineLane {
         let hash = Id::hash(&[&node.0, &participant.0, page.as_bytes()]);
-        Lane(u16::from_le_bytes([hash.as_bytes()[2], hash.as_bytes()[3]]))
+        MachineLane(u16::from_le_bytes([hash.as_bytes()[2], hash.as_bytes()[3]]))
     }
 
     /// The lane of a machine that signs on top of this presence.
-    pub(crate) fn of(page: &Id, presence: &Presence, node: &RawKey) -> Lane {
-        let listed = MachineList::of(presence).get(node).map(|machine| machine.lane);
-        listed.unwrap_or_else(|| Lane::derived(page, &presence.participant, node))
+    pub(crate) fn for_machine(page: &Id, presence: &Presence, node: &RawKey) -> MachineLane {
+        let listed = MachineList::from_presence(presence).get(node).map(|machine| machine.lane);
+        listed.unwrap_or_else(|| MachineLane::for_unlisted_machine(page, &presence.participant, node))
     }
 
     /// The first of `count` slots that the machine tries.
@@ -46,59 +46,59 @@ impl Lane {
     }
 
     /// The machine's smallest sequence that is at least `least`.
-    pub(crate) fn sequence(self, least: u64) -> u64 {
-        let ahead = (self.residue() + SEQUENCE_STEP - least % SEQUENCE_STEP) % SEQUENCE_STEP;
+    pub(crate) fn next_sequence(self, least: u64) -> u64 {
+        let ahead = (self.sequence_residue() + SEQUENCE_STEP - least % SEQUENCE_STEP) % SEQUENCE_STEP;
         least.saturating_add(ahead)
     }
 
-    fn residue(self) -> u64 {
+    fn sequence_residue(self) -> u64 {
         (u64::from(self.0) * SEQUENCE_STEP) >> u16::BITS
     }
 
     /// A lane in the middle quarter of the widest gap between the taken lanes. This lane selects the point there, so that
     /// machines which are added without knowing each other get different lanes.
-    pub(crate) fn between(self, taken: &[Lane]) -> Lane {
-        let gap_after = |lane: &Lane| {
+    pub(crate) fn pick_in_widest_gap(self, taken: &[MachineLane]) -> MachineLane {
+        let gap_after = |lane: &MachineLane| {
             let distances = taken.iter().map(|next| next.0.wrapping_sub(lane.0));
             (distances.filter(|distance| *distance > 0).min().unwrap_or(u16::MAX), lane.0)
         };
         let Some((gap, start)) = taken.iter().map(gap_after).max() else { return self };
-        Lane(start.wrapping_add(gap / 8 * 3 + self.0 % (gap / 4 + 1)))
+        MachineLane(start.wrapping_add(gap / 8 * 3 + self.0 % (gap / 4 + 1)))
     }
 }
 
 /// A machine that a presence lists.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Machine {
+pub(crate) struct ListedMachine {
     pub node: RawKey,
-    pub lane: Lane,
+    pub lane: MachineLane,
     /// The stamps of its addition and of its name.
     pub added: u64,
     pub named: u64,
     pub name: String,
 }
 
-impl Machine {
-    fn parse(entry: &str) -> Option<Machine> {
-        let mut words = entry.strip_prefix(MACHINE_ENTRY)?.splitn(5, ' ');
-        Some(Machine {
+impl ListedMachine {
+    fn parse(entry: &str) -> Option<ListedMachine> {
+        let mut words = entry.strip_prefix(MACHINE_ENTRY_PREFIX)?.splitn(5, ' ');
+        Some(ListedMachine {
             node: RawKey(*Id::from_hex(words.next()?)?.as_bytes()),
-            lane: Lane(words.next()?.parse().ok()?),
+            lane: MachineLane(words.next()?.parse().ok()?),
             added: words.next()?.parse().ok()?,
             named: words.next()?.parse().ok()?,
             name: words.next().filter(|name| super::presence::is_name(name))?.to_owned(),
         })
     }
 
-    fn entry(&self) -> String {
-        let Machine { node, lane, added, named, name } = self;
-        format!("{MACHINE_ENTRY}{} {} {added} {named} {name}", Id::from_bytes(node.0), lane.0)
+    fn to_entry(&self) -> String {
+        let ListedMachine { node, lane, added, named, name } = self;
+        format!("{MACHINE_ENTRY_PREFIX}{} {} {added} {named} {name}", Id::from_bytes(node.0), lane.0)
     }
 }
 
 /// When the parts of a presence were last changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Stamps {
+struct PresenceChangeStamps {
     sealing: u64,
     name: u64,
     lending: u64,
@@ -108,9 +108,9 @@ struct Stamps {
     removals: BTreeMap<u64, u64>,
 }
 
-impl Stamps {
-    fn parse(entry: &str) -> Option<Stamps> {
-        let mut words = entry.strip_prefix(STAMPS_ENTRY)?.split(' ');
+impl PresenceChangeStamps {
+    fn parse(entry: &str) -> Option<PresenceChangeStamps> {
+        let mut words = entry.strip_prefix(STAMPS_ENTRY_PREFIX)?.split(' ');
         let mut stamp = || words.next()?.parse::<u64>().ok();
         let sealing = stamp()?;
         let name = stamp()?;
@@ -120,7 +120,7 @@ impl Stamps {
             let (node, stamp) = word.split_once('=')?;
             Some((u64::from_str_radix(node, 16).ok()?, stamp.parse().ok()?))
         };
-        Some(Stamps {
+        Some(PresenceChangeStamps {
             sealing,
             name,
             lending,
@@ -129,14 +129,14 @@ impl Stamps {
         })
     }
 
-    fn entry(&self) -> String {
-        let Stamps { sealing, name, lending, forgotten, removals } = self;
-        let mut words = vec![format!("{STAMPS_ENTRY}{sealing} {name} {lending} {forgotten}")];
+    fn to_entry(&self) -> String {
+        let PresenceChangeStamps { sealing, name, lending, forgotten, removals } = self;
+        let mut words = vec![format!("{STAMPS_ENTRY_PREFIX}{sealing} {name} {lending} {forgotten}")];
         words.extend(removals.iter().map(|(node, stamp)| format!("{node:016x}={stamp}")));
         words.join(" ")
     }
 
-    fn removal(&self, node: &RawKey) -> Option<u64> {
+    fn removal_stamp(&self, node: &RawKey) -> Option<u64> {
         self.removals.get(&key_prefix(node)).copied()
     }
 
@@ -154,25 +154,25 @@ fn key_prefix(node: &RawKey) -> u64 {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MachineList {
     /// Oldest first.
-    pub machines: Vec<Machine>,
-    stamps: Stamps,
+    pub machines: Vec<ListedMachine>,
+    stamps: PresenceChangeStamps,
 }
 
 impl MachineList {
     /// Reads the entries of a presence. Without stamps, the presence itself has changed every part.
-    pub(crate) fn of(presence: &Presence) -> MachineList {
+    pub(crate) fn from_presence(presence: &Presence) -> MachineList {
         let entries = || presence.beacons.iter().map(String::as_str);
         let all = presence.sequence;
-        let unstamped = Stamps { sealing: all, name: all, lending: all, ..Stamps::default() };
+        let unstamped = PresenceChangeStamps { sealing: all, name: all, lending: all, ..PresenceChangeStamps::default() };
         MachineList {
-            machines: entries().filter_map(Machine::parse).take(MACHINES_MAX).collect(),
-            stamps: entries().find_map(Stamps::parse).unwrap_or(unstamped),
+            machines: entries().filter_map(ListedMachine::parse).take(MACHINES_MAX).collect(),
+            stamps: entries().find_map(PresenceChangeStamps::parse).unwrap_or(unstamped),
         }
     }
 
     /// Replaces the entries of a presence with this list.
-    pub(crate) fn write(mut self, presence: &mut Presence) {
-        let Stamps { removals, forgotten, .. } = &mut self.stamps;
+    pub(crate) fn write_to_presence(mut self, presence: &mut Presence) {
+        let PresenceChangeStamps { removals, forgotten, .. } = &mut self.stamps;
         while removals.len() > REMOVALS_MAX
             && let Some((stamp, prefix)) = removals.iter().map(|(node, at)| (*at, *node)).min()
         {
@@ -182,31 +182,31 @@ impl MachineList {
         self.machines.sort_by_key(|machine| (machine.added, machine.node));
         let entries = &mut presence.beacons;
         entries
-            .retain(|entry| !entry.starts_with(MACHINE_ENTRY) && !entry.starts_with(STAMPS_ENTRY));
-        entries.push(self.stamps.entry());
-        entries.extend(self.machines.iter().map(Machine::entry));
+            .retain(|entry| !entry.starts_with(MACHINE_ENTRY_PREFIX) && !entry.starts_with(STAMPS_ENTRY_PREFIX));
+        entries.push(self.stamps.to_entry());
+        entries.extend(self.machines.iter().map(ListedMachine::to_entry));
         presence.drop_surplus_endorsement();
         // Other software may have filled the presence. Naming a sealing node must not fail for that.
         presence.beacons.truncate(PRESENCE_BEACONS_MAX);
     }
 
-    pub(crate) fn get(&self, node: &RawKey) -> Option<&Machine> {
+    pub(crate) fn get(&self, node: &RawKey) -> Option<&ListedMachine> {
         self.machines.iter().find(|machine| machine.node == *node)
     }
 
     /// Whether a node was removed, and not added again.
     pub(crate) fn is_removed(&self, node: &RawKey) -> bool {
-        self.stamps.removal(node).is_some() && self.get(node).is_none()
+        self.stamps.removal_stamp(node).is_some() && self.get(node).is_none()
     }
 
     /// Adds a machine, with another lane or a numbered name if a listed machine has the same. Returns `false` if the list is full.
-    pub(crate) fn insert(&mut self, mut machine: Machine) -> bool {
+    pub(crate) fn insert(&mut self, mut machine: ListedMachine) -> bool {
         if self.machines.len() >= MACHINES_MAX {
             return false;
         }
-        let lanes: Vec<Lane> = self.machines.iter().map(|other| other.lane).collect();
-        if lanes.iter().any(|lane| lane.residue() == machine.lane.residue()) {
-            machine.lane = machine.lane.between(&lanes);
+        let lanes: Vec<MachineLane> = self.machines.iter().map(|other| other.lane).collect();
+        if lanes.iter().any(|lane| lane.sequence_residue() == machine.lane.sequence_residue()) {
+            machine.lane = machine.lane.pick_in_widest_gap(&lanes);
         }
         // The number has to fit into the longest name.
         let stem: String =
@@ -230,7 +230,7 @@ impl MachineList {
     fn union(&self, newer: &MachineList) -> MachineList {
         let one = &self.stamps;
         let other = &newer.stamps;
-        let mut stamps = Stamps {
+        let mut stamps = PresenceChangeStamps {
             sealing: one.sealing.max(other.sealing),
             name: one.name.max(other.name),
             lending: one.lending.max(other.lending),
@@ -238,11 +238,11 @@ impl MachineList {
             removals: one.removals.clone(),
         };
         other.removals.iter().for_each(|(prefix, stamp)| stamps.add_removal(*prefix, *stamp));
-        let mut machines: BTreeMap<RawKey, Machine> = BTreeMap::new();
+        let mut machines: BTreeMap<RawKey, ListedMachine> = BTreeMap::new();
         for (list, opposite) in [(self, newer), (newer, self)] {
             for machine in &list.machines {
                 let is_removed =
-                    stamps.removal(&machine.node).is_some_and(|at| at >= machine.added);
+                    stamps.removal_stamp(&machine.node).is_some_and(|at| at >= machine.added);
                 let may_be_forgotten = machine.added < opposite.stamps.forgotten
                     && opposite.get(&machine.node).is_none();
                 let is_renamed =
@@ -252,7 +252,7 @@ impl MachineList {
                 }
             }
         }
-        let mut machines: Vec<Machine> = machines.into_values().collect();
+        let mut machines: Vec<ListedMachine> = machines.into_values().collect();
         machines.sort_by_key(|machine| machine.added);
         let mut union = MachineList { machines: Vec::new(), stamps };
         for machine in machines {
@@ -270,7 +270,7 @@ pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
 impl Presence {
     /// The listed machines other than the sealing node.
     pub(crate) fn further_machines(&self) -> Vec<RawKey> {
-        let listed = self.beacons.iter().filter_map(|entry| Machine::parse(entry));
+        let listed = self.beacons.iter().filter_map(|entry| ListedMachine::parse(entry));
         let nodes = listed.take(MACHINES_MAX).map(|machine| machine.node);
         nodes.filter(|node| !self.node.contains(node)).collect()
     }
@@ -283,35 +283,35 @@ impl Presence {
 
     /// Whether the list of machines has this node.
     pub(crate) fn lists_machine(&self, node: &PublicKey) -> bool {
-        MachineList::of(self).get(&node.raw()).is_some()
+        MachineList::from_presence(self).get(&node.raw()).is_some()
     }
 
     /// Whether the presence was signed by a version that lists machines.
     pub(crate) fn has_stamps(&self) -> bool {
-        self.beacons.iter().any(|entry| entry.starts_with(STAMPS_ENTRY))
+        self.beacons.iter().any(|entry| entry.starts_with(STAMPS_ENTRY_PREFIX))
     }
 
     /// Stamps the parts in which this presence differs from the presence that it was made from.
     pub(crate) fn stamp_changes(&mut self, before: &Presence) {
-        let mut list = MachineList::of(self);
-        let Stamps { sealing, name, lending, .. } = &mut list.stamps;
-        for (stamp, is_same) in [sealing, name, lending].into_iter().zip(self.same_parts(before)) {
+        let mut list = MachineList::from_presence(self);
+        let PresenceChangeStamps { sealing, name, lending, .. } = &mut list.stamps;
+        for (stamp, is_same) in [sealing, name, lending].into_iter().zip(self.compare_settings(before)) {
             if !is_same {
                 *stamp = self.sequence;
             }
         }
-        list.write(self);
+        list.write_to_presence(self);
     }
 
     /// Whether two presences differ at most in their sequences and stamps.
     pub(crate) fn has_same_settings(&self, other: &Presence) -> bool {
-        self.same_parts(other) == [true; 3]
+        self.compare_settings(other) == [true; 3]
             && self.successor() == other.successor()
-            && MachineList::of(self).machines == MachineList::of(other).machines
+            && MachineList::from_presence(self).machines == MachineList::from_presence(other).machines
     }
 
     /// Whether the sealing node, the name and the lending are the same.
-    fn same_parts(&self, other: &Presence) -> [bool; 3] {
+    fn compare_settings(&self, other: &Presence) -> [bool; 3] {
         [
             self.node == other.node && self.seat_lent_to() == other.seat_lent_to(),
             self.chosen_name() == other.chosen_name(),
@@ -325,37 +325,37 @@ impl Presence {
     }
 
     /// Takes the sealing node of another presence, with its stamp.
-    pub(crate) fn take_sealing(&mut self, from: &Presence) {
+    pub(crate) fn copy_sealing_node_from(&mut self, from: &Presence) {
         self.node.clone_from(&from.node);
         self.set_addresses(&from.addresses());
         self.set_seat_lent_to(from.seat_lent_to());
         self.beacons.retain(|entry| entry != OLD_NODE_LOST);
         self.beacons.extend(from.replaces_lost_node().then(|| OLD_NODE_LOST.to_owned()));
-        let mut list = MachineList::of(self);
-        list.stamps.sealing = MachineList::of(from).stamps.sealing;
-        list.write(self);
+        let mut list = MachineList::from_presence(self);
+        list.stamps.sealing = MachineList::from_presence(from).stamps.sealing;
+        list.write_to_presence(self);
     }
 
     /// This presence with the changes of an older presence that its signer did not know.
     ///
     /// In each part the later change wins, but a removal wins over everything that the removed machine did meanwhile.
-    pub(crate) fn merged_with(&self, older: &Presence) -> Presence {
-        let old = MachineList::of(older);
-        let new = MachineList::of(self);
+    pub(crate) fn merge_with_older(&self, older: &Presence) -> Presence {
+        let old = MachineList::from_presence(older);
+        let new = MachineList::from_presence(self);
         let mut union = old.union(&new);
         let names_removed = |presence: &Presence, list: &MachineList| {
             presence.node.iter().any(|node| {
-                union.is_removed(node) && union.stamps.removal(node) > list.stamps.removal(node)
+                union.is_removed(node) && union.stamps.removal_stamp(node) > list.stamps.removal_stamp(node)
             })
         };
         let is_old_removed = names_removed(older, &old);
         let is_new_removed = names_removed(self, &new);
         let mut merged = self.clone();
         if is_new_removed && !is_old_removed {
-            merged.take_sealing(older);
+            merged.copy_sealing_node_from(older);
             union.stamps.sealing = union.stamps.sealing.saturating_add(1);
         } else if is_old_removed == is_new_removed && old.stamps.sealing > new.stamps.sealing {
-            merged.take_sealing(older);
+            merged.copy_sealing_node_from(older);
         }
         if old.stamps.name > new.stamps.name {
             merged.set_name(older.chosen_name());
@@ -363,7 +363,7 @@ impl Presence {
         if old.stamps.lending > new.stamps.lending {
             (merged.away, merged.until) = (older.away.clone(), older.until);
         }
-        union.write(&mut merged);
+        union.write_to_presence(&mut merged);
         merged.merge_endorsement(older);
         merged
     }

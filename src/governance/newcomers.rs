@@ -34,7 +34,7 @@ impl Governance {
     }
 
     /// Whether this is the next addition, and would take the quorum from the nodes while an earlier newcomer has no node.
-    pub(super) fn would_stall(&self, proposal: &Proposal) -> bool {
+    pub(super) fn would_addition_stall_sealing(&self, proposal: &Proposal) -> bool {
         let Some(power) = proposal.added_power() else { return false };
         if proposal.operation().change.parent() != self.page.roster_version() {
             return false;
@@ -50,11 +50,11 @@ impl Governance {
 
     /// Whether an addition has its votes, and no change of the roster is sealed because that addition waits for nodes.
     pub(crate) fn holds_back_addition(&self) -> bool {
-        let next = self.walk_to_replay(&Register::Roster);
+        let next = self.find_chain_for_replay(&Register::Roster);
         let next = next.first().and_then(|id| self.operations.get(id));
 
-        next.is_some_and(|next| self.would_stall(next))
-            && self.walk_to_seal(&Register::Roster).is_empty()
+        next.is_some_and(|next| self.would_addition_stall_sealing(next))
+            && self.find_sealable_chain(&Register::Roster).is_empty()
     }
 
     /// The batch that has admitted a participant, if its remaining additions need her approval.
@@ -67,14 +67,14 @@ impl Governance {
         let is_due = |statement: &&Statement| {
             statement.as_batch().is_some_and(|batch| {
                 batch.operations.binary_search(&own).is_ok()
-                    && self.needs_newcomer(&batch.operations, newcomer)
+                    && self.needs_newcomer_vote(&batch.operations, newcomer)
             })
         };
         self.batches().find(is_due).map(Statement::id)
     }
 
     /// Whether the unsealed operations of a sorted batch are additions that only lack the votes of its newcomers.
-    fn needs_newcomer(&self, batch: &[Id], newcomer: &PublicKey) -> bool {
+    fn needs_newcomer_vote(&self, batch: &[Id], newcomer: &PublicKey) -> bool {
         let mut admitted = Vec::new();
         let mut sealed = OrdSet::<Id>::new();
         for (key, power) in self.page.roster().iter() {
@@ -90,7 +90,7 @@ impl Governance {
             // A vote on the batch would also count for an operation that has not arrived.
             let Some(proposal) = self.operations.get(id) else { return false };
             let Some(power) = proposal.added_power() else { return false };
-            if proposal.cast_of(newcomer).is_some() || !self.has_passed_without(proposal, &admitted)
+            if proposal.vote_by(newcomer).is_some() || !self.has_passed_without(proposal, &admitted)
             {
                 return false;
             }
@@ -114,7 +114,7 @@ impl Governance {
 
         for (key, power) in newcomers {
             let units = u128::from(*power) * POWER_UNITS;
-            let choice = proposal.cast_of(key).map(|cast| cast.choice);
+            let choice = proposal.vote_by(key).map(|cast| cast.choice);
             let has_approved = choice == Some(Choice::Approve);
 
             tally.total = tally.total.saturating_sub(units);

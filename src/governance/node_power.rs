@@ -35,7 +35,7 @@ impl Seating {
     /// Adds up all seats of a page: for each its power, and the nodes that its presences name.
     pub fn of(seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>) -> Seating {
         let mut seating = Seating::default();
-        seats.into_iter().for_each(|(power, nodes)| seating.take(nodes, power));
+        seats.into_iter().for_each(|(power, nodes)| seating.add_seat(nodes, power));
         seating
     }
 
@@ -58,12 +58,12 @@ impl Seating {
     }
 
     /// Whether a seat names this node, or a participant lists it as a further machine.
-    pub(crate) fn includes(&self, node: &PublicKey) -> bool {
-        self.names(node) || self.listing(node).next().is_some()
+    pub(crate) fn includes_node(&self, node: &PublicKey) -> bool {
+        self.names(node) || self.participants_listing(node).next().is_some()
     }
 
     /// The participants that list this node as a further machine.
-    pub(crate) fn listing(&self, node: &PublicKey) -> impl Iterator<Item = PublicKey> + use<'_> {
+    pub(crate) fn participants_listing(&self, node: &PublicKey) -> impl Iterator<Item = PublicKey> + use<'_> {
         let rows = self
             .by_machine
             .range((node.raw(), RawKey([0; 32]))..=(node.raw(), RawKey([u8::MAX; 32])));
@@ -112,8 +112,8 @@ impl Seating {
     }
 
     /// Adds a seat of this power, whose presences name these nodes.
-    pub(super) fn take(&mut self, nodes: [Option<PublicKey>; 2], power: u64) {
-        let speakers = speakers(nodes);
+    pub(super) fn add_seat(&mut self, nodes: [Option<PublicKey>; 2], power: u64) {
+        let speakers = seat_index_keys(nodes);
         if speakers[0].is_some() {
             self.power += power;
         }
@@ -125,9 +125,9 @@ impl Seating {
     }
 
     /// Removes such a seat. A seat that was never added is ignored: that happens between two
-    /// rosters (see `Governance::close`), after which all are added up again.
-    pub(super) fn leave(&mut self, nodes: [Option<PublicKey>; 2], power: u64) {
-        let speakers = speakers(nodes);
+    /// rosters (see `Governance::advance_to_next_seal`), after which all are added up again.
+    pub(super) fn remove_seat(&mut self, nodes: [Option<PublicKey>; 2], power: u64) {
+        let speakers = seat_index_keys(nodes);
         if speakers[0].is_some() {
             self.power = self.power.saturating_sub(power);
         }
@@ -143,7 +143,7 @@ impl Seating {
 }
 
 /// The keys under which a seat that names these nodes is listed.
-fn speakers([sealed, newer]: [Option<PublicKey>; 2]) -> [Option<Speakers>; 2] {
+fn seat_index_keys([sealed, newer]: [Option<PublicKey>; 2]) -> [Option<Speakers>; 2] {
     match (sealed, newer) {
         (Some(one), Some(other)) if one != other => {
             [Some((one, Some(other))), Some((other, Some(one)))]
@@ -175,16 +175,16 @@ mod tests {
         assert_eq!(of(&seating, a), [(false, 2, 12), (true, 2, 24)]);
         assert_eq!(of(&seating, b), [(true, 2, 24)]);
         let before = seating.clone();
-        seating.leave([a, b], 11);
-        seating.take([b, b], 11);
+        seating.remove_seat([a, b], 11);
+        seating.add_seat([b, b], 11);
         assert_eq!(seating.power(), 36);
         assert_eq!(of(&seating, b), [(false, 1, 11), (true, 1, 13)]);
         assert_eq!(before.changes(&seating).len(), 2, "of the pair, and of one alone");
         for (power, nodes) in [(5, [a, None]), (7, [a, a]), (13, [b, a]), (11, [b, b])] {
-            seating.leave(nodes, power);
+            seating.remove_seat(nodes, power);
         }
         assert_eq!(seating, Seating::default());
-        seating.leave([a, b], 1);
+        seating.remove_seat([a, b], 1);
         assert_eq!(seating, Seating::default());
     }
 }

@@ -176,16 +176,16 @@ impl RosterChange {
 }
 
 /// How a code with an agreement begins.
-const ACCEPTANCE: &str = "accept:";
+const ACCEPTANCE_CODE_PREFIX: &str = "accept:";
 
 /// Writes a new participant's agreement as a code.
 pub fn write_acceptance(acceptance: &Signature) -> String {
-    format!("{ACCEPTANCE}{}", BASE64URL_NOPAD.encode(&acceptance.0))
+    format!("{ACCEPTANCE_CODE_PREFIX}{}", BASE64URL_NOPAD.encode(&acceptance.0))
 }
 
 /// Reads such a code. An operation with it is checked for its key and page.
 pub fn read_acceptance(code: &str) -> Option<Signature> {
-    let bytes = BASE64URL_NOPAD.decode(code.strip_prefix(ACCEPTANCE)?.as_bytes()).ok()?;
+    let bytes = BASE64URL_NOPAD.decode(code.strip_prefix(ACCEPTANCE_CODE_PREFIX)?.as_bytes()).ok()?;
     bytes.try_into().ok().map(Signature)
 }
 

@@ -24,16 +24,16 @@ pub(crate) mod rule;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use registry::{OpenChange, Registry};
+pub(crate) use registry::{OpenChange, OwnerRegistry};
 
 /// The label below which a page records its owners, in wire form.
-const LABEL: &[u8] = b"\x07_owners";
-const DATE: &str = "date=";
-const STATE: &str = "state=";
+const OWNERS_LABEL: &[u8] = b"\x07_owners";
+const DATE_PREFIX: &str = "date=";
+const STATE_PREFIX: &str = "state=";
 
 /// How the author of a request stands to the requested name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Standing {
+pub(crate) enum AuthorRelation {
     // In ascending need of attention. A request for several names has the greatest standing of its parts.
     FromOwner,
     /// From the owner, who gives the name to this key.
@@ -64,28 +64,28 @@ pub(crate) struct OwnerRecord {
     pub state: Option<u128>,
 }
 
-impl Standing {
+impl AuthorRelation {
     /// Whether the author owns the name. `None` if it has no owner.
     pub(crate) fn is_from_owner(self) -> Option<bool> {
         match self {
-            Standing::FromOwner
-            | Standing::HandsOver(_)
-            | Standing::GivesUp
-            | Standing::Outdated => Some(true),
-            Standing::NotFromOwner(_) | Standing::WritesOwner => Some(false),
-            Standing::Free | Standing::Unowned | Standing::CannotBeOwned => None,
+            AuthorRelation::FromOwner
+            | AuthorRelation::HandsOver(_)
+            | AuthorRelation::GivesUp
+            | AuthorRelation::Outdated => Some(true),
+            AuthorRelation::NotFromOwner(_) | AuthorRelation::WritesOwner => Some(false),
+            AuthorRelation::Free | AuthorRelation::Unowned | AuthorRelation::CannotBeOwned => None,
         }
     }
 }
 
 impl OwnerRecord {
     /// A record with nothing but the key.
-    pub(crate) fn bare(key: PublicKey) -> OwnerRecord {
+    pub(crate) fn from_key(key: PublicKey) -> OwnerRecord {
         OwnerRecord { key, date: Timestamp(0), state: None }
     }
 
     /// Reads an entry with exactly one TXT record, whose first string is a key. Unknown strings are skipped.
-    pub(crate) fn read(sets: &[RecordSet]) -> Option<OwnerRecord> {
+    pub(crate) fn from_record_sets(sets: &[RecordSet]) -> Option<OwnerRecord> {
         let set = sets.iter().find(|set| set.rtype == RecordType::TXT)?;
         let [Rdata(data)] = &set.rdata[..] else { return None };
         let mut rest: &[u8] = data;
@@ -95,11 +95,11 @@ impl OwnerRecord {
             rest = after;
             Some(std::str::from_utf8(string).unwrap_or_default())
         });
-        let mut record = OwnerRecord::bare(PublicKey::parse(strings.next()?).ok()?);
+        let mut record = OwnerRecord::from_key(PublicKey::parse(strings.next()?).ok()?);
         for string in strings {
-            if let Some(date) = string.strip_prefix(DATE) {
+            if let Some(date) = string.strip_prefix(DATE_PREFIX) {
                 record.date = Timestamp(date.parse().ok()?);
-            } else if let Some(state) = string.strip_prefix(STATE) {
+            } else if let Some(state) = string.strip_prefix(STATE_PREFIX) {
                 record.state = Some(u128::from_str_radix(state, 16).ok()?);
             }
         }
@@ -107,9 +107,9 @@ impl OwnerRecord {
     }
 
     /// The entry that holds this record.
-    pub(crate) fn sets(&self) -> Vec<RecordSet> {
-        let date = (self.date.0 > 0).then(|| format!("{DATE}{}", self.date.0));
-        let state = self.state.map(|state| format!("{STATE}{state:032x}"));
+    pub(crate) fn to_record_sets(&self) -> Vec<RecordSet> {
+        let date = (self.date.0 > 0).then(|| format!("{DATE_PREFIX}{}", self.date.0));
+        let state = self.state.map(|state| format!("{STATE_PREFIX}{state:032x}"));
         let mut data = Vec::new();
         for string in [Some(self.key.to_string()), date, state].into_iter().flatten() {
             data.push(string.len() as u8);
@@ -124,31 +124,31 @@ impl OwnerRecord {
 }
 
 /// The name that records the owner of `name`. `None` if `name` can never have an owner.
-pub(crate) fn record_name(name: &Owner, page: &Name) -> Option<Owner> {
-    if name.is_apex() || name.is_wildcard() || recorded_name(name).is_some() {
+pub(crate) fn owner_record_name(name: &Owner, page: &Name) -> Option<Owner> {
+    if name.is_apex() || name.is_wildcard() || owned_name_for_record(name).is_some() {
         return None;
     }
-    Owner::from_wire(&[name.wire(), LABEL].concat()).ok().filter(|record| record.at(page).is_ok())
+    Owner::from_wire(&[name.wire(), OWNERS_LABEL].concat()).ok().filter(|record| record.at(page).is_ok())
 }
 
 /// The name whose owner is recorded at `record`. `None` unless `record` is at or below `_owners`.
-pub(crate) fn recorded_name(record: &Owner) -> Option<Owner> {
-    let labels = record.wire().strip_suffix(LABEL)?;
-    (record.labels().next_back() == Some(&LABEL[1..])).then(|| Owner::from_wire(labels).ok())?
+pub(crate) fn owned_name_for_record(record: &Owner) -> Option<Owner> {
+    let labels = record.wire().strip_suffix(OWNERS_LABEL)?;
+    (record.labels().next_back() == Some(&OWNERS_LABEL[1..])).then(|| Owner::from_wire(labels).ok())?
 }
 
 /// The key in the [`nearest_record`].
-pub(crate) fn recorded_key(page: &Governance, name: &Owner) -> Option<PublicKey> {
+pub(crate) fn nearest_owner_key(page: &Governance, name: &Owner) -> Option<PublicKey> {
     nearest_record(page, name).map(|record| record.key)
 }
 
 /// The nearest record at or above a name. For `NAME._owners` it is the record of `NAME`.
 ///
-/// It reads two entries for each label. Unlike [`Registry`], it does not look for other people's names below.
+/// It reads two entries for each label. Unlike [`OwnerRegistry`], it does not look for other people's names below.
 pub(crate) fn nearest_record(page: &Governance, name: &Owner) -> Option<OwnerRecord> {
-    upwards(&recorded_name(name).unwrap_or_else(|| name.clone())).find_map(|name| {
-        let record = page.ratified(&record_name(&name, page.page().name())?).0;
-        let record = OwnerRecord::read(record.as_slice())?;
+    name_and_ancestors(&owned_name_for_record(name).unwrap_or_else(|| name.clone())).find_map(|name| {
+        let record = page.ratified(&owner_record_name(&name, page.page().name())?).0;
+        let record = OwnerRecord::from_record_sets(record.as_slice())?;
         let origin = origin_version(&page.page().id(), &name);
         let is_deleted =
             page.ratified(&name).0.is_empty() && page.version(&Register::Entry(name)) != origin;
@@ -157,11 +157,11 @@ pub(crate) fn nearest_record(page: &Governance, name: &Owner) -> Option<OwnerRec
 }
 
 /// A name and the names above it, without the apex.
-fn upwards(name: &Owner) -> impl Iterator<Item = Owner> + use<> {
+fn name_and_ancestors(name: &Owner) -> impl Iterator<Item = Owner> + use<> {
     std::iter::successors(Some(name.clone()), Owner::parent).filter(|name| !name.is_apex())
 }
 
 /// Whether `name` is `top` or below it.
-fn is_within(name: &Owner, top: &Owner) -> bool {
-    name.wire().ends_with(top.wire()) && upwards(name).any(|above| above == *top)
+fn is_at_or_below(name: &Owner, top: &Owner) -> bool {
+    name.wire().ends_with(top.wire()) && name_and_ancestors(name).any(|above| above == *top)
 }

@@ -56,11 +56,11 @@ pub struct Refusing {
 
 /// A well-formed petition with a valid signature. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Petition(Arc<Signed<Asking>>);
+pub struct Petition(Arc<SignedMessage<Asking>>);
 
 /// A well-formed refusal of a petition, with a valid signature. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal(Arc<Signed<Refusing>>);
+pub struct Refusal(Arc<SignedMessage<Refusing>>);
 
 /// Why bytes are not a petition or a refusal, or not one for this page.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -84,7 +84,7 @@ impl From<WrongSignature> for PetitionRefusal {
 
 /// The parts that petitions and refusals share.
 #[derive(Debug, PartialEq, Eq)]
-struct Signed<T> {
+struct SignedMessage<T> {
     id: Id,
     page: Id,
     author: PublicKey,
@@ -93,15 +93,15 @@ struct Signed<T> {
 }
 
 /// A body that is signed by the author it names.
-trait Body: Serialize + for<'de> Deserialize<'de> {
+trait SignedBody: Serialize + for<'de> Deserialize<'de> {
     const KIND: Kind;
     /// The size limit, without the envelope.
     const BYTES_MAX: usize;
     fn author(&self) -> RawKey;
-    fn words(&self) -> &str;
+    fn message_text(&self) -> &str;
 }
 
-impl Body for Asking {
+impl SignedBody for Asking {
     const KIND: Kind = Kind::Petition;
     const BYTES_MAX: usize = PETITION_BYTES_MAX;
 
@@ -109,12 +109,12 @@ impl Body for Asking {
         self.author
     }
 
-    fn words(&self) -> &str {
+    fn message_text(&self) -> &str {
         &self.words
     }
 }
 
-impl Body for Refusing {
+impl SignedBody for Refusing {
     const KIND: Kind = Kind::Refusal;
     const BYTES_MAX: usize = REFUSAL_BYTES_MAX;
 
@@ -122,30 +122,30 @@ impl Body for Refusing {
         self.participant
     }
 
-    fn words(&self) -> &str {
+    fn message_text(&self) -> &str {
         &self.words
     }
 }
 
-impl<T: Body> Signed<T> {
+impl<T: SignedBody> SignedMessage<T> {
     /// Reads and checks everything but the signature.
-    fn read(bytes: &[u8]) -> Result<(Signed<T>, Envelope), PetitionRefusal> {
+    fn parse_unverified(bytes: &[u8]) -> Result<(SignedMessage<T>, Envelope), PetitionRefusal> {
         let envelope = Envelope::decode(bytes, T::BYTES_MAX + ENVELOPE_BYTES)?;
         if envelope.kind != T::KIND as u8 {
             return Err(PetitionRefusal::OtherKind { found: envelope.kind, expected: T::KIND });
         }
         let body: T = codec::decode(&envelope.body.0, T::BYTES_MAX)?;
-        if body.words().len() > REASON_BYTES_MAX {
-            return Err(PetitionRefusal::WordsTooLong(body.words().len()));
+        if body.message_text().len() > REASON_BYTES_MAX {
+            return Err(PetitionRefusal::WordsTooLong(body.message_text().len()));
         }
         let author = PublicKey::admit(body.author())?;
         let id = envelope.id(T::KIND);
-        let signed = Signed { id, page: envelope.page, author, body, bytes: bytes.to_vec() };
+        let signed = SignedMessage { id, page: envelope.page, author, body, bytes: bytes.to_vec() };
         Ok((signed, envelope))
     }
 }
 
-/// Gives a public wrapper of [`Signed`] the methods that petitions and refusals share.
+/// Gives a public wrapper of [`SignedMessage`] the methods that petitions and refusals share.
 macro_rules! signed_methods {
     ($wrapper:ident, $body:ident) => {
         impl $wrapper {
@@ -162,7 +162,7 @@ macro_rules! signed_methods {
             /// # Errors
             /// The first [`PetitionRefusal`] found.
             pub fn admit(bytes: &[u8]) -> Result<Self, PetitionRefusal> {
-                let (signed, envelope) = Signed::<$body>::read(bytes)?;
+                let (signed, envelope) = SignedMessage::<$body>::parse_unverified(bytes)?;
                 envelope.verify($body::KIND, &signed.author)?;
                 Ok(Self(Arc::new(signed)))
             }
@@ -173,7 +173,7 @@ macro_rules! signed_methods {
             /// # Errors
             /// Any [`PetitionRefusal`] except a signature error.
             pub fn reopen(bytes: &[u8]) -> Result<Self, PetitionRefusal> {
-                Ok(Self(Arc::new(Signed::read(bytes)?.0)))
+                Ok(Self(Arc::new(SignedMessage::parse_unverified(bytes)?.0)))
             }
 
             /// The id (P3).
@@ -222,7 +222,7 @@ impl Petition {
 
     /// The join request that the petition carries, if it is one.
     pub fn joining(&self) -> Option<Joining> {
-        Joining::read(self)
+        Joining::from_petition(self)
     }
 
     /// The requested change.

@@ -123,19 +123,19 @@ impl Presence {
 
     /// The name that the participant gives itself. It proves nothing: two may choose the same.
     pub fn name(&self) -> Option<&str> {
-        let name = self.beacons.iter().find_map(|row| row.strip_prefix(NAME_ROW))?;
+        let name = self.beacons.iter().find_map(|row| row.strip_prefix(NAME_ROW_PREFIX))?;
         is_name(name).then_some(name)
     }
 
     /// Whether the participant has chosen a name, or to have none.
     pub(crate) fn has_chosen_name(&self) -> bool {
-        self.beacons.iter().any(|row| row.starts_with(NAME_ROW))
+        self.beacons.iter().any(|row| row.starts_with(NAME_ROW_PREFIX))
     }
 
     /// Sets that name, or none. An empty one notes that the participant wants none.
     pub fn set_name(&mut self, name: Option<&str>) {
-        self.beacons.retain(|row| !row.starts_with(NAME_ROW));
-        self.beacons.extend(name.map(|name| format!("{NAME_ROW}{name}")));
+        self.beacons.retain(|row| !row.starts_with(NAME_ROW_PREFIX));
+        self.beacons.extend(name.map(|name| format!("{NAME_ROW_PREFIX}{name}")));
     }
 
     /// Whether the participant's power is lent while the newest seal has this time (G10).
@@ -145,7 +145,7 @@ impl Presence {
 }
 
 /// How the row with a participant's name begins. Version 0.1 nodes keep it among the beacons and ignore it.
-const NAME_ROW: &str = "name:";
+const NAME_ROW_PREFIX: &str = "name:";
 
 /// Whether a text can be a person's name. Controls, marks that change the direction of writing, and what looks like a key are
 /// left out.

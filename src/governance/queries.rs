@@ -120,8 +120,8 @@ impl Governance {
         let track = proposal.operation().change.track();
         let is_rival = move |other: &&Proposal| {
             other.operation().change.track() == track
-                && !self.is_below(proposal, other)
-                && !self.is_below(other, proposal)
+                && !self.is_ancestor_or_same(proposal, other)
+                && !self.is_ancestor_or_same(other, proposal)
         };
 
         let ids: Box<dyn Iterator<Item = &'a Id> + 'a> = match register {
@@ -138,10 +138,10 @@ impl Governance {
     }
 
     /// Whether `upper` is `lower`, or builds on it within the longest possible chain of an entry.
-    fn is_below(&self, lower: &Proposal, upper: &Proposal) -> bool {
+    fn is_ancestor_or_same(&self, lower: &Proposal, upper: &Proposal) -> bool {
         let low = lower.statement.id();
         let up = upper.statement.id();
-        let versions = std::iter::successors(Some(up), |id| self.parent(id));
+        let versions = std::iter::successors(Some(up), |id| self.parent_version(id));
         versions.take(SOFT_CHAIN_MAX + 1).any(|version| version == low)
     }
 
@@ -165,7 +165,7 @@ impl Governance {
         let Some(range) = Id::with_hex_prefix(prefix) else { return Vec::new() };
         let operations = self.operations.range(range.clone()).map(|(id, _)| id);
         let batches = self.batches.range(range.clone()).map(|(id, _)| id);
-        operations.chain(batches).chain(self.past.closed_in(range)).copied().collect()
+        operations.chain(batches).chain(self.past.ended_in_id_range(range)).copied().collect()
     }
 
     /// The sequence that the next ballot of `voter` must have.
@@ -180,7 +180,7 @@ impl Governance {
     pub fn is_taken(&self, author: &PublicKey, kind: Kind, slot: u32, base: &Id) -> bool {
         let is_older = *base != self.page.seal();
         let is_reusable =
-            |contenders| self.past.time(base).is_some_and(|time| self.can_reuse(contenders, time));
+            |contenders| self.past.time(base).is_some_and(|time| self.can_reuse_slot(contenders, time));
         self.slots.get(&(*author, kind, slot)).is_some_and(|contenders| !is_reusable(contenders))
             || is_older && self.past.is_used(*base, *author, kind, slot)
     }
@@ -203,18 +203,18 @@ impl Governance {
         };
         let presence = self.presence(author).and_then(Statement::as_presence);
         let list =
-            presence.filter(|_| !self.page.is_demonstration()).map(machines::MachineList::of);
+            presence.filter(|_| !self.page.is_demonstration()).map(machines::MachineList::from_presence);
         let lane = list.and_then(|list| Some(list.get(&node.raw())?.lane));
         let from = |kind, slots, count| {
             let first = lane.map_or(chance, |lane| lane.first_slot(slots));
-            self.free_from(author, kind, base, first).take(count).collect()
+            self.free_slots_from(author, kind, base, first).take(count).collect()
         };
         let slots = self.page.parameters().open_operations_max;
         [from(Kind::Operation, slots, operations), from(Kind::Batch, BATCH_SLOTS, batches)]
     }
 
     /// The free slots of this kind, counted round from a place on.
-    pub(crate) fn free_from(
+    pub(crate) fn free_slots_from(
         &self,
         author: &PublicKey,
         kind: Kind,
@@ -237,35 +237,35 @@ impl Governance {
     /// The lowest free slots of `author` for operations, at most `count`.
     #[cfg(test)]
     pub fn free_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
-        self.free_from(author, Kind::Operation, &self.page.seal(), 0).take(count).collect()
+        self.free_slots_from(author, Kind::Operation, &self.page.seal(), 0).take(count).collect()
     }
 
     /// The lowest free slots of `author` for batches, at most `count`.
     #[cfg(test)]
     pub fn free_batch_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
-        self.free_from(author, Kind::Batch, &self.page.seal(), 0).take(count).collect()
+        self.free_slots_from(author, Kind::Batch, &self.page.seal(), 0).take(count).collect()
     }
 
     /// The power of a caster's ballot on an operation, lent power included (G7).
     pub fn absorbed(&self, proposal: &Proposal, voter: &PublicKey) -> Option<lending::Absorbed> {
-        proposal.flow.absorbed(&self.lending, self.position(voter)?)
+        proposal.flow.absorbed(&self.lending, self.roster_position(voter)?)
     }
 
     /// The tally that an operation would have if these participants approved it (G7).
-    pub(crate) fn tally_with(
+    pub(crate) fn tally_with_approvals(
         &self,
         proposal: &Proposal,
         voters: &mut dyn Iterator<Item = &PublicKey>,
     ) -> Tally {
         let mut flow = proposal.flow.clone();
-        for position in voters.filter_map(|voter| self.position(voter)) {
+        for position in voters.filter_map(|voter| self.roster_position(voter)) {
             flow.cast(&self.lending, position, Some(Choice::Approve));
         }
         flow.tally()
     }
 
     /// Whether a participant who lends power has not voted on an operation.
-    pub(crate) fn has_lent_power(&self, proposal: &Proposal) -> bool {
+    pub(crate) fn has_non_voting_lender(&self, proposal: &Proposal) -> bool {
         let mut lenders = self.lending.lenders();
         lenders.any(|(position, _)| proposal.flow.absorbed(&self.lending, position).is_none())
     }
@@ -314,12 +314,12 @@ impl Governance {
     /// The power of each seat, with the nodes that may sign for it.
     pub(super) fn seat_nodes(&self) -> impl Iterator<Item = (u64, [Option<PublicKey>; 2])> {
         let roster = self.page.roster().iter();
-        roster.map(|(key, power)| (u64::from(power), self.nodes_of(key)))
+        roster.map(|(key, power)| (u64::from(power), self.signing_nodes_for(key)))
     }
 
     /// The nodes that may sign for the seat of a participant: the one in its sealed presence, and
     /// the one in a newer (S2).
-    pub(super) fn nodes_of(&self, key: &PublicKey) -> [Option<PublicKey>; 2] {
+    pub(super) fn signing_nodes_for(&self, key: &PublicKey) -> [Option<PublicKey>; 2] {
         let presences = [self.sealed_presences.get(key), self.presences.get(key)];
         presences.map(|presence| presence?.as_presence()?.node())
     }
@@ -354,7 +354,7 @@ impl Governance {
         &self,
         change: &RosterChange,
     ) -> Result<(Roster, Parameters), RosterChangeRefusal> {
-        roster::apply(self.page.roster(), self.page.parameters(), change)
+        roster::apply_change(self.page.roster(), self.page.parameters(), change)
     }
 
     /// Whether a participant's power is lent under the newest seal (G10).
@@ -389,7 +389,7 @@ impl Governance {
     /// on nothing, and each copy keeps only so many. Some statements may appear twice.
     pub fn open_set(&self) -> Vec<&Statement> {
         let operations = self.operations.values().map(|proposal| &proposal.statement);
-        let rows = self.rows.iter().filter(|(target, _)| self.knows(target));
+        let rows = self.rows.iter().filter(|(target, _)| self.knows_vote_target(target));
         let ballots = rows.flat_map(|(_, rows)| rows.values());
         let takes_part = |key: &PublicKey| self.page.roster().power(key).is_some();
         let evidence = self.evidence.iter().filter(|(key, _)| takes_part(key));
@@ -420,7 +420,7 @@ impl Proposal {
     }
 
     /// Its outcome, with its last tally.
-    pub(super) fn ended(&self, outcome: Outcome) -> history::Ended {
+    pub(super) fn to_ended(&self, outcome: Outcome) -> history::Ended {
         let author = Some(self.statement.author());
         let tally = Some(self.flow.tally());
         history::Ended { outcome, author, tally }
@@ -455,11 +455,11 @@ impl Proposal {
     /// Whether its author withdrew their own vote, and no other participant approves.
     pub(crate) fn is_taken_back(&self) -> bool {
         self.tally().approve == 0
-            && self.own_cast().is_some_and(|cast| cast.choice == Choice::Withdraw)
+            && self.author_vote().is_some_and(|cast| cast.choice == Choice::Withdraw)
     }
 
     /// A participant's approval or rejection.
-    pub(crate) fn cast_of(&self, voter: &PublicKey) -> Option<&Cast> {
+    pub(crate) fn vote_by(&self, voter: &PublicKey) -> Option<&Cast> {
         self.cast.get(voter).filter(|cast| cast.choice != Choice::Withdraw)
     }
 

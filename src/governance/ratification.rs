@@ -70,10 +70,10 @@ impl Governance {
         if self.chain(&register).contains(&id) {
             return State::Ratified;
         }
-        if !self.is_open(proposal) {
+        if !self.has_live_parent(proposal) {
             return State::Waiting;
         }
-        if let Some(fault) = self.fault(proposal) {
+        if let Some(fault) = self.find_operation_fault(proposal) {
             return State::Faulty(fault);
         }
 
@@ -88,7 +88,7 @@ impl Governance {
         // It has enough votes, but is not in the chain of ratified operations.
         let parent = change.parent();
         let chain = self.chain(&register);
-        match chain.iter().find(|rival| self.parent(rival) == Some(parent)) {
+        match chain.iter().find(|rival| self.parent_version(rival) == Some(parent)) {
             Some(rival) => State::Outvoted(*rival),
             None if chain.len() >= SOFT_CHAIN_MAX => State::Faulty(Fault::ChainFull),
             None => State::Waiting,
@@ -96,16 +96,16 @@ impl Governance {
     }
 
     /// Recomputes the ratified operations of these registers. Returns the owners whose ratified value changed.
-    pub(super) fn walk_all(&mut self, registers: OrdSet<Register>) -> Vec<Owner> {
+    pub(super) fn reratify_registers(&mut self, registers: OrdSet<Register>) -> Vec<Owner> {
         // Every change of a page ends here.
         self.lineage_cache = Default::default();
 
-        registers.into_iter().filter_map(|register| self.walk_again(register)).collect()
+        registers.into_iter().filter_map(|register| self.reratify_register(register)).collect()
     }
 
     /// Recomputes the ratified operations of a register. Returns its owner if the ratified value changed.
-    fn walk_again(&mut self, register: Register) -> Option<Owner> {
-        let chain = self.walk(&register);
+    fn reratify_register(&mut self, register: Register) -> Option<Owner> {
+        let chain = self.find_ratified_chain(&register);
         let standing = self.registers.get_mut(&register)?;
         let has_changed = standing.chain.last() != chain.last();
         standing.chain = chain;
@@ -122,9 +122,9 @@ impl Governance {
 
     /// The ratified operations of a register (G9). The walk starts at the sealed version. Each step
     /// takes the eligible operation on the current version that has the most approving power.
-    pub(super) fn walk(&self, register: &Register) -> Vec<Id> {
+    pub(super) fn find_ratified_chain(&self, register: &Register) -> Vec<Id> {
         match register {
-            Register::Entry(_) => self.walk_tracks(register, &[Track::One], |_| true),
+            Register::Entry(_) => self.find_chain_on_tracks(register, &[Track::One], |_| true),
             // Each operation of a long batch would search the operations before it in vain.
             Register::Roster => Vec::new(),
         }
@@ -132,32 +132,32 @@ impl Governance {
 
     /// The operations that a seal would apply to a register: the same walk over both tracks, in
     /// which a change of the roster is the last (G4, S4).
-    pub(super) fn walk_to_seal(&self, register: &Register) -> Vec<Id> {
-        self.walk_both_tracks(register, |proposal| {
-            !self.awaits_nodes(proposal) && !self.exceeds_seal(proposal)
+    pub(super) fn find_sealable_chain(&self, register: &Register) -> Vec<Id> {
+        self.find_chain_on_both_tracks(register, |proposal| {
+            !self.awaits_nodes(proposal) && !self.is_too_large_to_seal(proposal)
         })
     }
 
-    /// [`Governance::walk_to_seal`] of a proposer that holds back no addition, such as a node of version 0.4.
-    pub(super) fn walk_with_additions(&self, register: &Register) -> Vec<Id> {
-        self.walk_both_tracks(register, |proposal| !self.is_early_handover(proposal))
+    /// [`Governance::find_sealable_chain`] of a proposer that holds back no addition, such as a node of version 0.4.
+    pub(super) fn find_chain_with_additions(&self, register: &Register) -> Vec<Id> {
+        self.find_chain_on_both_tracks(register, |proposal| !self.is_early_handover(proposal))
     }
 
-    /// [`Governance::walk_to_seal`] for the replay of a seal, which the proposer's rule G14 does not bind.
-    pub(super) fn walk_to_replay(&self, register: &Register) -> Vec<Id> {
-        self.walk_both_tracks(register, |_| true)
+    /// [`Governance::find_sealable_chain`] for the replay of a seal, which the proposer's rule G14 does not bind.
+    pub(super) fn find_chain_for_replay(&self, register: &Register) -> Vec<Id> {
+        self.find_chain_on_both_tracks(register, |_| true)
     }
 
-    fn walk_both_tracks(
+    fn find_chain_on_both_tracks(
         &self,
         register: &Register,
         is_ready: impl Fn(&Proposal) -> bool,
     ) -> Vec<Id> {
-        self.walk_tracks(register, &[Track::One, Track::Two], is_ready)
+        self.find_chain_on_tracks(register, &[Track::One, Track::Two], is_ready)
     }
 
     /// Walks a register, taking only the operations of these tracks that `is_ready` accepts.
-    fn walk_tracks(
+    fn find_chain_on_tracks(
         &self,
         register: &Register,
         tracks: &[Track],
@@ -177,7 +177,7 @@ impl Governance {
             tracks.contains(&proposal.operation().change.track())
                 && self.holds_slot(proposal)
                 && self.has_enough_votes(proposal)
-                && self.fault(proposal).is_none()
+                && self.find_operation_fault(proposal).is_none()
                 && is_ready(proposal)
         };
 
@@ -188,7 +188,7 @@ impl Governance {
                 .filter(|(parent, _)| *parent == current)
                 .map(|(_, proposal)| *proposal)
                 .filter(|proposal| is_eligible(proposal))
-                .max_by_key(|proposal| preference(proposal));
+                .max_by_key(|proposal| preference_key(proposal));
             let Some(best) = best else { break };
 
             current = best.statement.id();
@@ -205,7 +205,7 @@ impl Governance {
         }
     }
 
-    pub(super) fn parent(&self, id: &Id) -> Option<Id> {
+    pub(super) fn parent_version(&self, id: &Id) -> Option<Id> {
         Some(self.operations.get(id)?.operation().change.parent())
     }
 
@@ -225,15 +225,15 @@ impl Governance {
     }
 
     /// Whether a version of a register was replaced under the newest seal, or before.
-    pub(super) fn is_past(&self, register: &Register, version: &Id) -> bool {
+    pub(super) fn is_replaced_version(&self, register: &Register, version: &Id) -> bool {
         if *version == self.sealed_version(register) {
             return false;
         }
-        self.past.outcome(version).is_some() || *version == self.origin(register)
+        self.past.outcome(version).is_some() || *version == self.initial_version(register)
     }
 
     /// The version of a register before its first operation.
-    fn origin(&self, register: &Register) -> Id {
+    fn initial_version(&self, register: &Register) -> Id {
         match register {
             Register::Entry(owner) => origin_version(&self.page.id(), owner),
             Register::Roster => origin_roster_version(&self.page.id()),
@@ -241,15 +241,15 @@ impl Governance {
     }
 
     /// Whether its parent is the sealed version, or an open operation on the same register (G10).
-    fn is_open(&self, proposal: &Proposal) -> bool {
+    fn has_live_parent(&self, proposal: &Proposal) -> bool {
         match proposal.register() {
             Register::Roster => self.roster_tree().is_rooted(&proposal.statement.id()),
-            entry => self.beginning(proposal) == self.sealed_version(&entry),
+            entry => self.chain_base_version(proposal) == self.sealed_version(&entry),
         }
     }
 
     /// The version that the chain of open operations leading to this change of an entry starts from.
-    fn beginning(&self, proposal: &Proposal) -> Id {
+    fn chain_base_version(&self, proposal: &Proposal) -> Id {
         let register = proposal.register();
         let mut version = proposal.operation().change.parent();
 
@@ -264,27 +264,27 @@ impl Governance {
     }
 
     /// Why an operation can never count (G3, G4), given the version that it replaces.
-    fn fault(&self, proposal: &Proposal) -> Option<Fault> {
+    fn find_operation_fault(&self, proposal: &Proposal) -> Option<Fault> {
         match &proposal.operation().change {
             Change::SetEntry(set) => {
-                let before = self.subpage_at(&set.owner, set.parent)?;
+                let before = self.subpage_at_version(&set.owner, set.parent)?;
                 let after = proposal.sets.as_ref().and_then(linked_subpage);
                 if after == Some(before) { None } else { Some(Fault::ChangesPage(before)) }
             }
-            Change::SetLink(link) => match self.subpage_at(&link.owner, link.parent) {
+            Change::SetLink(link) => match self.subpage_at_version(&link.owner, link.parent) {
                 Some(_) => None,
                 None => Some(Fault::NoPage),
             },
             Change::SetRoster(set) => {
                 let checked =
-                    roster::check(self.page.roster(), self.page.parameters(), &set.change);
+                    roster::check_change(self.page.roster(), self.page.parameters(), &set.change);
                 checked.err().map(Fault::Roster)
             }
         }
     }
 
     /// The subpage that a version of an entry links to. The version may be sealed, proposed or a relink.
-    fn subpage_at(&self, owner: &Owner, version: Id) -> Option<Id> {
+    fn subpage_at_version(&self, owner: &Owner, version: Id) -> Option<Id> {
         if version == self.page.version(owner) {
             return linked_subpage(&self.page.entry(owner)?.sets);
         }

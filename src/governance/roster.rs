@@ -28,43 +28,43 @@ impl From<KeyRefusal> for RosterChangeRefusal {
 ///
 /// # Errors
 /// Any [`RosterChangeRefusal`].
-pub(crate) fn apply(
+pub(crate) fn apply_change(
     roster: &Roster,
     parameters: &Parameters,
     change: &RosterChange,
 ) -> Result<(Roster, Parameters), RosterChangeRefusal> {
-    let (edit, parameters) = resolve(roster, parameters, change)?;
+    let (edit, parameters) = plan_roster_edit(roster, parameters, change)?;
     Ok((roster.edited(edit)?, parameters.clone()))
 }
 
-/// Refuses what [`apply`] refuses. Its cost does not grow with the roster.
-pub(super) fn check(
+/// Refuses what [`apply_change`] refuses. Its cost does not grow with the roster.
+pub(super) fn check_change(
     roster: &Roster,
     parameters: &Parameters,
     change: &RosterChange,
 ) -> Result<(), RosterChangeRefusal> {
-    let (edit, _) = resolve(roster, parameters, change)?;
+    let (edit, _) = plan_roster_edit(roster, parameters, change)?;
     roster.total_after(edit)?;
     Ok(())
 }
 
 /// The rows that a change edits, and the parameters after it.
-fn resolve<'a>(
+fn plan_roster_edit<'a>(
     roster: &Roster,
     mut parameters: &'a Parameters,
     change: &'a RosterChange,
 ) -> Result<(RosterEdit, &'a Parameters), RosterChangeRefusal> {
     let mut edit = RosterEdit::default();
     match change {
-        RosterChange::Add(new) => edit.added = Some((stranger(roster, new.key)?, new.power)),
-        RosterChange::Remove(key) => edit.removed = Some(participant(roster, *key)?.0),
+        RosterChange::Add(new) => edit.added = Some((require_non_participant(roster, new.key)?, new.power)),
+        RosterChange::Remove(key) => edit.removed = Some(require_participant(roster, *key)?.0),
         RosterChange::SetPower(set) => {
-            let (key, _) = participant(roster, set.key)?;
+            let (key, _) = require_participant(roster, set.key)?;
             edit = RosterEdit { removed: Some(key), added: Some((key, set.power)) };
         }
         RosterChange::Replace(keys) => {
-            let (old, power) = participant(roster, keys.old)?;
-            let new = stranger(roster, keys.new)?;
+            let (old, power) = require_participant(roster, keys.old)?;
+            let new = require_non_participant(roster, keys.new)?;
             edit = RosterEdit { removed: Some(old), added: Some((new, power)) };
         }
         RosterChange::SetParameters(new) => parameters = new,
@@ -75,14 +75,14 @@ fn resolve<'a>(
 }
 
 /// A key of the roster, with its power.
-fn participant(roster: &Roster, key: RawKey) -> Result<(PublicKey, u32), RosterChangeRefusal> {
+fn require_participant(roster: &Roster, key: RawKey) -> Result<(PublicKey, u32), RosterChangeRefusal> {
     let key = PublicKey::admit(key)?;
     let power = roster.power(&key).ok_or(RosterChangeRefusal::TakesNoPart(key))?;
     Ok((key, power))
 }
 
 /// A valid key that is not in the roster.
-fn stranger(roster: &Roster, key: RawKey) -> Result<PublicKey, RosterChangeRefusal> {
+fn require_non_participant(roster: &Roster, key: RawKey) -> Result<PublicKey, RosterChangeRefusal> {
     let key = PublicKey::admit(key)?;
     match roster.power(&key) {
         Some(_) => Err(RosterChangeRefusal::TakesPart(key)),

@@ -29,8 +29,8 @@ pub(crate) mod witnesses;
 
 use self::{
     moved::{CitedQuorum, MovedSeat},
-    permit::Permit,
-    waiting::{Online, Wait},
+    permit::VotingPermit,
+    waiting::{OnlineNodes, StepWait},
 };
 use super::seal::Step;
 use crate::{
@@ -96,7 +96,7 @@ pub enum Action {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-enum Phase {
+enum RoundPhase {
     /// Nothing to seal is known.
     #[default]
     Idle,
@@ -117,20 +117,20 @@ pub struct Memory {
 }
 
 /// The votes of each node in one step of one round, at most [`ROUND_VOTES_MAX`] of each.
-type Slot = BTreeMap<RawKey, Vec<Option<Id>>>;
+type StepVotes = BTreeMap<RawKey, Vec<Option<Id>>>;
 
 /// The state of a node in the consensus on one height.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Rounds {
     me: RawKey,
     round: u32,
-    phase: Phase,
+    phase: RoundPhase,
     /// The newest round and step in which this node voted.
     voted: Option<(u32, Step)>,
     /// As in [`Memory`].
     locked: Option<(u32, Id)>,
     valid: Option<(u32, Id)>,
-    votes: BTreeMap<(u32, Step), Slot>,
+    votes: BTreeMap<(u32, Step), StepVotes>,
     /// The newest round of each other node.
     newest: BTreeMap<RawKey, u32>,
     proposed: BTreeMap<u32, Proposed>,
@@ -141,25 +141,25 @@ pub struct Rounds {
     timer_started: Option<Tick>,
     /// Whether the phase has timed out.
     is_late: bool,
-    /// Set by [`Rounds::note_online`].
-    online: Option<Online>,
+    /// Set by [`Rounds::record_online_nodes`].
+    online: Option<OnlineNodes>,
     unix: Timestamp,
-    wait: Option<Wait>,
-    /// Set by [`Rounds::note_moved_seats`].
+    wait: Option<StepWait>,
+    /// Set by [`Rounds::set_moved_seats`].
     moved_seats: Vec<MovedSeat>,
     /// The judged seals that are dated ahead of this node's clock.
     dated_ahead: BTreeSet<Id>,
-    /// Set by [`Rounds::note_open_statements`].
+    /// Set by [`Rounds::set_open_statement_count`].
     replay_time: Duration,
     /// Set by [`Rounds::set_permit`].
-    permit: Option<Permit>,
+    permit: Option<VotingPermit>,
     /// Whether this permit has kept the node from voting for a proposal.
     has_refused: bool,
 }
 
 impl Electorate {
     /// The power of these nodes together.
-    fn power<'k>(&self, nodes: impl IntoIterator<Item = &'k RawKey>) -> u64 {
+    fn sum_power<'k>(&self, nodes: impl IntoIterator<Item = &'k RawKey>) -> u64 {
         nodes.into_iter().filter_map(|node| self.power.get(node)).sum()
     }
 
@@ -192,7 +192,7 @@ impl Rounds {
         Rounds {
             me,
             round: 0,
-            phase: Phase::Idle,
+            phase: RoundPhase::Idle,
             voted: None,
             locked: None,
             valid: None,
@@ -237,7 +237,7 @@ impl Rounds {
 
     /// Whether the node takes part, because something is to be sealed.
     pub fn is_open(&self) -> bool {
-        !matches!(self.phase, Phase::Idle | Phase::Decided)
+        !matches!(self.phase, RoundPhase::Idle | RoundPhase::Decided)
     }
 
     /// When [`Rounds::step`] is due without any message.
@@ -260,8 +260,8 @@ impl Rounds {
 
     /// Starts the first round: something is to be sealed, by this node's own state and clock.
     pub fn start(&mut self, now: u64) {
-        if self.phase == Phase::Idle {
-            self.enter(self.round, Tick(now));
+        if self.phase == RoundPhase::Idle {
+            self.enter_round(self.round, Tick(now));
         }
     }
 
@@ -285,7 +285,7 @@ impl Rounds {
         }
 
         self.newest.insert(node, newest.unwrap_or_default().max(vote.round));
-        self.record(node, vote)
+        self.insert_vote(node, vote)
     }
 
     fn drop_votes(&mut self, node: &RawKey, round: u32) {
@@ -297,7 +297,7 @@ impl Rounds {
         self.votes.retain(|_, slot| !slot.is_empty());
     }
 
-    fn record(&mut self, node: RawKey, vote: Vote) -> bool {
+    fn insert_vote(&mut self, node: RawKey, vote: Vote) -> bool {
         let slot = self.votes.entry((vote.round, vote.step)).or_default();
         let is_shared =
             slot.iter().any(|(other, seals)| *other != node && seals.contains(&vote.seal));
@@ -344,7 +344,7 @@ impl Rounds {
     }
 
     /// Forgets which seals are fresh, because the ballots have changed. Whether a seal replays never changes.
-    pub(crate) fn forget_freshness(&mut self) {
+    pub(crate) fn reset_seal_freshness(&mut self) {
         for judgement in self.judged.values_mut() {
             *judgement = Judgement::Replays.min(*judgement);
         }
@@ -353,7 +353,7 @@ impl Rounds {
     /// Restores an earlier vote of this node, from its storage or from a peer that remembers more (S5).
     pub fn recall(&mut self, vote: Vote) {
         self.voted = self.voted.max(Some((vote.round, vote.step)));
-        self.record(self.me, vote);
+        self.insert_vote(self.me, vote);
 
         if vote.step == Step::Precommit
             && let Some(seal) = vote.seal
@@ -366,8 +366,8 @@ impl Rounds {
             self.round = vote.round.max(self.round);
             self.stop_timers();
             self.phase = match self.voted {
-                Some((_, Step::Precommit)) => Phase::Precommit,
-                _ => Phase::Prevote,
+                Some((_, Step::Precommit)) => RoundPhase::Precommit,
+                _ => RoundPhase::Prevote,
             };
         }
     }
@@ -380,14 +380,14 @@ impl Rounds {
     }
 
     fn become_idle(&mut self) {
-        self.phase = Phase::Idle;
+        self.phase = RoundPhase::Idle;
         self.wait = None;
         self.stop_timers();
     }
 
     /// Whether it is this node's turn to make and [propose](Rounds::propose) a seal.
     pub fn is_to_propose(&self, electorate: &Electorate) -> bool {
-        self.phase == Phase::Propose
+        self.phase == RoundPhase::Propose
             && self.valid.is_none()
             && !self.proposed.contains_key(&self.round)
             && electorate.proposer(self.round) == Some(self.me)
@@ -406,7 +406,7 @@ impl Rounds {
     pub fn wanted(&self, electorate: &Electorate) -> Vec<Id> {
         let mut wanted = Vec::new();
 
-        if matches!(self.phase, Phase::Idle | Phase::Propose)
+        if matches!(self.phase, RoundPhase::Idle | RoundPhase::Propose)
             && let Some(Proposed { seal, .. }) = self.proposed.get(&self.round)
             && !matches!(self.judged.get(seal), Some(Judgement::Invalid | Judgement::Fresh))
         {
@@ -414,7 +414,7 @@ impl Rounds {
         }
 
         for (round, step) in self.votes.keys() {
-            if let Some(Some(seal)) = self.with_quorum(*round, *step, electorate)
+            if let Some(Some(seal)) = self.find_quorum_value(*round, *step, electorate)
                 && !self.judged.contains_key(&seal)
             {
                 wanted.push(seal);
@@ -430,44 +430,44 @@ impl Rounds {
     pub fn step(&mut self, now: u64, electorate: &Electorate) -> Vec<Action> {
         let now = Tick(now);
         let mut actions = Vec::new();
-        while self.phase != Phase::Decided && self.advance(now, electorate, &mut actions) {}
+        while self.phase != RoundPhase::Decided && self.apply_next_rule(now, electorate, &mut actions) {}
         actions
     }
 
     /// Applies the first rule that changes something. Returns whether there was such a rule.
-    fn advance(&mut self, now: Tick, electorate: &Electorate, actions: &mut Vec<Action>) -> bool {
+    fn apply_next_rule(&mut self, now: Tick, electorate: &Electorate, actions: &mut Vec<Action>) -> bool {
         // A quorum of precommits in any round decides the seal.
-        if let Some((round, seal)) = self.committed(electorate) {
-            self.phase = Phase::Decided;
+        if let Some((round, seal)) = self.find_committed_seal(electorate) {
+            self.phase = RoundPhase::Decided;
             self.deadline = None;
             actions.push(Action::Decide { round, seal });
             return true;
         }
 
         if let Some(round) = self.round_to_skip_to(electorate) {
-            self.enter(round, now);
+            self.enter_round(round, now);
             return true;
         }
 
-        if let Some((round, seal)) = self.late_quorum(electorate)
+        if let Some((round, seal)) = self.find_earlier_prevote_quorum(electorate)
             && self.valid.is_none_or(|(valid, _)| valid < round)
         {
             self.valid = Some((round, seal));
         }
 
         // A quorum of prevotes in this round makes the seal valid, and this node votes for it.
-        if self.phase != Phase::Idle
-            && let Some(Some(seal)) = self.with_quorum(self.round, Step::Prevote, electorate)
-            && self.replays(&seal)
+        if self.phase != RoundPhase::Idle
+            && let Some(Some(seal)) = self.find_quorum_value(self.round, Step::Prevote, electorate)
+            && self.is_known_to_replay(&seal)
         {
             self.valid = Some((self.round, seal));
             match self.phase {
                 _ if !self.may_sign(seal) => self.has_refused = true,
-                Phase::Propose => {
+                RoundPhase::Propose => {
                     self.cast_vote(Step::Prevote, Some(seal), electorate, actions);
                     return true;
                 }
-                Phase::Prevote => {
+                RoundPhase::Prevote => {
                     self.locked = Some((self.round, seal));
                     self.cast_vote(Step::Precommit, Some(seal), electorate, actions);
                     return true;
@@ -478,33 +478,33 @@ impl Rounds {
 
         self.run_timers(now, electorate);
         match self.phase {
-            Phase::Idle => self.join(now),
-            Phase::Propose if self.has_nil_quorum(electorate) => {
+            RoundPhase::Idle => self.try_join_round(now),
+            RoundPhase::Propose if self.has_nil_quorum(electorate) => {
                 self.cast_vote(Step::Prevote, None, electorate, actions);
                 true
             }
-            Phase::Propose => self.propose_or_prevote(electorate, actions),
-            Phase::Prevote if self.has_nil_quorum(electorate) || self.is_late => {
+            RoundPhase::Propose => self.propose_or_prevote(electorate, actions),
+            RoundPhase::Prevote if self.has_nil_quorum(electorate) || self.is_late => {
                 self.cast_vote(Step::Precommit, None, electorate, actions);
                 true
             }
-            Phase::Precommit if self.is_late || self.is_hopeless(Step::Precommit, electorate) => {
-                self.enter(self.round.saturating_add(1), now);
+            RoundPhase::Precommit if self.is_late || self.is_quorum_impossible(Step::Precommit, electorate) => {
+                self.enter_round(self.round.saturating_add(1), now);
                 true
             }
-            Phase::Prevote | Phase::Precommit | Phase::Decided => false,
+            RoundPhase::Prevote | RoundPhase::Precommit | RoundPhase::Decided => false,
         }
     }
 
     /// Whether a quorum has prevoted for no seal in this round.
     fn has_nil_quorum(&self, electorate: &Electorate) -> bool {
-        self.with_quorum(self.round, Step::Prevote, electorate) == Some(None)
+        self.find_quorum_value(self.round, Step::Prevote, electorate) == Some(None)
     }
 
     /// Begins a round.
-    fn enter(&mut self, round: u32, now: Tick) {
+    fn enter_round(&mut self, round: u32, now: Tick) {
         self.round = round;
-        self.phase = Phase::Propose;
+        self.phase = RoundPhase::Propose;
         self.start_timer(now);
 
         self.proposed.retain(|proposed_in, _| *proposed_in >= round);
@@ -517,14 +517,14 @@ impl Rounds {
     ///
     /// The node starts in its own round, whatever the round of the proposal. Otherwise one dishonest node could draw it
     /// away from the nodes that need its votes, and none of them would ever continue.
-    fn join(&mut self, now: Tick) -> bool {
+    fn try_join_round(&mut self, now: Tick) -> bool {
         let is_fresh =
             |proposed: &Proposed| self.judged.get(&proposed.seal) == Some(&Judgement::Fresh);
         if !self.proposed.values().any(is_fresh) {
             return false;
         }
 
-        self.enter(self.round, now);
+        self.enter_round(self.round, now);
         true
     }
 
@@ -571,12 +571,12 @@ impl Rounds {
             return Some(Some(seal));
         }
 
-        let cited = valid_round.map(|round| self.cited_quorum(round, seal, electorate));
+        let cited = valid_round.map(|round| self.check_cited_quorum(round, seal, electorate));
         if let Some((locked_round, _)) = self.locked {
             // Only a shown quorum of a later round ends a lock.
             // One round has two quorums only if seats have voted through two nodes. The quorum of the present nodes then wins.
             let is_shown_by_replaced_nodes = valid_round == Some(locked_round)
-                && self.with_quorum(locked_round, Step::Prevote, electorate) != Some(Some(seal));
+                && self.find_quorum_value(locked_round, Step::Prevote, electorate) != Some(Some(seal));
             return match cited {
                 _ if valid_round < Some(locked_round) => Some(None),
                 _ if is_shown_by_replaced_nodes => None,
@@ -599,8 +599,8 @@ impl Rounds {
         actions: &mut Vec<Action>,
     ) {
         self.phase = match step {
-            Step::Prevote => Phase::Prevote,
-            Step::Precommit => Phase::Precommit,
+            Step::Prevote => RoundPhase::Prevote,
+            Step::Precommit => RoundPhase::Precommit,
         };
         self.stop_timers();
 
@@ -608,7 +608,7 @@ impl Rounds {
         if electorate.power.contains_key(&self.me) && self.voted < Some((self.round, step)) {
             let vote = Vote { round: self.round, step, seal };
             self.voted = Some((self.round, step));
-            self.record(self.me, vote);
+            self.insert_vote(self.me, vote);
             actions.push(Action::Vote(vote));
         }
     }
@@ -622,10 +622,10 @@ impl Rounds {
 
         let mut power = 0;
         for (round, node) in newest {
-            power += electorate.power([node]);
+            power += electorate.sum_power([node]);
             if power >= electorate.skip() {
                 let is_ahead =
-                    round > self.round || (self.phase == Phase::Idle && round == self.round);
+                    round > self.round || (self.phase == RoundPhase::Idle && round == self.round);
                 return is_ahead.then_some(round);
             }
         }
@@ -633,57 +633,57 @@ impl Rounds {
     }
 
     /// A seal with a quorum of precommits in one round, if it is known to replay.
-    fn committed(&self, electorate: &Electorate) -> Option<(u32, Id)> {
+    fn find_committed_seal(&self, electorate: &Electorate) -> Option<(u32, Id)> {
         self.votes
             .keys()
             .filter(|(_, step)| *step == Step::Precommit)
-            .find_map(|(round, step)| self.replayed_with_quorum(*round, *step, electorate))
+            .find_map(|(round, step)| self.find_valid_seal_with_quorum(*round, *step, electorate))
     }
 
     /// The newest seal that got a quorum of prevotes in an earlier round, even if the last prevote arrived after that round.
     ///
     /// A node may be locked on this seal. That node accepts no other seal, so the other nodes have to propose it too.
-    fn late_quorum(&self, electorate: &Electorate) -> Option<(u32, Id)> {
+    fn find_earlier_prevote_quorum(&self, electorate: &Electorate) -> Option<(u32, Id)> {
         self.votes
             .keys()
             .rev()
             .filter(|(round, step)| *step == Step::Prevote && *round < self.round)
-            .find_map(|(round, step)| self.replayed_with_quorum(*round, *step, electorate))
+            .find_map(|(round, step)| self.find_valid_seal_with_quorum(*round, *step, electorate))
     }
 
     /// The round and the seal that has a quorum in this step, if that seal is known to replay.
-    fn replayed_with_quorum(
+    fn find_valid_seal_with_quorum(
         &self,
         round: u32,
         step: Step,
         electorate: &Electorate,
     ) -> Option<(u32, Id)> {
-        match self.with_quorum(round, step, electorate) {
-            Some(Some(seal)) if self.replays(&seal) => Some((round, seal)),
+        match self.find_quorum_value(round, step, electorate) {
+            Some(Some(seal)) if self.is_known_to_replay(&seal) => Some((round, seal)),
             _ => None,
         }
     }
 
-    fn replays(&self, seal: &Id) -> bool {
+    fn is_known_to_replay(&self, seal: &Id) -> bool {
         self.judged.get(seal).is_some_and(|judged| *judged >= Judgement::Replays)
     }
 
     /// The value that a quorum has voted for in a step, if any. `Some(None)` is a quorum of nil votes.
-    fn with_quorum(&self, round: u32, step: Step, electorate: &Electorate) -> Option<Option<Id>> {
+    fn find_quorum_value(&self, round: u32, step: Step, electorate: &Electorate) -> Option<Option<Id>> {
         let slot = self.votes.get(&(round, step))?;
-        if electorate.power(slot.keys()) < electorate.quorum {
+        if electorate.sum_power(slot.keys()) < electorate.quorum {
             return None;
         }
 
-        let has_quorum = |seal: &&Option<Id>| support(slot, seal, electorate) >= electorate.quorum;
+        let has_quorum = |seal: &&Option<Id>| sum_power_for_value(slot, seal, electorate) >= electorate.quorum;
         slot.values().flatten().find(has_quorum).copied()
     }
 }
 
 /// The power of the nodes that voted for this seal, or nil.
-fn support(slot: &Slot, seal: &Option<Id>, electorate: &Electorate) -> u64 {
+fn sum_power_for_value(slot: &StepVotes, seal: &Option<Id>, electorate: &Electorate) -> u64 {
     let voters = slot.iter().filter(|(_, seals)| seals.contains(seal)).map(|(node, _)| node);
-    electorate.power(voters)
+    electorate.sum_power(voters)
 }
 
 #[cfg(test)]

@@ -153,10 +153,10 @@ impl Seal {
 
     /// A node's vote on it.
     pub fn sign(&self, node: &SecretKey, round: u32, step: Step) -> Signature {
-        node.sign(Kind::Vote, &self.page, &self.vote(round, step))
+        node.sign(Kind::Vote, &self.page, &self.encode_vote_body(round, step))
     }
 
-    fn vote(&self, round: u32, step: Step) -> Vec<u8> {
+    fn encode_vote_body(&self, round: u32, step: Step) -> Vec<u8> {
         codec::encode(&(self.height, round, step as u8, self.id()))
     }
 }
@@ -173,7 +173,7 @@ impl Contents {
     }
 
     /// Whether the seal lists a statement. In lists that are not sorted, which no valid seal has, it may be missed.
-    pub(crate) fn lists(&self, id: &Id) -> bool {
+    pub(crate) fn lists_statement(&self, id: &Id) -> bool {
         let sorted = [&self.presences, &self.batches, &self.ballots];
         sorted.iter().any(|ids| ids.binary_search(id).is_ok()) || self.operations.contains(id)
     }
@@ -201,44 +201,44 @@ impl SealRecord {
 
 /// Returns the operation that added a participant, none for a founder. `None` for a key that does
 /// not take part.
-type JoinedBy<'a> = dyn Fn(&PublicKey) -> Option<Option<Id>> + 'a;
+type AdmissionLookup<'a> = dyn Fn(&PublicKey) -> Option<Option<Id>> + 'a;
 
 /// Returns the node in a participant's sealed presence. It is called in the order of the roster.
-pub(super) type SealedNode<'a> = &'a mut dyn FnMut(&PublicKey) -> Option<RawKey>;
+pub(super) type OrderedSeatNodeLookup<'a> = &'a mut dyn FnMut(&PublicKey) -> Option<RawKey>;
 
 /// The node that a presence names.
-pub(super) fn node_in(presence: &Statement) -> Option<RawKey> {
+pub(super) fn presence_node(presence: &Statement) -> Option<RawKey> {
     presence.as_presence()?.node.first().copied()
 }
 
 /// What the check of a certificate needs of a presence. A whole statement takes thirty times the memory.
 #[derive(Clone, Copy)]
-pub(super) struct NamedNode {
+pub(super) struct PresenceNode {
     pub sequence: u64,
     pub node: Option<RawKey>,
 }
 
-impl NamedNode {
+impl PresenceNode {
     /// `None` if the statement is no presence.
-    pub(super) fn of(statement: &Statement) -> Option<NamedNode> {
-        Some(NamedNode { sequence: statement.as_presence()?.sequence, node: node_in(statement) })
+    pub(super) fn from_statement(statement: &Statement) -> Option<PresenceNode> {
+        Some(PresenceNode { sequence: statement.as_presence()?.sequence, node: presence_node(statement) })
     }
 }
 
 /// Returns the node in a participant's sealed presence, in any order.
-type Sealed<'a> = dyn Fn(&PublicKey) -> Option<NamedNode> + 'a;
+type SeatNodeLookup<'a> = dyn Fn(&PublicKey) -> Option<PresenceNode> + 'a;
 
 /// The nodes that presences name, by participant. Checks nothing.
-pub(super) fn named_nodes(presences: &[Rdata]) -> BTreeMap<PublicKey, NamedNode> {
+pub(super) fn nodes_from_presences(presences: &[Rdata]) -> BTreeMap<PublicKey, PresenceNode> {
     let statements = presences.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
-    statements.filter_map(|statement| Some((statement.author(), NamedNode::of(&statement)?))).collect_tree()
+    statements.filter_map(|statement| Some((statement.author(), PresenceNode::from_statement(&statement)?))).collect_tree()
 }
 
 /// The nodes that may sign for each participant at one height (S2).
 pub struct Seats<'a> {
-    joined_by: Box<JoinedBy<'a>>,
-    sealed: Box<Sealed<'a>>,
-    enclosed: BTreeMap<PublicKey, NamedNode>,
+    joined_by: Box<AdmissionLookup<'a>>,
+    sealed: Box<SeatNodeLookup<'a>>,
+    enclosed: BTreeMap<PublicKey, PresenceNode>,
 }
 
 impl<'a> Seats<'a> {
@@ -247,12 +247,12 @@ impl<'a> Seats<'a> {
         joined_by: impl Fn(&PublicKey) -> Option<Option<Id>> + 'a,
         sealed: &'a dyn Fn(&PublicKey) -> Option<Statement>,
     ) -> Seats<'a> {
-        Seats::with_nodes(joined_by, move |key| NamedNode::of(&sealed(key)?))
+        Seats::with_nodes(joined_by, move |key| PresenceNode::from_statement(&sealed(key)?))
     }
 
     pub(super) fn with_nodes(
         joined_by: impl Fn(&PublicKey) -> Option<Option<Id>> + 'a,
-        sealed: impl Fn(&PublicKey) -> Option<NamedNode> + 'a,
+        sealed: impl Fn(&PublicKey) -> Option<PresenceNode> + 'a,
     ) -> Seats<'a> {
         Seats {
             joined_by: Box::new(joined_by),
@@ -283,14 +283,14 @@ impl<'a> Seats<'a> {
             if (self.sealed)(&author).is_some_and(|sealed| sealed.sequence >= presence.sequence) {
                 return Err(CertificateRefusal::OldPresence(author));
             }
-            self.enclosed.extend(NamedNode::of(&statement).map(|named| (author, named)));
+            self.enclosed.extend(PresenceNode::from_statement(&statement).map(|named| (author, named)));
         }
         Ok(self)
     }
 
     /// Whether `node` may sign for the seat of `participant`.
     pub fn holds(&self, node: &PublicKey, participant: &PublicKey) -> bool {
-        let names = |named: NamedNode| named.node == Some(node.raw());
+        let names = |named: PresenceNode| named.node == Some(node.raw());
         self.enclosed.get(participant).copied().is_some_and(names)
             || (self.sealed)(participant).is_some_and(names)
     }
@@ -330,12 +330,12 @@ impl Certificate {
         if !self.is_short() {
             return Cow::Borrowed(self);
         }
-        let enclosed = named_nodes(&self.presences);
+        let enclosed = nodes_from_presences(&self.presences);
         let mut whole = self.clone();
-        self.visit_unlisted(
+        self.for_each_unlisted_seat(
             page,
             &enclosed,
-            &mut |key| node_in(&sealed(key)?),
+            &mut |key| presence_node(&sealed(key)?),
             &mut |at, _, key| {
                 whole.commits[at].seats.push(key.raw());
             },
@@ -345,11 +345,11 @@ impl Certificate {
     }
 
     /// Visits the seats that commits leave out: the index of the commit, the position in the roster, and the participant.
-    fn visit_unlisted(
+    fn for_each_unlisted_seat(
         &self,
         page: &Page,
-        enclosed: &BTreeMap<PublicKey, NamedNode>,
-        sealed_node: SealedNode,
+        enclosed: &BTreeMap<PublicKey, PresenceNode>,
+        sealed_node: OrderedSeatNodeLookup,
         visit: &mut dyn FnMut(usize, usize, &PublicKey),
     ) {
         for (position, (participant, _)) in page.roster().iter().enumerate() {
@@ -403,7 +403,7 @@ impl Certificate {
         sealed: &dyn Fn(&PublicKey) -> Option<Statement>,
     ) -> Result<BTreeSet<PublicKey>, CertificateRefusal> {
         let has_signed =
-            self.signed_seats(seal, page, sealed, &mut |key| node_in(&sealed(key)?))?;
+            self.verify_signed_seats(seal, page, sealed, &mut |key| presence_node(&sealed(key)?))?;
         let seats = page.roster().iter().zip(has_signed);
         Ok(seats.filter_map(|((key, _), has_signed)| has_signed.then_some(*key)).collect_tree())
     }
@@ -412,12 +412,12 @@ impl Certificate {
     ///
     /// It accepts and refuses as [`Certificate::signers`] does after [`Certificate::with_seats`]. But the roster's keys were
     /// checked before, and a seat that was found by its presence is known to be held by the node.
-    pub(super) fn signed_seats(
+    pub(super) fn verify_signed_seats(
         &self,
         seal: &Seal,
         page: &Page,
         sealed: &dyn Fn(&PublicKey) -> Option<Statement>,
-        sealed_node: SealedNode,
+        sealed_node: OrderedSeatNodeLookup,
     ) -> Result<Vec<bool>, CertificateRefusal> {
         let roster = page.roster();
         let joined_by = |key: &PublicKey| page.seat(key).map(|seat| seat.joined_by);
@@ -427,11 +427,11 @@ impl Certificate {
         }
         let mut unlisted = vec![Vec::new(); self.commits.len()];
         if self.is_short() {
-            self.visit_unlisted(page, &seats.enclosed, sealed_node, &mut |at, position, _| {
+            self.for_each_unlisted_seat(page, &seats.enclosed, sealed_node, &mut |at, position, _| {
                 unlisted[at].push(position);
             });
         }
-        let vote = seal.vote(self.round, Step::Precommit);
+        let vote = seal.encode_vote_body(self.round, Step::Precommit);
         let mut has_signed = vec![false; roster.len()];
         let mut count = |position: usize| {
             let is_twice = std::mem::replace(&mut has_signed[position], true);
@@ -481,7 +481,7 @@ impl Certificate {
         if !self.commits.is_sorted_by(|a, b| a.node < b.node) {
             return Err(CertificateRefusal::NotSorted);
         }
-        let vote = seal.vote(self.round, Step::Precommit);
+        let vote = seal.encode_vote_body(self.round, Step::Precommit);
         let mut signers = BTreeSet::new();
         for commit in &self.commits {
             let node = PublicKey::admit(commit.node)?;

@@ -13,20 +13,20 @@ const SUPPORT_IDS_MAX: usize = SEAL_IDS_MAX / 2;
 impl Governance {
     /// The statements that the next seal applies: presences, then the operations of every
     /// register's walk, with all ballots that count on them, as far as a seal has space.
-    pub(super) fn sealable(&self, left: &OrdSet<Register>) -> Contents {
-        let mut budget = Budget::default();
+    pub(super) fn select_seal_contents(&self, left: &OrdSet<Register>) -> Contents {
+        let mut budget = SealBudget::default();
         let mut contents = Contents::default();
         for presence in self.presences.values() {
-            if budget.take([presence]) {
+            if budget.try_add_all([presence]) {
                 contents.presences.push(presence.id());
             }
         }
         for register in self.registers.keys().filter(|register| !left.contains(*register)) {
-            for id in self.walk_to_seal(register) {
+            for id in self.find_sealable_chain(register) {
                 let Some(proposal) = self.operations.get(&id) else { break };
-                let support = self.support(proposal, SUPPORT_BYTES_MAX);
+                let support = self.supporting_statements(proposal, SUPPORT_BYTES_MAX);
                 let statements = support.iter().chain([&proposal.statement]);
-                if !budget.take(statements) {
+                if !budget.try_add_all(statements) {
                     break;
                 }
                 contents.operations.push(id);
@@ -38,18 +38,18 @@ impl Governance {
                 }
             }
         }
-        contents.tidy();
+        contents.normalize();
         contents
     }
 
     /// The ballots that count on an operation, and the batches through which they do. When the
     /// ballots take more than `bytes_max`, or half of a seal's ids, only the strongest approving ones that are enough.
-    pub(super) fn support(&self, proposal: &Proposal, bytes_max: usize) -> Vec<Statement> {
+    pub(super) fn supporting_statements(&self, proposal: &Proposal, bytes_max: usize) -> Vec<Statement> {
         let mut support: Vec<Statement> =
             proposal.cast.values().map(|cast| cast.ballot.clone()).collect();
         let bytes: usize = support.iter().map(|ballot| ballot.bytes().len()).sum();
         if bytes > bytes_max || support.len() > SUPPORT_IDS_MAX {
-            support = self.enough(proposal);
+            support = self.minimal_supporting_statements(proposal);
         }
         let id = proposal.statement.id();
         let named = |batch: &&Statement| {
@@ -59,12 +59,12 @@ impl Governance {
         // A displaced operation would count again where its competitor is not listed.
         let author = proposal.statement.author();
         let batches: Vec<Statement> =
-            self.batches_for(&id, &author).filter(named).cloned().collect();
+            self.batches_containing(&id, &author).filter(named).cloned().collect();
         support.extend(batches);
         support
     }
 
-    fn enough(&self, proposal: &Proposal) -> Vec<Statement> {
+    fn minimal_supporting_statements(&self, proposal: &Proposal) -> Vec<Statement> {
         let tally = proposal.flow.tally();
         let track = proposal.operation().change.track();
         let needed = tally.needed(track, self.page.parameters());
@@ -90,7 +90,7 @@ impl Governance {
     }
 
     /// Whether even the fewest ballots that make an operation eligible do not fit into one seal.
-    pub(crate) fn exceeds_seal(&self, proposal: &Proposal) -> bool {
+    pub(crate) fn is_too_large_to_seal(&self, proposal: &Proposal) -> bool {
         // This is asked often, and nearly always has an easy answer.
         let ballots = proposal.cast.len();
         if ballots <= SUPPORT_BYTES_MAX / (BALLOT_BYTES_MAX + ENVELOPE_BYTES) {
@@ -101,12 +101,12 @@ impl Governance {
             return false;
         }
 
-        let support = self.support(proposal, SUPPORT_BYTES_MAX);
-        !Budget::default().take(support.iter().chain([&proposal.statement]))
+        let support = self.supporting_statements(proposal, SUPPORT_BYTES_MAX);
+        !SealBudget::default().try_add_all(support.iter().chain([&proposal.statement]))
     }
 
     /// The number of presences and ballots that the next seal may list. A ballot counts once for each operation.
-    pub(super) fn open_presences_and_ballots(&self) -> usize {
+    pub(super) fn count_presences_and_ballots(&self) -> usize {
         let ballots: usize = self.operations.values().map(|proposal| proposal.cast.len()).sum();
         self.presences.len() + ballots
     }
@@ -114,20 +114,20 @@ impl Governance {
     /// The operations that have passed, and that no seal has space for.
     pub(crate) fn oversized_operations(&self) -> impl Iterator<Item = &Proposal> {
         let passed = self.operations.values().filter(|proposal| self.has_enough_votes(proposal));
-        passed.filter(|proposal| self.exceeds_seal(proposal))
+        passed.filter(|proposal| self.is_too_large_to_seal(proposal))
     }
 }
 
 /// The statements that a seal has so far, each counted once.
 #[derive(Default)]
-struct Budget {
+struct SealBudget {
     bytes: usize,
     taken: BTreeSet<Id>,
 }
 
-impl Budget {
+impl SealBudget {
     /// Takes all of these statements, or none.
-    fn take<'s>(&mut self, statements: impl IntoIterator<Item = &'s Statement>) -> bool {
+    fn try_add_all<'s>(&mut self, statements: impl IntoIterator<Item = &'s Statement>) -> bool {
         let new = statements.into_iter().filter(|statement| !self.taken.contains(&statement.id()));
         let new: Vec<&Statement> = new.collect();
 

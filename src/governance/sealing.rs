@@ -10,10 +10,10 @@ use std::{
 };
 
 use super::{
-    covered::Cover,
+    covered::BatchCoverage,
     operation::{Change, Register},
-    seal::{Certificate, CertificateRefusal, Contents, Seal, SealRecord, node_in},
-    seal_date::AgeBy,
+    seal::{Certificate, CertificateRefusal, Contents, Seal, SealRecord, presence_node},
+    seal_date::OperationAgeSource,
     *,
 };
 use crate::{page::Changes, time::date, util::collect::CollectTree as _};
@@ -24,12 +24,12 @@ pub struct SealProposal {
     pub seal: Seal,
     pub contents: Contents,
     page: Page,
-    /// As in [`Replayed`].
+    /// As in [`ReplayOutcome`].
     needless: Option<Id>,
 }
 
 /// The result of replaying a seal's list of statements.
-struct Replayed {
+struct ReplayOutcome {
     page: Page,
     /// A listed ballot or batch that counts on no listed operation.
     needless: Option<Id>,
@@ -100,12 +100,12 @@ impl Governance {
     /// # Errors
     /// [`Unready`].
     pub fn propose(&self, clock: u64) -> Result<SealProposal, Unready> {
-        self.propose_without(&[], clock, false)
+        self.propose_seal_excluding(&[], clock, false)
     }
 
     /// The same, without the registers of these [names](Register::name), unless nothing else is to be sealed.
     /// `is_slow`: no quorum is online.
-    pub(crate) fn propose_without(
+    pub(crate) fn propose_seal_excluding(
         &self,
         left_out: &[Id],
         clock: u64,
@@ -115,12 +115,12 @@ impl Governance {
 
         // The interval ends before the earliest date if the newest seal is dated ahead. Voters judge the interval by the dates.
         let is_measured = self.check_clock(clock).is_ok();
-        let date = if is_measured { clock.max(self.earliest_date()) } else { clock };
-        self.propose_now(left_out, date, is_slow)
+        let date = if is_measured { clock.max(self.earliest_next_seal_date()) } else { clock };
+        self.propose_seal_now(left_out, date, is_slow)
     }
 
-    /// [`Governance::propose_without`], whether `seal_interval` has passed or not.
-    pub(super) fn propose_now(
+    /// [`Governance::propose_seal_excluding`], whether `seal_interval` has passed or not.
+    pub(super) fn propose_seal_now(
         &self,
         left_out: &[Id],
         clock: u64,
@@ -132,16 +132,16 @@ impl Governance {
             [] => OrdSet::new(),
             _ => left.cloned().collect(),
         };
-        let chosen = self.choose(left.clone()).or_else(|why| match left.is_empty() {
+        let chosen = self.choose_seal_contents(left.clone()).or_else(|why| match left.is_empty() {
             true => Err(why),
-            false => self.choose(OrdSet::new()),
+            false => self.choose_seal_contents(OrdSet::new()),
         });
-        let (contents, Replayed { page, needless }) = chosen?;
+        let (contents, ReplayOutcome { page, needless }) = chosen?;
         let seal = Seal {
             page: self.page.id(),
             height: head.height + 1,
             previous: head.seal,
-            time: self.seal_date(&contents, clock, is_slow),
+            time: self.choose_seal_date(&contents, clock, is_slow),
             state_root: page.state_root(),
             contents: contents.root(),
         };
@@ -153,7 +153,7 @@ impl Governance {
     /// # Errors
     /// [`Unready`].
     pub fn check_ready(&self, clock: u64) -> Result<(), Unready> {
-        let due = self.interval_end();
+        let due = self.seal_interval_end();
         if !self.has_something_to_seal(clock) {
             return Err(Unready::Nothing);
         }
@@ -172,9 +172,9 @@ impl Governance {
         let is_applied = |id: &Id| proposal.contents.operations.contains(id);
         let is_spared = |expiring: &(u64, Id)| {
             !history::has_expired(expiring.0, proposal.seal.time)
-                && self.is_recent(expiring, clock, AgeBy::Arrival)
+                && self.is_recently_proposed(expiring, clock, OperationAgeSource::Arrival)
         };
-        let mut old = self.expiring(clock).filter(|expiring| !is_spared(expiring));
+        let mut old = self.proposals_expiring_at(clock).filter(|expiring| !is_spared(expiring));
         self.ends.get_min().is_some_and(|(until, _)| *until <= clock)
             || old.any(|(_, id)| !is_applied(id) && self.operations.contains_key(id))
     }
@@ -194,11 +194,11 @@ impl Governance {
     /// The statements that the next seal applies, and the page after it. When an operation has more
     /// ballots than fit, the chosen ones may not be enough to replay it: its register is left for a
     /// later seal.
-    fn choose(&self, mut left: OrdSet<Register>) -> Result<(Contents, Replayed), Unready> {
+    fn choose_seal_contents(&self, mut left: OrdSet<Register>) -> Result<(Contents, ReplayOutcome), Unready> {
         let said = self.said();
         loop {
-            let contents = self.sealable(&left);
-            match self.replay(&contents, &|id| said.get(id).cloned()) {
+            let contents = self.select_seal_contents(&left);
+            match self.replay_seal_contents(&contents, &|id| said.get(id).cloned()) {
                 Ok(_) if contents.is_empty() && !left.is_empty() => return Err(Unready::Nothing),
                 Ok(replayed) => return Ok((contents, replayed)),
                 Err(SealRefusal::NotEligible(id) | SealRefusal::Statement(id, _)) => {
@@ -220,8 +220,8 @@ impl Governance {
     /// Whether a seal made at `clock` would change anything: statements to apply, or a window that
     /// closes (S6).
     fn has_something_to_seal(&self, clock: u64) -> bool {
-        self.expiring(clock).next().is_some()
-            && !self.would_expire_recent(clock, clock, AgeBy::Arrival)
+        self.proposals_expiring_at(clock).next().is_some()
+            && !self.would_expire_recent(clock, clock, OperationAgeSource::Arrival)
             || self.has_changes_to_seal(clock)
     }
 
@@ -229,7 +229,7 @@ impl Governance {
     pub(crate) fn has_changes_to_seal(&self, clock: u64) -> bool {
         self.ends.get_min().is_some_and(|(until, _)| *until <= clock)
             || !self.presences.is_empty()
-            || self.registers.keys().any(|register| !self.walk_to_seal(register).is_empty())
+            || self.registers.keys().any(|register| !self.find_sealable_chain(register).is_empty())
     }
 
     /// Since when a change has been ready for a seal, by the dates of its signers. `None` if nothing is ready.
@@ -237,7 +237,7 @@ impl Governance {
         let presences = self.presences.values().filter_map(Statement::as_presence);
         let mut sequences: Vec<u64> = presences.map(|presence| presence.sequence).collect();
 
-        for id in self.registers.keys().flat_map(|register| self.walk_to_seal(register)) {
+        for id in self.registers.keys().flat_map(|register| self.find_sealable_chain(register)) {
             let Some(proposal) = self.operations.get(&id) else { continue };
             let ballots = proposal.cast.values().filter_map(|cast| cast.ballot.as_ballot());
             sequences.extend(ballots.map(|ballot| ballot.sequence).max());
@@ -261,11 +261,11 @@ impl Governance {
         find: Lookup,
         clock: Option<u64>,
     ) -> Result<SealProposal, SealRefusal> {
-        self.check_place(seal)?;
+        self.check_seal_is_next(seal)?;
         if seal.contents != contents.root() {
             return Err(SealRefusal::Contents);
         }
-        let Replayed { page, needless } = self.replay(contents, find)?;
+        let ReplayOutcome { page, needless } = self.replay_seal_contents(contents, find)?;
         let named = seal.state_root;
         let found = page.state_root();
         if named != found {
@@ -275,12 +275,12 @@ impl Governance {
         let proposal =
             SealProposal { seal: seal.clone(), contents: contents.clone(), page, needless };
         if let Some(clock) = clock {
-            self.check_fresh(&proposal, clock)?;
+            self.check_proposal_against_clock(&proposal, clock)?;
         }
         Ok(proposal)
     }
 
-    fn check_place(&self, seal: &Seal) -> Result<(), SealRefusal> {
+    fn check_seal_is_next(&self, seal: &Seal) -> Result<(), SealRefusal> {
         let head = self.page.head();
         if seal.page != self.page.id() {
             return Err(SealRefusal::OtherPage(seal.page));
@@ -304,7 +304,7 @@ impl Governance {
     }
 
     /// The checks of [`Governance::judge`] that need a clock, for a proposal that has been replayed.
-    pub(super) fn check_fresh(
+    pub(super) fn check_proposal_against_clock(
         &self,
         proposal: &SealProposal,
         clock: u64,
@@ -316,7 +316,7 @@ impl Governance {
         if let Some(id) = contents.operations.iter().find(|id| !self.operations.contains_key(*id)) {
             return Err(SealRefusal::Missing(*id));
         }
-        match self.differing(contents, &|_| None).first() {
+        match self.find_disputed_registers(contents, &|_| None).first() {
             Some(Register::Entry(owner)) => Err(SealRefusal::Register(format!("`{owner}`"))),
             Some(Register::Roster) => Err(SealRefusal::Register("the participants".to_owned())),
             // Nodes before 0.8 refuse the certified seal if they remember what such a statement is about.
@@ -327,7 +327,7 @@ impl Governance {
     }
 
     /// The registers that these contents change otherwise than this node would, in their order.
-    pub(super) fn differing(&self, contents: &Contents, find: Lookup) -> Vec<Register> {
+    pub(super) fn find_disputed_registers(&self, contents: &Contents, find: Lookup) -> Vec<Register> {
         let mut applied: OrdMap<Register, Vec<Id>> = OrdMap::new();
         for id in &contents.operations {
             let known = self.operations.get(id).map(Proposal::register);
@@ -337,8 +337,8 @@ impl Governance {
             }
         }
         let differing = applied.into_iter().filter(|(register, ids)| {
-            !self.walk_to_seal(register).starts_with(ids)
-                && !self.walk_with_additions(register).starts_with(ids)
+            !self.find_sealable_chain(register).starts_with(ids)
+                && !self.find_chain_with_additions(register).starts_with(ids)
         });
         differing.map(|(register, _)| register).collect()
     }
@@ -353,7 +353,7 @@ impl Governance {
         record: &SealRecord,
         find: Lookup,
     ) -> Result<(Governance, Vec<Owner>), SealRefusal> {
-        self.check_place(&record.seal)?;
+        self.check_seal_is_next(&record.seal)?;
         self.check_certificate(record)?;
         let proposal = self.judge(&record.seal, &record.contents, find, None)?;
         Ok(self.sealed(&proposal, find))
@@ -366,10 +366,10 @@ impl Governance {
         let mut presences = self.sealed_presences.iter().peekable();
         let mut sealed_node = |participant: &PublicKey| {
             while presences.next_if(|(key, _)| *key < participant).is_some() {}
-            node_in(presences.next_if(|(key, _)| *key == participant)?.1)
+            presence_node(presences.next_if(|(key, _)| *key == participant)?.1)
         };
         let SealRecord { seal, certificate, .. } = record;
-        certificate.signed_seats(seal, &self.page, &sealed, &mut sealed_node).map(drop)
+        certificate.verify_signed_seats(seal, &self.page, &sealed, &mut sealed_node).map(drop)
     }
 
     /// The page under a committed proposal. `find` returns the statements that it lists.
@@ -378,7 +378,7 @@ impl Governance {
         let listed = [&contents.presences, &contents.operations, &contents.batches];
         let listed = listed.into_iter().chain([&contents.ballots]).flatten();
         let page = proposal.page.clone().sealed(proposal.seal.head());
-        self.close(page, &listed.filter_map(find).collect::<Vec<Statement>>())
+        self.advance_to_next_seal(page, &listed.filter_map(find).collect::<Vec<Statement>>())
     }
 
     /// Applies a seal that was admitted before, from a log whose checksums prove it unchanged: its
@@ -391,9 +391,9 @@ impl Governance {
         record: &SealRecord,
         find: Lookup,
     ) -> Result<(Governance, Vec<Owner>), SealRefusal> {
-        self.check_place(&record.seal)?;
-        let statements = self.statements_of(&record.contents, find)?;
-        let page = self.apply(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
+        self.check_seal_is_next(&record.seal)?;
+        let statements = self.resolve_listed_statements(&record.contents, find)?;
+        let page = self.apply_statements(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
         let named = record.seal.state_root;
         let found = page.state_root();
         if named != found {
@@ -405,11 +405,11 @@ impl Governance {
     }
 
     /// Replays a list of statements on the sealed page, without any other statement (S4). All nodes get the same result.
-    fn replay(&self, contents: &Contents, find: Lookup) -> Result<Replayed, SealRefusal> {
-        if !contents.is_tidy() {
+    fn replay_seal_contents(&self, contents: &Contents, find: Lookup) -> Result<ReplayOutcome, SealRefusal> {
+        if !contents.is_normalized() {
             return Err(SealRefusal::NotSorted);
         }
-        let statements = self.statements_of(contents, find)?;
+        let statements = self.resolve_listed_statements(contents, find)?;
         let support = contents.batches.iter().chain(&contents.ballots);
         let support = support.map(|id| find(id).ok_or(SealRefusal::Missing(*id)));
         let support = support.collect::<Result<Vec<Statement>, SealRefusal>>()?;
@@ -419,17 +419,17 @@ impl Governance {
         }
 
         // An operation among the presences would be applied without a vote.
-        if !statements.iter().chain(&support).map(Statement::kind).eq(contents.kinds()) {
+        if !statements.iter().chain(&support).map(Statement::kind).eq(contents.expected_kinds()) {
             return Err(SealRefusal::NotSorted);
         }
 
-        let mut bare = self.bare();
-        let cover = LazyCell::new(|| Cover::new(contents, &support));
+        let mut bare = self.sealed_state_only();
+        let cover = LazyCell::new(|| BatchCoverage::new(contents, &support));
         for statement in statements.iter().chain(&support) {
-            if statement.is_covered() && !cover.proves(statement) {
+            if statement.is_covered() && !cover.covers_operation(statement) {
                 return Err(SealRefusal::Statement(statement.id(), Refusal::NotCovered));
             }
-            let taken = bare.check_sequence(statement).and_then(|()| bare.take(statement));
+            let taken = bare.check_presence_sequence(statement).and_then(|()| bare.admit_statement(statement));
             match taken {
                 // A ballot that does not count changes nothing.
                 Ok(_) | Err(Refusal::Outranked) if statement.kind() == Kind::Ballot => {}
@@ -437,19 +437,19 @@ impl Governance {
             }
         }
         let eligible: Vec<Id> =
-            bare.registers.keys().flat_map(|register| bare.walk_to_replay(register)).collect();
+            bare.registers.keys().flat_map(|register| bare.find_chain_for_replay(register)).collect();
         if eligible != contents.operations {
             let is_out = |id: &&Id| !eligible.contains(id);
             let out = contents.operations.iter().find(is_out).copied();
             return Err(out.map_or(SealRefusal::Order, SealRefusal::NotEligible));
         }
 
-        let page = self.apply(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
-        Ok(Replayed { page, needless: bare.first_needless(contents) })
+        let page = self.apply_statements(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
+        Ok(ReplayOutcome { page, needless: bare.find_irrelevant_statement(contents) })
     }
 
     /// The first listed batch that has none of the open operations, or ballot that counts on none of them.
-    fn first_needless(&self, contents: &Contents) -> Option<Id> {
+    fn find_irrelevant_statement(&self, contents: &Contents) -> Option<Id> {
         let mut needed: BTreeSet<Id> = BTreeSet::new();
         for (id, proposal) in &self.operations {
             needed.extend(self.batches_of.get(id).into_iter().flatten());
@@ -460,7 +460,7 @@ impl Governance {
     }
 
     /// Refuses a presence that is not newer than its author's last presence. `take` may accept it, as evidence.
-    fn check_sequence(&self, statement: &Statement) -> Result<(), Refusal> {
+    fn check_presence_sequence(&self, statement: &Statement) -> Result<(), Refusal> {
         let Some(new) = statement.as_presence() else { return Ok(()) };
 
         match self.presence(&statement.author()).and_then(Statement::as_presence) {
@@ -470,7 +470,7 @@ impl Governance {
     }
 
     /// The presences and operations of a list, in the order in which they apply.
-    fn statements_of(
+    fn resolve_listed_statements(
         &self,
         contents: &Contents,
         find: Lookup,
@@ -480,32 +480,32 @@ impl Governance {
     }
 
     /// The page as sealed, without open statements and without this node's memory of ended statements.
-    fn bare(&self) -> Governance {
+    fn sealed_state_only(&self) -> Governance {
         let page = self.page.clone();
         let past = self.past.without_outcomes();
         let mut bare = Governance {
             waits_are_bounded: false,
             lending: self.lending.clone(),
             seating: self.seating.clone(),
-            ..Governance::silent(page, past, self.sealed_presences.clone())
+            ..Governance::without_open_statements(page, past, self.sealed_presences.clone())
         };
         for key in self.presences.keys() {
-            bare.lend_again(key);
-            bare.reseat(key, self.nodes_of(key));
+            bare.update_lending(key);
+            bare.move_seat_power(key, self.signing_nodes_for(key));
         }
         bare
     }
 
     /// The page with these presences and operations applied, in this order.
-    fn apply(&self, statements: &[Statement]) -> Result<Page, (Id, Refusal)> {
+    fn apply_statements(&self, statements: &[Statement]) -> Result<Page, (Id, Refusal)> {
         let mut changes = Changes::default();
         for statement in statements {
-            self.apply_one(statement, &mut changes).map_err(|why| (statement.id(), why))?;
+            self.apply_statement(statement, &mut changes).map_err(|why| (statement.id(), why))?;
         }
         Ok(self.page.changed(&changes))
     }
 
-    fn apply_one(&self, statement: &Statement, changes: &mut Changes) -> Result<(), Refusal> {
+    fn apply_statement(&self, statement: &Statement, changes: &mut Changes) -> Result<(), Refusal> {
         let id = statement.id();
         if statement.as_presence().is_some() {
             changes.presences.push((statement.author(), statement.bytes().into()));
@@ -516,13 +516,13 @@ impl Governance {
                 changes.entries.push((set.owner.clone(), id, sets));
             }
             Some(Change::SetLink(link)) => {
-                let sets = self.relinked(link, changes)?;
+                let sets = self.build_relinked_entry(link, changes)?;
                 changes.entries.push((link.owner.clone(), id, sets));
             }
             Some(Change::SetRoster(set)) => {
                 let page = &self.page;
                 let (roster, parameters) =
-                    roster::apply(page.roster(), page.parameters(), &set.change)?;
+                    roster::apply_change(page.roster(), page.parameters(), &set.change)?;
                 changes.roster = Some((id, roster, parameters));
             }
             None => {}
@@ -531,7 +531,7 @@ impl Governance {
     }
 
     /// The entry of a subpage with its new link (G4), without the old page's beacons.
-    fn relinked(
+    fn build_relinked_entry(
         &self,
         link: &operation::SetLink,
         changes: &Changes,
@@ -556,7 +556,7 @@ impl Governance {
 
 impl Contents {
     /// Sorts the lists whose order has no meaning, and removes duplicates.
-    pub(super) fn tidy(&mut self) {
+    pub(super) fn normalize(&mut self) {
         for ids in [&mut self.presences, &mut self.batches, &mut self.ballots] {
             ids.sort_unstable();
             ids.dedup();
@@ -564,7 +564,7 @@ impl Contents {
     }
 
     /// The kind that each listed statement must have.
-    fn kinds(&self) -> impl Iterator<Item = Kind> {
+    fn expected_kinds(&self) -> impl Iterator<Item = Kind> {
         let lists = [
             (Kind::Presence, &self.presences),
             (Kind::Operation, &self.operations),
@@ -574,7 +574,7 @@ impl Contents {
         lists.into_iter().flat_map(|(kind, ids)| ids.iter().map(move |_| kind))
     }
 
-    fn is_tidy(&self) -> bool {
+    fn is_normalized(&self) -> bool {
         let sorted = [&self.presences, &self.batches, &self.ballots];
         let distinct: BTreeSet<&Id> = self.operations.iter().collect_tree();
         sorted.iter().all(|ids| ids.is_sorted_by(|a, b| a < b))

@@ -22,7 +22,7 @@ use crate::{
 pub(super) struct SeatCache {
     table: OnceLock<SeatTable>,
     /// They are needed after every change of the page, so they do not wait for the table.
-    pub successors: OnceLock<Vec<Endorsed>>,
+    pub successors: OnceLock<Vec<EndorsedPage>>,
 }
 
 #[derive(Default)]
@@ -73,7 +73,7 @@ pub(crate) struct NodeSeats {
 
 /// A page that participants endorse. It may be missing, and may be any page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Endorsed {
+pub(crate) struct EndorsedPage {
     pub page: Id,
     /// Sorted by key.
     pub endorsers: Vec<PublicKey>,
@@ -87,7 +87,7 @@ impl Governance {
     }
 
     /// The power of the seats in `roster` that each node speaks for. `roster` differs little from the sealed roster.
-    pub(crate) fn speaking_power(&self, roster: &Roster) -> BTreeMap<PublicKey, u64> {
+    pub(crate) fn voting_power_by_node(&self, roster: &Roster) -> BTreeMap<PublicKey, u64> {
         let sealed = self.page.roster();
         let mut speaking = self.seat_table().speaking.clone();
         if std::ptr::eq(sealed, roster) {
@@ -108,7 +108,7 @@ impl Governance {
         let owners = &self.seat_table().owners;
         let first = owners.partition_point(|(node, _)| node < machine);
         let sealing = owners[first..].iter().take_while(|(node, _)| node == machine);
-        sealing.map(|(_, member)| *member).chain(self.seating.listing(machine)).collect()
+        sealing.map(|(_, member)| *member).chain(self.seating.participants_listing(machine)).collect()
     }
 }
 
@@ -119,17 +119,17 @@ impl SeatTable {
             let sealed = page.sealed_presences.get(member).and_then(Statement::as_presence);
             let newer = page.presences.get(member).and_then(Statement::as_presence);
             let further = page.seating.further_machines_of(&member.raw());
-            table.add(*member, power, sealed, newer, further);
+            table.add_seat(*member, power, sealed, newer, further);
         }
 
         for (node, seats) in table.by_node.iter_mut().filter(|(_, seats)| seats.owner.is_none()) {
-            seats.owner = page.seating.listing(node).next();
+            seats.owner = page.seating.participants_listing(node).next();
         }
         table.owners.order();
         table
     }
 
-    fn add(
+    fn add_seat(
         &mut self,
         member: PublicKey,
         power: u32,

@@ -20,7 +20,7 @@ impl Governance {
         let rank = (Reverse(base_time), statement.id());
         let place = (statement.author(), statement.kind(), slot);
         let present = self.slots.get(&place).cloned().unwrap_or_default();
-        let is_contradicted = self.note_contradiction(statement, &present, base_time);
+        let is_contradicted = self.record_slot_contradiction(statement, &present, base_time);
         let mut contenders = present.update(rank);
         let last = contenders.get_max().copied().filter(|_| contenders.len() > 2);
         if last == Some(rank) {
@@ -32,33 +32,33 @@ impl Governance {
             self.past.note_used(base, statement.author(), statement.kind(), slot);
         }
         let mut touched: OrdSet<Register> =
-            last.iter().flat_map(|last| self.drop_contender(last)).collect();
+            last.iter().flat_map(|last| self.drop_slot_loser(last)).collect();
         for (_, other) in present.iter().filter(|other| Some(**other) != last) {
-            touched.extend(self.settle_behind(other));
+            touched.extend(self.recount_slot_occupant(other));
         }
         Ok(Some(touched))
     }
 
     /// Keeps a proof that an author put two statements into one slot under one seal (G11).
     /// Under different seals it may be honest: the first may have ended between them.
-    fn note_contradiction(
+    fn record_slot_contradiction(
         &mut self,
         statement: &Statement,
-        present: &OrdSet<Rank>,
+        present: &OrdSet<SlotPriority>,
         base_time: u64,
     ) -> bool {
         let others = present.iter().filter(|(base, _)| base.0 == base_time);
         let others: Vec<Statement> =
-            others.filter_map(|(_, id)| self.statement(id)).cloned().collect();
+            others.filter_map(|(_, id)| self.find_operation_or_batch(id)).cloned().collect();
         let mut is_new = false;
         for other in &others {
-            is_new |= self.note_pair(other, statement);
+            is_new |= self.record_contradiction(other, statement);
         }
         is_new
     }
 
     /// Forgets a statement that lost its slot. Ballots on it stay, as on any unknown one.
-    fn drop_contender(&mut self, (base, id): &Rank) -> OrdSet<Register> {
+    fn drop_slot_loser(&mut self, (base, id): &SlotPriority) -> OrdSet<Register> {
         self.by_base.remove(&(base.0, *id));
         for voter in self.rows.get(id).into_iter().flat_map(|rows| rows.keys()) {
             *self.waiting.entry(*voter).or_default() += 1;
@@ -71,12 +71,12 @@ impl Governance {
             return OrdSet::unit(register);
         }
         let behind = self.forget_batch(id);
-        behind.iter().filter_map(|operation| self.settle_all(operation)).collect()
+        behind.iter().filter_map(|operation| self.recount_all_votes(operation)).collect()
     }
 
     /// Forgets a batch; returns its operations.
     pub(super) fn forget_batch(&mut self, id: &Id) -> Vec<Id> {
-        let behind = self.operations_behind(id);
+        let behind = self.operations_for_target(id);
         self.batches.remove(id);
         for operation in &behind {
             let batches = self.batches_of.get(operation).map(|batches| batches.without(id));
@@ -89,16 +89,16 @@ impl Governance {
     }
 
     /// Counts the ballots on this batch again, or returns the register of this operation.
-    pub(super) fn settle_behind(&mut self, id: &Id) -> OrdSet<Register> {
+    pub(super) fn recount_slot_occupant(&mut self, id: &Id) -> OrdSet<Register> {
         if let Some(operation) = self.operations.get(id) {
             return OrdSet::unit(operation.operation().change.register());
         }
-        let behind = self.operations_behind(id);
-        behind.iter().filter_map(|operation| self.settle_all(operation)).collect()
+        let behind = self.operations_for_target(id);
+        behind.iter().filter_map(|operation| self.recount_all_votes(operation)).collect()
     }
 
     /// The operation or batch with this id, as it was signed.
-    pub(super) fn statement(&self, id: &Id) -> Option<&Statement> {
+    pub(super) fn find_operation_or_batch(&self, id: &Id) -> Option<&Statement> {
         let operation = || self.operations.get(id).map(|proposal| &proposal.statement);
         self.batches.get(id).or_else(operation)
     }

@@ -20,7 +20,7 @@ use super::{
     chain::{
         ChainProof, ChainRefusal, Known,
         certificate_chain::{Standpoint, climb, verify_from_genesis},
-        compact::{CompactProof, Excerpts, ProofHead, store_excerpts},
+        compact::{CompactProof, ExcerptsByDigest, ProofHead, store_excerpts},
     },
     operation::{Change, RosterChange},
     seal::{Contents, Seal},
@@ -130,19 +130,19 @@ impl Window {
         seal: &dyn Fn(&Id) -> Option<(Seal, Contents)>,
         statement: &dyn Fn(&Id) -> Option<Statement>,
     ) -> Window {
-        Window::gather_until(page, usize::MAX, seal, statement)
+        Window::gather_with_byte_limit(page, usize::MAX, seal, statement)
     }
 
     /// Bytes beyond which a window is long enough, however young its oldest seal is.
-    pub(crate) const ENOUGH_BYTES: usize = WINDOW_BYTES_MAX - SEAL_BYTES_MAX;
+    pub(crate) const SUFFICIENT_BYTES: usize = WINDOW_BYTES_MAX - SEAL_BYTES_MAX;
 
     /// About the bytes of its seals.
-    pub(crate) fn bytes(&self) -> usize {
-        self.seals.iter().map(|(_, contents)| bytes_of(contents)).sum()
+    pub(crate) fn estimated_bytes(&self) -> usize {
+        self.seals.iter().map(|(_, contents)| estimate_seal_bytes(contents)).sum()
     }
 
     /// [`Window::gather`] that also ends once it has more than `enough` bytes.
-    pub(crate) fn gather_until(
+    pub(crate) fn gather_with_byte_limit(
         page: &Page,
         enough: usize,
         seal: &dyn Fn(&Id) -> Option<(Seal, Contents)>,
@@ -155,7 +155,7 @@ impl Window {
         while seals.len() < WINDOW_SEALS_MAX
             && let Some((found, contents)) = seal(&next)
         {
-            bytes += bytes_of(&contents);
+            bytes += estimate_seal_bytes(&contents);
             if bytes > WINDOW_BYTES_MAX && !seals.is_empty() {
                 break;
             }
@@ -172,7 +172,7 @@ impl Window {
         let mut version = page.roster_version();
         while orders.len() < WINDOW_ORDERS_MAX
             && let Some(order) = statement(&version)
-            && let Some((parent, change)) = order_of(&order)
+            && let Some((parent, change)) = as_roster_change(&order)
         {
             orders.push(Rdata(order.bytes().into()));
             if !sealed.contains(&version) && matches!(change, RosterChange::SetParameters(_)) {
@@ -250,7 +250,7 @@ impl Window {
             return Err(WindowRefusal::OtherNewest { wanted, found });
         };
         // The next one might have been as large as a seal can be.
-        let is_full = self.seals.len() == WINDOW_SEALS_MAX || self.bytes() > Window::ENOUGH_BYTES;
+        let is_full = self.seals.len() == WINDOW_SEALS_MAX || self.estimated_bytes() > Window::SUFFICIENT_BYTES;
         let is_all = oldest.height == 1 && oldest.previous == known.page;
         match is_all || is_full || history::has_expired(oldest.time, known.head.time) {
             true => Ok(()),
@@ -259,7 +259,7 @@ impl Window {
     }
 
     /// The past of a page as far as the window shows it.
-    fn past(&self, page: &Page) -> Result<Past, WindowRefusal> {
+    fn reconstruct_past(&self, page: &Page) -> Result<Past, WindowRefusal> {
         let mut past = Past::default();
         let genesis = page.genesis();
         if self.seals.last().is_some_and(|(oldest, _)| oldest.height == 1) {
@@ -279,18 +279,18 @@ impl Window {
                 past.note_joined(*key, *time);
             }
         }
-        self.note_slots(page, &sealed, &mut past)?;
+        self.record_past_slot_limits(page, &sealed, &mut past)?;
         Ok(past)
     }
 
     /// Notes the earlier values of `open_operations_max`, with the seals that replaced them.
-    fn note_slots(
+    fn record_past_slot_limits(
         &self,
         page: &Page,
         sealed: &HashMap<Id, u64>,
         past: &mut Past,
     ) -> Result<(), WindowRefusal> {
-        let orders = self.chain_of_orders(page, sealed)?;
+        let orders = self.collect_roster_changes(page, sealed)?;
         let mut max = orders.founded;
         for (at, change) in orders.since.into_iter().rev() {
             let RosterChange::SetParameters(parameters) = change else { continue };
@@ -303,11 +303,11 @@ impl Window {
         Ok(())
     }
 
-    fn chain_of_orders(
+    fn collect_roster_changes(
         &self,
         page: &Page,
         sealed: &HashMap<Id, u64>,
-    ) -> Result<Orders, WindowRefusal> {
+    ) -> Result<RosterChangeChain, WindowRefusal> {
         let origin = origin_roster_version(&page.id());
         let mut version = page.roster_version();
         let mut since = Vec::new();
@@ -315,7 +315,7 @@ impl Window {
         for bytes in &self.orders {
             let order = Statement::reopen(&bytes.0).ok().filter(|order| order.id() == version);
             let order = order.filter(|order| order.page() == page.id());
-            let Some((parent, change)) = order.as_ref().and_then(order_of) else {
+            let Some((parent, change)) = order.as_ref().and_then(as_roster_change) else {
                 return Err(WindowRefusal::Order(version));
             };
             if is_settled {
@@ -332,19 +332,19 @@ impl Window {
         }
         let genesis = page.genesis().raw();
         let founded = (version == origin).then_some(genesis.parameters.open_operations_max);
-        Ok(Orders { since, founded })
+        Ok(RosterChangeChain { since, founded })
     }
 }
 
 /// Changes of the participants and parameters, newest first, with the time of the seal in the window that
 /// applied each.
-struct Orders {
+struct RosterChangeChain {
     since: Vec<(Option<u64>, RosterChange)>,
     /// The value of `open_operations_max` before these changes, if they go back to the genesis.
     founded: Option<u32>,
 }
 
-fn order_of(statement: &Statement) -> Option<(Id, &RosterChange)> {
+fn as_roster_change(statement: &Statement) -> Option<(Id, &RosterChange)> {
     match &statement.as_operation()?.change {
         Change::SetRoster(set) => Some((set.parent, &set.change)),
         _ => None,
@@ -352,29 +352,29 @@ fn order_of(statement: &Statement) -> Option<(Id, &RosterChange)> {
 }
 
 /// The approximate size of a seal and its list.
-fn bytes_of(contents: &Contents) -> usize {
-    const SEAL: usize = 192;
-    SEAL + contents.ids().count() * 34
+fn estimate_seal_bytes(contents: &Contents) -> usize {
+    const SEAL_BYTES: usize = 192;
+    SEAL_BYTES + contents.ids().count() * 34
 }
 
 /// The bytes of proofs up to which a passage has the form that all versions read (choice: 10,000 participants).
 const PLAIN_PASSAGE_BYTES_MAX: usize = 64 * MIB;
 /// The first byte of a passage with compact proofs (N20): MessagePack's header of an array with three elements.
-const COMPACT_PASSAGE: u8 = 0x93;
+const COMPACT_PASSAGE_TAG: u8 = 0x93;
 
 impl Snapshot {
     /// The proofs and the window, as stored beside the leaves.
     pub fn passage(&self) -> Vec<u8> {
-        if self.proofs.iter().map(ChainProof::bytes).sum::<usize>() <= PLAIN_PASSAGE_BYTES_MAX {
+        if self.proofs.iter().map(ChainProof::estimated_bytes).sum::<usize>() <= PLAIN_PASSAGE_BYTES_MAX {
             return codec::encode(&(&self.proofs, &self.window));
         }
-        self.compact_passage()
+        self.encode_compact_passage()
     }
 
     /// A passage that has each presence once.
-    pub(super) fn compact_passage(&self) -> Vec<u8> {
-        let ladder = CompactProof::all(&self.proofs);
-        let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::head).collect();
+    pub(super) fn encode_compact_passage(&self) -> Vec<u8> {
+        let ladder = CompactProof::from_ladder(&self.proofs);
+        let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::to_head).collect();
         let excerpts = store_excerpts(&mut ladder.iter().flat_map(CompactProof::excerpts));
         codec::encode(&(heads, Rdata(excerpts.into()), &self.window))
     }
@@ -388,7 +388,7 @@ impl Snapshot {
         passage: &[u8],
         state: Trie,
     ) -> Result<Snapshot, CodecRefusal> {
-        if passage.first() != Some(&COMPACT_PASSAGE) {
+        if passage.first() != Some(&COMPACT_PASSAGE_TAG) {
             let (proofs, window) = codec::decode(passage, PASSAGE_BYTES_MAX)?;
             return Ok(Snapshot { genesis, proofs, state, window });
         }
@@ -396,7 +396,7 @@ impl Snapshot {
         let (heads, Rdata(excerpts), window): (Vec<ProofHead>, Rdata, Window) =
             codec::decode(passage, PASSAGE_BYTES_MAX)?;
         let proofs = excerpt_parts::read_all(&excerpts)
-            .and_then(|excerpts| Excerpts::new(excerpts).expand(&heads))
+            .and_then(|excerpts| ExcerptsByDigest::new(excerpts).expand_proofs(&heads))
             .ok_or_else(|| {
                 CodecRefusal::Shape("the seats of the proofs are malformed".to_owned())
             })?;
@@ -421,12 +421,12 @@ impl Governance {
         let genesis = Genesis::decode(&snapshot.genesis)?;
         let known = match trust {
             Trust::Nothing => verify_from_genesis(&genesis, &snapshot.proofs).map_err(Box::new)?,
-            Trust::Checked => newest(snapshot).unwrap_or_else(|| Known::genesis(&genesis)),
+            Trust::Checked => target_seal(snapshot).unwrap_or_else(|| Known::genesis(&genesis)),
         };
         if known.head.height == 0 {
             return Err(JumpRefusal::NotAbove { held: 0, found: 0 });
         }
-        Governance::at_snapshot(Arc::new(genesis), &known, snapshot, trust)
+        Governance::from_snapshot_at_seal(Arc::new(genesis), &known, snapshot, trust)
     }
 
     /// This page at the seal of a snapshot that is above its own. Open statements are kept where
@@ -461,13 +461,13 @@ impl Governance {
                 climb(Standpoint::Page(&self.page), &snapshot.proofs).map_err(Box::new)?
             }
             Trust::Checked => {
-                newest(snapshot).unwrap_or_else(|| Known::genesis(self.page.genesis()))
+                target_seal(snapshot).unwrap_or_else(|| Known::genesis(self.page.genesis()))
             }
         };
         let genesis = self.page.shared_genesis();
-        let mut next = Governance::at_snapshot(genesis, &known, snapshot, trust)?;
+        let mut next = Governance::from_snapshot_at_seal(genesis, &known, snapshot, trust)?;
         next.past.remember(&self.past);
-        self.go_on(&mut next);
+        self.move_open_statements_to(&mut next);
         let changed = self.changed_owners(&next);
         Ok((next, changed))
     }
@@ -489,7 +489,7 @@ impl Governance {
     }
 
     /// The page under a known seal, without open statements.
-    fn at_snapshot(
+    fn from_snapshot_at_seal(
         genesis: Arc<Genesis>,
         known: &Known,
         snapshot: &Snapshot,
@@ -504,12 +504,12 @@ impl Governance {
         if trust == Trust::Nothing {
             check_presences(&page)?;
         }
-        let past = snapshot.window.past(&page)?;
+        let past = snapshot.window.reconstruct_past(&page)?;
         Ok(Governance::with_past(page, past))
     }
 
     /// Moves the open statements of this page to `next`, and ends those that cannot count there.
-    fn go_on(&self, next: &mut Governance) {
+    fn move_open_statements_to(&self, next: &mut Governance) {
         let height = next.page.height();
         let left: BTreeMap<Register, Id> = self
             .registers
@@ -528,7 +528,7 @@ impl Governance {
             if let Some(outcome) = superseded(&register).filter(|_| is_past)
                 && next.past.outcome(&id).is_none()
             {
-                next.past.note(id, proposal.ended(outcome));
+                next.past.note(id, proposal.to_ended(outcome));
             }
         }
         let outcome = |refusal: &Refusal, register: Option<&Register>| match refusal {
@@ -539,12 +539,12 @@ impl Governance {
             }
             _ => Outcome::Impossible(height),
         };
-        self.readmit(next, &outcome);
+        self.readmit_open_statements(next, &outcome);
         next.end_readmitted_orphans(&|register| {
             superseded(register).unwrap_or(Outcome::Impossible(height))
         });
         let registers = next.registers.keys().cloned().collect();
-        next.walk_all(registers);
+        next.reratify_registers(registers);
     }
 
     /// The owners whose answers may differ between two states of a page.
@@ -560,7 +560,7 @@ impl Governance {
 }
 
 /// The seal that a snapshot is for, by its proofs.
-fn newest(snapshot: &Snapshot) -> Option<Known> {
+fn target_seal(snapshot: &Snapshot) -> Option<Known> {
     snapshot.proofs.last().map(|proof| Known::seal(&proof.seal))
 }
 

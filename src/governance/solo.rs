@@ -49,9 +49,9 @@ impl Governance {
         node: &SecretKey,
         clock: u64,
     ) -> Result<(SealRecord, SealProposal), NotAlone> {
-        let seats = self.quorum_of(node)?;
+        let seats = self.require_solo_quorum(node)?;
         let proposal = self.propose(clock)?;
-        Ok((proposal.certified(self.certificate(node, &seats, &proposal)), proposal))
+        Ok((proposal.certified(self.sign_solo_certificate(node, &seats, &proposal)), proposal))
     }
 
     /// [`Governance::seal_alone`] before `seal_interval` has passed (U2).
@@ -60,16 +60,16 @@ impl Governance {
         node: &SecretKey,
         clock: u64,
     ) -> Result<(SealRecord, SealProposal), NotAlone> {
-        let seats = self.quorum_of(node)?;
-        let proposal = self.propose_now(&[], clock, false)?;
+        let seats = self.require_solo_quorum(node)?;
+        let proposal = self.propose_seal_now(&[], clock, false)?;
         if proposal.contents.is_empty() {
             return Err(Unready::Nothing.into());
         }
-        Ok((proposal.certified(self.certificate(node, &seats, &proposal)), proposal))
+        Ok((proposal.certified(self.sign_solo_certificate(node, &seats, &proposal)), proposal))
     }
 
     /// The seats of a node, if they hold the power that a seal needs.
-    fn quorum_of(&self, node: &SecretKey) -> Result<Vec<PublicKey>, NotAlone> {
+    fn require_solo_quorum(&self, node: &SecretKey) -> Result<Vec<PublicKey>, NotAlone> {
         let seats = self.seats_of(&node.public());
         if seats.is_empty() {
             return Err(NotAlone::NoSeat);
@@ -84,7 +84,7 @@ impl Governance {
         Ok(seats)
     }
 
-    fn certificate(
+    fn sign_solo_certificate(
         &self,
         node: &SecretKey,
         seats: &[PublicKey],
@@ -97,6 +97,6 @@ impl Governance {
         let signer = |seat: &PublicKey| {
             (Speaker { participant: *seat, node, unsealed: self.presences.get(seat) }, signature)
         };
-        self.certify(&proposal.contents, round, seats.iter().map(signer).collect())
+        self.build_certificate(&proposal.contents, round, seats.iter().map(signer).collect())
     }
 }

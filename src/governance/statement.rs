@@ -57,10 +57,10 @@ pub enum Body {
 
 /// A well-formed statement with a valid signature. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Statement(Arc<Inner>);
+pub struct Statement(Arc<StatementData>);
 
 #[derive(Debug, PartialEq, Eq)]
-struct Inner {
+struct StatementData {
     id: Id,
     page: Id,
     author: PublicKey,
@@ -128,7 +128,7 @@ impl Statement {
     }
 
     /// [`Statement::sign`] without verifying the new signature, which takes twice as long as making it.
-    pub(crate) fn sign_own(
+    pub(crate) fn sign_without_verifying(
         page: &Id,
         body: Body,
         key: &SecretKey,
@@ -158,7 +158,7 @@ impl Statement {
         // A presence comes again in certificates, proofs and states. Its id covers its signature, but not its page.
         static SIGNED_PRESENCES: Memo = Memo::new();
 
-        let (body, envelope) = Statement::read(bytes)?;
+        let (body, envelope) = Statement::parse_unverified(bytes)?;
         let author = PublicKey::admitted_before(body.author());
         let statement = Statement::new(author, body, &envelope, bytes);
 
@@ -206,12 +206,12 @@ impl Statement {
     /// # Errors
     /// Any [`StatementRefusal`] but those about keys and signatures.
     pub fn reopen(bytes: &[u8]) -> Result<Statement, StatementRefusal> {
-        let (body, envelope) = Statement::read(bytes)?;
+        let (body, envelope) = Statement::parse_unverified(bytes)?;
         let author = PublicKey::admitted_before(body.author());
         Ok(Statement::new(author, body, &envelope, bytes))
     }
 
-    fn read(bytes: &[u8]) -> Result<(Body, Envelope), StatementRefusal> {
+    fn parse_unverified(bytes: &[u8]) -> Result<(Body, Envelope), StatementRefusal> {
         let envelope = Envelope::decode(bytes, BATCH_BYTES_MAX)?;
         let body = Body::decode(envelope.kind, &envelope.body.0)?;
         body.check()?;
@@ -222,7 +222,7 @@ impl Statement {
         let id = envelope.id(body.kind());
         let page = envelope.page;
         let bytes = bytes.to_vec();
-        Statement(Arc::new(Inner { id, page, author, body, bytes }))
+        Statement(Arc::new(StatementData { id, page, author, body, bytes }))
     }
 
     /// The statement's id (P3).

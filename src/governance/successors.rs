@@ -4,16 +4,16 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-pub(crate) use super::seat_table::Endorsed;
+pub(crate) use super::seat_table::EndorsedPage;
 use super::{Governance, presence::Presence};
 use crate::{id::Id, key::PublicKey, limits::PRESENCE_BEACONS_MAX};
 
 pub(crate) mod comparison;
 pub(crate) mod readers;
 
-const ENTRY: &str = "successor:";
+const ENTRY_PREFIX: &str = "successor:";
 /// Stands for the id after an endorsement was withdrawn, so that no merge restores it.
-const WITHDRAWN: &str = "none";
+const WITHDRAWN_MARK: &str = "none";
 
 /// The entry `successor:ID STAMP`. The stamp is the sequence of the presence that made the change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,9 +24,9 @@ struct Endorsement {
 
 impl Endorsement {
     fn parse(entry: &str) -> Option<Endorsement> {
-        let mut words = entry.strip_prefix(ENTRY)?.split(' ');
+        let mut words = entry.strip_prefix(ENTRY_PREFIX)?.split(' ');
         let successor = match words.next()? {
-            WITHDRAWN => None,
+            WITHDRAWN_MARK => None,
             id => Some(Id::from_hex(id)?),
         };
         let stamp = words.next().and_then(|stamp| stamp.parse().ok()).unwrap_or_default();
@@ -34,10 +34,10 @@ impl Endorsement {
         Some(Endorsement { successor, stamp })
     }
 
-    fn entry(self) -> String {
+    fn to_entry(self) -> String {
         match self.successor {
-            Some(id) => format!("{ENTRY}{id} {}", self.stamp),
-            None => format!("{ENTRY}{WITHDRAWN} {}", self.stamp),
+            Some(id) => format!("{ENTRY_PREFIX}{id} {}", self.stamp),
+            None => format!("{ENTRY_PREFIX}{WITHDRAWN_MARK} {}", self.stamp),
         }
     }
 }
@@ -68,7 +68,7 @@ impl Presence {
     pub(super) fn drop_surplus_endorsement(&mut self) {
         self.drop_surplus_addresses();
         if self.beacons.len() > PRESENCE_BEACONS_MAX {
-            self.beacons.retain(|entry| !entry.starts_with(ENTRY));
+            self.beacons.retain(|entry| !entry.starts_with(ENTRY_PREFIX));
         }
     }
 
@@ -77,20 +77,20 @@ impl Presence {
     }
 
     fn write_endorsement(&mut self, endorsement: Endorsement) {
-        self.beacons.retain(|entry| !entry.starts_with(ENTRY));
-        self.beacons.push(endorsement.entry());
+        self.beacons.retain(|entry| !entry.starts_with(ENTRY_PREFIX));
+        self.beacons.push(endorsement.to_entry());
         self.drop_surplus_endorsement();
     }
 }
 
 impl Governance {
     /// The endorsed successors of this page, the most power first.
-    pub(crate) fn successors(&self) -> Vec<Endorsed> {
+    pub(crate) fn endorsed_successors(&self) -> Vec<EndorsedPage> {
         self.seat_cache.successors.get_or_init(|| self.count_endorsements()).clone()
     }
 
-    fn count_endorsements(&self) -> Vec<Endorsed> {
-        let mut by_page: BTreeMap<Id, Endorsed> = BTreeMap::new();
+    fn count_endorsements(&self) -> Vec<EndorsedPage> {
+        let mut by_page: BTreeMap<Id, EndorsedPage> = BTreeMap::new();
         for statement in self.presences() {
             let Some(page) = statement.as_presence().and_then(Presence::successor) else {
                 continue;
@@ -98,14 +98,14 @@ impl Governance {
             let author = statement.author();
             let Some(power) = self.page().roster().power(&author) else { continue };
 
-            let empty = Endorsed { page, endorsers: Vec::new(), power: 0 };
+            let empty = EndorsedPage { page, endorsers: Vec::new(), power: 0 };
             let endorsed = by_page.entry(page).or_insert(empty);
             endorsed.endorsers.push(author);
             endorsed.power += u64::from(power);
         }
         by_page.remove(&self.page().id());
 
-        let mut successors: Vec<Endorsed> = by_page.into_values().collect();
+        let mut successors: Vec<EndorsedPage> = by_page.into_values().collect();
         for endorsed in &mut successors {
             endorsed.endorsers.sort_unstable();
         }
@@ -114,14 +114,14 @@ impl Governance {
     }
 
     /// The page that a participant endorses.
-    pub(crate) fn endorsed_by(&self, participant: &PublicKey) -> Option<Id> {
+    pub(crate) fn successor_endorsed_by(&self, participant: &PublicKey) -> Option<Id> {
         self.presence(participant)?.as_presence()?.successor()
     }
 
     /// The successor that is endorsed by every participant whose seat names this node.
     pub(crate) fn endorsed_by_seats_of(&self, node: &PublicKey) -> Option<Id> {
         let seats = self.seats().filter(|(_, named)| named == node);
-        let mut endorsed = seats.map(|(participant, _)| self.endorsed_by(&participant));
+        let mut endorsed = seats.map(|(participant, _)| self.successor_endorsed_by(&participant));
 
         let first = endorsed.next()??;
         endorsed.all(|page| page == Some(first)).then_some(first)

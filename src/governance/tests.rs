@@ -563,7 +563,7 @@ fn a_seat_that_returns_has_still_moved() {
 /// A page with a change to seal, whose newest seal is dated 5000 and has arrived at `clock`.
 fn with_seal_arrived_at(clock: u64) -> Governance {
     let (mut page, _) = sealing::sealed(&sealing::hosted(5, 4), 5000);
-    page.note_arrivals(clock, &|_| None);
+    page.record_arrival_times(clock, &|_| None);
 
     let change = set(&page, 0, 0, "brick", brick(&page), a(9));
     sealing::pass(&mut page, &change, &[0, 1]);
@@ -578,7 +578,7 @@ fn a_fast_clock_does_not_delay_the_next_seal() {
 
     let arrival = 5000 - 9 * 60;
     let mut page = with_seal_arrived_at(arrival);
-    page.note_arrivals(arrival + 30, &|_| None);
+    page.record_arrival_times(arrival + 30, &|_| None);
     assert_eq!(page.propose(arrival + 59).err(), Some(Unready::TooEarly(arrival + 60)));
 
     let proposal = page.propose(arrival + 60).unwrap();

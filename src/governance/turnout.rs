@@ -59,11 +59,11 @@ impl Governance {
             }
         }
 
-        let (votes, _) = self.count_choices(&|key| voters.contains(key).then_some(Choice::Approve));
+        let (votes, _) = self.tally_choices(&|key| voters.contains(key).then_some(Choice::Approve));
         let needed = votes.needed(Track::Two, self.page.parameters());
         let is_locked = votes.approve < needed;
 
-        let carried: u128 = silent.iter().map(|key| self.carried_power(key)).sum();
+        let carried: u128 = silent.iter().map(|key| self.own_plus_borrowed_power(key)).sum();
         let is_dangerous = is_locked || 3 * carried >= 2 * (votes.total - needed);
         if silent.is_empty() || !is_dangerous {
             return None;

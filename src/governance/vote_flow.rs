@@ -29,28 +29,28 @@ pub(crate) struct VotePath {
 }
 
 impl Governance {
-    fn key_at(&self, position: u32) -> PublicKey {
+    fn key_at_position(&self, position: u32) -> PublicKey {
         self.page.roster().key_at(position as usize)
     }
 
     /// The presence by which a participant lends her vote now.
-    pub(crate) fn loan_of(&self, key: &PublicKey) -> Option<&Presence> {
+    pub(crate) fn lending_presence(&self, key: &PublicKey) -> Option<&Presence> {
         let presence = self.presence(key)?.as_presence()?;
         presence.lends_at(self.page.head().time).then_some(presence)
     }
 
     /// The participants who lend their votes.
     pub(crate) fn lenders(&self) -> impl Iterator<Item = PublicKey> {
-        self.lending.lenders().map(|(position, _)| self.key_at(position))
+        self.lending.lenders().map(|(position, _)| self.key_at_position(position))
     }
 
     /// The participants who lend a part of their votes directly to a delegate.
     pub(crate) fn lenders_to(&self, delegate: &PublicKey) -> impl Iterator<Item = PublicKey> {
-        let position = self.position(delegate);
+        let position = self.roster_position(delegate);
         let lenders = self.lending.lenders();
         let own =
-            lenders.filter(move |(_, rows)| rows.shares(0).any(|(to, _)| Some(to) == position));
-        own.map(|(lender, _)| self.key_at(lender))
+            lenders.filter(move |(_, rows)| rows.split_among_delegates(0).any(|(to, _)| Some(to) == position));
+        own.map(|(lender, _)| self.key_at_position(lender))
     }
 
     /// When a participant last signed a ballot, by her own clock.
@@ -60,41 +60,41 @@ impl Governance {
     }
 
     /// The share of a lender's vote that she lends directly to participants who pass a test, in basis points.
-    pub(crate) fn lent_directly(
+    pub(crate) fn directly_lent_share(
         &self,
         lender: &PublicKey,
         counts: &dyn Fn(&PublicKey) -> bool,
     ) -> u16 {
-        let rows = self.position(lender).and_then(|position| self.lending.rows(position));
-        let rows = rows.into_iter().flat_map(|rows| rows.shares(BASIS_POINTS.into()));
-        rows.filter(|(to, _)| counts(&self.key_at(*to))).map(|(_, share)| share as u16).sum()
+        let rows = self.roster_position(lender).and_then(|position| self.lending.rows(position));
+        let rows = rows.into_iter().flat_map(|rows| rows.split_among_delegates(BASIS_POINTS.into()));
+        rows.filter(|(to, _)| counts(&self.key_at_position(*to))).map(|(_, share)| share as u16).sum()
     }
 
     /// Follows a lender's vote to the participants who have cast a ballot or do not lend. Empty if the vote is not lent.
-    pub(crate) fn vote_path(
+    pub(crate) fn trace_lent_vote(
         &self,
         lender: &PublicKey,
         has_cast: &dyn Fn(&PublicKey) -> bool,
     ) -> VotePath {
-        let Some((position, power)) = self.position(lender).zip(self.page.roster().power(lender))
+        let Some((position, power)) = self.roster_position(lender).zip(self.page.roster().power(lender))
         else {
             return VotePath::default();
         };
-        let trace = self.lending.trace(position, |other| has_cast(&self.key_at(other)));
+        let trace = self.lending.trace_power(position, |other| has_cast(&self.key_at_position(other)));
 
         let whole = u128::from(power) * POWER_UNITS;
         let share = |units: u64| (u128::from(units) * u128::from(BASIS_POINTS) / whole) as u16;
         let mut ends: Vec<(PublicKey, u16)> =
-            trace.ends.iter().map(|(end, units)| (self.key_at(*end), share(*units))).collect();
+            trace.ends.iter().map(|(end, units)| (self.key_at_position(*end), share(*units))).collect();
         ends.order_by_key(|(_, share)| Reverse(*share));
 
-        let passed = trace.passed.iter().map(|other| self.key_at(*other)).collect();
+        let passed = trace.passed.iter().map(|other| self.key_at_position(*other)).collect();
         VotePath { ends, passed, is_stranded: trace.stranded > 0 }
     }
 
     /// Whether a participant is asked to vote. A lender is asked only if her vote reaches no voter, or if too few
     /// participants are left to cast the ballots that a proposal needs (G8).
-    pub(crate) fn asks_to_vote(&self, key: &PublicKey) -> bool {
+    pub(crate) fn should_ask_to_vote(&self, key: &PublicKey) -> bool {
         if !self.is_away(key) {
             return true;
         }
@@ -102,23 +102,23 @@ impl Governance {
         let participants = self.page.roster().len();
         let voters = participants - self.lending.lender_count();
         voters < voters_needed(self.page.parameters(), participants)
-            || self.vote_path(key, &|_| false).ends.is_empty()
+            || self.trace_lent_vote(key, &|_| false).ends.is_empty()
     }
 
     /// At most `most` circles of loans: the circles that one lender's vote runs into, or else any.
-    pub(crate) fn loan_circles(&self, of: Option<&PublicKey>, most: usize) -> Vec<Vec<PublicKey>> {
+    pub(crate) fn find_loan_cycles(&self, of: Option<&PublicKey>, most: usize) -> Vec<Vec<PublicKey>> {
         let circles = match of {
-            Some(lender) => self.lending.circles(self.position(lender).into_iter(), most),
-            None => self.lending.circles(self.lending.lenders().map(|(who, _)| who), most),
+            Some(lender) => self.lending.find_cycles(self.roster_position(lender).into_iter(), most),
+            None => self.lending.find_cycles(self.lending.lenders().map(|(who, _)| who), most),
         };
 
-        let keys = |circle: Vec<u32>| circle.into_iter().map(|who| self.key_at(who)).collect();
+        let keys = |circle: Vec<u32>| circle.into_iter().map(|who| self.key_at_position(who)).collect();
         circles.into_iter().map(keys).collect()
     }
 
     /// The power of a participant's ballot if it is the only ballot.
-    pub(crate) fn carried_by(&self, key: &PublicKey) -> Option<Absorbed> {
-        let position = self.position(key)?;
+    pub(crate) fn power_as_sole_voter(&self, key: &PublicKey) -> Option<Absorbed> {
+        let position = self.roster_position(key)?;
         let mut flow = Flow::new(&self.lending);
 
         flow.cast(&self.lending, position, Some(Choice::Approve));
@@ -126,20 +126,20 @@ impl Governance {
     }
 
     /// A participant's own power and the power that is lent to her, in units, while no ballot is cast.
-    pub(crate) fn carried_power(&self, key: &PublicKey) -> u128 {
-        self.position(key).map_or(0, |position| self.lending.carried(position))
+    pub(crate) fn own_plus_borrowed_power(&self, key: &PublicKey) -> u128 {
+        self.roster_position(key).map_or(0, |position| self.lending.own_plus_borrowed_power(position))
     }
 
     /// At most `most` of these participants, ordered by the power that they carry. Of equals, a lender comes last.
-    pub(crate) fn strongest(
+    pub(crate) fn strongest_participants(
         &self,
         keys: impl Iterator<Item = PublicKey>,
         most: usize,
     ) -> Vec<PublicKey> {
         let rank = |key: PublicKey| {
-            let position = self.position(&key)?;
+            let position = self.roster_position(&key)?;
             let is_lender = self.lending.rows(position).is_some();
-            Some((Reverse(self.lending.carried(position)), is_lender, key))
+            Some((Reverse(self.lending.own_plus_borrowed_power(position)), is_lender, key))
         };
 
         let mut ranked: Vec<_> = keys.filter_map(rank).collect();
@@ -155,24 +155,24 @@ impl Governance {
     pub(crate) fn waiting_delegates(&self, proposal: &Proposal) -> Vec<PublicKey> {
         let mut delegates = proposal.flow.waiting_delegates(&self.lending);
         delegates.order_by_key(|(_, power)| Reverse(power.own + power.lent));
-        delegates.into_iter().map(|(position, _)| self.key_at(position)).collect()
+        delegates.into_iter().map(|(position, _)| self.key_at_position(position)).collect()
     }
 
     /// The tally of a proposal after each further approval of these participants.
-    pub(crate) fn tallies_with(
+    pub(crate) fn tallies_after_each_approval(
         &self,
         proposal: &Proposal,
         voters: &[PublicKey],
     ) -> impl Iterator<Item = Tally> {
         let mut flow = proposal.flow.clone();
-        voters.iter().filter_map(|voter| self.position(voter)).map(move |position| {
+        voters.iter().filter_map(|voter| self.roster_position(voter)).map(move |position| {
             flow.cast(&self.lending, position, Some(Choice::Approve));
             flow.tally()
         })
     }
 
     /// The tally of these ballots, and the power of the strongest ballot in units.
-    pub(crate) fn count_choices(
+    pub(crate) fn tally_choices(
         &self,
         choice_of: &dyn Fn(&PublicKey) -> Option<Choice>,
     ) -> (Tally, u64) {

@@ -103,7 +103,7 @@ impl Node {
         }
 
         if let Some(known) =
-            known.filter(|seal| !has_replayed_known && !reopened.ladder.has_seal(*seal))
+            known.filter(|seal| !has_replayed_known && !reopened.ladder.can_prove_seal(*seal))
         {
             let page = reopened.page.page();
             let fault = TrustFault::NotInBundle(known);

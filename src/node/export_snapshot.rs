@@ -43,7 +43,7 @@ impl Node {
     ) -> Result<Records, Failure> {
         let snapshot = Snapshot {
             genesis: page.page().genesis().encode(),
-            proofs: certificates.with_all_milestones(),
+            proofs: certificates.build_snapshot_ladder(),
             state: page.page().state().clone(),
             window,
         };

@@ -86,7 +86,7 @@ impl Node {
             return false;
         };
         // An attestation in the same second as the last one would be dated ahead.
-        let is_signal = is_signal && attestations.signed_since(now.0).all(|signer| *signer != node);
+        let is_signal = is_signal && attestations.nodes_signed_since(now.0).all(|signer| *signer != node);
         if !is_signal && !attestations.is_due(page, &node, now.0) {
             return false;
         }

@@ -66,7 +66,7 @@ impl Node {
         let state = self.state();
         let Some(page) = state.page(id) else { return false };
         let is_wanted = state.history.has(id)
-            || page.seating().includes(&self.key())
+            || page.seating().includes_node(&self.key())
             || state.light.own_keys.iter().any(|key| page.page().roster().power(key).is_some());
         drop(state);
 
@@ -127,8 +127,8 @@ impl Node {
         let needed = || {
             let leaves = page.page().state();
             let is_alone = page.page().roster().len() == 1;
-            let window = held.window.as_deref().map_or(0, Window::bytes);
-            let window = if is_alone { window.min(Window::ENOUGH_BYTES) } else { window };
+            let window = held.window.as_deref().map_or(0, Window::estimated_bytes);
+            let window = if is_alone { window.min(Window::SUFFICIENT_BYTES) } else { window };
             (leaves.bytes() + leaves.len() * size_of::<Id>() + window) as u64
         };
         exceeds(held.shortened_bytes) && exceeds(needed())

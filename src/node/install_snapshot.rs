@@ -494,8 +494,8 @@ impl Node {
             earlier_orders.get(id).cloned()
         };
         // A single participant signs on the newest seal, so the shortest valid window loses nothing (N13).
-        let enough = if page.roster().len() == 1 { Window::ENOUGH_BYTES } else { usize::MAX };
-        Window::gather_until(page, enough, &seal, &statement)
+        let enough = if page.roster().len() == 1 { Window::SUFFICIENT_BYTES } else { usize::MAX };
+        Window::gather_with_byte_limit(page, enough, &seal, &statement)
     }
 }
 

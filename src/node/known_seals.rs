@@ -17,7 +17,7 @@ use crate::{
         trust::{TrustFault, TrustProblem},
     },
     governance::{
-        known_seal::{Agreement, KnownSeal, has_former_quorum},
+        known_seal::{KnownSealAgreement, KnownSeal, has_former_quorum},
         seal::SealRecord,
     },
     id::Id,
@@ -120,7 +120,7 @@ pub(crate) fn export_proves_link(node: &Node, parent: &Id, page: &Id, is_snapsho
     let Some((known, ladder)) = known.zip(node.ladder(page)) else { return true };
 
     if is_snapshot {
-        known.position_in(&ladder.with_all_milestones()).is_some()
+        known.position_in(&ladder.build_snapshot_ladder()).is_some()
     } else {
         is_proved_here(node, page, known)
     }
@@ -136,7 +136,7 @@ pub(crate) fn stored_since(node: &Node, page: &Id) -> Option<Timestamp> {
 /// Whether this machine knows another history that branches off above a height, and on which the user has not decided.
 pub(crate) fn has_rival_above(node: &Node, page: &Id, height: u64) -> bool {
     let forks = node.state().forks_of(page);
-    let mut ignored = forks.ignored().iter().filter(|(_, is_dismissed)| !is_dismissed);
+    let mut ignored = forks.ignored_rivals().iter().filter(|(_, is_dismissed)| !is_dismissed);
     let has_ignored = ignored
         .any(|(rival, _)| rival.seal.height > height && forks.decided(rival.seal.height).is_none());
 
@@ -146,7 +146,7 @@ pub(crate) fn has_rival_above(node: &Node, page: &Id, height: u64) -> bool {
 }
 
 fn is_contradicted(node: &Node, page: &Id, known: KnownSeal) -> bool {
-    agreement(node, page, known) == Some(Agreement::Contradicts)
+    agreement(node, page, known) == Some(KnownSealAgreement::Contradicts)
         || has_other_seal(node, page, known)
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn is_proved_here(node: &Node, page: &Id, known: KnownSeal) -> bool {
 
     // A log has the record of a seal only if the page was at that seal, and went on from there.
     let logged = || SealRecord::decode(&node.store.find_in(page, &known.id).ok()??.bytes).ok();
-    ladder.has_seal(known) || logged().is_some_and(|record| record.seal.height == known.height)
+    ladder.can_prove_seal(known) || logged().is_some_and(|record| record.seal.height == known.height)
 }
 
 /// Whether the stored history has another seal at that height. Without a peer's proof, either may be false.
@@ -175,9 +175,9 @@ pub(crate) fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
 }
 
 /// How the stored copy relates to a seal. `None` if peers have to be asked.
-pub(crate) fn agreement(node: &Node, page: &Id, known: KnownSeal) -> Option<Agreement> {
+pub(crate) fn agreement(node: &Node, page: &Id, known: KnownSeal) -> Option<KnownSealAgreement> {
     if is_proved_here(node, page, known) {
-        return Some(Agreement::Agrees);
+        return Some(KnownSealAgreement::Agrees);
     }
 
     let state = node.state();
@@ -186,7 +186,7 @@ pub(crate) fn agreement(node: &Node, page: &Id, known: KnownSeal) -> Option<Agre
 }
 
 /// Remembers the result of a comparison until the copy is removed or the node stops.
-pub(crate) fn note_agreement(state: &mut State, page: &Id, known: KnownSeal, agreement: Agreement) {
+pub(crate) fn note_agreement(state: &mut State, page: &Id, known: KnownSeal, agreement: KnownSealAgreement) {
     if state.name_of(page).is_none() {
         return;
     }

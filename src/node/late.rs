@@ -43,7 +43,7 @@ impl Node {
             }
             let base_time = is_awaited.then(|| self.late_base_time(&page, &statement)).flatten();
             let mut next = page.clone();
-            if let Some(owners) = next.end_late(&statement, base_time)
+            if let Some(owners) = next.end_late_operation(&statement, base_time)
                 && Statement::admit(statement.bytes()).is_ok()
             {
                 page = next;
@@ -73,7 +73,7 @@ impl Node {
             rows.iter().filter_map(|row| Statement::reopen(&row.0).ok()).collect();
         let mut changed = Vec::new();
         late.retain(|statement| {
-            let owners = page.end_late(statement, self.late_base_time(&page, statement));
+            let owners = page.end_late_operation(statement, self.late_base_time(&page, statement));
             changed.extend(owners.iter().flatten().cloned());
             owners.is_some()
         });
@@ -85,7 +85,7 @@ impl Node {
     pub(super) fn apply_late(&self, page: &mut Governance) {
         let held = self.state().pages.get(&page.page().id()).map(|held| held.late.clone());
         for statement in held.iter().flatten() {
-            page.end_late(statement, self.late_base_time(page, statement));
+            page.end_late_operation(statement, self.late_base_time(page, statement));
         }
     }
 

@@ -28,7 +28,7 @@ use crate::{
     governance::{
         Governance,
         chain::{ChainProof, compact::CompactProof},
-        known_seal::Agreement,
+        known_seal::KnownSealAgreement,
     },
     id::Id,
     key::{PublicKey, RawKey},
@@ -220,8 +220,8 @@ impl Node {
         let now = self.timestamp();
 
         // These proofs show all seats, so that the next seal does not bring the seats that have not signed.
-        let ladder = self.state().certificates(whole).compact_above(0);
-        let proofs: Vec<ChainProof> = ladder.iter().map(CompactProof::expanded).collect();
+        let ladder = self.state().certificates(whole).compact_proofs_above(0);
+        let proofs: Vec<ChainProof> = ladder.iter().map(CompactProof::to_full_proof).collect();
 
         let salt = u64::from_be_bytes(self.nonce());
         let copy = LightCopy::new(page.genesis(), &proofs, salt, now).ok();
@@ -458,7 +458,7 @@ impl LightStore for Node {
 
         // The engine has proved the copy from this seal.
         if let Some(known) = known.filter(|_| is_added) {
-            known_seals::note_agreement(&mut self.state(), &id, known, Agreement::Agrees);
+            known_seals::note_agreement(&mut self.state(), &id, known, KnownSealAgreement::Agrees);
         }
         is_added
     }

@@ -49,7 +49,7 @@ impl Node {
 
         for (id, _) in state.held() {
             let Some(page) = state.page(id) else { continue };
-            if page.page().roster().len() == 1 || !page.seating().includes(&self.key()) {
+            if page.page().roster().len() == 1 || !page.seating().includes_node(&self.key()) {
                 continue;
             }
 

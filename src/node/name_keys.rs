@@ -73,7 +73,7 @@ impl NameKey {
     /// # Errors
     /// If the body is invalid, or names another author.
     pub(crate) fn sign(&self, body: Body) -> Result<Statement, StatementRefusal> {
-        Statement::sign_own(&self.page, body, &self.secret)
+        Statement::sign_without_verifying(&self.page, body, &self.secret)
     }
 }
 

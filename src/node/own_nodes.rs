@@ -44,7 +44,7 @@ impl Node {
         }
         let new = || -> IsOwn {
             let all: Vec<Seating> = seatings.values().cloned().collect();
-            Arc::new(move |key| all.iter().any(|seating| seating.includes(key)))
+            Arc::new(move |key| all.iter().any(|seating| seating.includes_node(key)))
         };
         is_own.get_or_insert_with(new).clone()
     }

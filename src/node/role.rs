@@ -72,7 +72,7 @@ impl Node {
         let next = state.page(pages_towards(&state, old.name()).last()?)?.page();
         let is_other = next.id() != old.id() && next.name() == old.name();
         let is_endorsed = || {
-            let endorsed = state.page(&old.id()).map(Governance::successors).unwrap_or_default();
+            let endorsed = state.page(&old.id()).map(Governance::endorsed_successors).unwrap_or_default();
             endorsed.iter().any(|successor| successor.page == next.id())
         };
 

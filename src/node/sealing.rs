@@ -35,7 +35,7 @@ use self::{
 };
 use super::flow;
 use crate::{
-    governance::{height::OpenHeight, rounds::waiting::Online, statement::Statement},
+    governance::{height::OpenHeight, rounds::waiting::OnlineNodes, statement::Statement},
     id::Id,
     key::PublicKey,
     time::{Tick, Timestamp},
@@ -67,7 +67,7 @@ pub(crate) struct Sealing {
     /// The peers whose open statements the seal waits for (S4).
     sync_wait: SyncWait,
     /// The nodes that were online at the last step.
-    online: Online,
+    online: OnlineNodes,
     /// Whether this node was allowed to vote on the page since it started, or since it discarded a height (S5).
     has_recalled: bool,
     /// The highest seal that the vote journal knew of when the page first named this node (S5).

@@ -12,7 +12,7 @@ use crate::{
     governance::{
         Governance,
         operation::Register,
-        successors::comparison::{self, RecordDifference, Sample},
+        successors::comparison::{self, RecordDifference, TruncatedList},
     },
     id::Id,
     key::PublicKey,
@@ -84,7 +84,7 @@ impl Node {
         let decision = self.decision(&old.page().id());
         let total = old.page().roster().total();
 
-        let mut endorsed = if decision.declined.is_empty() { Vec::new() } else { old.successors() };
+        let mut endorsed = if decision.declined.is_empty() { Vec::new() } else { old.endorsed_successors() };
         endorsed.retain(|successor| decision.is_declined(&successor.page, successor.power, total));
         endorsed.into_iter().map(|successor| successor.page).chain(decision.oversized).collect()
     }
@@ -145,7 +145,7 @@ impl Node {
 
         for id in self.watchlists.successors.take(&state) {
             let endorsed =
-                state.page(&id).filter(is_chosen).map(Governance::successors).unwrap_or_default();
+                state.page(&id).filter(is_chosen).map(Governance::endorsed_successors).unwrap_or_default();
             let strongest: Vec<Id> =
                 endorsed.iter().take(SUCCESSORS_MAX).map(|successor| successor.page).collect();
 
@@ -178,7 +178,7 @@ impl Node {
         let left = pages.filter(|old| self.switched_to(old.page()) == Some(*new));
 
         // A rival that the user had switched to first has no endorsements of this page.
-        left.max_by_key(|old| old.successors().iter().any(|endorsed| endorsed.page == *new))
+        left.max_by_key(|old| old.endorsed_successors().iter().any(|endorsed| endorsed.page == *new))
     }
 
     /// Trusts a stored successor for its name, and records that it replaces the old page.
@@ -243,7 +243,7 @@ impl Node {
         &self,
         old: &Governance,
         limit: usize,
-    ) -> Option<Sample<RecordDifference>> {
+    ) -> Option<TruncatedList<RecordDifference>> {
         let id = old.page().id();
         let new = self.page(&self.switched_to(old.page())?)?;
 
@@ -260,7 +260,7 @@ impl Node {
         match known.filter(is_current) {
             Some(MissedCount { count: 0, .. }) => return None,
             Some(known) if limit == 0 => {
-                return Some(Sample { first: Vec::new(), count: known.count });
+                return Some(TruncatedList { first: Vec::new(), count: known.count });
             }
             _ => {}
         }
@@ -300,7 +300,7 @@ impl Node {
         let half = page.page().roster().total() / 2;
 
         state.page(&id).is_some_and(|new| new.page().height() > 0)
-            && page.successors().iter().any(|successor| successor.page == id && successor.power > half)
+            && page.endorsed_successors().iter().any(|successor| successor.page == id && successor.power > half)
     }
 
     /// Whether this node has left a page for a successor that has a seal. It then no longer attests the page (T6).

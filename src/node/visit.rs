@@ -31,9 +31,9 @@ use crate::{
     governance::{
         Governance,
         height::OpenHeight,
-        increment::{Increment, Verified, has_other_seal},
-        rounds::{messages::RoundMessages, progress::Awaited},
-        route::Visits,
+        increment::{IncrementalBundle, VerifiedIncrement, has_other_seal},
+        rounds::{messages::RoundMessages, progress::AwaitedEvent},
+        route::BundleVisitLog,
         seal::SealRecord,
         sealing::Unready,
         statement::Statement,
@@ -55,7 +55,7 @@ const PASSES_MAX: usize = 8;
 /// # Errors
 /// If the file is invalid or does not fit the page, or the disk fails. Valid seals before an invalid seal are kept.
 pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
-    let increment = Increment::read(file).map_err(IncrementError::from)?;
+    let increment = IncrementalBundle::decode(file).map_err(IncrementError::from)?;
     let id = increment.page();
     let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
     let verified = increment.verify(&node.known_keys()).map_err(IncrementError::from)?;
@@ -88,9 +88,9 @@ pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
     let signatures = visit.sign(is_meeting, Some((&increment.messages, &brought[..])))?;
 
     let page = visit.page()?;
-    visit.visits.add(&increment.visits, &page, &node.key(), visit.now);
+    visit.visits.merge_and_record_visit(&increment.visits, &page, &node.key(), visit.now);
     if is_meeting {
-        visit.visits.note_read(&page, visit.now);
+        visit.visits.record_file_read(&page, visit.now);
     }
     let stored = visit.visits.encode();
     node.store.set_page_file(&id, PageFile::Visits, Some(&stored[..])).map_err(sentence)?;
@@ -119,11 +119,11 @@ pub(crate) fn export(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, VisitR
 
     let mut state = node.state();
     let mut visit = Visitor::begin(node, &mut state, id)?;
-    let is_meeting = visit.visits.is_lasting(&page, visit.now);
+    let is_meeting = visit.visits.is_visit_ongoing(&page, visit.now);
     visit.sign(is_meeting, None)?;
 
     let page = visit.page()?;
-    visit.visits.add(&[], &page, &node.key(), visit.now);
+    visit.visits.merge_and_record_visit(&[], &page, &node.key(), visit.now);
     let mut increment = visit.unsealed_part(&page, since);
     let report = visit.report(since, None)?;
     let start_height = visit.start_height;
@@ -135,7 +135,7 @@ pub(crate) fn export(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, VisitR
             .seals
             .push((Rdata(record.encode().into()), listed.iter().map(bytes_of).collect()));
     }
-    let file = increment.write().ok_or(IncrementError::TooLarge { name })?;
+    let file = increment.encode().ok_or(IncrementError::TooLarge { name })?;
 
     tracing::debug!(page = %id, is_meeting, since, bytes = file.len(), "wrote an incremental bundle");
     Ok((file, complete(node, &page, start_height, report)?))
@@ -145,8 +145,8 @@ pub(crate) fn export(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, VisitR
 fn check_fit(
     node: &Node,
     page: &Governance,
-    increment: &Increment,
-    verified: &Verified,
+    increment: &IncrementalBundle,
+    verified: &VerifiedIncrement,
 ) -> Result<(), Failure> {
     let name = page.page().name().clone();
     let height = page.page().height();
@@ -209,7 +209,7 @@ struct Visitor<'a> {
     id: Id,
     now: Timestamp,
     start_height: u64,
-    visits: Visits,
+    visits: BundleVisitLog,
     /// The newest vote that this node has cast during the visit, at the open height.
     signed: Option<OwnVote>,
 }
@@ -221,7 +221,7 @@ impl<'a> Visitor<'a> {
         let start_height = page.page().height();
 
         let stored = node.store.page_file(&id, PageFile::Visits);
-        let visits = stored.as_deref().map(Visits::decode).unwrap_or_default();
+        let visits = stored.as_deref().map(BundleVisitLog::decode).unwrap_or_default();
         Ok(Visitor { node, state, id, now: node.timestamp(), start_height, visits, signed: None })
     }
 
@@ -293,7 +293,7 @@ impl<'a> Visitor<'a> {
             let page = self.page()?;
             let Some(taken) = self.sealer().take_file(&page, file, is_meeting) else { break };
 
-            let vote_before = self.open_height().and_then(OpenHeight::own_vote);
+            let vote_before = self.open_height().and_then(OpenHeight::last_own_vote);
             signatures += taken;
             if taken == 0 && !must_step {
                 break;
@@ -303,7 +303,7 @@ impl<'a> Visitor<'a> {
 
             // The seal above a new seal may be due at once.
             must_step = is_sealed;
-            match self.open_height().map(OpenHeight::own_vote) {
+            match self.open_height().map(OpenHeight::last_own_vote) {
                 _ if is_sealed => self.signed = None,
                 None => {
                     let is_disk_full = node.store.is_full() || node.store.has_no_free_space();
@@ -334,7 +334,7 @@ impl<'a> Visitor<'a> {
     }
 
     /// A file with everything but its seals.
-    fn unsealed_part(&self, page: &Governance, since: u64) -> Increment {
+    fn unsealed_part(&self, page: &Governance, since: u64) -> IncrementalBundle {
         let me = self.node.key();
         let messages = match self.open_height() {
             Some(height) => height.all_messages(),
@@ -357,7 +357,7 @@ impl<'a> Visitor<'a> {
 
         let visits = self.visits.rows().to_vec();
         let writer = me.raw();
-        Increment {
+        IncrementalBundle {
             since,
             writer,
             time: self.now,
@@ -392,16 +392,16 @@ impl<'a> Visitor<'a> {
                 _ => None,
             },
             turn_ends: match &progress.awaited {
-                Awaited::Proposal { until, .. } => until.map(|until| until + lag),
-                Awaited::Votes(_) => None,
+                AwaitedEvent::Proposal { until, .. } => until.map(|until| until + lag),
+                AwaitedEvent::Votes(_) => None,
             },
         });
 
         // The last vote may be cast before the next file is written. That file then has to begin the seal.
         let mut route =
-            self.visits.route(&page, &me, since, is_wanted.then_some(&progress.awaited));
+            self.visits.plan_route(&page, &me, since, is_wanted.then_some(&progress.awaited));
         if received.is_some() && route.lacks_own_vote && !is_wanted {
-            route.append(self.visits.route(&page, &me, since, Some(&progress.awaited)));
+            route.append(self.visits.plan_route(&page, &me, since, Some(&progress.awaited)));
         }
 
         Ok(VisitReport {

@@ -84,7 +84,7 @@ impl Shared {
     fn report_parent(self: &Arc<Self>, report: ParentReport, peers: &[PublicKey]) {
         let seating = self.node.state().page(&report.page).map(|page| page.seating().clone());
         let hosts =
-            peers.iter().filter(|peer| seating.as_ref().is_some_and(|seating| seating.includes(peer)));
+            peers.iter().filter(|peer| seating.as_ref().is_some_and(|seating| seating.includes_node(peer)));
 
         let mut sent = lock(&self.parent_reports.sent);
         for peer in hosts {

@@ -83,7 +83,7 @@ impl Shared {
         let pages: Vec<_> =
             kept.filter(|(_, kept)| kept.is_users_choice()).map(|(page, _)| page).collect();
         let mut held = pages.iter().filter_map(|page| self.node.page(page));
-        let has_seat = held.any(|held| held.seating().includes(other));
+        let has_seat = held.any(|held| held.seating().includes_node(other));
         let mut invitations = self.node.dht_memory().invitations.into_iter();
         let is_wanted =
             |page: &Id| self.dht.is_joining(page) || self.node.page_choice(page).is_chosen();

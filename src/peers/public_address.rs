@@ -13,7 +13,7 @@ use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
     config::public_address::{Host, PublicAddress, is_remote},
-    governance::host_addresses::HOST_ENTRY,
+    governance::host_addresses::HOST_ENTRY_PREFIX,
     limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY},
     page::name::Name,
     util::backoff::Backoff,
@@ -72,7 +72,7 @@ impl Shared {
             let port = setting
                 .port
                 .or_else(|| Some(addresses.first().or(self.listen_addresses().first())?.port()))?;
-            return Some(format!("{HOST_ENTRY}{name}:{port}"));
+            return Some(format!("{HOST_ENTRY_PREFIX}{name}:{port}"));
         }
 
         // Peers keep the beacon with the latest expiry, and the node's own beacon also has its other addresses.

@@ -49,7 +49,7 @@ impl Peers {
         for page in self.shared.node.pages_without_unchosen_successors() {
             // Everybody has the keys of a demonstration.
             if page.page().is_demonstration()
-                || !nodes.iter().any(|node| page.seating().includes(node))
+                || !nodes.iter().any(|node| page.seating().includes_node(node))
             {
                 continue;
             }
@@ -57,9 +57,9 @@ impl Peers {
                 continue;
             }
             let further = nodes.iter().flat_map(|node| {
-                page.seating().listing(node).map(move |participant| (participant, *node))
+                page.seating().participants_listing(node).map(move |participant| (participant, *node))
             });
-            for (participant, node) in page.own_seats().chain(further) {
+            for (participant, node) in page.unlent_seats().chain(further) {
                 if let Some(keys) =
                     found.get_mut(&node).filter(|keys| keys.len() < PARTICIPANTS_MAX)
                 {

@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::rng::Chance;
 use crate::{
     governance::{
-        rounds::{Electorate, waiting::Online},
+        rounds::{Electorate, waiting::OnlineNodes},
         seal::quorum,
     },
     id::Id,
@@ -203,7 +203,7 @@ impl World {
             return;
         }
         let mut online =
-            Online { nodes: self.on.iter().copied().map(key).collect_tree(), ..Online::default() };
+            OnlineNodes { nodes: self.on.iter().copied().map(key).collect_tree(), ..OnlineNodes::default() };
         self.talk(&honest, &liars, &online, now);
         online.is_settled = true;
         while now < end && !honest.iter().any(|n| self.machines[*n].has_seal) {
@@ -214,7 +214,7 @@ impl World {
     }
 
     /// Exchanges messages until no machine has news.
-    fn talk(&mut self, honest: &[usize], liars: &[usize], online: &Online, now: u64) {
+    fn talk(&mut self, honest: &[usize], liars: &[usize], online: &OnlineNodes, now: u64) {
         let mut has_news = true;
         while std::mem::take(&mut has_news) {
             let all: BTreeSet<Message> =

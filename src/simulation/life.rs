@@ -335,7 +335,7 @@ impl Life<'_> {
     /// The newest vote of each person's machine at its open height.
     fn newest_votes(&self) -> Vec<Option<Vote>> {
         let newest_vote = |person: usize| {
-            open_height(&*self.node_of(person)?, &self.page, &OpenHeight::own_vote).flatten()
+            open_height(&*self.node_of(person)?, &self.page, &OpenHeight::last_own_vote).flatten()
         };
         (0..self.people.len()).map(newest_vote).collect()
     }

@@ -23,7 +23,7 @@ use super::{
     want_list::WantList,
 };
 use crate::{
-    governance::{Refusal, covered::Cover, seal::SealRecord, statement::Statement},
+    governance::{Refusal, covered::BatchCoverage, seal::SealRecord, statement::Statement},
     id::Id,
     key::{KnownKeys, PublicKey},
     limits::*,
@@ -129,11 +129,11 @@ impl Batch {
             None => Statement::reopen(&replica.stored(&record.seal.page, id)?).ok(),
         };
         let support = record.contents.batches.iter().chain(&record.contents.ballots);
-        let cover = Cover::new(&record.contents, &support.filter_map(find).collect::<Vec<_>>());
+        let cover = BatchCoverage::new(&record.contents, &support.filter_map(find).collect::<Vec<_>>());
 
         let unproved = self
             .received
-            .extract_if(.., |_, (statement, _)| statement.is_covered() && !cover.proves(statement));
+            .extract_if(.., |_, (statement, _)| statement.is_covered() && !cover.covers_operation(statement));
         for (id, (_, from)) in unproved {
             if from == self.peer {
                 return Err(format!("the statement {}: {}", id.short(), Refusal::NotCovered));

@@ -15,12 +15,12 @@ use crate::{
     governance::{
         Governance,
         attest::Attestation,
-        light_seal::LightSeal,
+        light_seal::LightSealState,
         presence::Presence,
         statement::Statement,
         successors::{
-            Endorsed,
-            readers::{SeatSignatures, Signatures, borrowers_successor},
+            EndorsedPage,
+            readers::{SeatSignatures, LastPageSignatures, borrowers_successor},
         },
     },
     id::Id,
@@ -98,7 +98,7 @@ pub(crate) fn response(
     seats.sort_by_cached_key(|(key, power)| {
         let borrowers =
             presence_of(key).and_then(|lender| borrowers_successor(lender, presence_of));
-        (page.endorsed_by(key).is_none(), borrowers.is_none(), Reverse(*power))
+        (page.successor_endorsed_by(key).is_none(), borrowers.is_none(), Reverse(*power))
     });
     let mut keys: Vec<&PublicKey> = seats.into_iter().take(SEATS_MAX).map(|(key, _)| key).collect();
 
@@ -178,7 +178,7 @@ pub(crate) struct Report {
 
 impl Report {
     /// Verifies a response. `None` if it is empty, malformed, or for another seal.
-    pub(crate) fn read(bytes: &[u8], seal: &LightSeal, now: Timestamp) -> Option<Report> {
+    pub(crate) fn read(bytes: &[u8], seal: &LightSealState, now: Timestamp) -> Option<Report> {
         let mut responses: Vec<Response> = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let response = responses.pop()?;
         let state_root = seal.newest.state_root;
@@ -258,25 +258,25 @@ impl Report {
     }
 
     /// The endorsed successors of the page, the most power first.
-    pub(crate) fn endorsed(&self, page: &Id) -> Vec<Endorsed> {
-        let mut by_page: BTreeMap<Id, Endorsed> = BTreeMap::new();
+    pub(crate) fn endorsed(&self, page: &Id) -> Vec<EndorsedPage> {
+        let mut by_page: BTreeMap<Id, EndorsedPage> = BTreeMap::new();
         for (key, member) in &self.members {
             let successor = member.newest().and_then(Presence::successor);
             let Some(successor) = successor.filter(|id| id != page) else { continue };
 
-            let empty = Endorsed { page: successor, endorsers: Vec::new(), power: 0 };
+            let empty = EndorsedPage { page: successor, endorsers: Vec::new(), power: 0 };
             let endorsed = by_page.entry(successor).or_insert(empty);
             endorsed.endorsers.push(*key);
             endorsed.power += u64::from(member.power);
         }
 
-        let mut all: Vec<Endorsed> = by_page.into_values().collect();
+        let mut all: Vec<EndorsedPage> = by_page.into_values().collect();
         all.order_by_key(|endorsed| (Reverse(endorsed.power), endorsed.page));
         all
     }
 
     /// The last signatures on the page, whose newest seal is `seal`.
-    pub(crate) fn signatures(&self, seal: &LightSeal) -> Signatures {
+    pub(crate) fn signatures(&self, seal: &LightSealState) -> LastPageSignatures {
         let sealed = Timestamp(seal.newest.time);
         let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect_tree();
         let last_signed = |node: &PublicKey| {
@@ -288,7 +288,7 @@ impl Report {
             SeatSignatures::new(member.power, member.presences(), last_signed, presence_of)
         });
 
-        Signatures {
+        LastPageSignatures {
             seats: seats.collect(),
             total_power: self.roll.total,
             parameters: self.roll.parameters.clone(),
@@ -358,7 +358,7 @@ mod tests {
         let response =
             Response { roll, presences, attestations: Vec::new(), successors: Vec::new() };
 
-        let seal = LightSeal::genesis(held.genesis());
+        let seal = LightSealState::genesis(held.genesis());
         Report::read(&codec::encode(&vec![response]), &seal, Timestamp(9))
     }
 
@@ -392,7 +392,7 @@ mod tests {
 
     #[test]
     fn an_empty_response_is_no_report() {
-        let seal = LightSeal::genesis(page(1).genesis());
+        let seal = LightSealState::genesis(page(1).genesis());
         assert!(Report::read(&empty_response(), &seal, Timestamp(9)).is_none());
     }
 }

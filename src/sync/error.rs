@@ -1,6 +1,6 @@
 //! Reasons why a page is not synced. `text::error::sync` has their sentences, which the released [`super::Event`] carries.
 
-use crate::{governance::light_seal::LightRefusal, id::Id, page::name::Name};
+use crate::{governance::light_seal::LightProofError, id::Id, page::name::Name};
 
 /// Why a page is not synced.
 pub(crate) enum SyncError<'a> {
@@ -13,7 +13,7 @@ pub(crate) enum SyncError<'a> {
     /// The user has decided against a peer's seal at this height.
     DecidedAgainst { height: u64 },
     /// A light copy cannot follow the newest seal.
-    LightCopyStuck(LightRefusal),
+    LightCopyStuck(LightProofError),
     /// The newest seal of a light copy is not due yet.
     SealAhead,
     /// A stored page has outgrown the user's limit.

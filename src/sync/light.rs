@@ -28,7 +28,7 @@ use crate::{
     governance::{
         attest::Attestation,
         chain::ChainProof,
-        light_seal::{LightRefusal, deciding_excerpt},
+        light_seal::{LightProofError, deciding_excerpt},
     },
     id::Id,
     key::PublicKey,
@@ -676,19 +676,19 @@ impl LightSync {
         let followed = if copy.forked.is_some() {
             Ok(None)
         } else {
-            copy.seal.follow_from(page.known_seal, &proofs, now.timestamp())
+            copy.seal.verify_ladder_from_known_seal(page.known_seal, &proofs, now.timestamp())
         };
         let trouble = match followed {
-            Err(LightRefusal::Forked(height)) => {
+            Err(LightProofError::Forked(height)) => {
                 copy.forked = Some(height);
                 store.replace_light_copy(copy);
                 return manager.event(Event::Forked { page: page.id });
             }
-            Err(LightRefusal::Chain(_)) if above.height > 0 => {
+            Err(LightProofError::Chain(_)) if above.height > 0 => {
                 self.from_genesis.insert(*peer);
                 return;
             }
-            Err(why @ LightRefusal::Chain(_)) => return manager.lied(peer, why.to_string()),
+            Err(why @ LightProofError::Chain(_)) => return manager.lied(peer, why.to_string()),
             Err(why) => Some(SyncError::LightCopyStuck(why).to_string()),
             Ok(Some(seal)) if !is_due(seal.newest.time, now.unix) => {
                 Some(SyncError::SealAhead.to_string())

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     governance::{
         chain::ChainProof,
-        light_seal::{LightRefusal, LightSeal, deciding_excerpt},
+        light_seal::{LightProofError, LightSealState, deciding_excerpt},
     },
     id::Id,
     key::PublicKey,
@@ -36,7 +36,7 @@ pub(crate) const WILDCARD: &[u8] = b"\x01*";
 #[derive(Clone)]
 pub struct LightCopy {
     pub name: Name,
-    pub seal: Arc<LightSeal>,
+    pub seal: Arc<LightSealState>,
     pub buckets: Arc<Buckets>,
     pub seats: LightSeats,
     /// The number of the page's leaves by a sample. None until a page that was never sealed has been sampled.
@@ -99,7 +99,7 @@ pub trait LightStore {
 #[derive(Serialize, Deserialize)]
 struct StoredCopy {
     name: Name,
-    seal: LightSeal,
+    seal: LightSealState,
     sampled: Vec<u64>,
     salt: u64,
     attested_until: Timestamp,
@@ -113,16 +113,16 @@ impl LightCopy {
     /// A copy without buckets, at the seal that these proofs show from the genesis.
     ///
     /// # Errors
-    /// A [`LightRefusal`], which is the fault of the proofs.
+    /// A [`LightProofError`], which is the fault of the proofs.
     pub fn new(
         genesis: &Genesis,
         proofs: &[ChainProof],
         salt: u64,
         now: Timestamp,
-    ) -> Result<LightCopy, LightRefusal> {
+    ) -> Result<LightCopy, LightProofError> {
         let mut copy = LightCopy {
             name: genesis.raw().name.clone(),
-            seal: Arc::new(LightSeal::genesis(genesis)),
+            seal: Arc::new(LightSealState::genesis(genesis)),
             buckets: Arc::default(),
             seats: LightSeats::default(),
             sampled: None,
@@ -142,7 +142,7 @@ impl LightCopy {
     }
 
     /// Moves to the seal of the last proof. Buckets that no query has used for 30 days are removed.
-    pub fn move_to(&mut self, seal: LightSeal, proofs: &[ChainProof], now: Timestamp) {
+    pub fn move_to(&mut self, seal: LightSealState, proofs: &[ChainProof], now: Timestamp) {
         let buckets = Arc::make_mut(&mut self.buckets);
         if buckets.outdated().next().is_none() {
             self.outdated_since = now;
@@ -204,7 +204,7 @@ impl LightCopy {
         let buckets = self.buckets.iter();
         codec::encode(&StoredCopy {
             name: self.name.clone(),
-            seal: LightSeal::clone(&self.seal),
+            seal: LightSealState::clone(&self.seal),
             sampled: self.sampled.into_iter().collect(),
             salt: self.salt,
             attested_until: self.attested_until,

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Moment, page_lookup::read_genesis};
 use crate::{
     beacon::Beacon,
-    governance::{chain::ChainProof, light_seal::LightSeal},
+    governance::{chain::ChainProof, light_seal::LightSealState},
     id::Id,
     key::{PublicKey, RawKey},
     limits::*,
@@ -114,7 +114,7 @@ impl SealSigners {
     ) -> Option<SealSigners> {
         let genesis = read_genesis(page, genesis).ok()?;
 
-        let founded = LightSeal::genesis(&genesis);
+        let founded = LightSealState::genesis(&genesis);
         let seal = founded.follow(proofs).ok()?.unwrap_or(founded);
         let nodes = seal.signing_nodes().map(|node| node.raw()).collect();
         Some(SealSigners::new(seal.newest.height, nodes, peer))

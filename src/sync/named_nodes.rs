@@ -44,7 +44,7 @@ struct PageNodes {
 
 impl PageNodes {
     fn names(&self, key: &PublicKey) -> bool {
-        self.seating.includes(key) || self.keys.contains(key)
+        self.seating.includes_node(key) || self.keys.contains(key)
     }
 }
 
@@ -84,7 +84,7 @@ impl NamedNodes {
 
     /// Whether a node has a seat on this page, or is a further machine of a participant.
     pub(crate) fn is_member(&self, page: &Id, key: &PublicKey) -> bool {
-        self.read().pages.get(page).is_some_and(|page| page.seating.includes(key))
+        self.read().pages.get(page).is_some_and(|page| page.seating.includes_node(key))
     }
 
     pub(crate) fn seating(&self, page: &Id) -> Seating {

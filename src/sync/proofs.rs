@@ -47,7 +47,7 @@ pub(crate) fn respond(
         }
         ProofRequest::Roll((page, height)) => {
             let held = replica.held(&page);
-            let milestone = held.as_ref().and_then(|held| held.ladder.milestone(height));
+            let milestone = held.as_ref().and_then(|held| held.ladder.milestone_at(height));
             milestone.map(|(_, roll)| codec::encode(roll)).unwrap_or_default()
         }
         ProofRequest::Seals((page, seal, above)) => seals(&page, seal, above, replica),

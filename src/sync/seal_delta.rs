@@ -15,7 +15,7 @@ use super::{
 use crate::{
     governance::{
         Governance,
-        covered::{Cover, without_signature},
+        covered::{BatchCoverage, without_signature},
         operation::Register,
         seal::{Certificate, Contents, Seal, SealRecord},
         statement::Statement,
@@ -181,10 +181,10 @@ impl Sender<'_> {
     /// Statements of a seal, without the signatures that large batches among them stand for.
     fn encode(&self, contents: &Contents, statements: &[Statement]) -> Vec<Vec<u8>> {
         let batches = statements.iter().filter(|statement| self.has_base && is_large_batch(statement));
-        let cover = Cover::new(contents, batches);
+        let cover = BatchCoverage::new(contents, batches);
         // A sealed operation in the open set is evidence, which needs its signature (G11).
         let encode =
-            |statement: &Statement| match cover.proves(statement) && self.held.open.get(&statement.id()).is_none() {
+            |statement: &Statement| match cover.covers_operation(statement) && self.held.open.get(&statement.id()).is_none() {
                 true => without_signature(statement),
                 false => statement.bytes().to_vec(),
             };

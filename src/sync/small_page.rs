@@ -98,7 +98,7 @@ impl SmallPage {
                 return None;
             }
             for proof in ladder {
-                self.chain.push(Rdata(proof.plain().encode().into()));
+                self.chain.push(Rdata(proof.to_signers_only_proof().encode().into()));
             }
         }
 

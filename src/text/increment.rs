@@ -3,7 +3,7 @@
 use super::{bare_ascii, page_title, people::People, shell_word::typed_page};
 use crate::{
     api::increment::{OwnVote, PendingSeal, Received, SealedChanges, Silence, VisitReport},
-    governance::route::{Errand, Stop},
+    governance::route::{BundleTask, RouteStop},
     util::plural::{counted, joined},
 };
 
@@ -87,17 +87,17 @@ pub(crate) fn silence(report: &VisitReport) -> Option<String> {
 
 /// Whose machine the file should visit next, and its substitutes.
 pub(crate) fn next_stops(report: &VisitReport, people: &People) -> Vec<String> {
-    let Some((Stop { member, errand }, substitutes)) = report.route.stops.split_first() else {
+    let Some((RouteStop { member, errand }, substitutes)) = report.route.stops.split_first() else {
         return vec!["No other machine needs a file now".to_owned()];
     };
 
     let purpose = match errand {
-        Errand::Propose => "to propose the seal".to_owned(),
-        Errand::Sign => "to sign the seal".to_owned(),
-        Errand::Host => format!("to run `djdns host {}` there", selector(report)),
-        Errand::Vote => "for a vote".to_owned(),
-        Errand::CatchUp => "which lacks the newest seal".to_owned(),
-        Errand::PassOn => "to continue the seal".to_owned(),
+        BundleTask::Propose => "to propose the seal".to_owned(),
+        BundleTask::Sign => "to sign the seal".to_owned(),
+        BundleTask::Host => format!("to run `djdns host {}` there", selector(report)),
+        BundleTask::Vote => "for a vote".to_owned(),
+        BundleTask::CatchUp => "which lacks the newest seal".to_owned(),
+        BundleTask::PassOn => "to continue the seal".to_owned(),
     };
     let mut lines = vec![format!("Next: the machine of {}, {purpose}", people.person(member))];
 
@@ -106,7 +106,7 @@ pub(crate) fn next_stops(report: &VisitReport, people: &People) -> Vec<String> {
         lines.push(format!("If that machine is not available: {names}"));
     }
     let turn_ends = report.next_seal.as_ref().and_then(|seal| seal.turn_ends);
-    if let Some(end) = turn_ends.filter(|_| *errand == Errand::Propose) {
+    if let Some(end) = turn_ends.filter(|_| *errand == BundleTask::Propose) {
         lines.push(format!("Without it, the other machines can take over after {end}"));
     }
     lines

@@ -3,7 +3,7 @@
 use super::{advice::Advice, bare, capitalized, page_title, shell_word::typed_page};
 use crate::{
     api::{
-        reader_news::{Candidate, Differences, Doubt, Hearing, ReaderNews, ReplacedPage, Support},
+        reader_news::{Candidate, Differences, NotOfferedReason, MemberActivity, ReaderNews, ReplacedPage, SuccessorSupport},
         sentence::Note,
         shares::Shares,
     },
@@ -67,35 +67,35 @@ fn next_step(news: &ReaderNews) -> String {
 }
 
 /// Why a successor whose endorsers hold this power is offered to a reader, or is not. Each line is a sentence without its period.
-pub(crate) fn reasons(hearing: &Hearing, shares: Shares, successor: Id, power: u64) -> Vec<String> {
-    let support = hearing.support(successor, power);
+pub(crate) fn reasons(hearing: &MemberActivity, shares: Shares, successor: Id, power: u64) -> Vec<String> {
+    let support = hearing.classify_support(successor, power);
     let heard = capitalized(&shares.members(hearing.heard_power));
     let reason = match support {
-        Support::Quorum => "The endorsers have enough votes for any change of the old page".to_owned(),
-        Support::Remaining => format!(
+        SuccessorSupport::Quorum => "The endorsers have enough votes for any change of the old page".to_owned(),
+        SuccessorSupport::Remaining => format!(
             "The old page has lacked a quorum for a week. {heard} are still heard, and the endorsers are most of them"
         ),
-        Support::Split(Doubt::NoMajority) => {
+        SuccessorSupport::Split(NotOfferedReason::NoMajority) => {
             format!("{heard} are still heard, and the endorsers are no majority of them")
         }
-        Support::Split(Doubt::RecentQuorum) => {
+        SuccessorSupport::Split(NotOfferedReason::RecentQuorum) => {
             "The other members may still return: this machine has not seen the old page lack a quorum for a week".to_owned()
         }
-        Support::Split(Doubt::Searching) => {
+        SuccessorSupport::Split(NotOfferedReason::Searching) => {
             "This machine has not searched long enough for the other members. Keep djdns running for ten minutes".to_owned()
         }
-        Support::Few => "The endorsers have too few votes to change a name of the old page".to_owned(),
+        SuccessorSupport::Few => "The endorsers have too few votes to change a name of the old page".to_owned(),
     };
 
     let mut lines = vec![reason];
     let borrowed = hearing.borrowed_power(successor);
-    if borrowed > 0 && matches!(support, Support::Remaining | Support::Split(_)) {
+    if borrowed > 0 && matches!(support, SuccessorSupport::Remaining | SuccessorSupport::Split(_)) {
         lines.push(format!(
             "The seats of {} are lent to the endorsers, and count for them",
             shares.members(borrowed)
         ));
     }
-    if !hearing.has_contact && support != Support::Quorum {
+    if !hearing.has_contact && support != SuccessorSupport::Quorum {
         lines.push(
             "This machine has no contact with the old page now, so that may be out of date"
                 .to_owned(),
@@ -192,7 +192,7 @@ mod tests {
             name: name.clone(),
             selector: name.to_string(),
             shares: Shares::of([1; 12]),
-            hearing: Hearing::unknown(12, &Parameters::default()),
+            hearing: MemberActivity::unknown(12, &Parameters::default()),
             successors: successors.iter().map(candidate).collect(),
         }
     }

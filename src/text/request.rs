@@ -15,7 +15,7 @@ use crate::{
         sentence::{Note, Text, Word},
         zone_sender::ZoneSender,
     },
-    governance::{owners::Standing, petition::request::is_zone_file},
+    governance::{owners::AuthorRelation, petition::request::is_zone_file_message},
     key::PublicKey,
     page::change::ChangeKind,
 };
@@ -152,7 +152,7 @@ pub(crate) fn notes(request: &Petition) -> Vec<Note> {
     });
     let links = request.checked_links.iter().flat_map(super::links::notes);
 
-    let by_owner = || Some(of_standing(request.standing?, is_zone_file(&request.message)));
+    let by_owner = || Some(of_standing(request.standing?, is_zone_file_message(&request.message)));
     let standing = request.link_standing.map(of_link_standing).or_else(by_owner);
 
     standing
@@ -204,30 +204,30 @@ fn of_link_standing(standing: LinkStanding) -> Note {
     Note { text, is_warning }
 }
 
-fn of_standing(standing: Standing, is_zone_file: bool) -> Note {
+fn of_standing(standing: AuthorRelation, is_zone_file: bool) -> Note {
     let text = match standing {
-        Standing::Free | Standing::Unowned if is_zone_file => {
+        AuthorRelation::Free | AuthorRelation::Unowned if is_zone_file => {
             words!["This request comes from a zone file. The requester owns no name by it."]
         }
-        Standing::Free => words!["The name is free. The requester becomes its owner."],
-        Standing::FromOwner => words!["This request is from the owner."],
-        Standing::HandsOver(heir) => {
+        AuthorRelation::Free => words!["The name is free. The requester becomes its owner."],
+        AuthorRelation::FromOwner => words!["This request is from the owner."],
+        AuthorRelation::HandsOver(heir) => {
             words!["This request is from the owner, who hands the name over to ", person(heir), "."]
         }
-        Standing::GivesUp => {
+        AuthorRelation::GivesUp => {
             words!["This request is from the owner, who gives up the name and all names below it."]
         }
-        Standing::Outdated => {
+        AuthorRelation::Outdated => {
             words![
                 "This request is from the owner, but is not newer than the last applied request."
             ]
         }
-        Standing::Unowned => words!["The name is in use or near a name in use, and has no owner."],
-        Standing::CannotBeOwned => words!["This name cannot have an owner."],
-        Standing::NotFromOwner(owner) => {
+        AuthorRelation::Unowned => words!["The name is in use or near a name in use, and has no owner."],
+        AuthorRelation::CannotBeOwned => words!["This name cannot have an owner."],
+        AuthorRelation::NotFromOwner(owner) => {
             words!["This request is not from the owner. The name belongs to ", person(owner), "."]
         }
-        Standing::WritesOwner => {
+        AuthorRelation::WritesOwner => {
             words![
                 "This request changes who owns a name, and is not from the owner. It cannot be approved."
             ]
@@ -235,6 +235,6 @@ fn of_standing(standing: Standing, is_zone_file: bool) -> Note {
     };
     Note {
         text,
-        is_warning: standing == Standing::Outdated || standing.is_from_owner() == Some(false),
+        is_warning: standing == AuthorRelation::Outdated || standing.is_from_owner() == Some(false),
     }
 }

@@ -15,7 +15,7 @@ use crate::{
         },
         sentence::Description,
     },
-    governance::lent_seats::Risk,
+    governance::lent_seats::SingleNodeRisk,
     page::name::Name,
     util::plural::{agree, counted, joined, percent},
 };
@@ -49,11 +49,11 @@ fn holding(node: &NodePower) -> String {
     format!("{} ({})", counted(node.seats, "seat"), percent(node.share_bp))
 }
 
-fn ability(risk: Risk) -> &'static str {
+fn ability(risk: SingleNodeRisk) -> &'static str {
     match risk {
-        Risk::Stall => "stall",
-        Risk::Fork => "stall or fork",
-        Risk::SealAlone => "make anything final in",
+        SingleNodeRisk::Stall => "stall",
+        SingleNodeRisk::Fork => "stall or fork",
+        SingleNodeRisk::SealAlone => "make anything final in",
     }
 }
 

@@ -18,7 +18,7 @@ use crate::{
         problem::renewal::{RenewalProblem, RenewalState},
         shares::Shares,
         successors::{
-            Comparison, Founding, RecordDifference, Sample, StoredSuccessor, Succession, Successor,
+            SuccessorComparison, GenesisDifferences, RecordDifference, TruncatedList, StoredSuccessor, Succession, Successor,
             SuccessorEvent,
         },
     },
@@ -114,7 +114,7 @@ impl CardWriter<'_> {
     /// The lines about the members that a page leaves out. Its author reads them before the founding.
     pub(crate) fn left_out(
         self,
-        left_out: &Sample<(PublicKey, u32)>,
+        left_out: &TruncatedList<(PublicKey, u32)>,
         last_seen: &[Option<Timestamp>],
     ) -> Vec<CardLine> {
         if left_out.count == 0 {
@@ -129,7 +129,7 @@ impl CardWriter<'_> {
             };
             format!("{} ({seen})", self.people.brief(key))
         });
-        let names = with_more(describe.collect(), left_out.more());
+        let names = with_more(describe.collect(), left_out.omitted_count());
         let mut lines = vec![CardLine::Fact(format!(
             "It leaves out {}: {names}.",
             counted(left_out.count, "member")
@@ -144,7 +144,7 @@ impl CardWriter<'_> {
         lines
     }
 
-    fn members_and_rules(self, comparison: &Comparison) -> Vec<CardLine> {
+    fn members_and_rules(self, comparison: &SuccessorComparison) -> Vec<CardLine> {
         let mut warnings = Vec::new();
         if comparison.added.count > 0 {
             let keys = listed(&comparison.added, |(key, power)| {
@@ -181,7 +181,7 @@ impl CardWriter<'_> {
         warnings.into_iter().map(CardLine::Warning).collect()
     }
 
-    fn founding(self, founding: &Founding) -> String {
+    fn founding(self, founding: &GenesisDifferences) -> String {
         let mut facts = Vec::new();
         facts.extend(
             founding.few_founders.map(|count| format!("only {}", counted(count, "member"))),
@@ -199,7 +199,7 @@ impl CardWriter<'_> {
         )
     }
 
-    fn records(self, comparison: &Comparison) -> Vec<CardLine> {
+    fn records(self, comparison: &SuccessorComparison) -> Vec<CardLine> {
         let mut lines = Vec::new();
         if comparison.is_renaming_invalid {
             lines.push(CardLine::Warning(
@@ -246,7 +246,7 @@ impl CardWriter<'_> {
     }
 
     /// The changes of the old page that are offered again, as changes of the successor.
-    pub(crate) fn missed_changes(self, name: &Name, changes: &Sample<RecordDifference>) -> Card {
+    pub(crate) fn missed_changes(self, name: &Name, changes: &TruncatedList<RecordDifference>) -> Card {
         let title = format!("Changes that the old page of {} has accepted since", bare(name));
         let mut lines = vec![CardLine::Fact(format!(
             "The new page lacks the changes of {}. They need a vote there.",
@@ -254,7 +254,7 @@ impl CardWriter<'_> {
         ))];
 
         let limit = if self.is_complete { usize::MAX } else { RECORDS_SHOWN };
-        let shown = Sample { count: changes.count, ..Sample::new(&changes.first, limit) };
+        let shown = TruncatedList { count: changes.count, ..TruncatedList::new(&changes.first, limit) };
         for change in &shown.first {
             let reversed = RecordDifference {
                 old: change.new.clone(),
@@ -305,8 +305,8 @@ pub(crate) fn changed_records(difference: &RecordDifference) -> Vec<String> {
     removed.chain(new.difference(&old).map(|text| format!("+ {text}"))).collect()
 }
 
-fn more_names<T>(names: &Sample<T>) -> Option<CardLine> {
-    let more = names.more();
+fn more_names<T>(names: &TruncatedList<T>) -> Option<CardLine> {
+    let more = names.omitted_count();
     (more > 0).then(|| CardLine::Fact(format!("And {more} more {}.", agree(more, "name", "names"))))
 }
 
@@ -408,8 +408,8 @@ fn awaited_switches(shares: Shares, hosted: u64, quorum: u64) -> String {
     )
 }
 
-fn listed<T>(sample: &Sample<T>, describe: impl Fn(&T) -> String) -> String {
-    with_more(sample.first.iter().map(describe).collect(), sample.more())
+fn listed<T>(sample: &TruncatedList<T>, describe: impl Fn(&T) -> String) -> String {
+    with_more(sample.first.iter().map(describe).collect(), sample.omitted_count())
 }
 
 fn with_more(mut items: Vec<String>, more: usize) -> String {

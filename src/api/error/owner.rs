@@ -2,7 +2,7 @@
 
 use super::client::ClientError;
 use crate::{
-    governance::owners::{direct::Companion, plan::Obstacle, rule::Reason},
+    governance::owners::{direct::OwnerRecordChange, plan::RequestSkipReason, rule::ManualReviewReason},
     id::Id,
     key::PublicKey,
     page::name::{Name, Owner},
@@ -13,7 +13,7 @@ pub(crate) enum OwnerError {
     LeftOut {
         page: String,
         request: Id,
-        obstacle: Box<Obstacle>,
+        obstacle: Box<RequestSkipReason>,
     },
     /// A request to join is proposed by itself.
     JoinInBatch {
@@ -47,7 +47,7 @@ pub(crate) enum OwnerNote {
     OwnerRemoved {
         name: Owner,
     },
-    VoteCovers(Companion),
+    VoteCovers(OwnerRecordChange),
     Approved {
         page: Name,
         request: Id,
@@ -56,7 +56,7 @@ pub(crate) enum OwnerNote {
     NeedsPerson {
         page: Name,
         request: Id,
-        reason: Reason,
+        reason: ManualReviewReason,
     },
     NoRequestsArrive {
         page: Name,
@@ -66,7 +66,7 @@ pub(crate) enum OwnerNote {
 impl From<OwnerError> for ClientError {
     fn from(error: OwnerError) -> ClientError {
         if let OwnerError::LeftOut { obstacle, .. } = &error
-            && let Obstacle::Unchanged(name) = &**obstacle
+            && let RequestSkipReason::Unchanged(name) = &**obstacle
         {
             return ClientError::Unchanged { name: name.to_string() };
         }

@@ -33,7 +33,7 @@ pub(crate) enum SuccessorError {
         successor: Id,
         power: u64,
         shares: crate::api::shares::Shares,
-        hearing: crate::api::reader_news::Hearing,
+        hearing: crate::api::reader_news::MemberActivity,
     },
     NoLinkToChange {
         name: Name,

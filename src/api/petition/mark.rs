@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Petition;
-use crate::{api::links::SealChange, governance::owners::Standing, id::Id, key::PublicKey};
+use crate::{api::links::SealChange, governance::owners::AuthorRelation, id::Id, key::PublicKey};
 
 /// The kind of decision that a waiting request needs. Each request has one mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,14 +107,14 @@ impl Petition {
 
     fn mark_by_owner(&self) -> Option<Mark> {
         Some(match self.standing? {
-            Standing::Free if self.related.iter().any(|related| related.author != self.author) => {
+            AuthorRelation::Free if self.related.iter().any(|related| related.author != self.author) => {
                 Mark::Contested
             }
-            Standing::Free => Mark::New,
-            Standing::FromOwner | Standing::HandsOver(_) | Standing::GivesUp => Mark::FromOwner,
-            Standing::Outdated => Mark::Outdated,
-            Standing::Unowned | Standing::CannotBeOwned => Mark::NoOwner,
-            Standing::NotFromOwner(_) | Standing::WritesOwner => Mark::NotFromOwner,
+            AuthorRelation::Free => Mark::New,
+            AuthorRelation::FromOwner | AuthorRelation::HandsOver(_) | AuthorRelation::GivesUp => Mark::FromOwner,
+            AuthorRelation::Outdated => Mark::Outdated,
+            AuthorRelation::Unowned | AuthorRelation::CannotBeOwned => Mark::NoOwner,
+            AuthorRelation::NotFromOwner(_) | AuthorRelation::WritesOwner => Mark::NotFromOwner,
         })
     }
 }

@@ -102,7 +102,7 @@ impl RenewalProblem {
 mod tests {
     use super::*;
     use crate::{
-        api::successors::{Sample, Successor},
+        api::successors::{TruncatedList, Successor},
         id::Id,
         key::SecretKey,
     };
@@ -111,7 +111,7 @@ mod tests {
     fn succession(powers: &[u8], chosen: Option<u8>) -> Succession {
         let successor = |power: &u8| Successor {
             page: Id::hash(&[&[*power]]),
-            endorsers: Sample::new([], 0),
+            endorsers: TruncatedList::new([], 0),
             power: u64::from(*power),
             is_endorsed_by_user: chosen == Some(*power),
             is_declined: false,
@@ -126,16 +126,16 @@ mod tests {
             total_power: 12,
             track1_power: 4,
             track2_power: 9,
-            hearing: crate::api::reader_news::Hearing::unknown(
+            hearing: crate::api::reader_news::MemberActivity::unknown(
                 12,
                 &crate::page::genesis::Parameters::default(),
             ),
             is_light: false,
-            successors: Sample::new(powers.iter().map(successor), 4),
+            successors: TruncatedList::new(powers.iter().map(successor), 4),
             switched_to: chosen.map(|power| Id::hash(&[&[power]])),
             own_keys: vec![SecretKey::from_seed(&[1; 32]).public()],
             missed_changes: 0,
-            missed_removals: Sample::new([], 0),
+            missed_removals: TruncatedList::new([], 0),
         }
     }
 

@@ -15,7 +15,7 @@ use crate::{
         petition::page_id,
         tree_file,
     },
-    governance::increment::Increment,
+    governance::increment::IncrementalBundle,
     id::Id,
     page::{bundle, name::Name},
     text::shell_word::typed,
@@ -64,7 +64,7 @@ impl Carry {
             check_id(&bytes, expected)?;
         }
 
-        if Increment::is_in(&bytes) {
+        if IncrementalBundle::matches_file_header(&bytes) {
             if self.replace {
                 return Err(ClientError::invalid(
                     "--replace needs a whole bundle, and this file has only the newest changes\nOmit --replace",

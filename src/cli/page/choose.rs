@@ -6,7 +6,7 @@ use crate::{
     api::{report::Chosen, request::PageSelector},
     cli::{args, context::Context, output},
     client::{Result, pages::known_seal},
-    governance::known_seal::{Agreement, KnownSeal},
+    governance::known_seal::{KnownSealAgreement, KnownSeal},
     text::shell_word::typed,
 };
 
@@ -72,7 +72,7 @@ struct ChosenKnownSeal {
 
 fn choose_known(context: &mut Context, page: &str, known: KnownSeal) -> Result<()> {
     let before = known_seal::choose(context, page, known)?;
-    let replaced = before.as_ref().is_some_and(|copy| copy.agreement != Agreement::Agrees);
+    let replaced = before.as_ref().is_some_and(|copy| copy.agreement != KnownSealAgreement::Agrees);
     if context.json {
         return output::print_json(&ChosenKnownSeal { known_seal: known.to_string(), replaced });
     }

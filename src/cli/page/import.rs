@@ -18,7 +18,7 @@ use crate::{
         bundle::carry_increment,
         propose::{apply, hosts::Ending},
     },
-    governance::increment::Increment,
+    governance::increment::IncrementalBundle,
     page::bundle,
 };
 
@@ -51,7 +51,7 @@ pub(crate) struct Import {
 impl Import {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let bytes = zone::read(&self.file)?;
-        if Increment::is_in(&bytes) {
+        if IncrementalBundle::matches_file_header(&bytes) {
             let report = carry_increment(context, &bytes, Some(&self.page))?;
             return visit::report_import(context, &report, &self.file);
         }

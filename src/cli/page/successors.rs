@@ -351,10 +351,10 @@ fn render(context: &mut Context, succession: &Succession, is_complete: bool) -> 
             ));
         }
     }
-    if succession.successors.more() > 0 {
+    if succession.successors.omitted_count() > 0 {
         text += &format!(
             "and {} with less support\n",
-            counted(succession.successors.more(), "further page")
+            counted(succession.successors.omitted_count(), "further page")
         );
     }
 

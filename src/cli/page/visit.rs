@@ -8,7 +8,7 @@ use crate::{
     api::increment::VisitReport,
     cli::{context::Context, output},
     client::Result,
-    governance::route::Errand,
+    governance::route::BundleTask,
     text::{increment as text, shell_word::typed},
 };
 
@@ -103,13 +103,13 @@ pub(super) fn report_export(context: &mut Context, report: &VisitReport) {
     context.note(lines.join("\n"));
 }
 
-fn purpose(errand: Errand) -> &'static str {
+fn purpose(errand: BundleTask) -> &'static str {
     match errand {
-        Errand::Propose => "propose",
-        Errand::Sign => "sign",
-        Errand::Host => "host",
-        Errand::Vote => "vote",
-        Errand::CatchUp => "catch-up",
-        Errand::PassOn => "pass-on",
+        BundleTask::Propose => "propose",
+        BundleTask::Sign => "sign",
+        BundleTask::Host => "host",
+        BundleTask::Vote => "vote",
+        BundleTask::CatchUp => "catch-up",
+        BundleTask::PassOn => "pass-on",
     }
 }

@@ -17,9 +17,9 @@ use crate::{
     governance::{
         operation::SetEntry,
         owners::{
-            Registry, Standing,
-            plan::Verified,
-            rule::{self, Approvals, Decision, Reason, Rule},
+            OwnerRegistry, AuthorRelation,
+            plan::VerifiedRequest,
+            rule::{self, AutoApprovalLog, AutoApprovalDecision, ManualReviewReason, AutoApprovalRule},
         },
         petition::{Petition, edit::Edit, request},
         statement::Statement,
@@ -46,7 +46,7 @@ pub(crate) struct Approver {
     /// When each request was first found fit for a proposal.
     fit_since: HashMap<Id, Tick>,
     /// The requests that were reported as waiting for a person.
-    reported: HashMap<Id, Reason>,
+    reported: HashMap<Id, ManualReviewReason>,
     /// The requests that need no person, and so no notice.
     handled: HashSet<Id>,
     /// The ids of the newest statements that the rule has signed.
@@ -56,7 +56,7 @@ pub(crate) struct Approver {
 }
 
 /// A request with the changes that the rule has derived from it.
-type Due<'a> = (&'a Verified, Vec<SetEntry>);
+type Due<'a> = (&'a VerifiedRequest, Vec<SetEntry>);
 
 impl Approver {
     /// Unlocks the key, which has to be a participant of the page.
@@ -128,13 +128,13 @@ impl Approver {
             Err(LockError::Io(error)) => return Err(ClientError::file("written", &file, &error)),
         };
         let stored = client.read_user_file(UserFile::Approvals);
-        let mut approvals = Approvals::parse(&String::from_utf8_lossy(&stored));
+        let mut approvals = AutoApprovalLog::parse(&String::from_utf8_lossy(&stored));
         let voter = self.key.public();
         let now = clock::timestamp();
-        let rule = Rule { registry: &registry, voter, now };
-        let withdrawn_rule = Rule { registry: &withdrawn.registry, ..rule };
-        let has_withdrawn = withdrawn_rule.note_handovers(&handovers, &mut approvals);
-        if rule.note_handovers(&requests, &mut approvals) || has_withdrawn {
+        let rule = AutoApprovalRule { registry: &registry, voter, now };
+        let withdrawn_rule = AutoApprovalRule { registry: &withdrawn.registry, ..rule };
+        let has_withdrawn = withdrawn_rule.record_handovers(&handovers, &mut approvals);
+        if rule.record_handovers(&requests, &mut approvals) || has_withdrawn {
             client.write_user_file(UserFile::Approvals, approvals.to_string().as_bytes())?;
         }
         let mut due = Vec::new();
@@ -144,19 +144,19 @@ impl Approver {
         for (request, decision) in requests.iter().zip(rule.decide(&requests, &approvals)) {
             let inherited = earlier
                 .as_ref()
-                .and_then(|earlier| rule.inherited_reason(earlier, request, &approvals));
-            match inherited.map_or(decision, Decision::Person) {
-                Decision::Approve { changes, is_proposed } => {
+                .and_then(|earlier| rule.check_predecessor_page(earlier, request, &approvals));
+            match inherited.map_or(decision, AutoApprovalDecision::Person) {
+                AutoApprovalDecision::Approve { changes, is_proposed } => {
                     let since = *self.fit_since.entry(request.id).or_insert(clock);
-                    let turn = since + rule::turn(&request.id, &voter, &moderators);
+                    let turn = since + rule::moderator_delay(&request.id, &voter, &moderators);
                     if takes_turns && !is_proposed && clock < turn {
                         timeout = timeout.min(turn.since(clock));
                     } else {
                         due.push((request, changes));
                     }
                 }
-                Decision::Wait => {}
-                Decision::Person(reason) => self.leave_to_person(client, request.id, reason),
+                AutoApprovalDecision::Wait => {}
+                AutoApprovalDecision::Person(reason) => self.leave_to_person(client, request.id, reason),
             }
         }
         if !due.is_empty() {
@@ -169,21 +169,21 @@ impl Approver {
     fn earlier_registry(
         &self,
         client: &mut Client,
-        requests: &[Verified],
-    ) -> Result<Option<Registry>> {
+        requests: &[VerifiedRequest],
+    ) -> Result<Option<OwnerRegistry>> {
         let Some(old) = client.call(carry_over::neighbors(self.page))?.predecessor else {
             return Ok(None);
         };
 
-        let names = requests.iter().flat_map(Verified::names).cloned().collect();
+        let names = requests.iter().flat_map(VerifiedRequest::names).cloned().collect();
         client.call(owners::registry(old, names)).map(Some)
     }
 
-    fn leave_to_person(&mut self, client: &Client, request: Id, reason: Reason) {
+    fn leave_to_person(&mut self, client: &Client, request: Id, reason: ManualReviewReason) {
         self.handled.remove(&request);
         // A request that was just applied is outdated, until the node has noticed.
         let may_be_applied =
-            reason == Reason::Standing(Standing::Outdated) && self.fit_since.contains_key(&request);
+            reason == ManualReviewReason::Standing(AuthorRelation::Outdated) && self.fit_since.contains_key(&request);
         if !may_be_applied
             && self.reported.insert(request, reason.clone()).as_ref() != Some(&reason)
         {
@@ -195,9 +195,9 @@ impl Approver {
     fn submit(
         &mut self,
         client: &mut Client,
-        rule: &Rule<'_>,
+        rule: &AutoApprovalRule<'_>,
         mut due: Vec<Due<'_>>,
-        before: Approvals,
+        before: AutoApprovalLog,
     ) -> Result<()> {
         let page = self.page.to_string();
         let voter = self.key.public();
@@ -205,11 +205,11 @@ impl Approver {
         from_petition::withdraw_outdated(client, &self.key, self.page, &[])?;
 
         // The votes go to whole proposals. Other equal operations are ignored.
-        let whole = due.iter().filter_map(|(_, changes)| rule.registry.equal_proposal(changes));
+        let whole = due.iter().filter_map(|(_, changes)| rule.registry.find_equal_proposal(changes));
         let mut registry = rule.registry.clone();
         registry.open = whole.flatten().cloned().collect();
         let new = |changes: &[SetEntry]| {
-            changes.iter().filter(|change| registry.equal_open(change).is_none()).count()
+            changes.iter().filter(|change| registry.find_equal_open_change(change).is_none()).count()
         };
         let draft = signing::draft(client, &page, &voter, Vec::new(), 0)?;
         let left = signing::parameter(&draft, "open_operations_max") as usize / SLOTS_LEFT_DIVISOR;
@@ -222,7 +222,7 @@ impl Approver {
         }
         // Stored first, so that neither a crash nor a full disk lifts the limits.
         let mut approvals = before.clone();
-        due.iter().for_each(|(request, _)| rule.remember(request, &mut approvals));
+        due.iter().for_each(|(request, _)| rule.record_approval(request, &mut approvals));
         if approvals != before {
             client.write_user_file(UserFile::Approvals, approvals.to_string().as_bytes())?;
         }
@@ -230,7 +230,7 @@ impl Approver {
             let draft = signing::drafted(client, &page, &voter, Vec::new(), wanted)?;
             let cite = |(request, changes): &Due<'_>| {
                 let names = changes.iter().map(|change| change.owner.clone()).collect();
-                Cited::new(request, Standing::FromOwner, names, true)
+                Cited::new(request, AuthorRelation::FromOwner, names, true)
             };
             let changes = due.iter().flat_map(|(_, changes)| changes);
             let cited = due.iter().map(cite).collect();
@@ -249,39 +249,39 @@ impl Approver {
 }
 
 /// The whole requests to this page whose signatures are right. The node's edit counts only for a petition that states none.
-fn verified(page: &Id, petitions: Vec<(Rdata, Edit)>) -> Vec<Verified> {
+fn verified(page: &Id, petitions: Vec<(Rdata, Edit)>) -> Vec<VerifiedRequest> {
     let checked = petitions.into_iter().filter_map(|(bytes, found)| {
         let petition =
             Petition::admit(&bytes.0).ok().filter(|petition| petition.page() == *page)?;
-        let edit = Edit::read(petition.asking()).1.unwrap_or(found);
+        let edit = Edit::split_from_message(petition.asking()).1.unwrap_or(found);
         Some((petition, edit))
     });
-    let whole = request::group(checked, |(petition, _)| petition).into_iter();
+    let whole = request::group_petitions(checked, |(petition, _)| petition).into_iter();
     whole
         .filter(|request| request.is_whole)
-        .filter_map(|request| Verified::new(request.parts))
+        .filter_map(|request| VerifiedRequest::new(request.parts))
         .collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{governance::petition::request::Wanted, page::name::Owner};
+    use crate::{governance::petition::request::RequestedEntry, page::name::Owner};
 
     /// G15 refuses: a forged request, a request to another page, and a request with a missing part.
     #[test]
     fn the_rule_checks_signatures_itself() {
         let sets =
-            crate::governance::owners::OwnerRecord::bare(SecretKey::from_seed(&[1; 32]).public())
-                .sets();
-        let edit = Edit::between(&[], &sets, false);
-        let wanted = [&b"\x04shop"[..], b"\x03www\x04shop"].map(|name| Wanted {
+            crate::governance::owners::OwnerRecord::from_key(SecretKey::from_seed(&[1; 32]).public())
+                .to_record_sets();
+        let edit = Edit::from_diff(&[], &sets, false);
+        let wanted = [&b"\x04shop"[..], b"\x03www\x04shop"].map(|name| RequestedEntry {
             owner: Owner::from_wire(name).unwrap(),
             sets: sets.clone(),
             edit: edit.clone(),
         });
         let parts =
-            request::sign(&Id::ZERO, &SecretKey::from_seed(&[9; 32]), 7, "", &wanted).unwrap();
+            request::sign_petitions(&Id::ZERO, &SecretKey::from_seed(&[9; 32]), 7, "", &wanted).unwrap();
         let [first, second] = [0, 1].map(|n| parts[n].bytes().to_vec());
         let count = |page: Id, parts: &[&[u8]]| {
             let sent = parts.iter().map(|bytes| (Rdata((*bytes).into()), edit.clone()));

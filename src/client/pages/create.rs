@@ -98,7 +98,7 @@ impl Client {
         let genesis = genesis(name.clone(), participants.clone(), parameters.clone())?;
         let powers: Vec<u32> = participants.iter().map(|(_, power)| *power).collect();
         // A founder is alone only until the friends are admitted.
-        let is_founding = founding::founder(participants.iter().copied()).is_some();
+        let is_founding = founding::find_founder(participants.iter().copied()).is_some();
         let warning = survival::warning(&powers, parameters).filter(|_| !is_founding);
         if let Some(too_large) = survival::too_large(&powers, parameters) {
             self.advise(too_large);

@@ -265,7 +265,7 @@ impl Client {
         let waiting = pending_join::waiting(self, page, Some(author))?;
         let created = clock::now().max(waiting.map_or(0, |waiting| waiting.created.0 + 1));
         let asking = match lost {
-            Some(lost) => joining.asking_to_replace(&lost, author.raw(), created),
+            Some(lost) => joining.build_key_replacement_request(&lost, author.raw(), created),
             None => joining.asking(author.raw(), created),
         };
         let petition = Petition::sign(&page, &asking, &key).map_err(ClientError::refused)?;

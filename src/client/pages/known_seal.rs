@@ -4,7 +4,7 @@ use crate::{
     api::trust::{Compared, TrustFault, TrustProblem},
     client::{Client, ClientError, Question, Result},
     control::calls::trust,
-    governance::known_seal::{Agreement, KnownSeal},
+    governance::known_seal::{KnownSealAgreement, KnownSeal},
     id::Id,
     text::trust::{OLDER_DAEMON, before_switch},
 };
@@ -30,9 +30,9 @@ pub(crate) fn require(
     let Some(copy) = offered else { return Ok(()) };
 
     match copy.agreement {
-        Agreement::Agrees => Ok(()),
-        Agreement::Contradicts => switch_with_consent(client, &copy, known, replaces),
-        Agreement::Behind | Agreement::Unproved => {
+        KnownSealAgreement::Agrees => Ok(()),
+        KnownSealAgreement::Contradicts => switch_with_consent(client, &copy, known, replaces),
+        KnownSealAgreement::Behind | KnownSealAgreement::Unproved => {
             let problem =
                 TrustProblem { page, name: copy.name, fault: TrustFault::Unconfirmed(known) };
             if !copy.is_in_use {

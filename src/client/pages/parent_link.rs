@@ -17,7 +17,7 @@ use crate::{
     control::calls,
     governance::{
         known_seal::KnownSeal,
-        petition::{edit::Edit, request::Wanted},
+        petition::{edit::Edit, request::RequestedEntry},
     },
     id::Id,
     key::{PublicKey, SecretKey},
@@ -237,7 +237,7 @@ impl Client {
 
         let label = new.name.relative_to(&above).map_err(ClientError::invalid)?;
         let draft = signing::draft(self, &selector, &member.file.public(), vec![label], 0)?;
-        let linked = draft.entries.first().and_then(|(_, sets)| entry::linked(sets));
+        let linked = draft.entries.first().and_then(|(_, sets)| entry::linked_page(sets));
         Ok(Parent::Stored { page: draft.page, linked })
     }
 
@@ -280,7 +280,7 @@ impl Client {
         let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
 
         // A request that moves the link loses its seal when it is granted, so there any seal will do.
-        let keeps_page = entry::linked(seen) == Some(link.page);
+        let keeps_page = entry::linked_page(seen) == Some(link.page);
         let known = KnownSeal::in_link(&link.beacons).filter(|_| keeps_page);
         if let Some(earlier) = self.open_link_request(link.page, known)? {
             return Ok(earlier);
@@ -289,7 +289,7 @@ impl Client {
         // The beacons beside a link belong to its page.
         let mut sets = if keeps_page { seen.clone() } else { Vec::new() };
         entry::set_link(&mut sets, link)?;
-        let wanted = Wanted { owner, edit: Edit::between(seen, &sets, false), sets };
+        let wanted = RequestedEntry { owner, edit: Edit::from_diff(seen, &sets, false), sets };
         self.send_wanted(&draft, key, reason, &[wanted])
     }
 
@@ -305,7 +305,7 @@ impl Client {
             }
 
             let (_, signed) = self.signed_petition(&request.id.to_string())?;
-            if known.is_none() || known == KnownSeal::in_entry(&signed.asking().sets) {
+            if known.is_none() || known == KnownSeal::from_entry(&signed.asking().sets) {
                 return Ok(Some(request));
             }
         }

@@ -8,7 +8,7 @@ use crate::{
         error::{action::ActionError, successor::SuccessorError},
         report::PageReport,
         shares::Shares,
-        successors::{Detail, Sample},
+        successors::{Detail, TruncatedList},
     },
     client::{
         Client, ClientError, Page, Question, Result,
@@ -226,7 +226,7 @@ impl Client {
         // The members who were seen last come first, so that thousands of lenders cannot hide an active member.
         let mut members: Vec<_> = options.without.iter().zip(heard).collect();
         members.order_by_key(|(_, seen)| Reverse(*seen));
-        let left_out = Sample::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
+        let left_out = TruncatedList::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
         let heard: Vec<_> = members.iter().map(|(_, seen)| *seen).collect();
 
         let people = Acquaintances::of(self);

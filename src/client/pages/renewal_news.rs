@@ -9,7 +9,7 @@ use crate::{
             InternalProblem, OtherProblem, Problem, ProblemKind,
             renewal::{RenewalProblem, RenewalState},
         },
-        successors::{Detail, RecordDifference, Sample, Succession, Successor, SuccessorEvent},
+        successors::{Detail, RecordDifference, TruncatedList, Succession, Successor, SuccessorEvent},
     },
     client::{
         Client, ProposeOptions, Result, participant,
@@ -68,7 +68,7 @@ impl Client {
     }
 
     /// The changes of a replaced page that its successor lacks.
-    pub(crate) fn missed_changes(&mut self, old: Id) -> Result<Sample<RecordDifference>> {
+    pub(crate) fn missed_changes(&mut self, old: Id) -> Result<TruncatedList<RecordDifference>> {
         self.call(calls::successors::missed_changes(old))
     }
 
@@ -91,7 +91,7 @@ impl Client {
         let mut edits = Vec::new();
         for RecordDifference { owner, old, new, .. } in self.missed_changes(succession.page)?.first
         {
-            if entry::linked(&new).is_some_and(|link| Some(link) != entry::linked(&old)) {
+            if entry::linked_page(&new).is_some_and(|link| Some(link) != entry::linked_page(&old)) {
                 self.warn(SuccessorError::LinkChanged { successor: successor.page, owner });
             } else {
                 edits.push(NameEdit::of(Differing { owner, before: new, after: old }));

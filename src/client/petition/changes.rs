@@ -20,8 +20,8 @@ use crate::{
         },
     },
     governance::{
-        owners::{OwnerRecord, record_name, recorded_name},
-        petition::{edit::Edit, request::Wanted},
+        owners::{OwnerRecord, owner_record_name, owned_name_for_record},
+        petition::{edit::Edit, request::RequestedEntry},
     },
     key::PublicKey,
     page::{
@@ -139,7 +139,7 @@ fn parse(
         Requested::Owner { name, heir } => {
             let name = entry::owner(client, page, name)?;
             let record =
-                record_name(&name, page).ok_or(OwnerError::NotOwner { name, owner: None })?;
+                owner_record_name(&name, page).ok_or(OwnerError::NotOwner { name, owner: None })?;
             return Ok(vec![(record, Step::Owner(*heir))]);
         }
         Requested::Zone { file, text } => {
@@ -181,12 +181,12 @@ pub(super) fn apply(
             Step::Delete(rtype) => entry::delete(sets, *rtype)?,
             // A link that is only requested gives way to another link.
             Step::Link(link)
-                if entry::linked(served).is_none() && entry::linked(sets).is_some() =>
+                if entry::linked_page(served).is_none() && entry::linked_page(sets).is_some() =>
             {
                 entry::set_link(sets, link)?;
             }
             Step::Link(link) => entry::link_to(sets, link)?,
-            Step::Relink(link) if entry::linked(served).is_none() => {
+            Step::Relink(link) if entry::linked_page(served).is_none() => {
                 relink_requested(sets, owner, served, link.as_ref())?;
             }
             Step::Relink(_) => return Err(LinkError::ChangeNotAlone.into()),
@@ -204,7 +204,7 @@ fn relink_requested(
     served: &Sets,
     link: Option<&PageLink>,
 ) -> Result<()> {
-    if entry::linked(sets).is_none() {
+    if entry::linked_page(sets).is_none() {
         return Err(ClientError::not_found(format!(
             "no subpage is linked at `{name}`. Use `link`"
         )));
@@ -223,9 +223,9 @@ pub(super) fn changed_link(
     seen: &Sets,
     record: &Sets,
     step: &Step,
-) -> Result<Option<Wanted>> {
-    let owner = OwnerRecord::read(record).map(|record| record.key);
-    let present = entry::linked(seen);
+) -> Result<Option<RequestedEntry>> {
+    let owner = OwnerRecord::from_record_sets(record).map(|record| record.key);
+    let present = entry::linked_page(seen);
     let new = match step {
         Step::Link(link) if present.is_some() && owner == Some(*author) => Some(link),
         Step::Relink(link) => link.as_ref(),
@@ -246,7 +246,7 @@ pub(super) fn changed_link(
     if let Some(link) = new {
         entry::link_to(&mut sets, link)?;
     }
-    Ok(Some(Wanted { owner: name.clone(), edit: Edit::between(seen, &sets, false), sets }))
+    Ok(Some(RequestedEntry { owner: name.clone(), edit: Edit::from_diff(seen, &sets, false), sets }))
 }
 
 /// The record of an owner with which the author hands a name over, or gives it up.
@@ -256,15 +256,15 @@ fn handed_over(
     author: &PublicKey,
     heir: Option<PublicKey>,
 ) -> Result<Sets> {
-    let name = recorded_name(record).unwrap_or_default();
-    let owner = OwnerRecord::read(seen).map(|record| record.key);
+    let name = owned_name_for_record(record).unwrap_or_default();
+    let owner = OwnerRecord::from_record_sets(seen).map(|record| record.key);
     if owner != Some(*author) {
         return Err(OwnerError::NotOwner { name, owner }.into());
     }
     if heir == owner {
         return Err(OwnerError::AlreadyOwner { name }.into());
     }
-    Ok(heir.map_or(Vec::new(), |heir| OwnerRecord::bare(heir).sets()))
+    Ok(heir.map_or(Vec::new(), |heir| OwnerRecord::from_key(heir).to_record_sets()))
 }
 
 fn remove(sets: &mut Sets, owner: &Owner, rtype: RecordType, data: &Rdata) -> Result<()> {

@@ -7,7 +7,7 @@ use crate::{
     api::{error::request::RequestNote, plan::EqualGrant},
     client::{Client, Result, keys::ring::Keyring, signing},
     control::calls,
-    governance::{ballot::Choice, corrections::REPLACED},
+    governance::{ballot::Choice, corrections::REPLACED_REASON},
     key::SecretKey,
 };
 
@@ -48,7 +48,7 @@ fn approve(client: &mut Client, key: &SecretKey, grant: &EqualGrant) -> Result<(
         draft.sequence = last.sequence.saturating_add(1);
     }
     let own = grant.replaces.clone();
-    ballots.extend(signing::ballots(&draft, key, own, Choice::Withdraw, REPLACED)?);
+    ballots.extend(signing::ballots(&draft, key, own, Choice::Withdraw, REPLACED_REASON)?);
     signing::submit(client, &ballots)?;
 
     if let Some(proposal) = grant.operations.first() {

@@ -14,11 +14,11 @@ use crate::{
     control::calls,
     governance::{
         ballot::Choice,
-        corrections::REPLACED,
+        corrections::REPLACED_REASON,
         petition::{
-            citation::Citation,
+            citation::RequestCitation,
             edit::Edit,
-            request::{PARTS_MAX, Wanted, ZONE_FILE, is_zone_file},
+            request::{PARTS_MAX, RequestedEntry, ZONE_FILE_MARK, is_zone_file_message},
         },
     },
     key::SecretKey,
@@ -46,7 +46,7 @@ pub(crate) fn request_zone(
             .entries
     {
         if before != after {
-            wanted.push(Wanted { owner, edit: Edit::between(&before, &after, false), sets: after });
+            wanted.push(RequestedEntry { owner, edit: Edit::from_diff(&before, &after, false), sets: after });
         }
     }
 
@@ -54,7 +54,7 @@ pub(crate) fn request_zone(
     earlier.retain(|request| {
         request.page_id == plan.page.id
             && request.author == key.public()
-            && is_zone_file(&request.message)
+            && is_zone_file_message(&request.message)
     });
 
     // An outdated request must not be granted, also if this file cannot be requested.
@@ -74,11 +74,11 @@ pub(crate) fn request_zone(
 
     // The draft of exactly these names has the dates of their owners' records.
     let draft = client.draft_request(page, &key, names(&wanted))?;
-    let message = format!("{ZONE_FILE} {}", options.message);
+    let message = format!("{ZONE_FILE_MARK} {}", options.message);
     client.send_wanted(&draft, &key, message.trim_end(), &wanted).map(Some)
 }
 
-fn names(wanted: &[Wanted]) -> Vec<Owner> {
+fn names(wanted: &[RequestedEntry]) -> Vec<Owner> {
     wanted.iter().map(|part| part.owner.clone()).collect()
 }
 
@@ -87,7 +87,7 @@ fn withdraw_earlier(
     client: &mut Client,
     earlier: &[Petition],
     key: &SecretKey,
-    wanted: &[Wanted],
+    wanted: &[RequestedEntry],
 ) -> Result<Option<Petition>> {
     let mut equal = None;
     for request in earlier.iter().filter(|request| request.can_be_withdrawn()) {
@@ -97,7 +97,7 @@ fn withdraw_earlier(
         if equal.is_none() && !is_lost && asks_for(client, request, wanted) {
             equal = Some(request.clone());
         } else {
-            client.withdraw_request_with(request, key, REPLACED)?;
+            client.withdraw_request_with(request, key, REPLACED_REASON)?;
             client.note(format!("withdrew the request {} for an earlier file", request.id.short()));
         }
     }
@@ -109,19 +109,19 @@ fn check_rejections(
     client: &mut Client,
     plan: &Plan,
     key: &SecretKey,
-    wanted: &[Wanted],
+    wanted: &[RequestedEntry],
 ) -> Result<()> {
     let registry = client.call(calls::owners::registry(plan.page.id, names(wanted)))?;
 
-    for Wanted { owner, sets, .. } in wanted {
-        let Some(proposal) = registry.defeated(owner, sets, &key.public()) else { continue };
+    for RequestedEntry { owner, sets, .. } in wanted {
+        let Some(proposal) = registry.find_defeated_grant(owner, sets, &key.public()) else { continue };
         let page = plan.page.selector.clone();
         let votes = client.proposal(&page, proposal)?.votes;
         let known = Acquaintances::of(client);
 
         let mut objectors = Vec::new();
         for vote in votes.iter().filter(|vote| vote.choice == Choice::Reject) {
-            let reason = Citation::own_reason(&vote.reason).to_owned();
+            let reason = RequestCitation::strip_from_reason(&vote.reason).to_owned();
             objectors.push(Objector { name: known.person(&vote.voter), reason });
         }
         return Err(
@@ -132,7 +132,7 @@ fn check_rejections(
 }
 
 /// Fails if a participant has refused the same request, until that request would have expired.
-fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[Wanted]) -> Result<()> {
+fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[RequestedEntry]) -> Result<()> {
     for request in earlier {
         let Some(by) = request.refused_by.filter(|_| !request.is_withdrawn()) else { continue };
         if request.state == PetitionState::Refused
@@ -147,7 +147,7 @@ fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[Wanted]) 
     Ok(())
 }
 
-fn asks_for(client: &mut Client, request: &Petition, wanted: &[Wanted]) -> bool {
+fn asks_for(client: &mut Client, request: &Petition, wanted: &[RequestedEntry]) -> bool {
     let Ok((_, parts)) = client.signed_request(&request.id.to_string()) else { return false };
 
     parts.len() == wanted.len()
@@ -155,6 +155,6 @@ fn asks_for(client: &mut Client, request: &Petition, wanted: &[Wanted]) -> bool 
             let asking = part.asking();
             asking.owner == wanted.owner
                 && asking.sets == wanted.sets
-                && Edit::read(asking).1.as_ref() == Some(&wanted.edit)
+                && Edit::split_from_message(asking).1.as_ref() == Some(&wanted.edit)
         })
 }

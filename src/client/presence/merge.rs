@@ -168,7 +168,7 @@ pub(crate) fn is_intact(bytes: &[u8]) -> bool {
 fn merge(known: Option<&Presence>, newest: &Presence) -> Presence {
     let known = known
         .filter(|known| known.sequence <= newest.sequence && known.joined_by == newest.joined_by);
-    known.map_or_else(|| newest.clone(), |known| newest.merged_with(known))
+    known.map_or_else(|| newest.clone(), |known| newest.merge_with_older(known))
 }
 
 /// Postpones a merged change of the sealing node while two nodes might vote for the participant (S2).
@@ -180,7 +180,7 @@ fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
     let is_safe = match merged.node.first().copied() {
         None => voters.contains(&None),
         Some(node) => {
-            let list = MachineList::of(merged);
+            let list = MachineList::from_presence(merged);
             let mut replaced = voters.into_iter().flatten().filter(|old| *old != node).peekable();
             // The user has called only the removed machines lost.
             let is_lost = merged.replaces_lost_node()
@@ -190,7 +190,7 @@ fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
         }
     };
     if !is_safe {
-        merged.take_sealing(newest);
+        merged.copy_sealing_node_from(newest);
     }
 }
 

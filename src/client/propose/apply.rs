@@ -176,7 +176,7 @@ fn present(
         }
 
         // A link that is only proposed does not keep the file from changing its name.
-        let is_new_link = entry::linked(draft.records()) != entry::linked(&draft.ratified);
+        let is_new_link = entry::linked_page(draft.records()) != entry::linked_page(&draft.ratified);
         let records = if is_new_link { &draft.ratified } else { draft.records() };
         present.entries.insert(owner.clone(), records.to_vec());
         present.open.push(owner.clone());

@@ -6,7 +6,7 @@ use crate::{
     clock,
     control::calls,
     governance::{
-        machines::{Lane, MachineList},
+        machines::{MachineLane, MachineList},
         operation::Track,
         statement::{Body, Statement},
     },
@@ -82,10 +82,10 @@ fn same_presence(key: &SecretKey, draft: &Draft) -> Option<Statement> {
 
     // Without stamps, the new sequence would count as a change of every setting (G6).
     if !presence.has_stamps() {
-        MachineList::of(&presence).write(&mut presence);
+        MachineList::from_presence(&presence).write_to_presence(&mut presence);
     }
 
-    let lane = Lane::of(&draft.page, &presence, &draft.node?);
-    presence.sequence = lane.sequence(draft.presence_sequence);
+    let lane = MachineLane::for_machine(&draft.page, &presence, &draft.node?);
+    presence.sequence = lane.next_sequence(draft.presence_sequence);
     Statement::sign(&draft.page, Body::Presence(presence), key).ok()
 }

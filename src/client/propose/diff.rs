@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::entry;
 use crate::{
     api::{change::Line, error::action::ActionError},
-    governance::owners::{OwnerRecord, recorded_name},
+    governance::owners::{OwnerRecord, owned_name_for_record},
     key::PublicKey,
     page::{
         change::ChangeKind,
@@ -87,7 +87,7 @@ pub(crate) fn compare(
     let granted = granted_names(&entries, scope);
     let is_everything = matches!(scope, Scope::Everything);
     let deletes_owners =
-        is_everything && zone.iter().any(|(owner, _)| recorded_name(owner).is_some());
+        is_everything && zone.iter().any(|(owner, _)| owned_name_for_record(owner).is_some());
 
     let names = entries.values().filter(|sets| !sets.is_empty()).count();
     let mut difference = Difference { names, ..Difference::default() };
@@ -112,10 +112,10 @@ pub(crate) fn compare(
     }
 
     for (owner, before) in entries {
-        if recorded_name(&owner).is_some() && !deletes_owners {
+        if owned_name_for_record(&owner).is_some() && !deletes_owners {
             continue;
         }
-        if entry::linked(&before).is_some() {
+        if entry::linked_page(&before).is_some() {
             difference.kept.push(owner);
             continue;
         }
@@ -145,8 +145,8 @@ fn granted_names(entries: &BTreeMap<Owner, Vec<RecordSet>>, scope: Scope) -> BTr
     let Scope::Ordinary { requester } = scope else { return granted };
 
     for (owner, sets) in entries {
-        if let Some(name) = recorded_name(owner)
-            && OwnerRecord::read(sets).is_some_and(|record| Some(record.key) != requester)
+        if let Some(name) = owned_name_for_record(owner)
+            && OwnerRecord::from_record_sets(sets).is_some_and(|record| Some(record.key) != requester)
         {
             granted.insert(name);
         }
@@ -162,8 +162,8 @@ fn keep_link(
     mut after: Vec<RecordSet>,
     kept: &mut Vec<Owner>,
 ) -> Result<Vec<RecordSet>, ActionError> {
-    let Some(present) = entry::linked(before) else { return Ok(after) };
-    match entry::linked(&after) {
+    let Some(present) = entry::linked_page(before) else { return Ok(after) };
+    match entry::linked_page(&after) {
         Some(same) if same == present => return Ok(after),
         Some(_) => return Err(ActionError::ZoneFileRelinks { owner: owner.clone() }),
         None => {}

@@ -1,6 +1,6 @@
 //! Edits of one entry's record sets, for `set`, `add`, `delete` and `link`.
 
-pub(crate) use crate::governance::owners::plan::linked;
+pub(crate) use crate::governance::owners::plan::linked_page;
 use crate::{
     api::error::{action::ActionError, link::LinkError},
     beacon::{Code, joined_strings, texts_of_record, web_address::WebAddress},
@@ -44,7 +44,7 @@ pub(crate) fn checked(
     before: &[RecordSet],
     sets: Sets,
 ) -> Result<Sets> {
-    if let Some(present) = linked(before).filter(|present| linked(&sets) != Some(*present)) {
+    if let Some(present) = linked_page(before).filter(|present| linked_page(&sets) != Some(*present)) {
         return Err(taken(&present));
     }
     let sets = RecordSets::admit(sets, owner, page).map_err(|cause| ActionError::InvalidEntry {
@@ -157,7 +157,7 @@ pub(crate) fn link(sets: &mut Sets, subpage: Id) -> Result<()> {
 
 /// Links a subpage. BEACON records at the name stay. The link takes the place of a delegation, so the name never stops answering.
 pub(crate) fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
-    if let Some(present) = linked(sets) {
+    if let Some(present) = linked_page(sets) {
         return Err(ClientError::refused(match present == link.page {
             true => "this subpage is already linked here".to_owned(),
             false => return Err(taken(&present)),
@@ -275,7 +275,7 @@ mod tests {
         let other = Id::hash(&[b"2"]);
         let mut sets = Vec::new();
         link(&mut sets, one).unwrap();
-        assert_eq!(linked(&sets), Some(one));
+        assert_eq!(linked_page(&sets), Some(one));
         assert!(link(&mut sets, one).is_err());
         assert!(link(&mut sets, other).is_err());
         assert!(delete(&mut sets, None).is_err());

@@ -22,15 +22,15 @@ use crate::{
     control::calls,
     governance::{
         ballot::Choice,
-        corrections::REPLACED,
-        known_seal::only_new_seal,
+        corrections::REPLACED_REASON,
+        known_seal::find_seal_only_change,
         operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
         owners::{
-            Registry, Standing,
-            plan::{self, LinkChange, Obstacle, Plan, Verified},
-            recorded_name,
+            OwnerRegistry, AuthorRelation,
+            plan::{self, RelinkRequest, RequestSkipReason, GrantBatchPlan, VerifiedRequest},
+            owned_name_for_record,
         },
-        petition::{Joining, Petition, citation::Citation, edit::Edit},
+        petition::{Joining, Petition, citation::RequestCitation, edit::Edit},
         statement::Statement,
     },
     id::Id,
@@ -59,14 +59,14 @@ pub(crate) struct Signed {
 
 /// A request that is approved, with the entries that it changes.
 pub(crate) struct Cited {
-    citation: Citation,
+    citation: RequestCitation,
     names: Vec<Owner>,
 }
 
 /// Submitted requests.
 struct Proposed {
-    registry: Registry,
-    plan: Plan,
+    registry: OwnerRegistry,
+    plan: GrantBatchPlan,
     signed: Signed,
 }
 
@@ -136,7 +136,7 @@ pub(super) fn propose(
     let proposed = submit(client, &proposer, draft.page, &requests)?;
     let operations = proposed.finish(client, &proposer, &requests, 0)?;
     let first = client.proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
-    let names = proposed.plan.changes.keys().filter(|name| recorded_name(name).is_none()).count();
+    let names = proposed.plan.changes.keys().filter(|name| owned_name_for_record(name).is_none()).count();
     let is_batch = names > 1 || operations.len() > 2;
     Ok((first, is_batch.then(|| proposed.batch(&proposer, operations))))
 }
@@ -178,7 +178,7 @@ fn admit(
 ) -> Result<Proposal> {
     client.check_may_admit(&proposer.page, &proposer.key.public())?;
     // The operation has only a key. The other participants read the name with this vote.
-    let approval = proposer.approval.as_ref().map(|own| Joining::vote_reason(&joining.name, own));
+    let approval = proposer.approval.as_ref().map(|own| Joining::format_vote_reason(&joining.name, own));
     let proposer = Proposer { approval, petition: Some(petition.id()), ..proposer };
     let key = petition.asking().author;
     let acceptance = joining.acceptance;
@@ -190,7 +190,7 @@ fn admit(
 }
 
 /// Finds the edit of each part, and checks the subpages that the parts link.
-fn verified(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> Result<Verified> {
+fn verified(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> Result<VerifiedRequest> {
     let mut edited = Vec::new();
     for part in parts {
         if part.joining().is_some() {
@@ -204,12 +204,12 @@ fn verified(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> R
         let edit = requested_edit(client, &part)?;
         edited.push((part, edit));
     }
-    Verified::new(edited).ok_or(ClientError::UnexpectedResponse)
+    VerifiedRequest::new(edited).ok_or(ClientError::UnexpectedResponse)
 }
 
 /// The edit that a petition states, or else the edit that the node finds in the entry's history.
 fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
-    if let (_, Some(edit)) = Edit::read(petition.asking()) {
+    if let (_, Some(edit)) = Edit::split_from_message(petition.asking()) {
         return Ok(edit);
     }
     let call = calls::requested_edit(petition.page(), petition.id());
@@ -221,17 +221,17 @@ fn submit(
     client: &mut Client,
     proposer: &Proposer,
     page: Id,
-    requests: &[Verified],
+    requests: &[VerifiedRequest],
 ) -> Result<Proposed> {
-    let names: Vec<Owner> = requests.iter().flat_map(Verified::names).cloned().collect();
+    let names: Vec<Owner> = requests.iter().flat_map(VerifiedRequest::names).cloned().collect();
     let registry = client.call(calls::owners::registry(page, names))?;
-    let mut plan = plan::plan(&registry, requests, usize::MAX);
+    let mut plan = plan::plan_batch(&registry, requests, usize::MAX);
     let key = &proposer.key;
     let wanted = plan.changes.len();
     let mut signed = Signed::default();
     if wanted > 0 {
         if proposer.approval.is_some() {
-            let equal = plan.changes.values().filter_map(|change| registry.equal_open(change));
+            let equal = plan.changes.values().filter_map(|change| registry.find_equal_open_change(change));
             let kept: Vec<Id> = equal.map(|open| open.id).collect();
             withdraw_outdated(client, key, page, &kept)?;
         }
@@ -240,7 +240,7 @@ fn submit(
             let draft =
                 signing::draft_names(client, &proposer.page, &key.public(), Vec::new(), wanted)?;
             if draft.slots.len() < plan.changes.len() {
-                plan = plan::plan(&registry, requests, draft.slots.len());
+                plan = plan::plan_batch(&registry, requests, draft.slots.len());
             }
             let granted = requests.iter().zip(&plan.results).filter_map(|(request, result)| {
                 let granted = result.as_ref().ok()?;
@@ -256,7 +256,7 @@ fn submit(
     // Any member of a linked page may ask for a newer known seal (T9).
     let is_new_seal = |name: &Owner| {
         let change = plan.changes.get(name);
-        change.is_some_and(|change| only_new_seal(registry.sets(name), &change.sets).is_some())
+        change.is_some_and(|change| find_seal_only_change(registry.record_sets(name), &change.sets).is_some())
     };
     for (request, result) in requests.iter().map(|request| request.id).zip(&plan.results) {
         if let Ok(granted) = result
@@ -284,17 +284,17 @@ pub(crate) fn withdraw_outdated(
 
     let withdraw = &mut |client: &mut Client| {
         let draft = signing::drafted(client, &page.to_string(), &author, Vec::new(), 0)?;
-        signing::ballots(&draft, key, outdated.clone(), Choice::Withdraw, REPLACED)
+        signing::ballots(&draft, key, outdated.clone(), Choice::Withdraw, REPLACED_REASON)
     };
     signing::submit_made(client, withdraw).map(drop)
 }
 
-fn warn_of_standing(client: &mut Client, request: Id, standing: Standing) {
+fn warn_of_standing(client: &mut Client, request: Id, standing: AuthorRelation) {
     match standing {
-        Standing::NotFromOwner(owner) => {
+        AuthorRelation::NotFromOwner(owner) => {
             client.warn(client.about_owner(&OwnerNote::NotFromOwner { request, owner }));
         }
-        Standing::Outdated => client.warn(OwnerNote::Outdated { request }),
+        AuthorRelation::Outdated => client.warn(OwnerNote::Outdated { request }),
         _ => {}
     }
 }
@@ -303,11 +303,11 @@ fn warn_of_standing(client: &mut Client, request: Id, standing: Standing) {
 fn change_link(
     client: &mut Client,
     proposer: &Proposer,
-    request: &Verified,
-    change: LinkChange,
+    request: &VerifiedRequest,
+    change: RelinkRequest,
 ) -> Result<Id> {
     let Cited { citation, .. } = Cited::new(request, change.standing, Vec::new(), false);
-    let approval = proposer.approval.as_ref().map(|own| citation.reason(own));
+    let approval = proposer.approval.as_ref().map(|own| citation.format_ballot_reason(own));
     let proposer = Proposer { approval, ..proposer.clone() };
 
     let proposal = proposer.relink(client, change.name, Vec::from_iter(change.page))?;
@@ -321,7 +321,7 @@ fn change_link(
 pub(crate) fn sign<'a>(
     draft: &Draft,
     key: &SecretKey,
-    registry: &Registry,
+    registry: &OwnerRegistry,
     changes: impl Iterator<Item = &'a SetEntry>,
     requests: Vec<Cited>,
     approval: Option<&str>,
@@ -330,7 +330,7 @@ pub(crate) fn sign<'a>(
     let mut slots = draft.slots.iter();
 
     for change in changes {
-        let id = if let Some(open) = registry.equal_open(change) {
+        let id = if let Some(open) = registry.find_equal_open_change(change) {
             open.id
         } else {
             let slot = *slots.next().ok_or(ClientError::UnexpectedResponse)?;
@@ -350,17 +350,17 @@ pub(crate) fn sign<'a>(
     }
     if let Some(reason) = approval {
         let rows = |cited: Cited| (cited.citation, signed.operations_at(&cited.names));
-        let rows: Vec<(Citation, Vec<Id>)> = requests.into_iter().map(rows).collect();
+        let rows: Vec<(RequestCitation, Vec<Id>)> = requests.into_iter().map(rows).collect();
         signed.statements.extend(signing::citing_ballots(draft, key, &rows, reason)?);
     }
     Ok(signed)
 }
 
 impl Cited {
-    pub(crate) fn new(request: &Verified, standing: Standing, names: Vec<Owner>, by_rule: bool) -> Cited {
+    pub(crate) fn new(request: &VerifiedRequest, standing: AuthorRelation, names: Vec<Owner>, by_rule: bool) -> Cited {
         let from_owner = standing.is_from_owner();
         Cited {
-            citation: Citation { from_owner, by_rule, ..Citation::of(&request.parts[0].0) },
+            citation: RequestCitation { from_owner, by_rule, ..RequestCitation::from_petition(&request.parts[0].0) },
             names,
         }
     }
@@ -378,11 +378,11 @@ impl Proposed {
         &self,
         client: &mut Client,
         proposer: &Proposer,
-        requests: &[Verified],
+        requests: &[VerifiedRequest],
         n: usize,
     ) -> Result<Vec<Id>> {
-        if let Err(Obstacle::Linked { .. }) = &self.plan.results[n]
-            && let Some(change) = LinkChange::requested_by(&requests[n], &self.registry)
+        if let Err(RequestSkipReason::Linked { .. }) = &self.plan.results[n]
+            && let Some(change) = RelinkRequest::from_request(&requests[n], &self.registry)
         {
             return Ok(vec![change_link(client, proposer, &requests[n], change)?]);
         }
@@ -399,7 +399,7 @@ impl Proposed {
         let change = |change: &SetEntry| {
             let owner = change.owner.clone();
             let after = change.sets.clone();
-            NameChange::of(&Differing { before: self.registry.sets(&owner).to_vec(), owner, after })
+            NameChange::of(&Differing { before: self.registry.record_sets(&owner).to_vec(), owner, after })
         };
         let batches = Vec::from_iter(self.signed.batch);
         ProposedBatch {

@@ -229,7 +229,7 @@ impl Proposer {
         let mut ballots: BTreeMap<String, Vec<Id>> = BTreeMap::new();
         for (member, id) in changes.iter().zip(ids) {
             let name = member.requested_name.as_deref().unwrap_or_default();
-            ballots.entry(Joining::vote_reason(name, reason)).or_default().push(id);
+            ballots.entry(Joining::format_vote_reason(name, reason)).or_default().push(id);
         }
 
         let ballots = ballots.iter().flat_map(|(reason, ids)| {

@@ -4,7 +4,7 @@ use crate::{
     api::error::note::{ActionNote, Approval},
     client::{Client, Result},
     governance::{
-        ballot::unmarked,
+        ballot::strip_reason_marks,
         corrections::{addition_reason, coauthor_reason},
     },
     id::Id,
@@ -31,7 +31,7 @@ pub(super) fn approve(
         Some("") if is_approved && operation.author == key.public() => {
             if has_stale_mark {
                 let own = operation.votes.iter().find(|vote| vote.voter == key.public());
-                let reason = own.map_or("", |vote| unmarked(&vote.reason));
+                let reason = own.map_or("", |vote| strip_reason_marks(&vote.reason));
                 client.approve(page, &[id], &addition_reason(reason, added_types), key)?;
             }
             Approval::Earlier

@@ -26,7 +26,7 @@ use crate::{
         signing,
     },
     control::calls,
-    governance::petition::request::{PARTS_MAX, Wanted},
+    governance::petition::request::{PARTS_MAX, RequestedEntry},
     key::{PublicKey, SecretKey},
     page::{
         delta::{Delta, set_of},
@@ -252,7 +252,7 @@ impl Plan {
     }
 
     /// Sends a request that replaces or removes a link.
-    pub(crate) fn request_link_change(&self, client: &mut Client, wanted: Wanted) -> Result<Petition> {
+    pub(crate) fn request_link_change(&self, client: &mut Client, wanted: RequestedEntry) -> Result<Petition> {
         let requesting = self.requesting(client, std::slice::from_ref(&wanted.owner))?;
         requesting.change_link(client, wanted, self.message())
     }

@@ -11,7 +11,7 @@ use crate::{
     governance::{
         ballot::Choice,
         operation::{Change, RosterChange, Track},
-        owners::record_name,
+        owners::owner_record_name,
         statement::Statement,
     },
     id::Id,
@@ -88,7 +88,7 @@ impl Proposer {
 
     /// Deletes the record of an unlinked name's owner. This only tidies up, because the record no longer counts (G15).
     fn delete_owner_record(&self, client: &mut Client, name: &Owner) -> Result<()> {
-        let Some(record) = record_name(name, &self.name) else { return Ok(()) };
+        let Some(record) = owner_record_name(name, &self.name) else { return Ok(()) };
 
         let clear = |sets: &mut entry::Sets| {
             sets.clear();

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     api::error::plan::PlanNote,
     client::{Client, ClientError, ProposeOptions, Result},
-    governance::owners::recorded_name,
+    governance::owners::owned_name_for_record,
     page::{
         name::{Name, Owner},
         renaming,
@@ -150,7 +150,7 @@ impl Rename<'_> {
 /// Whether a name below `top` is its wildcard or one of its service names, and so no name of its own.
 fn belongs_to(name: &Owner, top: &Owner) -> bool {
     let mut labels = name.labels().take(name.label_count() - top.label_count());
-    recorded_name(name).is_none() && labels.all(|label| label == b"*" || label.starts_with(b"_"))
+    owned_name_for_record(name).is_none() && labels.all(|label| label == b"*" || label.starts_with(b"_"))
 }
 
 impl Move {

@@ -19,7 +19,7 @@ use crate::{
     },
     client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
     control::calls::{self, people},
-    governance::{operation::RosterChange, owners::recorded_name, petition::Joining},
+    governance::{operation::RosterChange, owners::owned_name_for_record, petition::Joining},
     key::PublicKey,
     page::{
         delta::{Delta, set_of},
@@ -90,7 +90,7 @@ impl Client {
             }
             _ => None,
         };
-        let reason = name.map(|name| Joining::vote_reason(&name, "")).unwrap_or_default();
+        let reason = name.map(|name| Joining::format_vote_reason(&name, "")).unwrap_or_default();
         let key = signing::signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
         let is_independent = failed.setback == Setback::Blocked;
         let proposer = Proposer { is_independent, ..Proposer::of(self, &page, key, Some(reason))? };
@@ -201,7 +201,7 @@ fn edits<'c>(
     let mut edits = Vec::new();
     for (owner, changes) in by_owner {
         // The record of an owner only accompanies the addition.
-        let added = if recorded_name(owner).is_none() { added_types } else { &[] };
+        let added = if owned_name_for_record(owner).is_none() { added_types } else { &[] };
         edits.push(NameEdit::new(owner.clone(), move |sets| {
             for change in &changes {
                 undone.borrow_mut().extend(redo(change, added, sets));

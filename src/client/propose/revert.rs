@@ -218,7 +218,7 @@ impl Reversal {
             let Some(now) = undone.get_mut(&entry.owner) else { continue };
             let Undone { sets, mut kept } = undo(entry, now);
             let is_valid = RecordSets::admit(sets.clone(), &entry.owner, page).is_ok()
-                && entry::linked(&sets) == entry::linked(now);
+                && entry::linked_page(&sets) == entry::linked_page(now);
             if !is_valid {
                 kept = types(entry);
             }

@@ -44,7 +44,7 @@ pub(crate) fn parameters(draft: &Draft, values: &[(String, String)]) -> Result<C
 /// When no subpage is linked there, or it is the same one.
 pub(crate) fn relink(draft: &Draft, owner: Owner, page: Vec<Id>) -> Result<Change> {
     let (parent, sets) = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
-    let Some(present) = entry::linked(sets) else {
+    let Some(present) = entry::linked_page(sets) else {
         return Err(ClientError::not_found(format!(
             "no subpage is linked at `{owner}`. Use `link`"
         )));

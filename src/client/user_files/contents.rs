@@ -18,7 +18,7 @@ use crate::{
         seats::planned,
         timeline::seen,
     },
-    governance::owners::rule::Approvals,
+    governance::owners::rule::AutoApprovalLog,
     id::Id,
     util::text_file,
 };
@@ -40,7 +40,7 @@ impl UserFile {
             UserFile::RetiredMark => bytes.is_empty(),
             UserFile::Presences => merge::is_intact(bytes),
             UserFile::Removals => has_rows(|line| PendingRemoval::parse(line).is_some()),
-            UserFile::Approvals => has_rows(Approvals::is_line),
+            UserFile::Approvals => has_rows(AutoApprovalLog::is_valid_line),
             UserFile::Seen => has_rows(|line| seen::parse(line).is_some()),
             UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
             UserFile::Dismissed | UserFile::SentNotices(_) => {

@@ -7,17 +7,17 @@ use crate::{
         request::{Answer, Request},
     },
     control::calls::declare_calls,
-    governance::owners::{Registry, direct::Companion},
+    governance::owners::{OwnerRegistry, direct::OwnerRecordChange},
     id::Id,
     page::name::Owner,
 };
 
 declare_calls! {
     within Request::Owners, Answer::Owners;
-    registry(page: Id, names: Vec<Owner>) -> Registry
+    registry(page: Id, names: Vec<Owner>) -> OwnerRegistry
         = OwnersRequest::Registry { page, names }, OwnersAnswer::Registry(registry) => *registry;
     undecided(page: Id) -> OwnersRequests = OwnersRequest::Undecided { page }, OwnersAnswer::Undecided(all) => *all;
-    companions(page: &str, operations: Vec<Id>) -> Vec<Companion>
+    companions(page: &str, operations: Vec<Id>) -> Vec<OwnerRecordChange>
         = OwnersRequest::Companions { page: page.into(), operations }, OwnersAnswer::Companions(all) => all;
 }
 

@@ -4,7 +4,7 @@ use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
         successors::{
-            Detail, RecordDifference, Sample, Succession, SuccessorAnswer, SuccessorRequest,
+            Detail, RecordDifference, TruncatedList, Succession, SuccessorAnswer, SuccessorRequest,
         },
     },
     control::calls::declare_calls,
@@ -40,7 +40,7 @@ declare_calls! {
     decline(page: Id, successor: Id) -> ()
         = InternalRequest::Successors(SuccessorRequest::Decline { page, successor }),
         InternalAnswer::Successors(SuccessorAnswer::Done) => ();
-    missed_changes(page: Id) -> Sample<RecordDifference>
+    missed_changes(page: Id) -> TruncatedList<RecordDifference>
         = InternalRequest::Successors(SuccessorRequest::MissedChanges { page }),
         InternalAnswer::Successors(SuccessorAnswer::MissedChanges(changes)) => changes;
     dismiss_changes(page: Id) -> ()

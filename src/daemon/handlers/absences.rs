@@ -134,10 +134,10 @@ impl Absences {
         self.0.get(key).filter(|absence| absence.is_away).map(|absence| absence.time)
     }
 
-    /// Whether a member is asked to vote. Beyond [`Governance::asks_to_vote`], a lender is asked if a part of her vote ends with
+    /// Whether a member is asked to vote. Beyond [`Governance::should_ask_to_vote`], a lender is asked if a part of her vote ends with
     /// a member who is away, or if too few present members vote themselves.
     pub(crate) fn asks_to_vote(&self, page: &Governance, key: &PublicKey) -> bool {
-        if page.asks_to_vote(key) {
+        if page.should_ask_to_vote(key) {
             return true;
         }
         if self.0.is_empty() {
@@ -147,7 +147,7 @@ impl Absences {
         let roster = page.page().roster();
         let voters = roster.iter().filter(|(key, _)| !page.is_away(key) && self.is_present(key));
         voters.count() < voters_needed(page.page().parameters(), roster.len())
-            || page.vote_path(key, &|_| false).ends.iter().any(|(end, _)| !self.is_present(end))
+            || page.trace_lent_vote(key, &|_| false).ends.iter().any(|(end, _)| !self.is_present(end))
     }
 
     pub(crate) fn is_present(&self, key: &PublicKey) -> bool {
@@ -160,7 +160,7 @@ impl Absences {
             return Vec::new();
         }
 
-        let (votes, _) = page.count_choices(&|key| self.is_present(key).then_some(Choice::Approve));
+        let (votes, _) = page.tally_choices(&|key| self.is_present(key).then_some(Choice::Approve));
         let has_votes = votes.approve >= votes.needed(Track::Two, page.page().parameters());
         let missed = self.missed(page, has_votes).into_iter().map(|(key, _)| key);
         missed.filter(|key| self.is_gone(key)).collect()
@@ -215,14 +215,14 @@ impl Absences {
             return Vec::new();
         }
 
-        let choice = |key: &PublicKey| match proposal.cast_of(key) {
+        let choice = |key: &PublicKey| match proposal.vote_by(key) {
             Some(cast) => Some(cast.choice),
             None => self.is_present(key).then_some(Choice::Approve),
         };
         let track = proposal.operation().change.track();
         let parameters = page.page().parameters();
         let members = page.page().roster().len();
-        let (best, _) = page.count_choices(&choice);
+        let (best, _) = page.tally_choices(&choice);
         if best.is_eligible(track, parameters, members) {
             return Vec::new();
         }
@@ -236,7 +236,7 @@ impl Absences {
             self.uncast(page, &|key| choice(key).is_some(), BASIS_POINTS).into_iter().collect_tree()
         };
 
-        let (with_absent, _) = page.count_choices(&|key| {
+        let (with_absent, _) = page.tally_choices(&|key| {
             choice(key).or_else(|| needed.contains(key).then_some(Choice::Approve))
         });
         if !with_absent.is_eligible(track, parameters, members) {
@@ -254,11 +254,11 @@ impl Absences {
     ) -> Vec<PublicKey> {
         let is_uncast = |key: &PublicKey| {
             // Most lenders need no search along the loans.
-            if page.lent_directly(key, is_voter) >= share {
+            if page.directly_lent_share(key, is_voter) >= share {
                 return false;
             }
 
-            let ends = page.vote_path(key, is_voter).ends;
+            let ends = page.trace_lent_vote(key, is_voter).ends;
             let cast =
                 ends.iter().filter(|(end, _)| is_voter(end)).map(|(_, part)| usize::from(*part));
             // Each part is rounded down.
@@ -293,7 +293,7 @@ impl Absences {
         let needed = quorum(parameters.track2_bp, roster.total());
         let seats = self.count_seats(page);
         let (votes, strongest_vote) =
-            page.count_choices(&|key| is_present(key).then_some(Choice::Approve));
+            page.tally_choices(&|key| is_present(key).then_some(Choice::Approve));
         let needed_votes = votes.needed(Track::Two, parameters);
         let has_votes = votes.approve >= needed_votes;
 
@@ -383,7 +383,7 @@ impl Absences {
 
 /// [`Absences::asks_to_vote`], which searches for absences only for a lender.
 pub(super) fn asks_to_vote(api: Api<'_>, page: &Governance, key: &PublicKey) -> bool {
-    page.asks_to_vote(key)
+    page.should_ask_to_vote(key)
         || Absences::find(page, &Attendance::of(api), api.node.timestamp()).asks_to_vote(page, key)
 }
 
@@ -417,7 +417,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let now = survey.node.timestamp();
 
     let mut problems = Vec::new();
-    for page in survey.voting().filter(|page| page.seating().includes(&own_node)) {
+    for page in survey.voting().filter(|page| page.seating().includes_node(&own_node)) {
         let Some(presumed) = survey.attendance.presumed(page) else {
             let absences = Absences::find(page, &survey.attendance, now);
             problems.extend(absences.warning(page).map(|warning| problem(page, warning)));

@@ -21,7 +21,7 @@ pub(crate) fn of(page: &Governance) -> Admissions {
     let of_roster =
         |proposal: &&Proposal| matches!(proposal.operation().change, Change::SetRoster(_));
     let open = || page.proposals().filter(of_roster).filter(is_open);
-    let handover = open().find(|proposal| page.is_handover(proposal));
+    let handover = open().find(|proposal| page.is_founder_handover(proposal));
     let additions =
         open().filter(|proposal| page.has_founders_approval(proposal)).filter_map(addition);
     Admissions {

@@ -146,7 +146,7 @@ fn later_machine(survey: &Survey<'_>, old: &[PublicKey], page: &Governance) -> O
     let met = survey.api.peers().map(Peers::all_met).unwrap_or_default();
 
     let machine = page.page().roster().iter().find_map(|(participant, _)| {
-        let list = MachineList::of(page.presence(participant)?.as_presence()?);
+        let list = MachineList::from_presence(page.presence(participant)?.as_presence()?);
         if !old.iter().any(|node| list.is_removed(&node.raw())) {
             return None;
         }

@@ -105,7 +105,7 @@ pub(crate) fn report(
 /// The first proposals that compete with a batch for a name. Another batch is named once.
 fn rivals(page: &Governance, item: &AgendaItem<'_>) -> Vec<Rival> {
     let mut rivals: Vec<Rival> = Vec::new();
-    for operation in item.offered() {
+    for operation in item.votable_operations() {
         for rival in operations::rivals_of(page, operation, &page.state(operation)) {
             let id = rival.listed_id();
             if id != item.id() && rivals.iter().all(|known| known.listed_id() != id) {

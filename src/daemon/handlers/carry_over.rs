@@ -203,7 +203,7 @@ fn earlier_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<Earli
     let new = node.page(page)?;
     let earlier = grants::presence_of(&old, member)?;
 
-    let list = MachineList::of(earlier);
+    let list = MachineList::from_presence(earlier);
     let is_left_out = |sealer: &PublicKey| {
         node.former_members(&new).iter().any(|former| former.machines.contains(sealer))
     };
@@ -218,7 +218,7 @@ fn earlier_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<Earli
     });
 
     let mut settings = Presence::new(member.raw(), 0);
-    list.write(&mut settings);
+    list.write_to_presence(&mut settings);
     if earlier.has_chosen_name() {
         settings.set_name(Some(earlier.name().unwrap_or_default()));
     }

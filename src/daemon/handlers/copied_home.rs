@@ -16,7 +16,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     // A key that no page knows can fork nothing.
     let key = survey.node.key();
     let knows_key =
-        |page: &Governance| !page.page().is_demonstration() && page.seating().includes(&key);
+        |page: &Governance| !page.page().is_demonstration() && page.seating().includes_node(&key);
     if stage == CopyStage::Unanswered && !survey.pages.iter().any(knows_key) {
         return Vec::new();
     }

@@ -144,9 +144,9 @@ fn row(owner: Owner, entry: &Ratified) -> NameRow {
 /// Some of the participants whose seats signed the newest seal, and their number.
 fn signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
     let certificates = node.state().certificates(page);
-    let newest = certificates.signers().filter(|(seal, _)| seal.id() == page.page().seal());
+    let newest = certificates.newest_seal_signers().filter(|(seal, _)| seal.id() == page.page().seal());
     let signers = newest.map_or(&[][..], |(_, signers)| signers);
 
-    let strongest = page.strongest(signers.iter().copied(), SIGNERS_SHOWN);
+    let strongest = page.strongest_participants(signers.iter().copied(), SIGNERS_SHOWN);
     (strongest.iter().map(ToString::to_string).collect(), signers.len())
 }

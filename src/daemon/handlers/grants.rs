@@ -11,7 +11,7 @@ use crate::{
         Governance,
         machines::MachineList,
         operation::{Register, RosterChange},
-        owners::{OwnerRecord, recorded_key, recorded_name},
+        owners::{OwnerRecord, nearest_owner_key, owned_name_for_record},
         presence::Presence,
         statement::Statement,
     },
@@ -204,7 +204,7 @@ impl<'a> GrantSearch<'a> {
             self.add_certain(page, Right::Vote { power }, Holder::Key(*key), *key);
 
             let Some(presence) = presence_of(page, key) else { continue };
-            let listed = MachineList::of(presence);
+            let listed = MachineList::from_presence(presence);
             for node in presence.machines() {
                 let name = listed.get(&node.raw()).map(|machine| machine.name.clone());
                 let is_sealing = presence.node() == Some(node);
@@ -283,12 +283,12 @@ impl<'a> GrantSearch<'a> {
 
     fn add_owned_names(&mut self, page: &Governance) {
         for (record, sets) in entries_with(page, RecordType::TXT) {
-            let Some(owner) = recorded_name(&record) else { continue };
-            let Some(OwnerRecord { key, .. }) = OwnerRecord::read(sets.as_slice()) else {
+            let Some(owner) = owned_name_for_record(&record) else { continue };
+            let Some(OwnerRecord { key, .. }) = OwnerRecord::from_record_sets(sets.as_slice()) else {
                 continue;
             };
 
-            if recorded_key(page, &owner) == Some(key)
+            if nearest_owner_key(page, &owner) == Some(key)
                 && let Ok(name) = owner.at(page.page().name())
             {
                 self.add_certain(page, Right::OwnedName { name }, Holder::Key(key), key);

@@ -24,7 +24,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         let presences =
             members.iter().filter_map(|member| page.presence(member)).filter_map(Statement::as_presence);
         let own = presences.filter(|presence| {
-            presence.own_node() == Some(key) && MachineList::of(presence).get(&key.raw()).is_some()
+            presence.own_node() == Some(key) && MachineList::from_presence(presence).get(&key.raw()).is_some()
         });
         let is_current = own.map(|presence| has_addresses(node, presence, &configured)).max();
 

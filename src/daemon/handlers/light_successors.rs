@@ -7,14 +7,14 @@ use super::{
 use crate::{
     api::{
         error::page::PageError,
-        reader_news::{Candidate, Hearing, ReaderNews, Support},
+        reader_news::{Candidate, MemberActivity, ReaderNews, SuccessorSupport},
         request::Failure,
         shares::Shares,
         successors::{
-            Sample, StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorRequest,
+            TruncatedList, StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorRequest,
         },
     },
-    governance::{seal::quorum, successors::Endorsed},
+    governance::{seal::quorum, successors::EndorsedPage},
     id::Id,
     node::{Node, select::stored_name, successors::SUCCESSORS_MAX},
     sync::{endorsements::Report, light_copy::LightCopy},
@@ -74,7 +74,7 @@ pub(super) fn news(node: &Node, id: &Id) -> Option<ReaderNews> {
     let news = of_light_copy(node, &copy, &report);
 
     let is_news = |candidate: &Candidate| {
-        news.support(candidate) != Support::Few
+        news.support(candidate) != SuccessorSupport::Few
             && !node.is_declined_in_copy(id, &candidate.page, candidate.power, report.total_power())
     };
     news.successors.iter().any(is_news).then_some(news)
@@ -87,13 +87,13 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
 
     let total_power = report.map_or(copy.seal.signed().1, Report::total_power);
     let parameters = report.map_or(&copy.seal.parameters, Report::parameters);
-    let unknown = || Hearing::unknown(total_power, parameters);
+    let unknown = || MemberActivity::unknown(total_power, parameters);
     let hearing = report.map_or_else(unknown, |report| node.light_hearing(copy, report));
 
     let endorsed = hearing.rank(report.map(|report| report.endorsed(&id)).unwrap_or_default());
-    let successor = |endorsed: &Endorsed| Successor {
+    let successor = |endorsed: &EndorsedPage| Successor {
         page: endorsed.page,
-        endorsers: Sample::new(endorsed.endorsers.iter().copied(), ITEMS_MAX),
+        endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), ITEMS_MAX),
         power: endorsed.power,
         is_endorsed_by_user: false,
         is_declined: node.is_declined_in_copy(&id, &endorsed.page, endorsed.power, total_power),
@@ -111,11 +111,11 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
         track2_power: quorum(parameters.track2_bp, total_power),
         hearing,
         is_light: true,
-        successors: Sample { first, count: endorsed.len() },
+        successors: TruncatedList { first, count: endorsed.len() },
         switched_to: None,
         own_keys: Vec::new(),
         missed_changes: 0,
-        missed_removals: Sample::new([], 0),
+        missed_removals: TruncatedList::new([], 0),
     }
 }
 

@@ -50,7 +50,7 @@ fn endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<ReaderNews>
         return Some(of_light_copy(node, &copy, &*node.endorsement_report(&old)?));
     };
 
-    if whole.successors().iter().take(SUCCESSORS_MAX).any(|endorsed| endorsed.page == link.page) {
+    if whole.endorsed_successors().iter().take(SUCCESSORS_MAX).any(|endorsed| endorsed.page == link.page) {
         fetch(link.page);
         if let Some(peers) = api.peers() {
             peers.refresh_last_heard(old);
@@ -59,7 +59,7 @@ fn endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<ReaderNews>
 
     let mut news = of_page(node, &whole);
     let is_listed = news.successors.iter().any(|candidate| candidate.page == link.page);
-    let weaker = whole.successors().into_iter().find(|endorsed| !is_listed && endorsed.page == link.page);
+    let weaker = whole.endorsed_successors().into_iter().find(|endorsed| !is_listed && endorsed.page == link.page);
     news.successors.extend(weaker.map(|endorsed| Candidate {
         page: endorsed.page,
         power: endorsed.power,

@@ -11,7 +11,7 @@ use crate::{
     dns::Lacking,
     governance::{
         Governance,
-        known_seal::{Agreement, KnownSeal, has_former_quorum},
+        known_seal::{KnownSealAgreement, KnownSeal, has_former_quorum},
     },
     id::Id,
     node::{Node, history::holes::last_snapshot, known_seals},
@@ -63,13 +63,13 @@ pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
         return None;
     }
 
-    if let Some((seal, excerpt)) = ladder.milestone(linked.height)
+    if let Some((seal, excerpt)) = ladder.milestone_at(linked.height)
         && seal.id() == linked.id
     {
-        let roll = ladder.changed_since(excerpt, page.page())?;
+        let roll = ladder.seats_changed_since(excerpt, page.page())?;
         return has_former_quorum(&roll, page).then_some(LinkWeakness::FormerQuorum);
     }
-    if ladder.has_dropped(linked.height) && known_seals::is_proved_here(node, &id, linked) {
+    if ladder.may_have_dropped_milestone(linked.height) && known_seals::is_proved_here(node, &id, linked) {
         known_seals::recall::want(node, &id, linked.height);
         return None;
     }
@@ -77,7 +77,7 @@ pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
     // This machine may only be behind, or lack the history.
     let would_know = linked.height <= page.page().height() && last_snapshot(node, &id).is_none();
     let by_peers = known_seals::agreement(node, &id, linked);
-    let is_unprovable = matches!(by_peers, Some(Agreement::Unproved | Agreement::Contradicts));
+    let is_unprovable = matches!(by_peers, Some(KnownSealAgreement::Unproved | KnownSealAgreement::Contradicts));
     (would_know || is_unprovable).then_some(LinkWeakness::Unprovable)
 }
 
@@ -114,7 +114,7 @@ pub(super) fn check_change(
     let is_proved = seals.iter().all(is_proved_here)
         || peers.filter(|_| old.is_some()).is_some_and(|peers| {
             let peers = peers.of_page(link.page, TIMEOUT);
-            peers.prove(&seals) && peers.compare(new) == Agreement::Agrees
+            peers.prove(&seals) && peers.compare(new) == KnownSealAgreement::Agrees
         });
 
     Some(match (is_proved, old) {

@@ -17,9 +17,9 @@ use crate::{
     dns::Lacking,
     governance::{
         Governance,
-        known_seal::{KnownSeal, link_in, only_new_seal},
+        known_seal::{KnownSeal, find_link, find_seal_only_change},
         operation::RosterChange,
-        owners::{Standing, recorded_name},
+        owners::{AuthorRelation, owned_name_for_record},
     },
     id::Id,
     key::PublicKey,
@@ -48,7 +48,7 @@ pub(super) fn add(
         let seal = NewSeal::proved_in(api.node, parent, request);
         if seal.as_ref().is_some_and(|seal| seal.is_followed(api.node, request)) {
             request.link_standing = Some(LinkStanding::FollowedSeal);
-        } else if request.standing.and_then(Standing::is_from_owner) == Some(true) {
+        } else if request.standing.and_then(AuthorRelation::is_from_owner) == Some(true) {
             let mut parts = request.parts.iter();
             request.link_standing =
                 parts.find_map(|part| judge_owner(api, parent, request, &part.id, &part.owner));
@@ -112,7 +112,7 @@ impl NewSeal {
 
         let present = parent.ratified(&part.owner).0;
         let stored = petition_changes::find(node, parent, &part.id).ok()??;
-        let new = only_new_seal(present.as_slice(), &stored.requested_sets(parent))?;
+        let new = find_seal_only_change(present.as_slice(), &stored.requested_sets(parent))?;
         let old = KnownSeal::in_link(&present.page_link()?.beacons);
         Some(NewSeal { page: link.page, old, new })
     }
@@ -140,14 +140,14 @@ fn judge_owner(
     part: &Id,
     owner: &Owner,
 ) -> Option<LinkStanding> {
-    let name = recorded_name(owner).unwrap_or_else(|| owner.clone());
+    let name = owned_name_for_record(owner).unwrap_or_else(|| owner.clone());
     let present = parent.ratified(&name).0.page_link()?;
     let old_seal = KnownSeal::in_link(&present.beacons);
 
     // A new record of the owner keeps the link, and its removal gives the name up.
     let sets = petition_changes::find(api.node, parent, part).ok()??.requested_sets(parent);
     let is_handover = name != *owner && !sets.is_empty();
-    let requested = if is_handover { Some(present.clone()) } else { link_in(&sets) };
+    let requested = if is_handover { Some(present.clone()) } else { find_link(&sets) };
     let moves_link = requested.as_ref().is_some_and(|link| link.page != present.page);
     let kept = requested.filter(|link| link.page == present.page);
     let changes_seal = kept.as_ref().and_then(|link| KnownSeal::in_link(&link.beacons)) != old_seal;

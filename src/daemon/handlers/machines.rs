@@ -13,7 +13,7 @@ use crate::{
         request::Failure,
         shares::Shares,
     },
-    governance::{Governance, State, rounds::progress::Awaited},
+    governance::{Governance, State, rounds::progress::AwaitedEvent},
     key::{PublicKey, RawKey},
     limits::REVIEW_PEOPLE_MAX,
     time::Timestamp,
@@ -63,8 +63,8 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
     let sealed = Timestamp(page.page().head().time);
     let is_possible = seats.are_enough();
     let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
-        Some(Awaited::Votes(nodes)) => nodes.iter().copied().collect_tree(),
-        Some(Awaited::Proposal { node, .. }) => node.iter().copied().collect_tree(),
+        Some(AwaitedEvent::Votes(nodes)) => nodes.iter().copied().collect_tree(),
+        Some(AwaitedEvent::Proposal { node, .. }) => node.iter().copied().collect_tree(),
         None => BTreeSet::new(),
     };
     nodes.remove(&api.node.key().raw());

@@ -9,8 +9,8 @@ use crate::{
     },
     governance::{
         Governance,
-        owners::{Registry, recorded_name},
-        petition::{self, request::Words},
+        owners::{OwnerRegistry, owned_name_for_record},
+        petition::{self, request::PetitionText},
     },
     id::Id,
     node::{
@@ -38,11 +38,11 @@ pub(super) fn marked(
     let rows = inbox::rows(node, &page.page().id(), true, now)?;
     let signed: HashMap<_, _> = rows.iter().map(|row| (row.petition.id(), &row.petition)).collect();
     let parts = requests.iter().filter(|request| is_marked(request)).flat_map(|request| &request.parts);
-    let registry = Registry::around(page, parts.map(|part| &part.owner));
+    let registry = OwnerRegistry::load_for_names(page, parts.map(|part| &part.owner));
     let job = zone_sender::last_granted(page, &rows);
     for request in requests.iter_mut().filter(|request| is_marked(request)) {
         let mut parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
-        request.standing = registry.standing_of(parts.clone());
+        request.standing = registry.relation_for_request(parts.clone());
         request.rejected_in = parts.find_map(|part| rejection(&registry, part));
         request.zone_sender = zone_sender::of(&request.message, request.author, job);
     }
@@ -50,10 +50,10 @@ pub(super) fn marked(
 }
 
 /// The defeated proposal that makes the change of a petition.
-fn rejection(registry: &Registry, petition: &petition::Petition) -> Option<Id> {
+fn rejection(registry: &OwnerRegistry, petition: &petition::Petition) -> Option<Id> {
     let asking = petition.asking();
-    let sets = Words::read(asking).edit?.apply(&asking.sets, registry.sets(&asking.owner));
-    registry.defeated(&asking.owner, &sets, &petition.author())
+    let sets = PetitionText::parse(asking).edit?.apply(&asking.sets, registry.record_sets(&asking.owner));
+    registry.find_defeated_grant(&asking.owner, &sets, &petition.author())
 }
 
 fn is_marked(request: &Petition) -> bool {
@@ -65,7 +65,7 @@ fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
     let mut by_name: BTreeMap<Owner, Vec<usize>> = BTreeMap::new();
     for (at, request) in requests.iter().enumerate().filter(|(_, request)| is_marked(request)) {
         for part in &request.parts {
-            let name = recorded_name(&part.owner).unwrap_or_else(|| part.owner.clone());
+            let name = owned_name_for_record(&part.owner).unwrap_or_else(|| part.owner.clone());
             by_name.entry(name).or_default().push(at);
         }
     }
@@ -116,11 +116,11 @@ fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{api::petition::mark::Mark, governance::owners::Standing};
+    use crate::{api::petition::mark::Mark, governance::owners::AuthorRelation};
 
     fn arranged(requests: &[(u8, &str)]) -> Vec<(u8, Option<Mark>)> {
         let request = |((author, name), id): (&(u8, &str), u8)| {
-            Petition::example_for(id, *author, name, Standing::Free)
+            Petition::example_for(id, *author, name, AuthorRelation::Free)
         };
         let requests = together(requests.iter().zip(0..).map(request).collect());
         assert!(requests.iter().all(|request| request.related.len() <= RELATED_MAX));

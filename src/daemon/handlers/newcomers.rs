@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::{
     governance::{
         Governance,
-        ballot::unmarked,
+        ballot::strip_reason_marks,
         operation::{Register, RosterChange},
         petition::{Joining, inbox::Fate},
         statement::Statement,
@@ -34,7 +34,7 @@ pub(super) fn names(
             let id = proposal.statement().id();
             names.extend(
                 proposal
-                    .cast_of(&author)
+                    .vote_by(&author)
                     .and_then(|cast| name_in(&cast.ballot, &id))
                     .map(|name| (new.key, name)),
             );
@@ -103,5 +103,5 @@ pub(super) fn name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<Stri
 
 fn name_in(statement: &Statement, operation: &Id) -> Option<String> {
     let ballot = statement.as_ballot().filter(|ballot| ballot.choice(operation).is_some())?;
-    Joining::name_in(unmarked(&ballot.reason)).map(str::to_owned)
+    Joining::parse_name_from_reason(strip_reason_marks(&ballot.reason)).map(str::to_owned)
 }

@@ -158,7 +158,7 @@ fn proposals(
     let mut heights: HashSet<u64> = page.known_seals().map(|head| head.height).collect();
     heights.retain(|height| admitted_at.is_none_or(|admitted_at| *height > admitted_at));
 
-    let agenda = agenda::of(page);
+    let agenda = agenda::list_items(page);
     let mut batches: Vec<Statement> = Vec::new();
     let mut ended_kinds = Vec::new();
     let mut batches_read = 0;
@@ -229,7 +229,7 @@ fn of_open(
     let is_author = own.contains(&open.statement().author());
     if !is_author && !own.is_empty() {
         return match page.state(open) {
-            State::Ratified | State::Passed if page.hindrance(open).is_none() => {
+            State::Ratified | State::Passed if page.find_blocking_operation(open).is_none() => {
                 of_others(Verdict::Accepted, None)
             }
             State::Defeated => of_others(Verdict::Rejected, None),
@@ -237,13 +237,13 @@ fn of_open(
         };
     }
     let result = match page.state(open) {
-        State::Open if item.strands(open) => return None,
+        State::Open if item.is_operation_stranded(open) => return None,
         State::Open if now + EXPIRY_WARNING >= Timestamp(page.expiry(open)) => {
             return Some(NewsKind::Expiring);
         }
         State::Open => return (!is_author).then_some(NewsKind::Vote),
         State::Waiting => return None,
-        State::Passed if page.hindrance(open).is_some() => return None,
+        State::Passed if page.find_blocking_operation(open).is_some() => return None,
         State::Ratified | State::Passed => Verdict::Accepted,
         State::Defeated => Verdict::Rejected,
         State::Outvoted(_) => Verdict::Replaced,

@@ -10,7 +10,7 @@ use crate::{
     },
     governance::{
         Governance, Proposal, State, agenda, ballot::Choice, history::Outcome,
-        petition::citation::Citation, statement::Statement,
+        petition::citation::RequestCitation, statement::Statement,
     },
     id::Id,
     key::PublicKey,
@@ -28,8 +28,8 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     let mut clubs = Vec::new();
     for page in clubs_of(node, keys) {
         let mut items = Vec::new();
-        for item in agenda::of(&page) {
-            let correctable = item.viable().filter(|operation| !item.strands(operation));
+        for item in agenda::list_items(&page) {
+            let correctable = item.viable_operations().filter(|operation| !item.is_operation_stranded(operation));
             let kinds = news_of(&page, &rejections(correctable, keys));
             items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
         }
@@ -47,7 +47,7 @@ pub(super) fn collect_outvoted(node: &Node, keys: &[PublicKey]) -> Result<Vec<Cl
         };
 
         let mut items = Vec::new();
-        for item in agenda::of(&page) {
+        for item in agenda::list_items(&page) {
             let passed = item.operations.iter().copied().filter(has_passed);
             let kinds = news_of(&page, &rejections(passed, keys));
             items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
@@ -108,7 +108,7 @@ fn rejections<'p>(
     keys: &[PublicKey],
 ) -> BTreeMap<&'p PublicKey, &'p Statement> {
     let is_own = |operation: &&Proposal| {
-        let approves = |key| operation.cast_of(key).is_some_and(|vote| vote.choice == Choice::Approve);
+        let approves = |key| operation.vote_by(key).is_some_and(|vote| vote.choice == Choice::Approve);
         keys.iter().any(|key| operation.is_proposed_by(key) && approves(key))
     };
 
@@ -128,7 +128,7 @@ fn news_of(page: &Governance, ballots: &BTreeMap<&PublicKey, &Statement>) -> Vec
 
     let mut news = Vec::new();
     for (voter, ballot) in ballots {
-        let reason = ballot.as_ballot().map_or("", |ballot| Citation::own_reason(&ballot.reason));
+        let reason = ballot.as_ballot().map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason));
         news.push(NewsKind::Objection {
             ballot: ballot.id(),
             voter: **voter,

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     api::report::effect::{OpenAlready, fingerprint},
     governance::{
-        Governance, Hindrance, Proposal, State,
+        Governance, BlockingOperation, Proposal, State,
         agenda::{self, AgendaItem},
         operation::Change,
         statement::Statement,
@@ -50,7 +50,7 @@ fn leave_out_removals(page: &Governance, operations: &mut [Option<Id>]) {
 
         if examined.iter().all(|(id, _)| *id != batch) {
             let is_whole = AgendaItem::find(page, &batch)
-                .is_some_and(|item| item.offered().all(|proposal| found.contains(&proposal.statement().id())));
+                .is_some_and(|item| item.votable_operations().all(|proposal| found.contains(&proposal.statement().id())));
             examined.push((batch, is_whole));
         }
         if examined.contains(&(batch, false)) {
@@ -67,7 +67,7 @@ fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
     let is_current = match change {
         // Changes of the roster build on each other.
         Change::SetRoster(_) => {
-            matches!(page.hindrance(proposal), None | Some(Hindrance::OpenParent(_)))
+            matches!(page.find_blocking_operation(proposal), None | Some(BlockingOperation::OpenParent(_)))
         }
         _ => change.parent() == page.version(&change.register()),
     };

@@ -14,10 +14,10 @@ use crate::{
     governance::{
         Cast, Governance, Proposal as Open, State,
         agenda::{self, AgendaItem},
-        ballot::{Choice, unmarked},
+        ballot::{Choice, strip_reason_marks},
         history::Outcome,
         operation::{Change, Operation, Register},
-        owners::recorded_name,
+        owners::owned_name_for_record,
         statement::Statement,
         tally::{self, Tally},
     },
@@ -147,7 +147,7 @@ pub(crate) fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Pr
             reason: cast
                 .ballot
                 .as_ballot()
-                .map_or("", |ballot| unmarked(&ballot.reason))
+                .map_or("", |ballot| strip_reason_marks(&ballot.reason))
                 .to_owned(),
         }
     };
@@ -186,7 +186,7 @@ fn batch_of_names(page: &Governance, proposal: &Open) -> Option<Id> {
     let batch = agenda::batch_of(page, proposal).filter(|_| proposal.sets().is_some())?;
     let is_owner_record = |id: &Id| {
         let register = page.proposal(id).map(Open::register);
-        matches!(register, Some(Register::Entry(owner)) if recorded_name(&owner).is_some())
+        matches!(register, Some(Register::Entry(owner)) if owned_name_for_record(&owner).is_some())
     };
 
     let ids = &batch.as_batch()?.operations;

@@ -9,7 +9,7 @@ use crate::{
     },
     governance::{
         Governance, State,
-        owners::{Registry, direct, nearest_record, recorded_key, recorded_name},
+        owners::{OwnerRegistry, direct, nearest_record, nearest_owner_key, owned_name_for_record},
         petition::{
             Refusal,
             inbox::{Fate, Row},
@@ -38,14 +38,14 @@ pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer
             OwnersAnswer::Undecided(Box::new(undecided(node, &node.select(&page.to_string())?)?))
         }
         OwnersRequest::Companions { page, operations } => {
-            OwnersAnswer::Companions(direct::companions(&node.select(&page)?, &operations))
+            OwnersAnswer::Companions(direct::find_owner_record_changes(&node.select(&page)?, &operations))
         }
     })
 }
 
 /// The registry around these names. The grant of a replaced request is no longer offered to voters, so it is not alive.
-fn registry(node: &Node, page: &Governance, names: &[Owner]) -> Registry {
-    let mut registry = Registry::around(page, names);
+fn registry(node: &Node, page: &Governance, names: &[Owner]) -> OwnerRegistry {
+    let mut registry = OwnerRegistry::load_for_names(page, names);
     for open in registry.open.iter_mut().filter(|open| open.is_alive) {
         let proposal = page.proposal(&open.id);
         open.is_alive = !proposal.is_some_and(|proposal| objections::is_outdated_grant(node, proposal));
@@ -65,7 +65,7 @@ fn undecided(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> 
     let objected: HashSet<Id> = objections.iter().map(|objection| objection.petition.id()).collect();
     let is_refused = |row: &Row| row.refusal().is_some() || objected.contains(&row.petition.id());
     let is_from_owner =
-        |row: &Row| recorded_key(page, &row.petition.asking().owner) == Some(row.petition.author());
+        |row: &Row| nearest_owner_key(page, &row.petition.asking().owner) == Some(row.petition.author());
     let rows: Vec<Row> = inbox::requests(node, page, true, Timestamp(now))?
         .into_iter()
         .map(|request| request.parts)
@@ -88,7 +88,7 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
     };
     let is_handover = |row: &Row| {
         let asking = row.petition.asking();
-        recorded_name(&asking.owner).is_some()
+        owned_name_for_record(&asking.owner).is_some()
             && nearest_record(&page, &asking.owner).is_some_and(|record| {
                 record.key == row.petition.author() && record.date.0 < asking.created
             })

@@ -72,7 +72,7 @@ pub(super) fn other_parts(
     page: &Governance,
     first: &Petition,
 ) -> Result<Vec<Id>, Failure> {
-    let key = RequestKey::of(first);
+    let key = RequestKey::from_petition(first);
     let now = node.timestamp();
     if matches!(key, RequestKey::Single(_)) {
         return Ok(Vec::new());
@@ -83,7 +83,7 @@ pub(super) fn other_parts(
             let sent = outbox::rows(node, &page.page().id(), true, now)?;
             sent.into_iter()
                 .map(|row| row.petition)
-                .filter(|sibling| RequestKey::of(sibling) == key)
+                .filter(|sibling| RequestKey::from_petition(sibling) == key)
                 .collect()
         }
     };
@@ -115,7 +115,7 @@ pub(super) fn find(node: &Node, page: &Governance, id: &Id) -> Result<Option<Sto
     let sent = outbox::row(node, &page_id, id)?;
     let Some(row) = inbox::with_prefix(node, &page_id, &id.to_string())?.pop() else {
         return Ok(sent.map(|sent| Stored {
-            edit: Edit::read(sent.petition.asking()).1,
+            edit: Edit::split_from_message(sent.petition.asking()).1,
             operation: if let SentFate::TakenUp(id) = sent.fate(now.0) { Some(id) } else { None },
             petition: sent.petition,
         }));

@@ -35,7 +35,7 @@ use crate::{
             Petition, Refusal,
             edit::Edit,
             inbox::{Fate, Row, Source},
-            request::{self, Request, Words},
+            request::{self, PetitionGroup, PetitionText},
         },
         seal::quorum,
     },
@@ -223,7 +223,7 @@ pub(crate) fn list_sent(
     let rows = sent_only(node, outbox::rows(node, &page.page().id(), true, now)?)?;
     let is_listed =
         |row: &Sent| all || !row.is_over(now) && !inbox::has_joined(page, &row.petition);
-    let mut requests = request::group(rows, |row| &row.petition);
+    let mut requests = request::group_petitions(rows, |row| &row.petition);
     requests.retain(|request| request.parts.iter().any(is_listed));
     Ok(requests.iter().map(|request| report_of_sent(page, request, now)).collect())
 }
@@ -245,7 +245,7 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
     }
     for copy in hosts::petitioned_copies(node) {
         let requests =
-            request::group(outbox::rows(node, &copy.id(), true, now)?, |sent| &sent.petition);
+            request::group_petitions(outbox::rows(node, &copy.id(), true, now)?, |sent| &sent.petition);
         own.extend(requests.iter().map(|request| light::report(&copy, request, now)));
     }
     own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
@@ -304,10 +304,10 @@ impl Api<'_> {
             }
             let seats = Seats::of(&page, &attendance);
             let is_asked = absences::asks_to_vote(self, &page, &key);
-            let mut waiting = if is_asked { agenda::of(&page) } else { Vec::new() };
+            let mut waiting = if is_asked { agenda::list_items(&page) } else { Vec::new() };
             waiting.retain(|item| awaits(node, item, &key));
             let authors =
-                waiting.iter().map(|item| item.offered().next().map(|proposal| proposal.statement().author()));
+                waiting.iter().map(|item| item.votable_operations().next().map(|proposal| proposal.statement().author()));
             let listed = crate::util::turns::in_turns(authors, INBOX_OPERATIONS_MAX);
             let listed = listed.into_iter().map(|position| &waiting[position]);
             let (batches, proposals) = batch::of_items(node, &page, &seats, listed);
@@ -339,7 +339,7 @@ impl Api<'_> {
 
 /// Whether the participant can vote on this item and has not. A withdrawn ballot can be replaced.
 pub(super) fn awaits(node: &Node, item: &AgendaItem<'_>, key: &PublicKey) -> bool {
-    item.offered().any(|proposal| proposal.cast_of(key).is_none() && !is_outdated_grant(node, proposal))
+    item.votable_operations().any(|proposal| proposal.vote_by(key).is_none() && !is_outdated_grant(node, proposal))
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.
@@ -391,7 +391,7 @@ fn gone(petition: &Petition) -> ProposalError {
 fn report(
     node: &Node,
     page: &Governance,
-    request: &Request<Row>,
+    request: &PetitionGroup<Row>,
     now: Timestamp,
 ) -> Result<Reported, Failure> {
     let parts = request.parts.iter().map(|row| row_report(node, page, row, now));
@@ -399,7 +399,7 @@ fn report(
 }
 
 /// One report from the reports of a request's parts. A request is as far as its least advanced part.
-fn merged<T>(request: &Request<T>, mut reports: Vec<Reported>) -> Reported {
+fn merged<T>(request: &PetitionGroup<T>, mut reports: Vec<Reported>) -> Reported {
     use PetitionState::*;
     let order = [Refused, NotTaken, OnItsWay, Expired, Waiting, TakenUp];
     let rank = |report: &Reported| {
@@ -468,7 +468,7 @@ fn row_report(
     Ok(report)
 }
 
-fn report_of_sent(page: &Governance, request: &Request<Sent>, now: Timestamp) -> Reported {
+fn report_of_sent(page: &Governance, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
     let part = |row: &Sent| {
         let mut fate = row.fate(now.0);
         // Two participants may have proposed it. The page shows that before a host reports the other operation.
@@ -480,7 +480,7 @@ fn report_of_sent(page: &Governance, request: &Request<Sent>, now: Timestamp) ->
             *operation = other;
         }
 
-        let edit = Words::read(row.petition.asking()).edit;
+        let edit = PetitionText::parse(row.petition.asking()).edit;
         let report =
             with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
         let proposal_state = match (report.proposal_state, claimed_state(row)) {
@@ -579,7 +579,7 @@ pub(crate) fn with_progress(
                 Purpose::Records(Subject::of_entry(&diff.entry)),
                 full(&diff),
                 new_link(&diff.entry),
-                Words::read(asking).message,
+                PetitionText::parse(asking).message,
             )
         }
     };

@@ -47,7 +47,7 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
             PlanAnswer::Rest(entries::rest_of_batches(&stored(node, &page)?, &author, &replaced))
         }
         PlanRequest::RowsToReplace { page, author, replaced, moved } => {
-            PlanAnswer::Ids(stored(node, &page)?.rows_to_replace(&author, &replaced, &moved))
+            PlanAnswer::Ids(stored(node, &page)?.replacement_ballot_rows(&author, &replaced, &moved))
         }
         PlanRequest::OutdatedGrants(page, author) => {
             PlanAnswer::Ids(outdated_grants(node, &stored(node, &page)?, &author))

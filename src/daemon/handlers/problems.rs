@@ -181,8 +181,8 @@ fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
 
 /// The proposals of a page that wait for votes.
 pub(super) fn awaiting_votes(page: &Governance) -> Vec<AgendaItem<'_>> {
-    let mut items = agenda::of(page);
-    items.retain(|item| item.offered().next().is_some());
+    let mut items = agenda::list_items(page);
+    items.retain(|item| item.votable_operations().next().is_some());
     items
 }
 

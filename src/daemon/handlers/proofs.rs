@@ -14,7 +14,7 @@ use crate::{
     dns::Lacking,
     governance::{
         Governance,
-        known_seal::{Agreement, KnownSeal},
+        known_seal::{KnownSealAgreement, KnownSeal},
     },
     id::Id,
     limits::{ASK_PATIENCE, JOIN_PATIENCE},
@@ -87,23 +87,23 @@ fn offer(
 
     let agreement = compare(api, page, known, progress);
     match agreement {
-        Agreement::Agrees => known_seals::confirm(node, &page, known)?,
-        Agreement::Behind | Agreement::Unproved => known_seals::set_offered(node, &page, known)?,
-        Agreement::Contradicts => {}
+        KnownSealAgreement::Agrees => known_seals::confirm(node, &page, known)?,
+        KnownSealAgreement::Behind | KnownSealAgreement::Unproved => known_seals::set_offered(node, &page, known)?,
+        KnownSealAgreement::Contradicts => {}
     }
     Ok(Some(Compared { page, name, agreement, is_in_use: node.is_in_use(&page) }))
 }
 
 /// Waits some seconds for a peer with the proof, and for a copy that is catching up.
-fn compare(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Agreement {
+fn compare(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> KnownSealAgreement {
     let Some(peers) = api.peers() else {
-        return known_seals::agreement(api.node, &page, known).unwrap_or(Agreement::Unproved);
+        return known_seals::agreement(api.node, &page, known).unwrap_or(KnownSealAgreement::Unproved);
     };
 
     let deadline = clock::tick() + JOIN_PATIENCE;
     loop {
         let agreement = peers.of_page(page, ASK_PATIENCE).compare(known);
-        if matches!(agreement, Agreement::Agrees | Agreement::Contradicts)
+        if matches!(agreement, KnownSealAgreement::Agrees | KnownSealAgreement::Contradicts)
             || clock::tick() >= deadline
         {
             return agreement;
@@ -122,10 +122,10 @@ fn switch(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Resul
 
     let is_hosted = node.page(&page).is_some_and(|page| node.is_hosted(&page));
     let peers = match (known_seals::agreement(node, &page, known), api.peers()) {
-        (Some(Agreement::Agrees), _) => return keep_history(node, &page, known),
-        (Some(Agreement::Contradicts), Some(peers)) => peers,
+        (Some(KnownSealAgreement::Agrees), _) => return keep_history(node, &page, known),
+        (Some(KnownSealAgreement::Contradicts), Some(peers)) => peers,
         // A host that is only slow would lose its requests and its unsent votes.
-        (Some(Agreement::Behind), Some(peers)) if !is_hosted => peers,
+        (Some(KnownSealAgreement::Behind), Some(peers)) if !is_hosted => peers,
         _ => return Err(TrustProblem { page, name, fault: TrustFault::Unconfirmed(known) }.into()),
     };
     if node.name_key(&page).is_some() {
@@ -241,8 +241,8 @@ fn disagreement(node: &Node, page: &Id) -> Option<TrustFault> {
         let contradicted = TrustFault::Contradicted { known, is_from_link };
 
         match known_seals::agreement(node, page, known) {
-            Some(Agreement::Agrees) => None,
-            Some(Agreement::Contradicts) => Some(contradicted),
+            Some(KnownSealAgreement::Agrees) => None,
+            Some(KnownSealAgreement::Contradicts) => Some(contradicted),
             _ if is_from_link || offered != Some(known) => {
                 known_seals::has_other_seal(node, page, known).then_some(contradicted)
             }

@@ -17,7 +17,7 @@ use crate::{
         Governance, Proposal as Open, State,
         agenda::{self, AgendaItem},
         operation::Register,
-        owners::recorded_name,
+        owners::owned_name_for_record,
     },
     id::Id,
     page::name::Owner,
@@ -45,7 +45,7 @@ pub(crate) fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize
         (batches, batched) = batch::all(api.node, page, &seats);
         alone.extend(page.proposals().filter(|proposal| !batched.contains(&proposal.statement().id())));
     } else {
-        for item in agenda::of(page) {
+        for item in agenda::list_items(page) {
             let Some(batch) = item.statement.as_batch() else {
                 alone.extend(&item.operations);
                 continue;
@@ -82,10 +82,10 @@ pub(crate) fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize
 /// The first names whose changes in a batch wait for votes.
 fn awaited_names(item: &AgendaItem<'_>) -> Vec<Owner> {
     let mut names = Vec::new();
-    for operation in item.offered().filter(|proposal| proposal.sets().is_some()).take(REPORTED_MAX) {
+    for operation in item.votable_operations().filter(|proposal| proposal.sets().is_some()).take(REPORTED_MAX) {
         // The record of an owner only accompanies the change of her name (G15).
         if let Register::Entry(owner) = operation.register()
-            && recorded_name(&owner).is_none()
+            && owned_name_for_record(&owner).is_none()
         {
             names.push(owner);
         }

@@ -11,7 +11,7 @@ use crate::{
         shares::Shares,
     },
     governance::{
-        Governance, operation::RosterChange, presence::Presence, rounds::waiting::Online,
+        Governance, operation::RosterChange, presence::Presence, rounds::waiting::OnlineNodes,
         seal::quorum, statement::Statement,
     },
     id::{Id, Kind},
@@ -229,7 +229,7 @@ impl Attendance<'_> {
         roster: &Roster,
         counts: impl Fn(&PublicKey) -> bool,
     ) -> u64 {
-        let nodes = page.speaking_power(roster).into_iter();
+        let nodes = page.voting_power_by_node(roster).into_iter();
         let signing = nodes.filter(|(node, _)| may_sign(page, node, &self.own) && counts(node));
         signing.map(|(_, power)| power).sum()
     }
@@ -319,7 +319,7 @@ pub(crate) struct Seats<'a> {
     /// The power of the seats whose nodes can sign, now or when they are next online.
     able: u64,
     /// The nodes that are online. None if no peer of the page has been seen.
-    online: Option<Online>,
+    online: Option<OnlineNodes>,
     /// Whether a quorum is online, or nothing is known of other nodes.
     pub has_quorum_online: bool,
 }
@@ -423,7 +423,7 @@ fn takes_all(page: &Governance, roster: &Roster, quorum: u64) -> bool {
     let Some(least) = roster.iter().map(|(_, power)| power).min() else { return false };
     roster.len() > 1
         && roster.total() - u64::from(least) < quorum
-        && page.speaking_power(roster).values().all(|power| *power < quorum)
+        && page.voting_power_by_node(roster).values().all(|power| *power < quorum)
 }
 
 /// A node that may have voted for a participant on the next seal, although the newest seal does not name it (S2).

@@ -8,9 +8,9 @@ use crate::{
     api::{
         links::Parent,
         problem::{InternalProblem, InternalRemedy, Problem},
-        reader_news::{OutdatedLink, ReaderNews, Support},
+        reader_news::{OutdatedLink, ReaderNews, SuccessorSupport},
     },
-    governance::{Governance, successors::Endorsed},
+    governance::{Governance, successors::EndorsedPage},
     key::PublicKey,
     node::Node,
 };
@@ -29,11 +29,11 @@ pub(super) fn list(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
             continue;
         }
 
-        let is_declined = |endorsed: &Endorsed| node.is_declined(page, &endorsed.page, endorsed.power);
+        let is_declined = |endorsed: &EndorsedPage| node.is_declined(page, &endorsed.page, endorsed.power);
         let hearing = node.hearing(&old);
         let is_news =
-            |successor: &Endorsed| hearing.support(successor.page, successor.power) != Support::Few && !is_declined(successor);
-        if old.successors().iter().any(is_news) {
+            |successor: &EndorsedPage| hearing.classify_support(successor.page, successor.power) != SuccessorSupport::Few && !is_declined(successor);
+        if old.endorsed_successors().iter().any(is_news) {
             all.push(of_page(node, &old));
         }
     }

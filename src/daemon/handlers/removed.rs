@@ -7,7 +7,7 @@ use crate::{
     api::report::Removed,
     governance::{
         Governance,
-        ballot::unmarked,
+        ballot::strip_reason_marks,
         history::Outcome,
         operation::{Change, RosterChange, SetRoster},
         statement::Statement,
@@ -72,7 +72,7 @@ fn reason(node: &Node, page: &Governance, operation: &Statement) -> String {
         let said = said.filter(|said| said.author() == operation.author());
         let ballot = said.as_ref().and_then(Statement::as_ballot);
         if let Some(ballot) = ballot.filter(|ballot| ballot.rows.iter().any(|(on, _)| *on == id)) {
-            unmarked(&ballot.reason).clone_into(&mut found);
+            strip_reason_marks(&ballot.reason).clone_into(&mut found);
         }
     });
     found

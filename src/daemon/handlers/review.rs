@@ -45,7 +45,7 @@ use crate::{
         ballot::{Ballot, Choice},
         history::Outcome,
         operation,
-        petition::citation::Citation,
+        petition::citation::RequestCitation,
         statement::Statement,
     },
     hooks::Features,
@@ -153,7 +153,7 @@ fn waiting(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Failure> {
 
         let awaits =
             |item: &&AgendaItem<'_>| keys.iter().any(|key| petitions::awaits(node, item, key));
-        count += agenda::of(&page).iter().filter(awaits).count();
+        count += agenda::list_items(&page).iter().filter(awaits).count();
         count += petitions::petitions(node, &page, false, node.timestamp())?.len();
     }
     Ok(count)
@@ -345,8 +345,8 @@ impl<'a> Reviewer<'a> {
     fn remainder(&self, statement: &Statement) -> Option<Vec<Id>> {
         let batch = statement.as_batch()?;
         let item = AgendaItem::find(self.page, &statement.id())?;
-        if !item.is_stranded() && item.correction().is_none() {
-            return item.remainder();
+        if !item.is_stranded() && item.correcting_batch().is_none() {
+            return item.approvable_operations();
         }
 
         // The open half of a rename would read as a removal.
@@ -426,13 +426,13 @@ impl<'a> Reviewer<'a> {
             }
         }
         change.votes = votes::of(self, &open, viewers);
-        if open.iter().all(|proposal| self.page.is_disowned(proposal)) {
-            let ballot = open.first().and_then(|proposal| proposal.own_cast());
+        if open.iter().all(|proposal| self.page.is_withdrawn_by_author(proposal)) {
+            let ballot = open.first().and_then(|proposal| proposal.author_vote());
             change.withdrawal = ballot.map(|cast| votes::withdrawal(&cast.ballot));
         }
 
         let item = AgendaItem::find(self.page, &id);
-        let is_corrected = item.as_ref().is_some_and(|item| item.correction().is_some());
+        let is_corrected = item.as_ref().is_some_and(|item| item.correcting_batch().is_some());
         if is_corrected {
             change.tense = Tense::Wanted;
             change.withdrawal = Some(Withdrawal::Replaced);
@@ -465,7 +465,7 @@ impl<'a> Reviewer<'a> {
             votes: ballot.rows.len(),
             choice: [Choice::Approve, Choice::Reject, Choice::Withdraw].into_iter().find(is_all),
             target: target.map(Box::new),
-            reason: Citation::own_reason(&ballot.reason).to_owned(),
+            reason: RequestCitation::strip_from_reason(&ballot.reason).to_owned(),
         };
         let requests = self.requests(&cited_operations(ballot), &[statement], Tense::Done);
         let change = self.change(statement.id(), statement.author(), Tense::Done, content);
@@ -556,7 +556,7 @@ impl<'a> Reviewer<'a> {
 
 /// The operations of a ballot that cites a request. Empty for other ballots.
 fn cited_operations(ballot: &Ballot) -> Vec<Id> {
-    let rows = Citation::read(&ballot.reason).map_or(&[][..], |_| &ballot.rows);
+    let rows = RequestCitation::parse_ballot_reason(&ballot.reason).map_or(&[][..], |_| &ballot.rows);
     rows.iter().map(|(id, _)| *id).collect()
 }
 

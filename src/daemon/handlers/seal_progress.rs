@@ -7,8 +7,8 @@ use crate::{
     governance::{
         Governance,
         rounds::{
-            progress::{Awaited, Progress},
-            waiting::Online,
+            progress::{AwaitedEvent, RoundProgress},
+            waiting::OnlineNodes,
         },
     },
     key::RawKey,
@@ -21,32 +21,32 @@ const NAMED_MAX: usize = 3;
 
 /// A node's view of the next seal.
 pub(crate) struct SealStatus<'a> {
-    pub progress: Progress,
+    pub progress: RoundProgress,
     pub own: RawKey,
     /// None if no peer of the page was connected since the start.
-    pub online: Option<&'a Online>,
+    pub online: Option<&'a OnlineNodes>,
     /// Whether the nodes that are online hold a quorum.
     pub has_quorum_online: bool,
 }
 
 impl SealStatus<'_> {
     pub(crate) fn report(&self, page: &Governance) -> SealProgress {
-        let Progress { percent, awaited } = &self.progress;
+        let RoundProgress { percent, awaited } = &self.progress;
         let next = match (self.online, awaited) {
             (None, _) => NextSigner::Unknown,
-            (Some(online), Awaited::Proposal { node, until }) => {
+            (Some(online), AwaitedEvent::Proposal { node, until }) => {
                 self.proposer(page, online, *node, *until)
             }
-            (Some(online), Awaited::Votes(nodes)) => self.voters(page, online, nodes),
+            (Some(online), AwaitedEvent::Votes(nodes)) => self.voters(page, online, nodes),
         };
-        let percent = matches!(awaited, Awaited::Votes(_)).then_some(*percent);
+        let percent = matches!(awaited, AwaitedEvent::Votes(_)).then_some(*percent);
         SealProgress { page: page.page().name().clone(), percent, next }
     }
 
     fn proposer(
         &self,
         page: &Governance,
-        online: &Online,
+        online: &OnlineNodes,
         node: Option<RawKey>,
         until: Option<Timestamp>,
     ) -> NextSigner {
@@ -59,7 +59,7 @@ impl SealStatus<'_> {
         }
     }
 
-    fn voters(&self, page: &Governance, online: &Online, nodes: &[RawKey]) -> NextSigner {
+    fn voters(&self, page: &Governance, online: &OnlineNodes, nodes: &[RawKey]) -> NextSigner {
         let awaited = nodes.iter().filter(|node| **node != self.own);
         let (on, off): (Vec<RawKey>, Vec<RawKey>) =
             awaited.partition(|node| online.nodes.contains(node));
@@ -96,14 +96,14 @@ mod tests {
     }
 
     /// The line of node 0, with numbers in place of keys.
-    fn line(percent: u64, awaited: Awaited, online: Option<&[u8]>) -> String {
-        let online = online.map(|on| Online {
+    fn line(percent: u64, awaited: AwaitedEvent, online: Option<&[u8]>) -> String {
+        let online = online.map(|on| OnlineNodes {
             nodes: on.iter().copied().map(node).collect(),
             is_settled: true,
             is_by_file: false,
         });
         let has_quorum_online = online.as_ref().is_some_and(|online| online.nodes.len() >= 6);
-        let progress = Progress { percent, awaited };
+        let progress = RoundProgress { percent, awaited };
         let report =
             SealStatus { progress, own: node(0), online: online.as_ref(), has_quorum_online }
                 .report(&page(9, &[]));
@@ -115,8 +115,8 @@ mod tests {
     /// S8 refuses: any name before a peer was seen.
     #[test]
     fn a_line_names_the_next_machine() {
-        let votes = |nodes: &[u8]| Awaited::Votes(nodes.iter().copied().map(node).collect());
-        let turn = |n| Awaited::Proposal { node: Some(node(n)), until: Some(Timestamp(NOW)) };
+        let votes = |nodes: &[u8]| AwaitedEvent::Votes(nodes.iter().copied().map(node).collect());
+        let turn = |n| AwaitedEvent::Proposal { node: Some(node(n)), until: Some(Timestamp(NOW)) };
         let check = |said: String, expect: &str| {
             assert_eq!(said, format!("the next seal of club. {expect}"));
         };

@@ -21,7 +21,7 @@ use crate::{
     },
     governance::{
         Governance,
-        lent_seats::{NodeSeats, Risk, SeatRow},
+        lent_seats::{NodeSeats, SingleNodeRisk, SeatRow},
         presence::Presence,
         statement::Statement,
     },
@@ -68,7 +68,7 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
 
-    for page in survey.voting().filter(|page| page.seating().includes(&survey.node.key())) {
+    for page in survey.voting().filter(|page| page.seating().includes_node(&survey.node.key())) {
         let mut borrowers = nodes_by_power(page);
         borrowers.retain(|(_, seats)| seats.borrowed > 0);
 
@@ -104,7 +104,7 @@ fn nodes_by_power(page: &Governance) -> Vec<(PublicKey, NodeSeats)> {
 /// Whether loans let a node do more harm than it could do without them.
 fn is_concentrated(page: &Governance, seats: &NodeSeats) -> bool {
     let roster = page.page().roster();
-    let risk = |power| Risk::with_power(power, page.seal_quorum(), roster.total());
+    let risk = |power| SingleNodeRisk::for_power(power, page.seal_quorum(), roster.total());
 
     roster.len() > SMALL_CLUB_MAX && risk(seats.power) > risk(seats.power - seats.borrowed_power)
 }
@@ -276,6 +276,6 @@ fn node_power(api: Api<'_>, page: &Governance, node: PublicKey, seats: &NodeSeat
         seats: seats.seats,
         borrowed: seats.borrowed,
         share_bp: (seats.power * u64::from(BASIS_POINTS) / total) as u32,
-        risk: Risk::with_power(seats.power, page.seal_quorum(), total),
+        risk: SingleNodeRisk::for_power(seats.power, page.seal_quorum(), total),
     }
 }

@@ -51,11 +51,11 @@ pub(super) fn warning(node: &Node, page: &Governance, absences: &Absences) -> Op
     let total = u128::from(page.page().roster().total()) * POWER_UNITS;
     let describe = |key: PublicKey| SilentVoter {
         key,
-        share_bp: share(page.carried_power(&key), total),
+        share_bp: share(page.own_plus_borrowed_power(&key), total),
         lenders: page.lenders_to(&key).count(),
     };
 
-    let strongest = page.strongest(silent.iter().copied(), LOAN_NAMES_MAX);
+    let strongest = page.strongest_participants(silent.iter().copied(), LOAN_NAMES_MAX);
     Some(SilentVoters {
         strongest: strongest.into_iter().map(describe).collect(),
         count: silent.len(),
@@ -69,7 +69,7 @@ pub(super) fn warning(node: &Node, page: &Governance, absences: &Absences) -> Op
 /// The warnings of the pages in which this node is a member's machine.
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
-    let pages = survey.voting().filter(|page| page.seating().includes(&node.key()));
+    let pages = survey.voting().filter(|page| page.seating().includes_node(&node.key()));
 
     let mut problems = Vec::new();
     for page in pages.filter(|page| turnout(node, page).is_some()) {

@@ -224,7 +224,7 @@ fn most_powerful(page: &Governance, most: usize) -> Vec<(PublicKey, u32)> {
         return Vec::new();
     }
     if roster.len() > most.max(LARGE_PAGE_MEMBERS) {
-        let strongest = page.strongest(roster.iter().map(|(key, _)| *key), most).into_iter();
+        let strongest = page.strongest_participants(roster.iter().map(|(key, _)| *key), most).into_iter();
         return strongest.filter_map(|key| Some((key, roster.power(&key)?))).collect();
     }
 
@@ -241,7 +241,7 @@ fn waiting_operations(survey: &Survey<'_>, page: &Governance) -> (Vec<WaitingPro
     let mut all = Vec::new();
     for item in awaiting_votes(page) {
         let batch = item.is_batch().then(|| item.id());
-        all.extend(item.offered().map(|operation| (operation, batch)));
+        all.extend(item.votable_operations().map(|operation| (operation, batch)));
     }
     all.order_by_key(|(operation, _)| operation.statement().id());
     all.dedup_by_key(|(operation, _)| operation.statement().id());

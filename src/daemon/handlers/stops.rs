@@ -85,7 +85,7 @@ fn describe_stall(page: &Governance, Stall { peer, duration }: Stall) -> PageSto
 fn overdue(survey: &Survey<'_>, page: &Governance, duration: Duration) -> Problem {
     problem(PageStop::SealOverdue {
         page: page.page().name().clone(),
-        selector: page.successors().is_empty().then(|| survey.node.name_selector(page.page())),
+        selector: page.endorsed_successors().is_empty().then(|| survey.node.name_selector(page.page())),
         duration,
         progress: Seats::of(page, &survey.attendance).progress(page),
     })

@@ -4,9 +4,9 @@ use crate::{
     api::{
         reader_news::{Candidate, Differences, ReaderNews},
         shares::Shares,
-        successors::{Comparison, Sample},
+        successors::{SuccessorComparison, TruncatedList},
     },
-    governance::{Governance, successors::Endorsed},
+    governance::{Governance, successors::EndorsedPage},
     node::{Node, successors::SUCCESSORS_MAX},
     page::genesis::Genesis,
     sync::{endorsements::Report, light_copy::LightCopy},
@@ -18,7 +18,7 @@ pub(super) const ITEMS_MAX: usize = 12;
 /// The successors of a whole page.
 pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
     let page = old.page();
-    let candidate = |endorsed: &Endorsed| {
+    let candidate = |endorsed: &EndorsedPage| {
         let new = node.page(&endorsed.page).filter(|new| !new.page().is_demonstration());
         let compared = new.map(|new| (new.page().name().clone(), node.differences(old, &new)));
         Candidate { page: endorsed.page, power: endorsed.power, compared }
@@ -32,7 +32,7 @@ pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
         shares: Shares::of(page.roster().iter().map(|(_, power)| power)),
         hearing,
         successors: hearing
-            .rank(old.successors())
+            .rank(old.endorsed_successors())
             .iter()
             .take(SUCCESSORS_MAX)
             .map(candidate)
@@ -42,7 +42,7 @@ pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
 
 /// The successors of a light copy's page.
 pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &Report) -> ReaderNews {
-    let candidate = |endorsed: &Endorsed| {
+    let candidate = |endorsed: &EndorsedPage| {
         let compared = report.genesis(&endorsed.page).and_then(|new| {
             let differences = Differences::from(&comparison(report, new)?);
             Some((new.raw().name.clone(), Differences { records: None, ..differences }))
@@ -67,7 +67,7 @@ pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &Report) -> R
 }
 
 /// Compares the founders and parameters of a successor with the old page. `None` if peers have not shown all old participants.
-pub(super) fn comparison(report: &Report, new: &Genesis) -> Option<Comparison> {
+pub(super) fn comparison(report: &Report, new: &Genesis) -> Option<SuccessorComparison> {
     let old = report.all_members()?;
     let founders = new.roster();
 
@@ -83,14 +83,14 @@ pub(super) fn comparison(report: &Report, new: &Genesis) -> Option<Comparison> {
         .filter(|((_, before), (_, after))| before != after)
         .map(|((name, before), (_, after))| (name.to_owned(), before, after));
 
-    Some(Comparison {
+    Some(SuccessorComparison {
         same_names: 0,
-        records: Sample::new([], 0),
+        records: TruncatedList::new([], 0),
         is_renaming_invalid: false,
-        dropped_links: Sample::new([], 0),
-        left_out: Sample::new(left_out.map(|(key, power)| (*key, *power)), ITEMS_MAX),
-        added: Sample::new(added.map(|(key, power)| (*key, power)), ITEMS_MAX),
-        changed_power: Sample::new(changed_power, ITEMS_MAX),
+        dropped_links: TruncatedList::new([], 0),
+        left_out: TruncatedList::new(left_out.map(|(key, power)| (*key, *power)), ITEMS_MAX),
+        added: TruncatedList::new(added.map(|(key, power)| (*key, power)), ITEMS_MAX),
+        changed_power: TruncatedList::new(changed_power, ITEMS_MAX),
         parameters: parameters.collect(),
         founding: None,
     })

@@ -9,12 +9,12 @@ use crate::{
         request::Failure,
         shares::Shares,
         successors::{
-            Comparison, Detail, Sample, StoredSuccessor, Succession, Successor, SuccessorAnswer,
+            SuccessorComparison, Detail, TruncatedList, StoredSuccessor, Succession, Successor, SuccessorAnswer,
             SuccessorRequest,
         },
     },
     governance::{
-        Governance, machines::MachineList, seal::quorum, statement::Statement, successors::Endorsed,
+        Governance, machines::MachineList, seal::quorum, statement::Statement, successors::EndorsedPage,
     },
     id::Id,
     key::PublicKey,
@@ -89,7 +89,7 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
         SuccessorRequest::MissedChanges { page } => {
             let changes = node.missed_changes(&stored(node, page)?, ALL_ITEMS_MAX);
             return Ok(SuccessorAnswer::MissedChanges(
-                changes.unwrap_or_else(|| Sample::new([], 0)),
+                changes.unwrap_or_else(|| TruncatedList::new([], 0)),
             ));
         }
         SuccessorRequest::Switch { page, successor: Some(successor) } => {
@@ -100,7 +100,7 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
         }
         SuccessorRequest::Decline { page, successor } => {
             let endorsed =
-                stored(node, page)?.successors().into_iter().find(|endorsed| endorsed.page == successor);
+                stored(node, page)?.endorsed_successors().into_iter().find(|endorsed| endorsed.page == successor);
             node.decline_successor(page, successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
         }
         SuccessorRequest::DismissChanges { page } => {
@@ -118,13 +118,13 @@ fn founding(page: &Page) -> Id {
 
 /// The strongest successor that was founded like a new renewal, and has not changed since.
 fn equal_successor(node: &Node, old: &Governance, renewal: &Governance) -> Option<Id> {
-    for endorsed in old.successors().iter().take(SUCCESSORS_MAX) {
+    for endorsed in old.endorsed_successors().iter().take(SUCCESSORS_MAX) {
         let Some(other) = node.page(&endorsed.page) else { continue };
         if founding(other.page()) != founding(renewal.page()) {
             continue;
         }
 
-        let comparison = Comparison::new(renewal, &other, 0);
+        let comparison = SuccessorComparison::new(renewal, &other, 0);
         if !comparison.has_changes() && comparison.left_out.count == 0 {
             return Some(endorsed.page);
         }
@@ -144,7 +144,7 @@ fn stored(node: &Node, page: Id) -> Result<Governance, Failure> {
 
 /// The page itself if it has successors or was left. Otherwise the page that it has replaced here, or whose name it has taken.
 fn old_page(node: &Node, page: Governance) -> Governance {
-    if !page.successors().is_empty() || node.switched_to(page.page()).is_some() {
+    if !page.endorsed_successors().is_empty() || node.switched_to(page.page()).is_some() {
         return page;
     }
 
@@ -175,9 +175,9 @@ pub(crate) fn succession(
     let own_keys = members_among(old, keys);
     let switched_to = node.switched_to(page);
 
-    let mut endorsed = old.successors();
+    let mut endorsed = old.endorsed_successors();
     if let Some(id) = switched_to.filter(|id| endorsed.iter().all(|endorsed| endorsed.page != *id)) {
-        endorsed.push(Endorsed { page: id, endorsers: Vec::new(), power: 0 });
+        endorsed.push(EndorsedPage { page: id, endorsers: Vec::new(), power: 0 });
     }
 
     let reader = Reader {
@@ -212,11 +212,11 @@ pub(crate) fn succession(
         track2_power: quorum(page.parameters().track2_bp, roster.total()),
         hearing,
         is_light: false,
-        successors: Sample { first, count: endorsed.len() },
+        successors: TruncatedList { first, count: endorsed.len() },
         switched_to,
         own_keys,
         missed_changes: missed.map_or(0, |changes| changes.count),
-        missed_removals: Sample::new(removed, CARD_ITEMS_MAX),
+        missed_removals: TruncatedList::new(removed, CARD_ITEMS_MAX),
     }
 }
 
@@ -232,7 +232,7 @@ fn heard_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
         speakers.iter().filter(|node| attendance.lost_for(old, node).is_none()).collect_tree();
 
     let is_heard = |key: &&PublicKey| {
-        old.endorsed_by(key).is_some()
+        old.successor_endorsed_by(key).is_some()
             || old.speaker(key).is_some_and(|speaker| heard_nodes.contains(&speaker.node))
     };
     old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect_tree()
@@ -255,7 +255,7 @@ fn inactive_members(api: Api<'_>, old: &Governance) -> Option<Vec<PublicKey>> {
             || attendance.last_heard(old, key).is_some_and(|time| now.since(time) < NODE_LOST_AFTER)
     };
     let is_active = |key: &PublicKey| {
-        let will_vote = !silent.contains(key) || old.endorsed_by(key).is_some();
+        let will_vote = !silent.contains(key) || old.successor_endorsed_by(key).is_some();
         will_vote && signs_herself(old, key) && is_heard(key)
     };
 
@@ -268,11 +268,11 @@ fn signs_herself(old: &Governance, member: &PublicKey) -> bool {
     let seals_herself = || {
         let presence = old.presence(member).and_then(Statement::as_presence);
         presence
-            .is_some_and(|presence| presence.node.iter().any(|node| MachineList::of(presence).get(node).is_some()))
+            .is_some_and(|presence| presence.node.iter().any(|node| MachineList::from_presence(presence).get(node).is_some()))
     };
     let is_lender = old.is_away(member) || old.is_seat_lent(member);
 
-    old.endorsed_by(member).is_some() || !is_lender || seals_herself()
+    old.successor_endorsed_by(member).is_some() || !is_lender || seals_herself()
 }
 
 /// Describes the successors of one page.
@@ -290,12 +290,12 @@ impl Reader<'_> {
         if self.detail == Detail::All { ALL_ITEMS_MAX } else { CARD_ITEMS_MAX }
     }
 
-    fn successor(&self, endorsed: &Endorsed) -> Successor {
+    fn successor(&self, endorsed: &EndorsedPage) -> Successor {
         let new = self.node.page(&endorsed.page).filter(|new| !new.page().is_demonstration());
 
         Successor {
             page: endorsed.page,
-            endorsers: Sample::new(endorsed.endorsers.iter().copied(), self.limit()),
+            endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), self.limit()),
             power: endorsed.power,
             is_endorsed_by_user: self
                 .keys
@@ -336,7 +336,7 @@ impl Reader<'_> {
     /// The comparison, and when each listed member who is left out was last seen.
     ///
     /// The members who were seen last come first, so that a long list of absent members cannot hide an active member.
-    fn compare(&self, new: &Governance) -> (Comparison, Vec<Option<Timestamp>>) {
+    fn compare(&self, new: &Governance) -> (SuccessorComparison, Vec<Option<Timestamp>>) {
         let members = self.old.page().roster().iter();
         let mut left_out: Vec<_> = members
             .filter(|(key, _)| new.page().roster().power(key).is_none())
@@ -344,8 +344,8 @@ impl Reader<'_> {
             .collect();
         left_out.order_by_key(|(seen, _)| Reverse(*seen));
 
-        let mut comparison = Comparison::new(self.old, new, self.limit());
-        comparison.left_out = Sample::new(left_out.iter().map(|(_, member)| *member), self.limit());
+        let mut comparison = SuccessorComparison::new(self.old, new, self.limit());
+        comparison.left_out = TruncatedList::new(left_out.iter().map(|(_, member)| *member), self.limit());
         let last_seen = left_out.iter().take(self.limit()).map(|(seen, _)| *seen).collect();
 
         (comparison, last_seen)

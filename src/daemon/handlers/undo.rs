@@ -159,7 +159,7 @@ fn has_passed(page: &Governance, proposal: &Proposal) -> bool {
 }
 
 fn is_taken_back(page: &Governance, statement: &Statement) -> bool {
-    let is_back = |proposal: &Proposal| page.is_disowned(proposal) && !has_passed(page, proposal);
+    let is_back = |proposal: &Proposal| page.is_withdrawn_by_author(proposal) && !has_passed(page, proposal);
     operations(statement).iter().all(|id| page.proposal(id).is_some_and(is_back))
 }
 
@@ -173,7 +173,7 @@ fn step(
     let author = statement.author();
     let is_open = |proposal: &&Proposal| {
         matches!(page.state(proposal), State::Open | State::Outvoted(_) | State::Waiting)
-            && !page.is_disowned(proposal)
+            && !page.is_withdrawn_by_author(proposal)
     };
     let open: Vec<&Proposal> =
         ids.iter().filter_map(|id| page.proposal(id)).filter(is_open).collect();

@@ -53,7 +53,7 @@ pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, F
                 Some(page) => vec![api.node.select(&page)?],
                 None => Survey::of(api).own,
             };
-            VoteAnswer::Awaited(pages.iter().map(|page| agenda::of(page).len()).sum())
+            VoteAnswer::Awaited(pages.iter().map(|page| agenda::list_items(page).len()).sum())
         }
     })
 }
@@ -89,7 +89,7 @@ fn prepare(
     if targets.len() <= BALLOT_ROWS_MAX {
         let mut current = targets.clone();
         current.retain(|target| coverage.remainders.iter().all(|(replaced, _)| replaced != target));
-        companions = direct::companions(page, &current);
+        companions = direct::find_owner_record_changes(page, &current);
     }
 
     let mut covered = targets.clone();

@@ -93,7 +93,7 @@ impl<'p> PageFlows<'p> {
     fn new(page: &'p Governance, attendance: &Attendance<'_>, now: Timestamp) -> PageFlows<'p> {
         // The seal that a proposal is based on can be much older than the proposal, so its author's ballot dates it.
         let waited = |proposal: &'p Proposal| {
-            let ballot = proposal.cast_of(&proposal.statement().author())?.ballot.as_ballot()?;
+            let ballot = proposal.vote_by(&proposal.statement().author())?.ballot.as_ballot()?;
             let proposed = Timestamp((ballot.sequence / 1000).max(proposal.base_time()));
             Some((proposal, now.since(proposed))).filter(|(_, time)| *time >= DELEGATE_SILENT_AFTER)
         };
@@ -101,7 +101,7 @@ impl<'p> PageFlows<'p> {
         let mut overdue = Vec::new();
         if page.lenders().next().is_some() {
             for item in awaiting_votes(page) {
-                overdue.extend(item.offered().filter_map(waited));
+                overdue.extend(item.votable_operations().filter_map(waited));
             }
             overdue.order_by_key(|(_, time)| Reverse(*time));
         }
@@ -119,7 +119,7 @@ impl<'p> PageFlows<'p> {
             return Some(LoanFault::Unseen(*delegate, time));
         }
 
-        let (_, time) = self.overdue.iter().find(|(proposal, _)| proposal.cast_of(delegate).is_none())?;
+        let (_, time) = self.overdue.iter().find(|(proposal, _)| proposal.vote_by(delegate).is_none())?;
         Some(LoanFault::NotVoting(*delegate, *time))
     }
 
@@ -137,7 +137,7 @@ impl<'p> PageFlows<'p> {
         });
 
         // A presence is admitted only if its delegates are members, or are no keys at all.
-        let loans = lenders.iter().filter_map(|lender| self.page.loan_of(lender));
+        let loans = lenders.iter().filter_map(|lender| self.page.lending_presence(lender));
         let delegates: BTreeSet<RawKey> =
             loans.flat_map(|loan| &loan.away).map(|(delegate, _)| *delegate).collect_tree();
         let roster = self.page.page().roster();
@@ -152,10 +152,10 @@ impl<'p> PageFlows<'p> {
     }
 
     fn loan(&self, lender: &PublicKey) -> Option<Loan> {
-        let until = self.page.loan_of(lender)?.until;
-        let path = self.page.vote_path(lender, &|_| false);
+        let until = self.page.lending_presence(lender)?.until;
+        let path = self.page.trace_lent_vote(lender, &|_| false);
 
-        let circles = self.page.loan_circles(Some(lender), 1);
+        let circles = self.page.find_loan_cycles(Some(lender), 1);
         let is_too_long = path.is_stranded && circles.is_empty();
         let voters: Vec<PublicKey> = path.ends.iter().map(|(voter, _)| *voter).collect();
         let mut faults = self.faults(circles, &path.passed, &voters);
@@ -177,7 +177,7 @@ impl<'p> PageFlows<'p> {
 
     fn carried(&self, delegate: &PublicKey) -> Option<Carried> {
         let received = |lender: PublicKey| {
-            let loan = self.page.loan_of(&lender)?;
+            let loan = self.page.lending_presence(&lender)?;
             let (_, share) = loan.away.iter().find(|(to, _)| *to == delegate.raw())?;
             let id = self.page.presence(&lender)?.id();
             Some((loan.sequence, Received { lender, id, share: *share }))
@@ -189,7 +189,7 @@ impl<'p> PageFlows<'p> {
         }
         loans.order_by_key(|(sequence, _)| Reverse(*sequence));
 
-        let power = self.page.carried_by(delegate)?;
+        let power = self.page.power_as_sole_voter(delegate)?;
         Some(Carried {
             delegate: *delegate,
             share: self.share(power.own + power.lent),
@@ -204,7 +204,7 @@ impl<'p> PageFlows<'p> {
         let lenders: Vec<PublicKey> = page.lenders().collect();
         let mut lenders_of: BTreeMap<RawKey, usize> = BTreeMap::new();
         for (delegate, _) in
-            lenders.iter().filter_map(|lender| page.loan_of(lender)).flat_map(|loan| &loan.away)
+            lenders.iter().filter_map(|lender| page.lending_presence(lender)).flat_map(|loan| &loan.away)
         {
             *lenders_of.entry(*delegate).or_default() += 1;
         }
@@ -213,7 +213,7 @@ impl<'p> PageFlows<'p> {
         let mut voters: Vec<(PublicKey, u64, u64)> = Vec::new();
         for (key, power) in page.page().roster().iter().filter(|(key, _)| !page.is_away(key)) {
             let own = u64::from(power) * POWER_UNITS as u64;
-            let carried = lenders_of.get(&key.raw()).and_then(|_| page.carried_by(key));
+            let carried = lenders_of.get(&key.raw()).and_then(|_| page.power_as_sole_voter(key));
             voters.push((*key, own, own + carried.map_or(0, |power| power.lent)));
         }
         voters.order_by_key(|(_, _, all)| Reverse(*all));
@@ -245,7 +245,7 @@ impl<'p> PageFlows<'p> {
             abstains: self.share(total.saturating_sub(sum(&voters))),
             names_need: page.page().parameters().track1_bp,
             members_need: page.page().parameters().track2_bp,
-            faults: self.faults(page.loan_circles(None, LOAN_NAMES_MAX), &lenders, &delegates),
+            faults: self.faults(page.find_loan_cycles(None, LOAN_NAMES_MAX), &lenders, &delegates),
         }
     }
 }

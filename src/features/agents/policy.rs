@@ -50,7 +50,7 @@ pub(crate) fn people_of(node: &PublicKey, pages: &[Governance]) -> Vec<PublicKey
             people.extend(page.seats_of(node).into_iter().filter(|key| !page.is_seat_lent(key)));
         }
         // A lender has no sealing node of her own. Her listed machines stand in for it.
-        people.extend(page.seating().listing(node).filter(|key| page.is_seat_lent(key)));
+        people.extend(page.seating().participants_listing(node).filter(|key| page.is_seat_lent(key)));
     }
 
     people.order();

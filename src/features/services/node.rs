@@ -151,7 +151,7 @@ impl Table {
     fn share_for(&self, request: &StreamRequest) -> Option<&Share> {
         if let Some(share) = self.shares.get(&request.name) {
             let is_endorsed =
-                |page: &Governance| page.successors().iter().any(|successor| successor.page == request.page);
+                |page: &Governance| page.endorsed_successors().iter().any(|successor| successor.page == request.page);
             if share.page == request.page || self.pages.get(&share.page).is_some_and(is_endorsed) {
                 return Some(share);
             }
@@ -169,7 +169,7 @@ impl Table {
         if let Some((successor, stored)) = self.later.get(id) {
             let stays = |member: PublicKey| match stored {
                 Some(new) => new.page().roster().power(&member).is_some(),
-                None => page.endorsed_by(&member) == Some(*successor),
+                None => page.successor_endorsed_by(&member) == Some(*successor),
             };
             return names(page, node) && members_with(page, &node.raw()).into_iter().any(stays);
         }
@@ -225,7 +225,7 @@ fn members_with(page: &Governance, node: &RawKey) -> Vec<PublicKey> {
     for statement in page.presences() {
         let Some(presence) = statement.as_presence() else { continue };
         let is_listed = presence.node.contains(node) && !presence.is_seat_lent()
-            || MachineList::of(presence).get(node).is_some();
+            || MachineList::from_presence(presence).get(node).is_some();
         if is_listed && page.page().roster().power(&statement.author()).is_some() {
             members.push(statement.author());
         }
@@ -235,7 +235,7 @@ fn members_with(page: &Governance, node: &RawKey) -> Vec<PublicKey> {
 
 /// The successor that this machine's member endorses.
 fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
-    let successors = page.successors();
+    let successors = page.endorsed_successors();
     successors.first()?;
 
     let mut members = members_with(page, &node.key().raw());

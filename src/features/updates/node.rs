@@ -329,7 +329,7 @@ impl Node {
         let base = page.base(&key.public(), self.now());
         // From a random slot on, the search seldom passes a taken one.
         let [a, b, c, d, ..] = self.random();
-        let free = |kind| page.free_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));
+        let free = |kind| page.free_slots_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));
         let mut slots = free(Kind::Operation);
         let mut statements = Vec::with_capacity(entries.len() + 2);
         for (owner, sets) in entries {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use imbl::ordmap::DiffItem;
 
 use super::{
-    picture::{Freshness, freshness, supports},
+    picture::{Freshness, judge_freshness, rank_seals_by_support},
     *,
 };
 use crate::{
@@ -22,28 +22,28 @@ pub struct Count {
     seating: Seating,
     now: u64,
     /// The counted attestation of each node, and the time at which it changes by itself.
-    counted: BTreeMap<PublicKey, Counted>,
+    counted: BTreeMap<PublicKey, CountedAttestation>,
     turns: BTreeSet<(u64, PublicKey)>,
     named: BTreeMap<(u64, Id), u64>,
     work: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Counted {
-    word: Option<Word>,
+struct CountedAttestation {
+    word: Option<SealClaim>,
     turn: Option<u64>,
 }
 
 /// Nodes that may speak for seats, with those seats.
-type Seats = (PublicKey, Option<PublicKey>, Bench);
+type SeatGroup = (PublicKey, Option<PublicKey>, Bench);
 
 impl Count {
     /// Whether the page is fresh at `now`, in seconds since 1970, and why. Counts only the changes
     /// since the last call; everything, if the clock was set back.
     pub fn freshness(&mut self, field: &Attestations, page: &Governance, now: u64) -> Freshness {
-        self.follow(field, page, now);
-        let best = supports(page, &self.named).into_iter().next();
-        freshness(page, best.as_ref())
+        self.update_incrementally(field, page, now);
+        let best = rank_seals_by_support(page, &self.named).into_iter().next();
+        judge_freshness(page, best.as_ref())
     }
 
     /// The number of attestations and seats counted so far; seats of the same nodes count as one.
@@ -51,51 +51,51 @@ impl Count {
         self.work
     }
 
-    fn follow(&mut self, field: &Attestations, page: &Governance, now: u64) {
+    fn update_incrementally(&mut self, field: &Attestations, page: &Governance, now: u64) {
         if now < self.now {
             *self = Count { work: self.work, ..Count::default() };
         }
         let over = self.turns.iter().take_while(|(at, _)| *at <= now);
         let mut nodes: BTreeSet<PublicKey> = over.map(|(_, node)| *node).collect_tree();
-        self.field.changed(field, &mut nodes);
+        self.field.collect_changed_nodes(field, &mut nodes);
         (self.field, self.now) = (field.clone(), now);
         for ((one, other), before, after) in self.seating.changes(page.seating()) {
-            self.leave((one, other, before));
-            self.take((one, other, after));
+            self.remove_seats((one, other, before));
+            self.add_seats((one, other, after));
         }
         self.seating = page.seating().clone();
-        nodes.iter().for_each(|node| self.recount(node));
+        nodes.iter().for_each(|node| self.recount_node(node));
     }
 
     /// Counts the current attestation of a node.
-    fn recount(&mut self, node: &PublicKey) {
+    fn recount_node(&mut self, node: &PublicKey) {
         self.work += 1;
-        let turn = self.field.turn(node, self.now);
-        let counted = Counted { word: self.field.word(node, self.now), turn };
+        let turn = self.field.next_validity_change(node, self.now);
+        let counted = CountedAttestation { word: self.field.valid_claim_at(node, self.now), turn };
         let before = self.counted.get(node).copied();
         before.and_then(|counted| counted.turn).map(|at| self.turns.remove(&(at, *node)));
         self.turns.extend(turn.map(|at| (at, *node)));
         let benches = self.seating.of_node(node).map(|(other, bench)| (*node, other, bench));
-        let benches: Vec<Seats> = benches.collect();
-        benches.iter().for_each(|seats| self.leave(*seats));
+        let benches: Vec<SeatGroup> = benches.collect();
+        benches.iter().for_each(|seats| self.remove_seats(*seats));
         match counted {
-            Counted { word: None, turn: None } => self.counted.remove(node),
+            CountedAttestation { word: None, turn: None } => self.counted.remove(node),
             counted => self.counted.insert(*node, counted),
         };
-        benches.iter().for_each(|seats| self.take(*seats));
+        benches.iter().for_each(|seats| self.add_seats(*seats));
     }
 
-    fn take(&mut self, seats: Seats) {
+    fn add_seats(&mut self, seats: SeatGroup) {
         self.work += 1;
         let power = seats.2.power;
-        if let Some(seal) = self.seal_of(seats).filter(|_| power > 0) {
+        if let Some(seal) = self.attested_seal(seats).filter(|_| power > 0) {
             *self.named.entry(seal).or_default() += power;
         }
     }
 
-    fn leave(&mut self, seats: Seats) {
+    fn remove_seats(&mut self, seats: SeatGroup) {
         let power = seats.2.power;
-        let Some(seal) = self.seal_of(seats).filter(|_| power > 0) else { return };
+        let Some(seal) = self.attested_seal(seats).filter(|_| power > 0) else { return };
         if let Some(named) = self.named.get_mut(&seal) {
             *named -= power;
             if *named == 0 {
@@ -105,17 +105,17 @@ impl Count {
     }
 
     /// The attested seal for these seats.
-    fn seal_of(&self, (one, other, _): Seats) -> Option<(u64, Id)> {
+    fn attested_seal(&self, (one, other, _): SeatGroup) -> Option<(u64, Id)> {
         let word = |node: PublicKey| Some((self.counted.get(&node)?.word?, node));
         let words = word(one).into_iter().chain(other.and_then(word));
-        let (word, _) = words.max_by_key(Word::of_seat)?;
+        let (word, _) = words.max_by_key(SealClaim::seat_priority_key)?;
         Some((word.height, word.seal))
     }
 }
 
 impl Attestations {
     /// Collects the nodes whose attestations differ between the two.
-    fn changed(&self, after: &Attestations, nodes: &mut BTreeSet<PublicKey>) {
+    fn collect_changed_nodes(&self, after: &Attestations, nodes: &mut BTreeSet<PublicKey>) {
         nodes.extend(self.heard.diff(&after.heard).map(|item| match item {
             DiffItem::Add(node, _) | DiffItem::Remove(node, _) => *node,
             DiffItem::Update { new: (node, _), .. } => *node,
@@ -131,10 +131,10 @@ impl Attestations {
     }
 
     /// The time after `now` at which this node's attestation starts to count or expires.
-    fn turn(&self, node: &PublicKey, now: u64) -> Option<u64> {
+    fn next_validity_change(&self, node: &PublicKey, now: u64) -> Option<u64> {
         let over = |time: u64| time.saturating_add(ATTESTATION_LIFE.as_secs());
-        let heard = self.heard_of(node).flat_map(|said| [said.time(), over(said.time())]);
-        let commit = self.commit(node).map(|word| word.time);
+        let heard = self.latest_for_node(node).flat_map(|said| [said.time(), over(said.time())]);
+        let commit = self.commit_claim(node).map(|word| word.time);
         let commit = commit.map(|time| [time.saturating_sub(SEAL_AHEAD.as_secs()), over(time)]);
         heard.chain(commit.into_iter().flatten()).filter(|at| *at > now).min()
     }

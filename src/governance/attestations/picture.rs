@@ -97,32 +97,32 @@ impl Attestations {
     /// nodes that attest.
     pub fn picture(&self, page: &Governance, now: u64) -> Picture {
         let total = page.page().roster().total();
-        let mut sums = Sums::default();
-        for node in self.speakers() {
-            let Some(word) = self.word(node, now) else { continue };
+        let mut sums = AttestationTotals::default();
+        for node in self.attesting_nodes() {
+            let Some(word) = self.valid_claim_at(node, now) else { continue };
             for (other, bench) in page.seating().of_node(node) {
-                let other = other.and_then(|other| Some((self.word(&other, now)?, other)));
-                let own = Word::of_seat(&(word, *node));
-                if other.is_none_or(|other| Word::of_seat(&other) < own) {
+                let other = other.and_then(|other| Some((self.valid_claim_at(&other, now)?, other)));
+                let own = SealClaim::seat_priority_key(&(word, *node));
+                if other.is_none_or(|other| SealClaim::seat_priority_key(&other) < own) {
                     sums.add(word, *node, bench);
                 }
             }
         }
         let attested = sums.attested;
-        let supports = supports(page, &sums.named());
+        let supports = rank_seals_by_support(page, &sums.power_by_seal());
         let best = supports.first().map_or(0, |best| best.support);
         Picture {
             total,
             attested,
-            strength_bp: share(best, total),
-            coherence_bp: share(best, attested),
-            freshness: freshness(page, supports.first()),
-            candidates: supports.into_iter().map(|support| sums.candidate(support)).collect(),
+            strength_bp: to_basis_points(best, total),
+            coherence_bp: to_basis_points(best, attested),
+            freshness: judge_freshness(page, supports.first()),
+            candidates: supports.into_iter().map(|support| sums.build_candidate(support)).collect(),
         }
     }
 
     /// The nodes that may have attested, each once.
-    fn speakers(&self) -> impl Iterator<Item = &PublicKey> {
+    fn attesting_nodes(&self) -> impl Iterator<Item = &PublicKey> {
         let certified = self.certified.iter().flat_map(|certified| certified.nodes.iter());
         self.heard.keys().chain(certified.filter(|node| !self.heard.contains_key(*node)))
     }
@@ -130,14 +130,14 @@ impl Attestations {
 
 /// The attestations of each seal.
 #[derive(Default)]
-struct Sums {
+struct AttestationTotals {
     attested: u64,
     voices: BTreeMap<(u64, Id), Vec<Voice>>,
 }
 
-impl Sums {
-    fn add(&mut self, word: Word, node: PublicKey, bench: Bench) {
-        let Word { time, is_commit, .. } = word;
+impl AttestationTotals {
+    fn add(&mut self, word: SealClaim, node: PublicKey, bench: Bench) {
+        let SealClaim { time, is_commit, .. } = word;
         let voices = self.voices.entry((word.height, word.seal)).or_default();
         self.attested += bench.power;
         match voices.last_mut().filter(|voice| voice.node == node) {
@@ -152,13 +152,13 @@ impl Sums {
         }
     }
 
-    fn named(&self) -> BTreeMap<(u64, Id), u64> {
+    fn power_by_seal(&self) -> BTreeMap<(u64, Id), u64> {
         let power = |voices: &Vec<Voice>| voices.iter().map(|voice| voice.power).sum();
         self.voices.iter().map(|(seal, voices)| (*seal, power(voices))).collect_tree()
     }
 
-    fn candidate(&mut self, of: Support) -> Candidate {
-        let Support { height, seal, support, is_held } = of;
+    fn build_candidate(&mut self, of: SealSupport) -> Candidate {
+        let SealSupport { height, seal, support, is_held } = of;
         let mut voices = self.voices.remove(&(height, seal)).unwrap_or_default();
         voices.sort_by_key(|voice| (Reverse(voice.power), voice.node));
         Candidate { height, seal, support, is_held, voices }
@@ -166,7 +166,7 @@ impl Sums {
 }
 
 /// The power that supports a seal.
-pub(super) struct Support {
+pub(super) struct SealSupport {
     height: u64,
     seal: Id,
     support: u64,
@@ -176,25 +176,25 @@ pub(super) struct Support {
 /// The attested seals, and the newest one held, the best first: by support, then by height, then by
 /// the smaller id. Support for a seal that is held also counts for the seals that led to it. An
 /// unknown seal may follow any other, so it counts alone.
-pub(super) fn supports(page: &Governance, named: &BTreeMap<(u64, Id), u64>) -> Vec<Support> {
+pub(super) fn rank_seals_by_support(page: &Governance, named: &BTreeMap<(u64, Id), u64>) -> Vec<SealSupport> {
     let Head { height, seal, .. } = page.page().head();
     let mut named = named.clone();
     named.entry((height, seal)).or_default();
     let mut carried = 0;
-    let mut supports: Vec<Support> = Vec::new();
+    let mut supports: Vec<SealSupport> = Vec::new();
     for ((height, seal), mut support) in named.into_iter().rev() {
         let is_held = page.known_seal(&seal).is_some_and(|known| known.height == height);
         if is_held {
             carried += support;
             support = carried;
         }
-        supports.push(Support { height, seal, support, is_held });
+        supports.push(SealSupport { height, seal, support, is_held });
     }
     supports.sort_by_key(|seal| (Reverse(seal.support), Reverse(seal.height), seal.seal));
     supports
 }
 
-pub(super) fn freshness(page: &Governance, best: Option<&Support>) -> Freshness {
+pub(super) fn judge_freshness(page: &Governance, best: Option<&SealSupport>) -> Freshness {
     let roster = page.page().roster();
     let parameters = page.page().parameters();
     let total = roster.total();
@@ -221,7 +221,7 @@ pub(super) fn freshness(page: &Governance, best: Option<&Support>) -> Freshness 
 }
 
 /// `part` in basis points of `whole`, rounded down.
-fn share(part: u64, whole: u64) -> u16 {
+fn to_basis_points(part: u64, whole: u64) -> u16 {
     let share = u128::from(part) * u128::from(BASIS_POINTS) / u128::from(whole.max(1));
     u16::try_from(share).unwrap_or(BASIS_POINTS)
 }

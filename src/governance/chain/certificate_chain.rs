@@ -19,9 +19,9 @@ use imbl::Vector;
 
 use self::{
     milestones::{Milestones, have_seats_changed},
-    steady::{Steady, joined},
+    steady::{ContinuousRoster, merge_rosters},
 };
-use super::{ChainProof, ChainRefusal, Genesis, Known, Standing, compact::CompactProof, quorum};
+use super::{ChainProof, ChainRefusal, Genesis, Known, SealRoster, compact::CompactProof, quorum};
 use crate::{
     governance::seal::{Certificate, Seal, SealRecord},
     id::Id,
@@ -41,7 +41,7 @@ use crate::{
 pub struct CertificateChain {
     rungs: Vector<Arc<Rung>>,
     /// The participants at the newest seal.
-    here: Steady,
+    here: ContinuousRoster,
     /// The newest seal; none at the genesis.
     newest: Option<Seal>,
     /// The participants whose seats signed it, sorted. They are found on demand if the top rung was not made here.
@@ -57,20 +57,20 @@ pub type Ladder = CertificateChain;
 struct Rung {
     seal: Seal,
     /// The rung below, with as many of its participants as are known here.
-    foot: Foot,
+    foot: RungBaseSeats,
     /// The participants at the heights from the rung below on, one entry per roster, if known.
-    between: Option<Vec<Steady>>,
+    between: Option<Vec<ContinuousRoster>>,
     proof: RungProof,
     plain: OnceLock<ChainProof>,
 }
 
 enum RungProof {
     /// The next seal usually replaces the top rung, so its proof is made only on demand.
-    Draft(Box<Draft>),
+    Draft(Box<RungProofDraft>),
     Ready(Arc<CompactProof>),
 }
 
-struct Draft {
+struct RungProofDraft {
     certificate: Certificate,
     /// The seal right below with the page under it, unless that is the rung below.
     below: Option<(Seal, Page)>,
@@ -81,7 +81,7 @@ struct Draft {
 
 /// The seats under a rung.
 #[derive(Clone)]
-struct Foot {
+struct RungBaseSeats {
     height: u64,
     excerpt: Excerpt,
     /// Whether the excerpt is known to show all participants.
@@ -100,7 +100,7 @@ impl CertificateChain {
     pub fn new(page: &Page) -> CertificateChain {
         CertificateChain {
             rungs: Vector::new(),
-            here: Steady::of(page),
+            here: ContinuousRoster::from_page(page),
             newest: None,
             signers: Arc::default(),
             milestones: Milestones::default(),
@@ -111,12 +111,12 @@ impl CertificateChain {
     /// under the seal of `record`. Checks nothing.
     #[must_use]
     pub fn climbed(&self, record: &SealRecord, below: &Page, page: &Page) -> CertificateChain {
-        self.climbed_with(record, &record.certificate, below, page)
+        self.with_next_seal(record, &record.certificate, below, page)
     }
 
     /// [`CertificateChain::climbed`] for a record that may leave out seats (S1). `whole` is its certificate with all seats.
     #[must_use]
-    pub(crate) fn climbed_with(
+    pub(crate) fn with_next_seal(
         &self,
         record: &SealRecord,
         whole: &Certificate,
@@ -130,10 +130,10 @@ impl CertificateChain {
         let mut foot = None;
         while let Some(top) = rungs.last() {
             let Some(lower) = &top.between else { break };
-            let wider = joined(lower, &between);
+            let wider = merge_rosters(lower, &between);
             let shown: Vec<PublicKey> =
-                signers.iter().copied().filter(|key| top.foot.shows(key)).collect();
-            if !self.here.convinces(&shown, &wider) {
+                signers.iter().copied().filter(|key| top.foot.contains_seat(key)).collect();
+            if !self.here.has_quorum_in_all(&shown, &wider) {
                 break;
             }
             between = wider;
@@ -142,20 +142,20 @@ impl CertificateChain {
         }
 
         let like = self.recent_roll();
-        let foot = foot.unwrap_or_else(|| Foot::of(below, &like));
+        let foot = foot.unwrap_or_else(|| RungBaseSeats::from_page(below, &like));
         let under = self.newest.clone().filter(|_| foot.height != below.height());
-        let draft = Draft {
+        let draft = RungProofDraft {
             certificate: record.certificate.clone(),
             below: under.map(|seal| (seal, below.clone())),
             like,
             proof: OnceLock::new(),
         };
         let proof = RungProof::Draft(Box::new(draft));
-        push(&mut rungs, Rung::new(record.seal.clone(), foot, Some(between), proof));
+        push_rung(&mut rungs, Rung::new(record.seal.clone(), foot, Some(between), proof));
 
         let mut chain = CertificateChain {
             rungs,
-            here: self.here.after(below, page),
+            here: self.here.advance_to_page(below, page),
             newest: Some(record.seal.clone()),
             signers: Arc::new(signers.into()),
             milestones: self.milestones.clone(),
@@ -179,7 +179,7 @@ impl CertificateChain {
         proofs: &[ChainProof],
         page: &Page,
     ) -> Result<CertificateChain, ChainRefusal> {
-        let first = first_kept(own, proofs)?;
+        let first = first_retained_proof_index(own, proofs)?;
 
         // The first proof is kept as a proof from this node's own seal.
         let mut kept = proofs[first..].to_vec();
@@ -194,21 +194,21 @@ impl CertificateChain {
 
         // The participants in between are unknown, unless nothing changed.
         let is_same = own.stored_roster_version() == page.stored_roster_version();
-        let between = (kept.len() == 1 && is_same).then(|| Steady::of(own));
+        let between = (kept.len() == 1 && is_same).then(|| ContinuousRoster::from_page(own));
         let mut rungs = self.rungs.clone();
-        push_shown(&mut rungs, &kept, own.height(), between);
+        push_proof_only_rungs(&mut rungs, &kept, own.height(), between);
 
         let newest = proofs.last().map(|proof| proof.seal.clone());
         let mut chain = CertificateChain {
             rungs,
-            here: Steady::of(page),
+            here: ContinuousRoster::from_page(page),
             newest: newest.or_else(|| self.newest.clone()),
             signers: Arc::default(),
             milestones: self.milestones.clone(),
         };
 
         if have_seats_changed(own, page) {
-            chain.note_snapshot(&proofs[first..], page);
+            chain.set_milestone_from_snapshot(&proofs[first..], page);
         }
         Ok(chain)
     }
@@ -217,9 +217,9 @@ impl CertificateChain {
     /// was checked from the one before.
     pub fn of_snapshot(genesis: &Genesis, proofs: &[ChainProof], page: &Page) -> CertificateChain {
         let mut rungs = Vector::new();
-        let here = Steady::of(page);
+        let here = ContinuousRoster::from_page(page);
         let is_same = proofs.len() == 1 && here.version == Some(Id::ZERO);
-        push_shown(&mut rungs, proofs, 0, is_same.then(|| Steady::of_genesis(genesis)));
+        push_proof_only_rungs(&mut rungs, proofs, 0, is_same.then(|| ContinuousRoster::from_genesis(genesis)));
 
         let newest = proofs.last().map(|proof| proof.seal.clone());
         let mut chain = CertificateChain {
@@ -229,30 +229,30 @@ impl CertificateChain {
             signers: Arc::default(),
             milestones: Milestones::default(),
         };
-        chain.note_snapshot(proofs, page);
+        chain.set_milestone_from_snapshot(proofs, page);
         chain
     }
 
     /// The proofs of the newest seal for a peer at this height: the rungs above it.
     pub fn above(&self, height: u64) -> Vec<ChainProof> {
-        self.compact_above(height).iter().map(CompactProof::plain).collect()
+        self.compact_proofs_above(height).iter().map(CompactProof::to_signers_only_proof).collect()
     }
 
-    pub(crate) fn compact_above(&self, height: u64) -> Vec<CompactProof> {
+    pub(crate) fn compact_proofs_above(&self, height: u64) -> Vec<CompactProof> {
         let above = self.rungs.iter().filter(|rung| rung.seal.height > height);
         above.map(|rung| CompactProof::clone(rung.proof())).collect()
     }
 
     /// The proof of the newest seal, if the top rung is that seal.
     pub fn newest(&self) -> Option<&ChainProof> {
-        self.rungs.last().map(|rung| rung.plain.get_or_init(|| rung.proof().plain()))
+        self.rungs.last().map(|rung| rung.plain.get_or_init(|| rung.proof().to_signers_only_proof()))
     }
 
     /// The newest seal that is proved here, and the participants whose seats signed it.
-    pub(crate) fn signers(&self) -> Option<(&Seal, &[PublicKey])> {
+    pub(crate) fn newest_seal_signers(&self) -> Option<(&Seal, &[PublicKey])> {
         let top = self.rungs.last()?;
         let signers =
-            self.signers.get_or_init(|| top.proof().expanded().certificate.checked_seats());
+            self.signers.get_or_init(|| top.proof().to_full_proof().certificate.checked_seats());
         Some((&top.seal, signers))
     }
 
@@ -283,14 +283,14 @@ impl CertificateChain {
 
 /// Adds a rung on top. Lower rungs keep only their proofs, not the data that could make them
 /// unnecessary.
-fn push(rungs: &mut Vector<Arc<Rung>>, rung: Rung) {
+fn push_rung(rungs: &mut Vector<Arc<Rung>>, rung: Rung) {
     rungs.push_back(Arc::new(rung));
     if let Some(at) = rungs.len().checked_sub(2) {
-        let settled = rungs[at].settled(true);
+        let settled = rungs[at].without_base_page(true);
         rungs.set(at, Arc::new(settled));
     }
     if let Some(at) = rungs.len().checked_sub(LADDER_OPEN_RUNGS + 1) {
-        let settled = rungs[at].settled(false);
+        let settled = rungs[at].without_base_page(false);
         rungs.set(at, Arc::new(settled));
     }
     if rungs.len() > LADDER_RUNGS_MAX {
@@ -299,21 +299,21 @@ fn push(rungs: &mut Vector<Arc<Rung>>, rung: Rung) {
 }
 
 /// Adds rungs of which only the proofs are known, above a rung at `height`. `between` is for a single proof.
-fn push_shown(
+fn push_proof_only_rungs(
     rungs: &mut Vector<Arc<Rung>>,
     proofs: &[ChainProof],
     mut height: u64,
-    between: Option<Steady>,
+    between: Option<ContinuousRoster>,
 ) {
-    for proof in CompactProof::all(proofs) {
-        let excerpt = proof.known().clone();
+    for proof in CompactProof::from_ladder(proofs) {
+        let excerpt = proof.known_seal_seats().clone();
         // The excerpt also has the leaf of the parameters.
         let is_whole = between.as_ref().is_some_and(|roster| excerpt.leaf_count() > roster.len());
-        let foot = Foot { height, excerpt, is_whole };
+        let foot = RungBaseSeats { height, excerpt, is_whole };
 
         height = proof.seal.height;
         let between = between.clone().map(|steady| vec![steady]);
-        push(
+        push_rung(
             rungs,
             Rung::new(proof.seal.clone(), foot, between, RungProof::Ready(Arc::new(proof))),
         );
@@ -321,7 +321,7 @@ fn push_shown(
 }
 
 impl Rung {
-    fn new(seal: Seal, foot: Foot, between: Option<Vec<Steady>>, proof: RungProof) -> Rung {
+    fn new(seal: Seal, foot: RungBaseSeats, between: Option<Vec<ContinuousRoster>>, proof: RungProof) -> Rung {
         Rung { seal, foot, between, proof, plain: OnceLock::new() }
     }
 
@@ -338,19 +338,19 @@ impl Rung {
     }
 
     /// The rung without the page below it. With `is_open` it can still be left out later.
-    fn settled(&self, is_open: bool) -> Rung {
+    fn without_base_page(&self, is_open: bool) -> Rung {
         let between = self.between.clone().filter(|_| is_open);
         let proof = RungProof::Ready(self.proof().clone());
         Rung::new(self.seal.clone(), self.foot.clone(), between, proof)
     }
 }
 
-impl Foot {
-    fn of(page: &Page, like: &Excerpt) -> Foot {
-        Foot { height: page.height(), excerpt: page.whole_roll(like), is_whole: true }
+impl RungBaseSeats {
+    fn from_page(page: &Page, like: &Excerpt) -> RungBaseSeats {
+        RungBaseSeats { height: page.height(), excerpt: page.whole_roll(like), is_whole: true }
     }
 
-    fn shows(&self, key: &PublicKey) -> bool {
+    fn contains_seat(&self, key: &PublicKey) -> bool {
         self.is_whole || self.excerpt.get(&participant_key(key)).is_some()
     }
 }
@@ -363,7 +363,7 @@ impl Foot {
 /// A [`ChainRefusal`]: a fault of the proofs, which all come from one peer.
 /// [`ChainRefusal::TooFewKnown`] when none of them starts from this standpoint.
 pub fn climb(from: Standpoint, proofs: &[ChainProof]) -> Result<Known, ChainRefusal> {
-    climb_at(from, proofs).map(|(known, _)| known)
+    verify_ladder_from(from, proofs).map(|(known, _)| known)
 }
 
 /// Verifies the proofs of a page that is new here. Unlike [`climb`], it skips no proof and no excerpt, because the node
@@ -376,27 +376,27 @@ pub(crate) fn verify_from_genesis(
 }
 
 /// The index of the first proof that a page keeps as a rung. It keeps all that it can verify, since any may be a known seal (T9).
-fn first_kept(own: &Page, proofs: &[ChainProof]) -> Result<usize, ChainRefusal> {
+fn first_retained_proof_index(own: &Page, proofs: &[ChainProof]) -> Result<usize, ChainRefusal> {
     let from = Standpoint::Page(own);
     if let Some(lowest) = proofs.iter().position(|proof| proof.seal.height > own.height())
-        && let Ok(known) = judge_at(from, proofs, lowest)
+        && let Ok(known) = verify_proof_from(from, proofs, lowest)
         && proofs[lowest + 1..].iter().try_fold(known, |known, proof| proof.check(&known)).is_ok()
     {
         return Ok(lowest);
     }
-    Ok(climb_at(from, proofs)?.1)
+    Ok(verify_ladder_from(from, proofs)?.1)
 }
 
 /// [`climb`], and the index of the first proof used.
-fn climb_at(from: Standpoint, proofs: &[ChainProof]) -> Result<(Known, usize), ChainRefusal> {
-    let mut known = from.known();
+fn verify_ladder_from(from: Standpoint, proofs: &[ChainProof]) -> Result<(Known, usize), ChainRefusal> {
+    let mut known = from.known_seal();
     let mut first = 0;
     for n in (0..proofs.len()).rev() {
         // Before any signature is checked: the seats that a certificate lists must be enough.
-        if n > 0 && !from.reaches(&proofs[n].certificate) {
+        if n > 0 && !from.would_reach_quorum(&proofs[n].certificate) {
             continue;
         }
-        match judge_at(from, proofs, n) {
+        match verify_proof_from(from, proofs, n) {
             Err(ChainRefusal::TooFewKnown { .. }) if n > 0 => {}
             judged => {
                 (known, first) = (judged?, n);
@@ -410,20 +410,20 @@ fn climb_at(from: Standpoint, proofs: &[ChainProof]) -> Result<(Known, usize), C
 }
 
 /// Checks one of the proofs by the participants known at the standpoint.
-fn judge_at(from: Standpoint, proofs: &[ChainProof], n: usize) -> Result<Known, ChainRefusal> {
+fn verify_proof_from(from: Standpoint, proofs: &[ChainProof], n: usize) -> Result<Known, ChainRefusal> {
     let proof = &proofs[n];
-    let known = from.known();
+    let known = from.known_seal();
     // When the rung below is the seal right below, the proof shows it there.
     let rung = n.checked_sub(1).map(|n| (&proofs[n].seal, &proof.known));
     let rung = rung.filter(|(seal, _)| seal.height > known.head.height);
     let below = proof.below.first().map(|(seal, excerpt)| (seal, excerpt)).or(rung);
     // A node at the seal right below knows that seal; the proof shows it for nodes that do not.
     let below = below.filter(|(seal, _)| seal.height > known.head.height);
-    proof.judge(&known, below, || from.standing(&proof.certificate))
+    proof.verify_from_known(&known, below, || from.signer_roster(&proof.certificate))
 }
 
 impl Standpoint<'_> {
-    fn known(&self) -> Known {
+    fn known_seal(&self) -> Known {
         match self {
             Standpoint::Genesis(genesis) => Known::genesis(genesis),
             Standpoint::Page(page) => {
@@ -452,7 +452,7 @@ impl Standpoint<'_> {
     }
 
     /// Whether the seats that a certificate lists would be enough here, if they all signed.
-    fn reaches(&self, certificate: &Certificate) -> bool {
+    fn would_reach_quorum(&self, certificate: &Certificate) -> bool {
         let (roster, parameters) = self.roster();
         let signed: BTreeSet<PublicKey> = certificate.seats().into_iter().collect_tree();
         let signed = signed.iter().filter_map(|key| roster.power(key)).map(u64::from);
@@ -460,7 +460,7 @@ impl Standpoint<'_> {
     }
 
     /// The signers that take part here.
-    fn standing(&self, certificate: &Certificate) -> Result<Standing, ChainRefusal> {
+    fn signer_roster(&self, certificate: &Certificate) -> Result<SealRoster, ChainRefusal> {
         let (roster, parameters) = self.roster();
         let seats = certificate.seats().into_iter();
         let seats: BTreeMap<PublicKey, Seat> =
@@ -468,6 +468,6 @@ impl Standpoint<'_> {
 
         let parameters = parameters.clone();
         let total = roster.total();
-        Standing::new(&self.known().page, Roll { seats, parameters, total, version: Id::ZERO })
+        SealRoster::new(&self.known_seal().page, Roll { seats, parameters, total, version: Id::ZERO })
     }
 }

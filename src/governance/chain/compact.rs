@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::ChainProof;
 use crate::{
     governance::{
-        seal::{Certificate, Seal, named_nodes, node_in},
+        seal::{Certificate, Seal, nodes_from_presences, presence_node},
         statement::Statement,
     },
     id::Id,
@@ -40,7 +40,7 @@ const SEAT_VALUE_BYTES: usize = 1024;
 
 /// A proof whose excerpts are `E`: the excerpts themselves, or their digests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Compact<E> {
+pub(crate) struct GenericProof<E> {
     pub seal: Seal,
     /// A commit without seats is for each shown seat whose presence names its node.
     certificate: Certificate,
@@ -51,10 +51,10 @@ pub(crate) struct Compact<E> {
     enclosed: Vec<E>,
 }
 
-pub(crate) type CompactProof = Compact<Excerpt>;
-pub(crate) type ProofHead = Compact<Id>;
+pub(crate) type CompactProof = GenericProof<Excerpt>;
+pub(crate) type ProofHead = GenericProof<Id>;
 
-impl<E> Compact<E> {
+impl<E> GenericProof<E> {
     /// Its excerpts, each similar to the previous excerpt.
     pub(crate) fn excerpts(&self) -> impl Iterator<Item = &E> {
         let below = self.below.iter().map(|(_, excerpt)| excerpt);
@@ -62,27 +62,27 @@ impl<E> Compact<E> {
     }
 
     /// The seats under the seal that it is proved from.
-    pub(crate) fn known(&self) -> &E {
+    pub(crate) fn known_seal_seats(&self) -> &E {
         &self.known
     }
 
     /// The seats under the seal right below.
-    fn deciding(&self) -> &E {
+    fn previous_seal_seats(&self) -> &E {
         self.below.first().map_or(&self.known, |(_, excerpt)| excerpt)
     }
 
     /// The seats with the newest presences that the proof has.
     pub(crate) fn newest_seats(&self) -> &E {
-        self.enclosed.first().unwrap_or(self.deciding())
+        self.enclosed.first().unwrap_or(self.previous_seal_seats())
     }
 
-    fn map<T>(&self, convert: &dyn Fn(&E) -> Option<T>) -> Option<Compact<T>> {
+    fn map_excerpts<T>(&self, convert: &dyn Fn(&E) -> Option<T>) -> Option<GenericProof<T>> {
         let mut below = Vec::new();
         if let Some((seal, excerpt)) = self.below.first() {
             below.push((seal.clone(), convert(excerpt)?));
         }
 
-        Some(Compact {
+        Some(GenericProof {
             seal: self.seal.clone(),
             certificate: self.certificate.clone(),
             known: convert(&self.known)?,
@@ -105,7 +105,7 @@ impl CompactProof {
         let presences = if enclosed.is_some() { Vec::new() } else { certificate.presences.clone() };
 
         let Certificate { round, commits, .. } = certificate;
-        let mut proof = Compact {
+        let mut proof = GenericProof {
             seal,
             certificate: Certificate { round: *round, commits: commits.clone(), presences },
             known,
@@ -125,7 +125,7 @@ impl CompactProof {
     }
 
     /// The proofs of a ladder.
-    pub(crate) fn all(proofs: &[ChainProof]) -> Vec<CompactProof> {
+    pub(crate) fn from_ladder(proofs: &[ChainProof]) -> Vec<CompactProof> {
         let mut ladder = Vec::new();
         for (position, proof) in proofs.iter().enumerate() {
             let ChainProof { seal, certificate, known, below } = proof;
@@ -145,14 +145,14 @@ impl CompactProof {
 
     /// The shown seats by the node that may sign for them, each list sorted.
     fn seats_by_node(&self) -> BTreeMap<RawKey, Vec<RawKey>> {
-        let enclosed = named_nodes(&self.certificate.presences);
+        let enclosed = nodes_from_presences(&self.certificate.presences);
 
         let mut seats: BTreeMap<RawKey, Vec<RawKey>> = BTreeMap::new();
         for (_, value) in self.newest_seats().leaves() {
             let Ok((key, seat)) = read_seat(value) else { continue };
             let node = match enclosed.get(&PublicKey::admitted_before(key)) {
                 Some(named) => named.node,
-                None => seat.presence.and_then(|bytes| node_in(&Statement::reopen(&bytes).ok()?)),
+                None => seat.presence.and_then(|bytes| presence_node(&Statement::reopen(&bytes).ok()?)),
             };
             if let Some(node) = node {
                 seats.entry(node).or_default().push(key);
@@ -164,7 +164,7 @@ impl CompactProof {
     }
 
     /// The proof with all seats and presences in its certificate.
-    pub(crate) fn expanded(&self) -> ChainProof {
+    pub(crate) fn to_full_proof(&self) -> ChainProof {
         let mut certificate = self.certificate.clone();
         if certificate.is_short() {
             let mut found = self.seats_by_node();
@@ -173,7 +173,7 @@ impl CompactProof {
             }
         }
         if let Some(enclosed) = self.enclosed.first() {
-            certificate.presences = presences_beyond(self.deciding(), enclosed);
+            certificate.presences = extra_presences(self.previous_seal_seats(), enclosed);
         }
 
         let known = self.known.clone();
@@ -181,9 +181,9 @@ impl CompactProof {
         ChainProof { seal: self.seal.clone(), certificate, known, below }
     }
 
-    /// [`CompactProof::expanded`] whose excerpts show only the signers. All versions exchange this form.
-    pub(crate) fn plain(&self) -> ChainProof {
-        let mut proof = self.expanded();
+    /// [`CompactProof::to_full_proof`] whose excerpts show only the signers. All versions exchange this form.
+    pub(crate) fn to_signers_only_proof(&self) -> ChainProof {
+        let mut proof = self.to_full_proof();
         let signers = proof.certificate.checked_seats();
         let keys: Vec<Id> = signers.iter().map(participant_key).chain([parameters_key()]).collect();
 
@@ -194,19 +194,19 @@ impl CompactProof {
         proof
     }
 
-    /// About the bytes of [`CompactProof::expanded`].
-    pub(crate) fn expanded_bytes(&self) -> usize {
+    /// About the bytes of [`CompactProof::to_full_proof`].
+    pub(crate) fn full_proof_bytes(&self) -> usize {
         let excerpts: usize = self.excerpts().map(Excerpt::bytes).sum();
-        excerpts + self.head_bytes() + self.deciding().leaf_count() * LISTED_ID_BYTES
+        excerpts + self.head_bytes() + self.previous_seal_seats().leaf_count() * LISTED_ID_BYTES
     }
 
     /// The bytes of the proof without its excerpts.
     pub(crate) fn head_bytes(&self) -> usize {
-        codec::encode(&self.map(&|_| Some(Id::ZERO)).into_iter().collect::<Vec<_>>()).len()
+        codec::encode(&self.map_excerpts(&|_| Some(Id::ZERO)).into_iter().collect::<Vec<_>>()).len()
     }
 
     /// The same proof from the seal at `height`, whose seats `roll` shows. That seal is below the proved seal.
-    pub(crate) fn rebased(&self, height: u64, roll: &Excerpt) -> CompactProof {
+    pub(crate) fn rebase_on(&self, height: u64, roll: &Excerpt) -> CompactProof {
         // The deciding excerpt stays, because the seats of the certificate follow from it.
         let mut proof = self.clone();
         match self.below.first() {
@@ -218,13 +218,13 @@ impl CompactProof {
     }
 
     /// The same proof, which shares its memory with `like`.
-    pub(crate) fn sharing(&self, like: &Excerpt) -> CompactProof {
-        self.map(&|excerpt| Some(excerpt.sharing(like))).unwrap_or_else(|| self.clone())
+    pub(crate) fn share_memory_with(&self, like: &Excerpt) -> CompactProof {
+        self.map_excerpts(&|excerpt| Some(excerpt.sharing(like))).unwrap_or_else(|| self.clone())
     }
 
-    pub(crate) fn head(&self) -> ProofHead {
+    pub(crate) fn to_head(&self) -> ProofHead {
         let below = self.below.iter().map(|(seal, excerpt)| (seal.clone(), excerpt.digest()));
-        Compact {
+        GenericProof {
             seal: self.seal.clone(),
             certificate: self.certificate.clone(),
             known: self.known.digest(),
@@ -235,11 +235,11 @@ impl CompactProof {
 }
 
 /// Excerpts by their digests.
-pub(crate) struct Excerpts(BTreeMap<Id, Excerpt>);
+pub(crate) struct ExcerptsByDigest(BTreeMap<Id, Excerpt>);
 
-impl Excerpts {
-    pub(crate) fn new(excerpts: Vec<Excerpt>) -> Excerpts {
-        Excerpts(excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree())
+impl ExcerptsByDigest {
+    pub(crate) fn new(excerpts: Vec<Excerpt>) -> ExcerptsByDigest {
+        ExcerptsByDigest(excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree())
     }
 
     pub(crate) fn get(&self, digest: &Id) -> Option<&Excerpt> {
@@ -247,17 +247,17 @@ impl Excerpts {
     }
 
     /// The proof that a head describes. `None` if one of its excerpts is missing.
-    pub(crate) fn resolve(&self, head: &ProofHead) -> Option<CompactProof> {
-        head.map(&|digest| self.get(digest).cloned())
+    pub(crate) fn resolve_proof(&self, head: &ProofHead) -> Option<CompactProof> {
+        head.map_excerpts(&|digest| self.get(digest).cloned())
     }
 
     /// The expanded proofs of a ladder. `None` if an excerpt is missing, or if the proofs would be too large.
-    pub(crate) fn expand(&self, heads: &[ProofHead]) -> Option<Vec<ChainProof>> {
+    pub(crate) fn expand_proofs(&self, heads: &[ProofHead]) -> Option<Vec<ChainProof>> {
         let ladder: Vec<CompactProof> =
-            heads.iter().map(|head| self.resolve(head)).collect::<Option<_>>()?;
+            heads.iter().map(|head| self.resolve_proof(head)).collect::<Option<_>>()?;
 
         // Many small heads can name the same large excerpts.
-        let excerpts = ladder.iter().flat_map(Compact::excerpts);
+        let excerpts = ladder.iter().flat_map(GenericProof::excerpts);
         if excerpts.map(size_in_seats).sum::<u64>() > LADDER_SEATS_MAX as u64 {
             return None;
         }
@@ -265,7 +265,7 @@ impl Excerpts {
         let mut proofs = Vec::new();
         let mut free_bytes = 2 * SEAL_BYTES_MAX;
         for compact in ladder {
-            let proof = compact.expanded();
+            let proof = compact.to_full_proof();
             let enclosed = proof.certificate.presences.iter().map(|bytes| bytes.0.len());
             free_bytes = free_bytes.checked_sub(enclosed.sum())?;
             proofs.push(proof);
@@ -283,12 +283,12 @@ fn size_in_seats(excerpt: &Excerpt) -> u64 {
 
 /// Writes a proof into a checkpoint, without its excerpts.
 pub(super) fn write_proof(proof: &CompactProof, to: &mut Writer) {
-    to.bytes(&codec::encode(&proof.head()));
+    to.bytes(&codec::encode(&proof.to_head()));
 }
 
-pub(super) fn read_proof(excerpts: &Excerpts, from: &mut Reader) -> Option<Arc<CompactProof>> {
+pub(super) fn read_proof(excerpts: &ExcerptsByDigest, from: &mut Reader) -> Option<Arc<CompactProof>> {
     let head: ProofHead = codec::decode(from.bytes()?, usize::MAX).ok()?;
-    Some(Arc::new(excerpts.resolve(&head)?))
+    Some(Arc::new(excerpts.resolve_proof(&head)?))
 }
 
 /// Encodes excerpts for the disk, each different excerpt once. Similar excerpts should be adjacent.
@@ -328,11 +328,11 @@ fn with_presences(deciding: &Excerpt, presences: &[Rdata]) -> Option<Excerpt> {
         let (key, seat) = read_seat(value).ok()?;
         Some(participant_leaf(&PublicKey::admitted_before(key), &Seat { presence, ..seat }))
     });
-    (presences_beyond(deciding, &enclosed) == presences).then_some(enclosed)
+    (extra_presences(deciding, &enclosed) == presences).then_some(enclosed)
 }
 
 /// The presences in the seats of `enclosed` that `deciding` lacks, sorted.
-fn presences_beyond(deciding: &Excerpt, enclosed: &Excerpt) -> Vec<Rdata> {
+fn extra_presences(deciding: &Excerpt, enclosed: &Excerpt) -> Vec<Rdata> {
     let leaves = enclosed.leaves_not_in(deciding).into_iter();
     let mut presences: Vec<Rdata> =
         leaves.filter_map(|(_, value)| Page::presence_in(value).map(Rdata)).collect();

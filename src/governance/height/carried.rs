@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::OpenHeight;
 use crate::{
     governance::{
-        rounds::{Vote, messages::RoundMessages, waiting::Wait},
+        rounds::{Vote, messages::RoundMessages, waiting::StepWait},
         sealing::Lookup,
         statement::Statement,
     },
@@ -20,24 +20,24 @@ use crate::{
 };
 
 #[derive(Serialize, Deserialize)]
-struct Carried {
+struct StoredRoundMessages {
     /// Without the node's own votes, which are in its journal.
     messages: RoundMessages,
     /// Listed statements that the page does not keep.
     statements: Vec<Rdata>,
     round: u32,
     /// None or one.
-    wait: Vec<Wait>,
+    wait: Vec<StepWait>,
 }
 
-/// Changes whenever [`OpenHeight::carried`] does.
+/// Changes whenever [`OpenHeight::encode_messages`] does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Revision {
+pub(crate) struct MessagesRevision {
     /// The seal below the height.
     pub previous: Id,
     version: u64,
     statements: usize,
-    wait: Option<Wait>,
+    wait: Option<StepWait>,
 }
 
 impl OpenHeight {
@@ -47,24 +47,24 @@ impl OpenHeight {
     }
 
     /// The newest round in which this node has proposed.
-    pub(crate) fn own_proposal(&self) -> Option<u32> {
+    pub(crate) fn last_proposed_round(&self) -> Option<u32> {
         let mut proposals = self.proposals.values().rev();
         proposals.find(|proposal| proposal.node == self.rounds.me()).map(|own| own.round)
     }
 
     /// The newest vote of this node.
-    pub(crate) fn own_vote(&self) -> Option<Vote> {
+    pub(crate) fn last_own_vote(&self) -> Option<Vote> {
         self.votes.values().rfind(|vote| vote.node == self.rounds.me())?.vote()
     }
 
     /// The revision of the state to store. `None` if there is nothing to store.
-    pub(crate) fn revision(&self) -> Option<Revision> {
-        let wait = self.rounds.wait();
+    pub(crate) fn messages_revision(&self) -> Option<MessagesRevision> {
+        let wait = self.rounds.current_wait();
         if !self.has_messages() && wait.is_none() {
             return None;
         }
 
-        Some(Revision {
+        Some(MessagesRevision {
             previous: self.place.previous,
             version: self.version,
             statements: self.listed.len(),
@@ -73,23 +73,23 @@ impl OpenHeight {
     }
 
     /// The bytes to store.
-    pub(crate) fn carried(&self) -> Vec<u8> {
-        let (mut messages, statements) = self.portable();
+    pub(crate) fn encode_messages(&self) -> Vec<u8> {
+        let (mut messages, statements) = self.export_messages();
         messages.votes.retain(|vote| vote.node != self.rounds.me());
 
         let round = self.rounds.round();
-        let wait = self.rounds.wait().into_iter().collect();
-        codec::encode(&Carried { messages, statements, round, wait })
+        let wait = self.rounds.current_wait().into_iter().collect();
+        codec::encode(&StoredRoundMessages { messages, statements, round, wait })
     }
 
     /// The messages for an incremental bundle (S10). The caller has stored the journal.
     pub(crate) fn all_messages(&self) -> RoundMessages {
-        self.portable().0
+        self.export_messages().0
     }
 
     /// All messages, and the listed statements that the page does not keep. If not everything fits, newer votes and proposed
     /// seals come first.
-    fn portable(&self) -> (RoundMessages, Vec<Rdata>) {
+    fn export_messages(&self) -> (RoundMessages, Vec<Rdata>) {
         let mut messages = RoundMessages::new(self.place);
         messages.votes = self.votes.values().rev().take(CARRIED_VOTES_MAX).cloned().collect();
         messages.votes.reverse();
@@ -123,7 +123,7 @@ impl OpenHeight {
 
     /// Records the messages of an incremental bundle, and keeps the statements that only the file has. Returns the number of new
     /// messages. The file is no response of a peer (S5).
-    pub(crate) fn take_file(
+    pub(crate) fn import_bundle_messages(
         &mut self,
         messages: &RoundMessages,
         listed: &[Statement],
@@ -152,8 +152,8 @@ impl OpenHeight {
     }
 
     /// Restores the stored messages, after the journal. Returns false if they are damaged or about another height.
-    pub(crate) fn take_carried(&mut self, stored: &[u8]) -> bool {
-        let Ok(mut carried) = codec::decode::<Carried>(stored, stored.len()) else { return false };
+    pub(crate) fn restore_messages(&mut self, stored: &[u8]) -> bool {
+        let Ok(mut carried) = codec::decode::<StoredRoundMessages>(stored, stored.len()) else { return false };
         if carried.messages.place != self.place {
             return false;
         }

@@ -95,7 +95,7 @@ impl OpenHeight {
         for vote in &messages.votes {
             let slot = (vote.round, vote.step, vote.node, vote.seal);
             let may_count = self.electorate.power.contains_key(&vote.node)
-                || vote.step == Step::Prevote as u8 && self.rounds.is_replaced(&vote.node);
+                || vote.step == Step::Prevote as u8 && self.rounds.is_node_replaced(&vote.node);
             if self.votes.contains_key(&slot) || !may_count {
                 continue;
             }

@@ -10,22 +10,22 @@ use crate::{id::Id, limits::DUE_PER_PEER_MAX};
 
 /// The statements that were missing at their last check, in the order of their next check.
 #[derive(Clone, Default)]
-pub(super) struct LackingQueue {
+pub(super) struct MissingStatementQueue {
     /// The proposed seals that were searched.
     seals: Vec<Id>,
     statements: VecDeque<Id>,
 }
 
-impl LackingQueue {
+impl MissingStatementQueue {
     /// Notes that a seal could not be replayed. If nothing seems to be missing, the seals are searched again.
-    pub(crate) fn note_missing(&mut self) {
+    pub(crate) fn on_replay_failure(&mut self) {
         if self.statements.is_empty() {
             self.seals.clear();
         }
     }
 
     /// Drops the statements that have arrived, until it has found as many missing statements as one peer is asked for.
-    fn next_part(&mut self, has_arrived: &dyn Fn(&Id) -> bool) -> Vec<Id> {
+    fn next_request_batch(&mut self, has_arrived: &dyn Fn(&Id) -> bool) -> Vec<Id> {
         let mut part = Vec::new();
         while part.len() < DUE_PER_PEER_MAX
             && let Some(id) = self.statements.pop_front()
@@ -50,7 +50,7 @@ impl OpenHeight {
     }
 
     /// The next part of [`OpenHeight::lacking`]. `is_stored` is the cheaper check for a few statements.
-    pub(crate) fn next_lacking(
+    pub(crate) fn next_missing_statements(
         &mut self,
         find: Lookup,
         is_stored: &dyn Fn(&Id) -> bool,
@@ -59,12 +59,12 @@ impl OpenHeight {
         let seals: Vec<Id> = open.map(|(id, _)| *id).collect();
 
         if seals != self.lacking.seals {
-            self.lacking = LackingQueue { seals, statements: self.lacking(find).into() };
-            return self.lacking.next_part(&|_| false);
+            self.lacking = MissingStatementQueue { seals, statements: self.lacking(find).into() };
+            return self.lacking.next_request_batch(&|_| false);
         }
 
         let listed = &self.listed;
-        self.lacking.next_part(&|id| listed.contains_key(id) || is_stored(id))
+        self.lacking.next_request_batch(&|id| listed.contains_key(id) || is_stored(id))
     }
 }
 
@@ -77,12 +77,12 @@ mod tests {
     #[test]
     fn each_statement_is_checked_about_twice() {
         let ids = (0..20_000_u32).map(|number| Id::hash(&[&number.to_be_bytes()]));
-        let mut queue = LackingQueue { seals: Vec::new(), statements: ids.collect() };
+        let mut queue = MissingStatementQueue { seals: Vec::new(), statements: ids.collect() };
 
         let checks = Cell::new(0);
         let mut arrived = BTreeSet::new();
         loop {
-            let part = queue.next_part(&|id| {
+            let part = queue.next_request_batch(&|id| {
                 checks.set(checks.get() + 1);
                 arrived.contains(id)
             });

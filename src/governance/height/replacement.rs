@@ -11,11 +11,11 @@ use super::OpenHeight;
 use crate::{
     governance::{
         Governance,
-        lent_seats::Risk,
+        lent_seats::SingleNodeRisk,
         rounds::{
             Electorate, Vote,
             messages::{RoundMessages, SignedVote},
-            permit::Permit,
+            permit::VotingPermit,
             witnesses::{WitnessTable, Witnesses},
         },
     },
@@ -28,7 +28,7 @@ use crate::{
 
 /// What a node knows about the votes that its seats may have cast through a lost disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Replacement {
+pub(super) struct NodeReplacementState {
     node: RawKey,
     /// When the node was restored, until a seal shows that the old disk cannot have voted any further. None or one.
     restored_at: Vec<Timestamp>,
@@ -43,9 +43,9 @@ pub(super) struct Replacement {
     is_height_new: bool,
 }
 
-impl Replacement {
-    fn new(node: RawKey, restored_at: Option<Timestamp>) -> Replacement {
-        Replacement {
+impl NodeReplacementState {
+    fn new(node: RawKey, restored_at: Option<Timestamp>) -> NodeReplacementState {
+        NodeReplacementState {
             node,
             restored_at: restored_at.into_iter().collect(),
             lost_nodes: Vec::new(),
@@ -89,12 +89,12 @@ impl Replacement {
 impl OpenHeight {
     /// Continues with the stored state of a replacement. The state of another node key is ignored.
     pub(crate) fn resume_replacement(&mut self, stored: &[u8]) {
-        let replacement = codec::decode::<Replacement>(stored, stored.len()).ok();
+        let replacement = codec::decode::<NodeReplacementState>(stored, stored.len()).ok();
         self.replacement = replacement.filter(|replacement| replacement.node == self.rounds.me());
     }
 
     /// The bytes to store. `None` if this node replaces no other.
-    pub(crate) fn stored_replacement(&self) -> Option<Vec<u8>> {
+    pub(crate) fn encode_replacement_state(&self) -> Option<Vec<u8>> {
         self.replacement.as_ref().map(codec::encode)
     }
 
@@ -105,10 +105,10 @@ impl OpenHeight {
         let me = self.rounds.me();
         let head = page.page().head();
         let is_current =
-            |known: &Replacement| restored_at.is_none_or(|at| known.restored_at == [at]);
+            |known: &NodeReplacementState| restored_at.is_none_or(|at| known.restored_at == [at]);
         let known = self.replacement.take().filter(is_current);
 
-        let mut replacement = known.unwrap_or_else(|| Replacement::new(me, restored_at));
+        let mut replacement = known.unwrap_or_else(|| NodeReplacementState::new(me, restored_at));
         replacement.advance_to(&head);
         if replacement.is_restored() {
             self.sealed_power.get_or_insert_with(|| page.sealed_power(&me));
@@ -116,7 +116,7 @@ impl OpenHeight {
 
         // The clock may have been wrong at the restore, so a date ends no wait. A seal may be dated ahead (S4).
         let is_waiting =
-            restored_at.is_some() || self.could_fork() && !replacement.is_risk_accepted;
+            restored_at.is_some() || self.could_fork_before_restore() && !replacement.is_risk_accepted;
         replacement.restored_at.retain(|at| is_waiting || Timestamp(head.time) <= *at + SEAL_AHEAD);
 
         replacement.set_lost_nodes(self.lost_nodes());
@@ -130,15 +130,15 @@ impl OpenHeight {
             record_response(&mut replacement.witnesses, me, self.votes.values());
         }
 
-        let permit = replacement.witnesses.permit(&table);
-        replacement.is_height_new |= permit == Permit::AnySeal;
+        let permit = replacement.witnesses.compute_permit(&table);
+        replacement.is_height_new |= permit == VotingPermit::AnySeal;
         self.replacement = Some(replacement);
-        self.rounds.set_permit(self.restricted().map(|_| permit));
+        self.rounds.set_permit(self.restricting_replacement().map(|_| permit));
     }
 
     /// Ends the wait and the restrictions of a replacement, at the risk of a fork. Returns whether there were any.
     pub(crate) fn accept_fork_risk(&mut self) -> bool {
-        let is_restricted = self.is_restricted();
+        let is_restricted = self.is_voting_restricted();
         if let Some(replacement) = &mut self.replacement {
             replacement.is_risk_accepted |= is_restricted;
         }
@@ -147,13 +147,13 @@ impl OpenHeight {
     }
 
     /// Whether this node may vote only for some seals, or not yet.
-    pub(crate) fn is_restricted(&self) -> bool {
-        self.restricted().is_some()
+    pub(crate) fn is_voting_restricted(&self) -> bool {
+        self.restricting_replacement().is_some()
     }
 
     /// Whether this node may not vote until more witnesses have responded.
     pub(crate) fn lacks_witnesses(&self) -> bool {
-        self.restricted().is_some_and(|replacement| {
+        self.restricting_replacement().is_some_and(|replacement| {
             !replacement.witnesses.are_enough(&self.witness_table(replacement))
         })
     }
@@ -161,20 +161,20 @@ impl OpenHeight {
     /// The nodes that a replacement waits for, if the next seal cannot be made without them or a person's consent. The list is empty if
     /// no node can help.
     pub(crate) fn awaited_witnesses(&self) -> Option<Vec<RawKey>> {
-        let replacement = self.restricted()?;
+        let replacement = self.restricting_replacement()?;
         if !self.lacks_witnesses() && !self.rounds.is_blocked(replacement.witnesses.newest_lock()) {
             return None;
         }
 
-        let mut awaited = replacement.witnesses.awaited(&self.witness_table(replacement));
+        let mut awaited = replacement.witnesses.awaited_nodes(&self.witness_table(replacement));
         awaited.retain(|node| *node != replacement.node);
         Some(awaited)
     }
 
     /// Whether this node needs a first response of a peer as a witness.
     pub(super) fn needs_witness(&self, peer: &RawKey) -> bool {
-        let is_unheard = |replacement: &Replacement| !replacement.witnesses.has(peer);
-        self.electorate.power.contains_key(peer) && self.restricted().is_some_and(is_unheard)
+        let is_unheard = |replacement: &NodeReplacementState| !replacement.witnesses.has_response_from(peer);
+        self.electorate.power.contains_key(peer) && self.restricting_replacement().is_some_and(is_unheard)
     }
 
     /// Records the response of a peer as that of a witness, before its messages are recorded. Returns whether it says anything new.
@@ -188,12 +188,12 @@ impl OpenHeight {
         // A response leaves out what this node had at the request. Some of that may have been dropped since.
         let peer_marks: BTreeSet<u64> = response.marks().collect_tree();
         let known_marks: BTreeSet<u64> =
-            self.marks().chain(response.marks_of_contents()).collect_tree();
+            self.marks().chain(response.enclosed_fingerprints()).collect_tree();
         if !peer_marks.is_subset(&known_marks) {
             return false;
         }
 
-        let Some(Replacement { witnesses, .. }) = &mut self.replacement else { return false };
+        let Some(NodeReplacementState { witnesses, .. }) = &mut self.replacement else { return false };
         let before = witnesses.clone();
         let votes = self.votes.values().chain(&response.votes);
         record_response(witnesses, peer, votes.filter(|vote| peer_marks.contains(&vote.mark())));
@@ -201,30 +201,30 @@ impl OpenHeight {
     }
 
     /// The state of a replacement, if the forgotten votes can fork the page and no person has accepted that.
-    fn restricted(&self) -> Option<&Replacement> {
+    fn restricting_replacement(&self) -> Option<&NodeReplacementState> {
         let replacement = self.replacement.as_ref().filter(|known| !known.is_risk_accepted)?;
-        let is_restored_at_risk = replacement.is_restored() && self.could_fork();
+        let is_restored_at_risk = replacement.is_restored() && self.could_fork_before_restore();
 
         // A node that responds is not lost, or protects the page itself after its restore. Then only the moved seats can vote twice.
         let Electorate { quorum, total, .. } = self.electorate;
         let is_at_risk = |node: &RawKey| {
-            !replacement.witnesses.has(node)
-                || Risk::with_power(self.moved_power(node), quorum, total) >= Some(Risk::Fork)
+            !replacement.witnesses.has_response_from(node)
+                || SingleNodeRisk::for_power(self.power_taken_over_from(node), quorum, total) >= Some(SingleNodeRisk::Fork)
         };
         (is_restored_at_risk || replacement.lost_nodes.iter().any(is_at_risk))
             .then_some(replacement)
     }
 
     /// Whether this node's key had the power to complete two seals before a restore. Its seats may have changed since.
-    fn could_fork(&self) -> bool {
-        self.sealed_power.is_some_and(|power| self.can_fork(power))
-            || self.can_fork(self.own_power())
+    fn could_fork_before_restore(&self) -> bool {
+        self.sealed_power.is_some_and(|power| self.can_fork_with_power(power))
+            || self.can_fork_with_power(self.own_power())
     }
 
     /// Whether a node with this power can complete two seals. Nothing can remind a node that has sealed alone.
-    fn can_fork(&self, power: u64) -> bool {
+    fn can_fork_with_power(&self, power: u64) -> bool {
         let Electorate { quorum, total, .. } = self.electorate;
-        Risk::with_power(power, quorum, total) == Some(Risk::Fork)
+        SingleNodeRisk::for_power(power, quorum, total) == Some(SingleNodeRisk::Fork)
     }
 
     /// The nodes from which this node has taken over a seat, and that could complete two seals.
@@ -235,17 +235,17 @@ impl OpenHeight {
             own_seats.filter_map(|seat| seat.sealed_node).collect_tree();
 
         let former_power =
-            |node: &RawKey| self.moved_power(node) + self.electorate.power.get(node).unwrap_or(&0);
-        replaced.into_iter().filter(|node| self.can_fork(former_power(node))).collect()
+            |node: &RawKey| self.power_taken_over_from(node) + self.electorate.power.get(node).unwrap_or(&0);
+        replaced.into_iter().filter(|node| self.can_fork_with_power(former_power(node))).collect()
     }
 
     /// The power of the seats that have been taken over from a node.
-    fn moved_power(&self, node: &RawKey) -> u64 {
+    fn power_taken_over_from(&self, node: &RawKey) -> u64 {
         let seats = self.rounds.moved_seats().iter().filter(|seat| seat.sealed_node == Some(*node));
         seats.map(|seat| seat.power).sum()
     }
 
-    fn witness_table(&self, replacement: &Replacement) -> WitnessTable {
+    fn witness_table(&self, replacement: &NodeReplacementState) -> WitnessTable {
         // A lost node that responds has been restored.
         let is_lost = |node: &RawKey| {
             replacement.lost_nodes.contains(node)
@@ -278,5 +278,5 @@ fn record_response<'v>(
         newest_round = vote.round.max(newest_round);
         own_votes.extend(vote.vote().filter(|_| vote.node == node));
     }
-    witnesses.record(node, &own_votes, newest_round);
+    witnesses.record_response(node, &own_votes, newest_round);
 }

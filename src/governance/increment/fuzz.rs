@@ -4,10 +4,10 @@ use super::*;
 
 /// The bytes are the file's record, because no changed file would get past its hash. A record has only one encoding.
 pub(crate) fn run(bytes: &[u8]) {
-    let Ok(file) = bundle::write([(KIND, bytes)]) else { return };
-    let Ok(increment) = Increment::read(&file) else { return };
+    let Ok(file) = bundle::write([(RECORD_KIND, bytes)]) else { return };
+    let Ok(increment) = IncrementalBundle::decode(&file) else { return };
 
-    assert_eq!(increment.write(), Some(file));
+    assert_eq!(increment.encode(), Some(file));
     drop(increment.verify(&KnownKeys::default()));
 }
 
@@ -32,11 +32,11 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let vote = Vote { round: 0, step: Step::Prevote, seal: None };
     messages.votes.push(SignedVote::sign(&place, &vote, &key));
 
-    vec![codec::encode(&Increment {
+    vec![codec::encode(&IncrementalBundle {
         since: 2,
         writer: node,
         time: Timestamp(1),
-        visits: vec![Visit { node, height: 2, time: Timestamp(1) }],
+        visits: vec![BundleVisit { node, height: 2, time: Timestamp(1) }],
         seals: Vec::new(),
         open: vec![Rdata(presence.unwrap().bytes().into())],
         messages,

@@ -420,6 +420,6 @@ proptest! {
     #[test]
     fn a_part_is_rounded_down_to_the_unit(balance in 0..TOTAL_POWER_MAX * UNITS, bp in 0u16..=10_000) {
         let exact = u128::from(balance) * u128::from(bp) / 10_000;
-        prop_assert_eq!(u128::from(part(balance, bp)), exact);
+        prop_assert_eq!(u128::from(apply_basis_points(balance, bp)), exact);
     }
 }

@@ -7,7 +7,7 @@ use crate::limits::LENDING_HOPS_MAX;
 
 /// The way of one lender's own power. Amounts are in units.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Trace {
+pub(crate) struct LentPowerTrace {
     /// The participants who keep a part, because they have cast a ballot or do not lend.
     pub ends: BTreeMap<u32, u64>,
     /// The lender, and the delegates who pass a part on.
@@ -22,16 +22,16 @@ impl Lending {
     }
 
     /// Follows the own power of `who`. Rounding can differ from a tally by a few units.
-    pub(crate) fn trace(&self, who: u32, has_cast: impl Fn(u32) -> bool) -> Trace {
-        let mut trace = Trace::default();
-        let mut moving = BTreeMap::from([(who, self.own(who))]);
+    pub(crate) fn trace_power(&self, who: u32, has_cast: impl Fn(u32) -> bool) -> LentPowerTrace {
+        let mut trace = LentPowerTrace::default();
+        let mut moving = BTreeMap::from([(who, self.own_power(who))]);
 
         for _ in 0..LENDING_HOPS_MAX {
             for (from, balance) in std::mem::take(&mut moving) {
                 let Some(rows) = self.rows.get(&from) else { continue };
                 trace.passed.insert(from);
 
-                for (to, share) in rows.shares(balance).filter(|(_, share)| *share > 0) {
+                for (to, share) in rows.split_among_delegates(balance).filter(|(_, share)| *share > 0) {
                     let keeps = has_cast(to) || !self.rows.contains_key(&to);
                     let place = if keeps { &mut trace.ends } else { &mut moving };
                     *place.entry(to).or_default() += share;
@@ -44,7 +44,7 @@ impl Lending {
     }
 
     /// At most `most` circles that can be reached from `starts`, each in the order in which its members lend.
-    pub(crate) fn circles(&self, starts: impl Iterator<Item = u32>, most: usize) -> Vec<Vec<u32>> {
+    pub(crate) fn find_cycles(&self, starts: impl Iterator<Item = u32>, most: usize) -> Vec<Vec<u32>> {
         let mut circles = Vec::new();
         // The place of each visited participant on the path. `None` once the search has left it.
         let mut places: BTreeMap<u32, Option<usize>> = BTreeMap::new();
@@ -92,8 +92,8 @@ impl Flow {
     pub(crate) fn waiting_delegates(&self, lending: &Lending) -> Vec<(u32, Absorbed)> {
         let waiting = lending.arrivals.keys().filter(|who| !self.casters.contains_key(*who));
         let powers = waiting.map(|who| {
-            let lent = self.arrivals(lending, *who).iter().sum();
-            (*who, Absorbed { own: lending.own(*who), lent })
+            let lent = self.incoming_power(lending, *who).iter().sum();
+            (*who, Absorbed { own: lending.own_power(*who), lent })
         });
         powers.filter(|(_, power)| power.lent > 0).collect()
     }
@@ -117,12 +117,12 @@ mod tests {
     fn power_ends_with_the_first_who_keeps_it() {
         let lending = lending(4, &[(0, &[(1, 6000), (2, 3000)]), (1, &[(3, 10_000)])]);
 
-        let trace = lending.trace(0, |_| false);
+        let trace = lending.trace_power(0, |_| false);
         assert_eq!(trace.ends, BTreeMap::from([(2, 300_000), (3, 600_000)]));
         assert_eq!(trace.passed, BTreeSet::from([0, 1]));
         assert_eq!(trace.stranded, 0);
 
-        let trace = lending.trace(0, |who| who == 1);
+        let trace = lending.trace_power(0, |who| who == 1);
         assert_eq!(trace.ends, BTreeMap::from([(1, 600_000), (2, 300_000)]));
     }
 
@@ -131,10 +131,10 @@ mod tests {
         let all = 10_000;
         let lending = lending(4, &[(0, &[(1, all)]), (1, &[(2, all)]), (2, &[(1, all)])]);
 
-        let trace = lending.trace(0, |_| false);
+        let trace = lending.trace_power(0, |_| false);
         assert!(trace.ends.is_empty());
         assert_eq!(trace.stranded, 1_000_000);
-        assert_eq!(lending.circles(0..4, 5), [[1, 2]]);
+        assert_eq!(lending.find_cycles(0..4, 5), [[1, 2]]);
     }
 
     #[test]
@@ -144,9 +144,9 @@ mod tests {
         let lending = lending(10, &loans);
 
         for who in 0..9 {
-            let arrives = !lending.trace(who, |_| false).ends.is_empty();
+            let arrives = !lending.trace_power(who, |_| false).ends.is_empty();
             assert_eq!(arrives, who > 0);
         }
-        assert!(lending.circles(0..10, 5).is_empty());
+        assert!(lending.find_cycles(0..10, 5).is_empty());
     }
 }

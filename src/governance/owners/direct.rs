@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{OwnerRecord, is_within, recorded_name};
+use super::{OwnerRecord, is_at_or_below, owned_name_for_record};
 use crate::{
     governance::{
         Governance, Proposal, State,
         operation::{Change, Register, Track},
-        petition::citation::Citation,
+        petition::citation::RequestCitation,
     },
     id::Id,
     key::PublicKey,
@@ -17,7 +17,7 @@ use crate::{
 
 /// The change of an owner's record that belongs to a change of the owned name.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Companion {
+pub struct OwnerRecordChange {
     pub id: Id,
     pub name: Owner,
     pub before: Option<PublicKey>,
@@ -29,15 +29,15 @@ pub struct Companion {
 }
 
 /// Whether a change of a name ends the record of its owner: it removes the name, or uses a removed name again.
-pub(crate) fn ends_record(had_records: bool, has_records: bool, is_original: bool) -> bool {
+pub(crate) fn ends_owner_record(had_records: bool, has_records: bool, is_original: bool) -> bool {
     if had_records { !has_records } else { has_records && !is_original }
 }
 
 /// The record of an owner that a zone file or a revert writes. Its date never goes back, and only a request renews its state.
-pub(crate) fn rewritten(before: &[RecordSet], after: Vec<RecordSet>) -> Vec<RecordSet> {
-    match (OwnerRecord::read(before), OwnerRecord::read(&after)) {
+pub(crate) fn rewrite_owner_record(before: &[RecordSet], after: Vec<RecordSet>) -> Vec<RecordSet> {
+    match (OwnerRecord::from_record_sets(before), OwnerRecord::from_record_sets(&after)) {
         (Some(old), Some(new)) if old.key != new.key => {
-            OwnerRecord { date: old.date.max(new.date), ..OwnerRecord::bare(new.key) }.sets()
+            OwnerRecord { date: old.date.max(new.date), ..OwnerRecord::from_key(new.key) }.to_record_sets()
         }
         (Some(old), Some(new)) if new.date <= old.date => before.to_vec(),
         _ => after,
@@ -48,7 +48,7 @@ pub(crate) fn rewritten(before: &[RecordSet], after: Vec<RecordSet>) -> Vec<Reco
 ///
 /// A proposer cannot hide another change in this way. A companion only removes the owner of a name that is removed or unused,
 /// records the cited requester of a new name, or renews the record of the same owner.
-pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion> {
+pub(crate) fn find_owner_record_changes(page: &Governance, operations: &[Id]) -> Vec<OwnerRecordChange> {
     let name_of = |proposal: &Proposal| match proposal.register() {
         Register::Entry(name) => Some(name),
         Register::Roster => None,
@@ -65,9 +65,9 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
     let companion = |record: &Proposal| {
         let id = record.statement().id();
         let at = name_of(record)?;
-        let name = recorded_name(&at)?;
+        let name = owned_name_for_record(&at)?;
         let sets = record.sets()?;
-        let records = [page.ratified(&at).0.as_slice(), sets.as_slice()].map(OwnerRecord::read);
+        let records = [page.ratified(&at).0.as_slice(), sets.as_slice()].map(OwnerRecord::from_record_sets);
         let [before, after] = records.each_ref().map(|record| Some(record.as_ref()?.key));
         let [old_date, new_date] = records.map(|record| Some(record?.date));
         let is_ratified = page.state(record) == State::Ratified;
@@ -79,17 +79,17 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
                 None => {
                     sets.is_empty()
                         && *changed == name
-                        && (removes(change) || is_unused || is_with_it)
+                        && (removes_name(change) || is_unused || is_with_it)
                 }
                 // An earlier date would let old requests be replayed.
                 Some(_) if before == after => old_date <= new_date,
                 Some(_) => {
                     *changed == name
                         && is_unused
-                        && requester(change).is_none_or(|key| after == Some(key))
+                        && cited_requester(change).is_none_or(|key| after == Some(key))
                 }
             };
-            is_harmless && is_within(changed, &name) && are_together(page, change, record)
+            is_harmless && is_at_or_below(changed, &name) && are_proposed_together(page, change, record)
         };
         if named.contains(&id) {
             return None;
@@ -97,12 +97,12 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
 
         let (main, _) = voted.iter().find(|voted| belongs(voted))?;
         let can_pass_alone = main.operation().change.track() == Track::Two;
-        Some(Companion { id, name, before, after, can_pass_alone })
+        Some(OwnerRecordChange { id, name, before, after, can_pass_alone })
     };
     page.proposals().filter_map(companion).collect()
 }
 
-fn removes(proposal: &Proposal) -> bool {
+fn removes_name(proposal: &Proposal) -> bool {
     match &proposal.operation().change {
         Change::SetEntry(set) => set.sets.is_empty(),
         Change::SetLink(link) => link.page.is_empty(),
@@ -111,16 +111,16 @@ fn removes(proposal: &Proposal) -> bool {
 }
 
 /// The requester whom the proposer's ballot cites.
-fn requester(proposal: &Proposal) -> Option<PublicKey> {
-    let ballot = proposal.cast_of(&proposal.statement().author())?.ballot.as_ballot()?;
-    Some(Citation::read(&ballot.reason)?.0.requester)
+fn cited_requester(proposal: &Proposal) -> Option<PublicKey> {
+    let ballot = proposal.vote_by(&proposal.statement().author())?.ballot.as_ballot()?;
+    Some(RequestCitation::parse_ballot_reason(&ballot.reason)?.0.requester)
 }
 
 /// Whether one author proposed two operations together: in one batch, or with one ballot.
-fn are_together(page: &Governance, one: &Proposal, other: &Proposal) -> bool {
+fn are_proposed_together(page: &Governance, one: &Proposal, other: &Proposal) -> bool {
     let author = one.statement().author();
     let batches = |proposal: &Proposal| page.batches_of.get(&proposal.statement().id());
-    let ballot = |proposal: &Proposal| proposal.cast_of(&author).map(|cast| cast.ballot.id());
+    let ballot = |proposal: &Proposal| proposal.vote_by(&author).map(|cast| cast.ballot.id());
     let shares_batch = batches(one)
         .zip(batches(other))
         .is_some_and(|(these, those)| these.iter().any(|batch| those.contains(batch)));

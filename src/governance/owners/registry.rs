@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{LABEL, OwnerRecord, Standing, is_within, record_name, recorded_name, upwards};
+use super::{OWNERS_LABEL, OwnerRecord, AuthorRelation, is_at_or_below, owner_record_name, owned_name_for_record, name_and_ancestors};
 use crate::{
     governance::{
         Governance, State,
@@ -25,10 +25,10 @@ use crate::{
 
 /// The ratified entries above and below some names, the records of their owners, and the undecided changes of these entries.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Registry {
+pub struct OwnerRegistry {
     pub(crate) page: Id,
     pub(crate) name: Name,
-    /// By [`path`], so that the names below a name follow it. Deleted entries are included.
+    /// By [`reversed_labels`], so that the names below a name follow it. Deleted entries are included.
     entries: BTreeMap<Vec<u8>, SetEntry>,
     /// In the order of their ids.
     pub(crate) open: Vec<OpenChange>,
@@ -57,13 +57,13 @@ pub(crate) struct OpenChange {
 
 /// A name that has an owner.
 #[derive(Clone, Debug)]
-pub(super) struct Holding {
+pub(super) struct OwnedName {
     pub name: Owner,
     pub record: OwnerRecord,
 }
 
 /// The labels of a name from right to left, in wire form.
-fn path(name: &Owner) -> Vec<u8> {
+fn reversed_labels(name: &Owner) -> Vec<u8> {
     let with_length = |label: &[u8]| [&[label.len() as u8], label].concat();
     name.labels().rev().flat_map(with_length).collect()
 }
@@ -84,22 +84,22 @@ fn is_below_any(mut wire: &[u8], tops: &HashSet<Vec<u8>>) -> bool {
     false
 }
 
-impl Registry {
+impl OwnerRegistry {
     /// Reads what decides about requests for these names. It walks the page once, so pass all names together.
-    pub(crate) fn around<'a>(
+    pub(crate) fn load_for_names<'a>(
         page: &Governance,
         names: impl IntoIterator<Item = &'a Owner>,
-    ) -> Registry {
+    ) -> OwnerRegistry {
         let id = page.page().id();
         let page_name = page.page().name();
         let mut wanted = BTreeSet::new();
         let mut tops = HashSet::new();
         for asked in names {
             wanted.insert(asked.clone());
-            let name = recorded_name(asked).unwrap_or_else(|| asked.clone());
+            let name = owned_name_for_record(asked).unwrap_or_else(|| asked.clone());
             let mut top = name.clone();
-            for above in upwards(&name) {
-                if let Some(record) = record_name(&above, page_name) {
+            for above in name_and_ancestors(&name) {
+                if let Some(record) = owner_record_name(&above, page_name) {
                     if !page.ratified(&record).0.is_empty() {
                         top = above.clone();
                     }
@@ -108,7 +108,7 @@ impl Registry {
                 wanted.insert(above);
             }
             if !top.is_apex() {
-                tops.extend([top.wire().to_vec(), [top.wire(), LABEL].concat()]);
+                tops.extend([top.wire().to_vec(), [top.wire(), OWNERS_LABEL].concat()]);
             }
         }
         if !tops.is_empty() {
@@ -149,120 +149,120 @@ impl Registry {
         let entry = |owner: Owner| {
             let parent = page.version(&Register::Entry(owner.clone()));
             let sets = page.ratified(&owner).0.into_vec();
-            (path(&owner), SetEntry { owner, parent, sets })
+            (reversed_labels(&owner), SetEntry { owner, parent, sets })
         };
         let entries = wanted.into_iter().map(entry).collect_tree();
-        Registry { page: id, name: page_name.clone(), entries, open }
+        OwnerRegistry { page: id, name: page_name.clone(), entries, open }
     }
 
     /// The standing of a request with these parts. `None` without parts.
-    pub(crate) fn standing_of<'a>(
+    pub(crate) fn relation_for_request<'a>(
         &self,
         parts: impl IntoIterator<Item = &'a Petition>,
-    ) -> Option<Standing> {
-        parts.into_iter().map(|part| self.standing(part)).max()
+    ) -> Option<AuthorRelation> {
+        parts.into_iter().map(|part| self.relation_for_petition(part)).max()
     }
 
     /// The standing of one petition.
-    pub(crate) fn standing(&self, petition: &Petition) -> Standing {
+    pub(crate) fn relation_for_petition(&self, petition: &Petition) -> AuthorRelation {
         let asking = petition.asking();
         let author = petition.author();
-        let is_new = |held: &Holding| asking.created > held.record.date.0;
-        if let Some(name) = recorded_name(&asking.owner) {
-            let held = self.holding(&name);
+        let is_new = |held: &OwnedName| asking.created > held.record.date.0;
+        if let Some(name) = owned_name_for_record(&asking.owner) {
+            let held = self.find_owned_ancestor(&name);
             let held = held.filter(|held| held.name == name && held.record.key == author);
-            let heir = OwnerRecord::read(&asking.sets).map(|record| record.key);
+            let heir = OwnerRecord::from_record_sets(&asking.sets).map(|record| record.key);
             return match (held, heir.filter(|heir| *heir != author)) {
-                (Some(held), _) if !is_new(&held) => Standing::Outdated,
-                (Some(_), None) if asking.sets.is_empty() => Standing::GivesUp,
-                (Some(_), Some(heir)) if asking.sets.len() == 1 => Standing::HandsOver(heir),
-                _ => Standing::WritesOwner,
+                (Some(held), _) if !is_new(&held) => AuthorRelation::Outdated,
+                (Some(_), None) if asking.sets.is_empty() => AuthorRelation::GivesUp,
+                (Some(_), Some(heir)) if asking.sets.len() == 1 => AuthorRelation::HandsOver(heir),
+                _ => AuthorRelation::WritesOwner,
             };
         }
-        match self.holding(&asking.owner) {
-            Some(held) if held.record.key != author => Standing::NotFromOwner(held.record.key),
-            Some(held) if is_new(&held) => Standing::FromOwner,
-            Some(_) => Standing::Outdated,
-            None => self.standing_without_owner(&asking.owner, &author),
+        match self.find_owned_ancestor(&asking.owner) {
+            Some(held) if held.record.key != author => AuthorRelation::NotFromOwner(held.record.key),
+            Some(held) if is_new(&held) => AuthorRelation::FromOwner,
+            Some(_) => AuthorRelation::Outdated,
+            None => self.relation_for_unowned_name(&asking.owner, &author),
         }
     }
 
-    fn standing_without_owner(&self, name: &Owner, author: &PublicKey) -> Standing {
-        if record_name(name, &self.name).is_none()
+    fn relation_for_unowned_name(&self, name: &Owner, author: &PublicKey) -> AuthorRelation {
+        if owner_record_name(name, &self.name).is_none()
             || affects_apex(name)
-            || self.holdings_below(name).any(|held| held.record.key != *author)
+            || self.owned_names_below(name).any(|held| held.record.key != *author)
         {
-            return Standing::CannotBeOwned;
+            return AuthorRelation::CannotBeOwned;
         }
-        let mut used = self.below(name).filter(|entry| !entry.sets.is_empty());
-        if used.any(|entry| self.holding(&entry.owner).is_none())
-            || upwards(name).any(|above| !self.sets(&above).is_empty())
+        let mut used = self.entries_at_or_below(name).filter(|entry| !entry.sets.is_empty());
+        if used.any(|entry| self.find_owned_ancestor(&entry.owner).is_none())
+            || name_and_ancestors(name).any(|above| !self.record_sets(&above).is_empty())
         {
-            return Standing::Unowned;
+            return AuthorRelation::Unowned;
         }
-        Standing::Free
+        AuthorRelation::Free
     }
 
     /// The highest owned name at or above a name. A name above another person's name has no owner.
-    pub(super) fn holding(&self, name: &Owner) -> Option<Holding> {
-        let recorded: Vec<Holding> = upwards(name).filter_map(|name| self.recorded(name)).collect();
+    pub(super) fn find_owned_ancestor(&self, name: &Owner) -> Option<OwnedName> {
+        let recorded: Vec<OwnedName> = name_and_ancestors(name).filter_map(|name| self.find_exact_owned_name(name)).collect();
         recorded.into_iter().rev().find(|held| {
-            self.holdings_below(&held.name).all(|below| below.record.key == held.record.key)
+            self.owned_names_below(&held.name).all(|below| below.record.key == held.record.key)
         })
     }
 
     /// The record of exactly this name. It does not count if the name was deleted without it, as version 0.3 does.
-    fn recorded(&self, name: Owner) -> Option<Holding> {
-        let record = OwnerRecord::read(self.sets(&record_name(&name, &self.name)?))?;
-        let is_deleted = self.sets(&name).is_empty() && !self.is_original(&name);
-        (!is_deleted).then_some(Holding { name, record })
+    fn find_exact_owned_name(&self, name: Owner) -> Option<OwnedName> {
+        let record = OwnerRecord::from_record_sets(self.record_sets(&owner_record_name(&name, &self.name)?))?;
+        let is_deleted = self.record_sets(&name).is_empty() && !self.is_unchanged_since_genesis(&name);
+        (!is_deleted).then_some(OwnedName { name, record })
     }
 
-    fn holdings_below(&self, name: &Owner) -> impl Iterator<Item = Holding> {
-        self.records_below(name).filter_map(|entry| self.recorded(recorded_name(&entry.owner)?))
+    fn owned_names_below(&self, name: &Owner) -> impl Iterator<Item = OwnedName> {
+        self.owner_records_below(name).filter_map(|entry| self.find_exact_owned_name(owned_name_for_record(&entry.owner)?))
     }
 
     /// The entries that record the owners of the names below a name.
-    pub(super) fn records_below(&self, name: &Owner) -> impl Iterator<Item = &SetEntry> {
-        let own = [LABEL, &path(name)].concat();
-        self.within(own.clone()).filter(move |entry| path(&entry.owner) != own)
+    pub(super) fn owner_records_below(&self, name: &Owner) -> impl Iterator<Item = &SetEntry> {
+        let own = [OWNERS_LABEL, &reversed_labels(name)].concat();
+        self.entries_with_prefix(own.clone()).filter(move |entry| reversed_labels(&entry.owner) != own)
     }
 
     /// The entries at and below a name.
-    pub(super) fn below(&self, name: &Owner) -> impl Iterator<Item = &SetEntry> {
-        self.within(path(name))
+    pub(super) fn entries_at_or_below(&self, name: &Owner) -> impl Iterator<Item = &SetEntry> {
+        self.entries_with_prefix(reversed_labels(name))
     }
 
-    fn within(&self, top: Vec<u8>) -> impl Iterator<Item = &SetEntry> {
+    fn entries_with_prefix(&self, top: Vec<u8>) -> impl Iterator<Item = &SetEntry> {
         let later = self.entries.range(top.clone()..);
         later.take_while(move |(path, _)| path.starts_with(&top)).map(|(_, entry)| entry)
     }
 
     /// The present records at a name.
-    pub(crate) fn sets(&self, name: &Owner) -> &[RecordSet] {
-        self.entries.get(&path(name)).map_or(&[], |entry| &entry.sets)
+    pub(crate) fn record_sets(&self, name: &Owner) -> &[RecordSet] {
+        self.entries.get(&reversed_labels(name)).map_or(&[], |entry| &entry.sets)
     }
 
     /// The version on which a change of a name is made.
     pub(super) fn version(&self, name: &Owner) -> Id {
-        let entry = self.entries.get(&path(name));
+        let entry = self.entries.get(&reversed_labels(name));
         entry.map_or_else(|| origin_version(&self.page, name), |entry| entry.parent)
     }
 
     /// Whether no operation has ever changed a name.
-    pub(super) fn is_original(&self, name: &Owner) -> bool {
+    pub(super) fn is_unchanged_since_genesis(&self, name: &Owner) -> bool {
         self.version(name) == origin_version(&self.page, name)
     }
 
     /// Replaces the records at a name, and returns the earlier records. The version stays.
-    pub(super) fn put(&mut self, name: &Owner, sets: Vec<RecordSet>) -> Vec<RecordSet> {
+    pub(super) fn replace_record_sets(&mut self, name: &Owner, sets: Vec<RecordSet>) -> Vec<RecordSet> {
         let empty = SetEntry { owner: name.clone(), parent: self.version(name), sets: Vec::new() };
-        std::mem::replace(&mut self.entries.entry(path(name)).or_insert(empty).sets, sets)
+        std::mem::replace(&mut self.entries.entry(reversed_labels(name)).or_insert(empty).sets, sets)
     }
 
     /// The digest of all records at and below a name.
-    pub(super) fn state(&self, name: &Owner) -> u128 {
-        let used = self.below(name).filter(|entry| !entry.sets.is_empty());
+    pub(super) fn subtree_digest(&self, name: &Owner) -> u128 {
+        let used = self.entries_at_or_below(name).filter(|entry| !entry.sets.is_empty());
         let used: Vec<(&Owner, &Vec<RecordSet>)> =
             used.map(|entry| (&entry.owner, &entry.sets)).collect();
         let hash = Id::hash(&[b"djdns/1/owned/", &codec::encode(&used)]);
@@ -270,28 +270,28 @@ impl Registry {
     }
 
     /// Whether a name is as its owner's last request left it, or as the page was founded.
-    pub(super) fn is_untouched(&self, held: &Holding) -> bool {
+    pub(super) fn is_as_owner_left_it(&self, held: &OwnedName) -> bool {
         let Some(state) = held.record.state else {
-            let record = record_name(&held.name, &self.name);
+            let record = owner_record_name(&held.name, &self.name);
             return held.record.date.0 == 0
-                && record.is_some_and(|record| self.is_original(&record))
-                && self.below(&held.name).all(|entry| self.is_original(&entry.owner));
+                && record.is_some_and(|record| self.is_unchanged_since_genesis(&record))
+                && self.entries_at_or_below(&held.name).all(|entry| self.is_unchanged_since_genesis(&entry.owner));
         };
-        state == self.state(&held.name)
+        state == self.subtree_digest(&held.name)
     }
 
     /// The open operation with the smallest id that makes exactly this change.
     ///
     /// An operation with rejections comes first, also if it was given up. A new operation would start without them.
-    pub(crate) fn equal_open(&self, change: &SetEntry) -> Option<&OpenChange> {
-        let equal = || self.open.iter().filter(|open| open.makes(change));
+    pub(crate) fn find_equal_open_change(&self, change: &SetEntry) -> Option<&OpenChange> {
+        let equal = || self.open.iter().filter(|open| open.makes_same_change(change));
         equal().find(|open| open.is_disputed).or_else(|| equal().find(|open| open.is_alive))
     }
 
     /// The defeated operation that gives a name the records that this key requests.
     ///
     /// Voters who have denied the name to another key have decided nothing about this key.
-    pub(crate) fn defeated(
+    pub(crate) fn find_defeated_grant(
         &self,
         name: &Owner,
         sets: &[RecordSet],
@@ -304,8 +304,8 @@ impl Registry {
 
         let mut denied = Vec::new();
         for open in defeated() {
-            if recorded_name(&open.name).is_some_and(|owned| is_within(name, &owned)) {
-                denied.extend(open.sets.as_deref().and_then(OwnerRecord::read).map(|record| record.key));
+            if owned_name_for_record(&open.name).is_some_and(|owned| is_at_or_below(name, &owned)) {
+                denied.extend(open.sets.as_deref().and_then(OwnerRecord::from_record_sets).map(|record| record.key));
             }
         }
         (denied.is_empty() || denied.contains(requester)).then_some(proposal.id)
@@ -314,12 +314,12 @@ impl Registry {
     /// Open operations of one author that make exactly these changes. Of several authors, the smallest id for the first change decides.
     ///
     /// Votes for operations of different authors could ratify one half of a request, and leave the other half open for good.
-    pub(crate) fn equal_proposal(&self, changes: &[SetEntry]) -> Option<Vec<&OpenChange>> {
+    pub(crate) fn find_equal_proposal(&self, changes: &[SetEntry]) -> Option<Vec<&OpenChange>> {
         let alive = || self.open.iter().filter(|open| open.is_alive);
         let first = changes.first()?;
-        alive().filter(|open| open.makes(first)).find_map(|candidate| {
+        alive().filter(|open| open.makes_same_change(first)).find_map(|candidate| {
             let of_author = |change: &SetEntry| {
-                alive().find(|open| open.author == candidate.author && open.makes(change))
+                alive().find(|open| open.author == candidate.author && open.makes_same_change(change))
             };
             changes.iter().map(of_author).collect()
         })
@@ -327,7 +327,7 @@ impl Registry {
 }
 
 impl OpenChange {
-    pub(super) fn makes(&self, change: &SetEntry) -> bool {
+    pub(super) fn makes_same_change(&self, change: &SetEntry) -> bool {
         self.name == change.owner && self.sets.as_ref() == Some(&change.sets)
     }
 }

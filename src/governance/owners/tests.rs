@@ -1,8 +1,8 @@
 //! Tests of owners on a page of five moderators, of whom two decide.
 
 use super::{
-    plan::{Granted, Obstacle, Plan, Verified},
-    rule::{Approvals, Decision, Reason, Rule},
+    plan::{GrantedRequest, RequestSkipReason, GrantBatchPlan, VerifiedRequest},
+    rule::{AutoApprovalLog, AutoApprovalDecision, ManualReviewReason, AutoApprovalRule},
     *,
 };
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
         operation::{Change, Operation, SetEntry, SetLink},
         petition::{
             edit::Edit,
-            request::{self, Wanted},
+            request::{self, RequestedEntry},
         },
         statement::{Body, Statement},
     },
@@ -82,36 +82,36 @@ impl Club {
     }
 
     fn owner(&self, of: &str) -> Option<PublicKey> {
-        recorded_key(&self.page, &name(of))
+        nearest_owner_key(&self.page, &name(of))
     }
 
     /// A request that gives these names exactly these records.
-    fn ask(&self, by: u8, date: u64, lines: &str) -> Verified {
-        let wanted = |(owner, sets): (Owner, Vec<RecordSet>)| Wanted {
-            edit: Edit::between(&self.sets(&owner), &sets, false),
+    fn ask(&self, by: u8, date: u64, lines: &str) -> VerifiedRequest {
+        let wanted = |(owner, sets): (Owner, Vec<RecordSet>)| RequestedEntry {
+            edit: Edit::from_diff(&self.sets(&owner), &sets, false),
             owner,
             sets,
         };
-        let wanted: Vec<Wanted> = entries(lines).into_iter().map(wanted).collect();
-        let parts = request::sign(&self.page.page().id(), &key(by), date, "", &wanted).unwrap();
-        Verified::new(parts.into_iter().zip(wanted.into_iter().map(|entry| entry.edit)).collect())
+        let wanted: Vec<RequestedEntry> = entries(lines).into_iter().map(wanted).collect();
+        let parts = request::sign_petitions(&self.page.page().id(), &key(by), date, "", &wanted).unwrap();
+        VerifiedRequest::new(parts.into_iter().zip(wanted.into_iter().map(|entry| entry.edit)).collect())
             .unwrap()
     }
 
-    fn registry(&self, requests: &[Verified]) -> Registry {
-        Registry::around(&self.page, requests.iter().flat_map(Verified::names))
+    fn registry(&self, requests: &[VerifiedRequest]) -> OwnerRegistry {
+        OwnerRegistry::load_for_names(&self.page, requests.iter().flat_map(VerifiedRequest::names))
     }
 
-    fn standing(&self, request: &Verified) -> Standing {
+    fn standing(&self, request: &VerifiedRequest) -> AuthorRelation {
         let registry = self.registry(std::slice::from_ref(request));
-        registry.standing_of(request.parts.iter().map(|(part, _)| part)).unwrap()
+        registry.relation_for_request(request.parts.iter().map(|(part, _)| part)).unwrap()
     }
 
-    fn plan(&self, requests: &[Verified]) -> Plan {
-        plan::plan(&self.registry(requests), requests, usize::MAX)
+    fn plan(&self, requests: &[VerifiedRequest]) -> GrantBatchPlan {
+        plan::plan_batch(&self.registry(requests), requests, usize::MAX)
     }
 
-    fn obstacle(&self, request: Verified) -> Obstacle {
+    fn obstacle(&self, request: VerifiedRequest) -> RequestSkipReason {
         self.plan(&[request]).results.remove(0).unwrap_err()
     }
 
@@ -149,7 +149,7 @@ impl Club {
         self.vote(1, &ids, Choice::Approve);
     }
 
-    fn grant(&mut self, by: u8, date: u64, lines: &str) -> Verified {
+    fn grant(&mut self, by: u8, date: u64, lines: &str) -> VerifiedRequest {
         let request = self.ask(by, date, lines);
         let plan = self.plan(std::slice::from_ref(&request));
         assert!(plan.results[0].is_ok(), "{lines}: {:?}", plan.results);
@@ -173,27 +173,27 @@ impl Club {
     fn decide_with(
         &self,
         by: u8,
-        requests: &[Verified],
-        approvals: &Approvals,
+        requests: &[VerifiedRequest],
+        approvals: &AutoApprovalLog,
         now: Timestamp,
-    ) -> Vec<Decision> {
-        Rule { registry: &self.registry(requests), voter: public(by), now }
+    ) -> Vec<AutoApprovalDecision> {
+        AutoApprovalRule { registry: &self.registry(requests), voter: public(by), now }
             .decide(requests, approvals)
     }
 
-    fn decide(&self, by: u8, request: &Verified) -> Decision {
-        self.decide_with(by, std::slice::from_ref(request), &Approvals::default(), NOW).remove(0)
+    fn decide(&self, by: u8, request: &VerifiedRequest) -> AutoApprovalDecision {
+        self.decide_with(by, std::slice::from_ref(request), &AutoApprovalLog::default(), NOW).remove(0)
     }
 
-    fn remember(&self, request: &Verified, approvals: &mut Approvals) {
+    fn remember(&self, request: &VerifiedRequest, approvals: &mut AutoApprovalLog) {
         let registry = self.registry(std::slice::from_ref(request));
-        Rule { registry: &registry, voter: public(0), now: NOW }.remember(request, approvals);
+        AutoApprovalRule { registry: &registry, voter: public(0), now: NOW }.record_approval(request, approvals);
     }
 }
 
-fn approved(decision: Decision) -> (Vec<SetEntry>, bool) {
+fn approved(decision: AutoApprovalDecision) -> (Vec<SetEntry>, bool) {
     match decision {
-        Decision::Approve { changes, is_proposed } => (changes, is_proposed),
+        AutoApprovalDecision::Approve { changes, is_proposed } => (changes, is_proposed),
         other => panic!("{other:?}"),
     }
 }
@@ -203,27 +203,27 @@ fn each_name_has_its_standing() {
     let club = Club::new();
     let long = format!("{0}.{0}.{0}.{1} TXT a", "x".repeat(63), "x".repeat(50));
     for (by, lines, expect) in [
-        (ZOE, "shop TXT a", Standing::FromOwner),
-        (ZOE, "a.b.shop TXT a", Standing::FromOwner),
-        (EVE, "shop TXT a", Standing::NotFromOwner(public(ZOE))),
-        (EVE, "a.b.shop TXT a", Standing::NotFromOwner(public(ZOE))),
-        (EVE, "new TXT a|shop TXT a", Standing::NotFromOwner(public(ZOE))),
-        (EVE, "myshop TXT a", Standing::Free),
-        (ZOE, "zoe.users TXT a", Standing::Free),
-        (EVE, "users TXT a", Standing::Free),
-        (ZOE, "users TXT a", Standing::CannotBeOwned),
-        (ZOE, "@ TXT a", Standing::CannotBeOwned),
-        (ZOE, "* TXT a", Standing::CannotBeOwned),
-        (ZOE, "_acme-challenge TXT a", Standing::CannotBeOwned),
-        (ZOE, "mail._domainkey TXT a", Standing::CannotBeOwned),
-        (ZOE, "_dmarc.shop TXT a", Standing::FromOwner),
-        (ZOE, "bank TXT a|shop._owners", Standing::Free),
-        (ZOE, "bank TXT a|shop._owners TXT EVE", Standing::Free),
-        (ZOE, &long, Standing::CannotBeOwned),
-        (ZOE, "www TXT a", Standing::Unowned),
-        (ZOE, "a.www TXT a", Standing::Unowned),
-        (ZOE, "shop._owners TXT EVE", Standing::HandsOver(public(EVE))),
-        (ZOE, "shop._owners", Standing::GivesUp),
+        (ZOE, "shop TXT a", AuthorRelation::FromOwner),
+        (ZOE, "a.b.shop TXT a", AuthorRelation::FromOwner),
+        (EVE, "shop TXT a", AuthorRelation::NotFromOwner(public(ZOE))),
+        (EVE, "a.b.shop TXT a", AuthorRelation::NotFromOwner(public(ZOE))),
+        (EVE, "new TXT a|shop TXT a", AuthorRelation::NotFromOwner(public(ZOE))),
+        (EVE, "myshop TXT a", AuthorRelation::Free),
+        (ZOE, "zoe.users TXT a", AuthorRelation::Free),
+        (EVE, "users TXT a", AuthorRelation::Free),
+        (ZOE, "users TXT a", AuthorRelation::CannotBeOwned),
+        (ZOE, "@ TXT a", AuthorRelation::CannotBeOwned),
+        (ZOE, "* TXT a", AuthorRelation::CannotBeOwned),
+        (ZOE, "_acme-challenge TXT a", AuthorRelation::CannotBeOwned),
+        (ZOE, "mail._domainkey TXT a", AuthorRelation::CannotBeOwned),
+        (ZOE, "_dmarc.shop TXT a", AuthorRelation::FromOwner),
+        (ZOE, "bank TXT a|shop._owners", AuthorRelation::Free),
+        (ZOE, "bank TXT a|shop._owners TXT EVE", AuthorRelation::Free),
+        (ZOE, &long, AuthorRelation::CannotBeOwned),
+        (ZOE, "www TXT a", AuthorRelation::Unowned),
+        (ZOE, "a.www TXT a", AuthorRelation::Unowned),
+        (ZOE, "shop._owners TXT EVE", AuthorRelation::HandsOver(public(EVE))),
+        (ZOE, "shop._owners", AuthorRelation::GivesUp),
     ] {
         assert_eq!(club.standing(&club.ask(by, 5, lines)), expect, "{lines}");
     }
@@ -238,7 +238,7 @@ fn granting_a_free_name_records_its_owner() {
     club.grant(EVE, 5, "www.blog A 192.0.2.5|blog CNAME a.example.");
     assert_eq!(club.owner("www.blog"), Some(public(EVE)));
     assert!(club.sets(&name("www.blog._owners")).is_empty());
-    assert_eq!(OwnerRecord::read(&club.sets(&name("blog._owners"))).unwrap().date, Timestamp(5));
+    assert_eq!(OwnerRecord::from_record_sets(&club.sets(&name("blog._owners"))).unwrap().date, Timestamp(5));
     club.grant(EVE, 6, "users TXT a");
     assert!(club.sets(&name("eve.users._owners")).is_empty(), "the name above has the record");
     for lines in ["www TXT a", "@ TXT a", "* TXT a", "shop TXT a"] {
@@ -264,8 +264,8 @@ fn no_request_writes_another_names_owner() {
         (ZOE, "shop._owners CNAME a.example.", "shop"),
     ] {
         let request = club.ask(by, 5, lines);
-        assert!(matches!(club.decide(0, &request), Decision::Person(_)), "{lines}");
-        assert_eq!(club.obstacle(request), Obstacle::WritesOwner(name(of)), "{lines}");
+        assert!(matches!(club.decide(0, &request), AutoApprovalDecision::Person(_)), "{lines}");
+        assert_eq!(club.obstacle(request), RequestSkipReason::WritesOwner(name(of)), "{lines}");
     }
 }
 
@@ -276,13 +276,13 @@ fn a_former_owner_is_a_stranger() {
     let waiting = club.ask(ZOE, 9, "shop A 192.0.2.9");
     let heirs_old = club.ask(EVE, 4, "shop TXT a");
     let handover = club.grant(ZOE, 5, "shop._owners TXT EVE date=99");
-    let stranger = Standing::NotFromOwner(public(EVE));
-    assert_eq!(club.decide(0, &waiting), Decision::Person(Reason::Standing(stranger)));
-    assert_eq!(club.standing(&heirs_old), Standing::Outdated);
-    assert_eq!(club.obstacle(handover.clone()), Obstacle::WritesOwner(name("shop")));
+    let stranger = AuthorRelation::NotFromOwner(public(EVE));
+    assert_eq!(club.decide(0, &waiting), AutoApprovalDecision::Person(ManualReviewReason::Standing(stranger)));
+    assert_eq!(club.standing(&heirs_old), AuthorRelation::Outdated);
+    assert_eq!(club.obstacle(handover.clone()), RequestSkipReason::WritesOwner(name("shop")));
     approved(club.decide(0, &club.ask(EVE, 6, "shop A 192.0.2.6")));
     club.grant(EVE, 7, "shop._owners TXT ZOE");
-    assert_eq!(club.obstacle(handover), Obstacle::OutdatedHandover(name("shop")));
+    assert_eq!(club.obstacle(handover), RequestSkipReason::OutdatedHandover(name("shop")));
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn a_removed_name_is_free_again() {
     let mut club = Club::new();
     club.grant(ZOE, 5, "shop._owners");
     assert!(["shop", "www.shop", "shop._owners"].iter().all(|at| club.sets(&name(at)).is_empty()));
-    assert_eq!(club.standing(&club.ask(EVE, 6, "shop TXT a")), Standing::Free);
+    assert_eq!(club.standing(&club.ask(EVE, 6, "shop TXT a")), AuthorRelation::Free);
     club.grant(ZOE, 6, "eve.users");
     assert!(club.sets(&name("eve.users._owners")).is_empty());
     // Version 0.3 removes a name without the record of its owner.
@@ -308,15 +308,15 @@ fn one_name_goes_to_one_key() {
         [(ZOE, "blog TXT a"), (EVE, "blog TXT b"), (EVE, "a.blog TXT b"), (ZOE, "a.blog TXT c")];
     let requests = asked.map(|(by, lines)| club.ask(by, 5, lines));
     let plan = club.plan(&requests);
-    let conflict = |at| Err(Obstacle::Conflict { name: name(at), request: requests[0].id });
+    let conflict = |at| Err(RequestSkipReason::Conflict { name: name(at), request: requests[0].id });
     let names = vec![name("blog"), name("blog._owners")];
-    let granted = Ok(Granted { standing: Standing::Free, names });
+    let granted = Ok(GrantedRequest { standing: AuthorRelation::Free, names });
     assert_eq!(plan.results[..3], [granted, conflict("blog"), conflict("a.blog")]);
     assert_eq!((plan.results[3].is_ok(), plan.changes.len()), (true, 3));
-    let short = plan::plan(&club.registry(&requests), &requests, 2);
-    assert_eq!((&short.results[3], short.changes.len()), (&Err(Obstacle::NoFreeSlot), 2));
+    let short = plan::plan_batch(&club.registry(&requests), &requests, 2);
+    assert_eq!((&short.results[3], short.changes.len()), (&Err(RequestSkipReason::NoFreeSlot), 2));
     let open = club.propose(0, short.changes.into_values());
-    let contested = Obstacle::Contested { name: name("a.blog"), proposal: open[1] };
+    let contested = RequestSkipReason::Contested { name: name("a.blog"), proposal: open[1] };
     assert_eq!(club.obstacle(requests[2].clone()), contested);
 }
 
@@ -331,7 +331,7 @@ fn a_batch_takes_an_authors_requests_by_date() {
         club.ask(ZOE, 5, "shop A 192.0.2.5"),
     ];
     let plan = club.plan(&requests);
-    let conflict = Obstacle::Conflict { name: name("shop"), request: requests[1].id };
+    let conflict = RequestSkipReason::Conflict { name: name("shop"), request: requests[1].id };
     assert_eq!(plan.results[0], Err(conflict));
     assert!(plan.results[1..].iter().all(Result::is_ok));
     assert_eq!(plan.changes[&name("shop")].sets, entries("shop A 192.0.2.6")[0].1);
@@ -345,7 +345,7 @@ fn two_rules_apply_an_owners_change_once() {
     let (changes, is_proposed) = approved(club.decide(0, &request));
     assert_eq!((changes.len(), is_proposed), (3, false));
     let ids = club.propose(0, changes.clone());
-    assert_eq!(club.decide(0, &request), Decision::Wait);
+    assert_eq!(club.decide(0, &request), AutoApprovalDecision::Wait);
     assert_eq!(approved(club.decide(1, &request)), (changes, true));
     club.vote(1, &ids, Choice::Approve);
     assert_eq!(club.sets(&name("shop")), entries("shop A 192.0.2.5")[0].1);
@@ -354,7 +354,7 @@ fn two_rules_apply_an_owners_change_once() {
     for replayed in [request, next, club.ask(ZOE, 6, "shop A 192.0.2.7")] {
         assert_eq!(
             club.decide(2, &replayed),
-            Decision::Person(Reason::Standing(Standing::Outdated))
+            AutoApprovalDecision::Person(ManualReviewReason::Standing(AuthorRelation::Outdated))
         );
     }
 }
@@ -371,7 +371,7 @@ fn rules_do_not_mix_the_proposals_of_authors() {
         assert!(!approved(club.decide(0, &request)).1);
         let proposals = [0, 1].map(|by| club.propose(by, changes.clone()));
         let registry = club.registry(std::slice::from_ref(&request));
-        let chosen = registry.equal_proposal(&changes).unwrap();
+        let chosen = registry.find_equal_proposal(&changes).unwrap();
         let chosen: Vec<Id> = chosen.iter().map(|open| open.id).collect();
         assert_eq!(Some(&chosen), proposals.iter().min());
     }
@@ -389,13 +389,13 @@ fn the_rule_votes_only_for_what_was_signed() {
         let forged = club.changes(forged);
         changes.retain(|change| change.owner != forged[0].owner);
         club.propose(0, changes.into_iter().chain(forged));
-        assert_eq!(club.decide(1, &request), Decision::Person(Reason::Undecided(name("shop"))));
+        assert_eq!(club.decide(1, &request), AutoApprovalDecision::Person(ManualReviewReason::Undecided(name("shop"))));
     }
     let mut club = Club::new();
     let request = club.ask(ZOE, 5, "shop A 192.0.2.5");
     let ids = club.propose(0, approved(club.decide(0, &request)).0);
     club.vote(2, &ids, Choice::Reject);
-    assert_eq!(club.decide(1, &request), Decision::Person(Reason::Opposed));
+    assert_eq!(club.decide(1, &request), AutoApprovalDecision::Person(ManualReviewReason::Opposed));
 }
 
 #[test]
@@ -406,24 +406,24 @@ fn some_changes_always_need_a_person() {
         (0..=rule::RECORDS_MAX).map(|n| format!("shop A 192.0.2.{n}")).collect();
     let large = format!("shop TXT{}", format!(" {}", "x".repeat(250)).repeat(17));
     for (lines, expect) in [
-        ("new TXT a", Reason::Standing(Standing::Free)),
-        (&link, Reason::Standing(Standing::Free)),
-        ("new.shop TXT a", Reason::NewName(name("new.shop"))),
-        ("shop._owners TXT EVE", Reason::Standing(Standing::HandsOver(public(EVE)))),
-        ("shop._owners", Reason::Standing(Standing::GivesUp)),
-        ("shop", Reason::RemovesName(name("shop"))),
-        ("www.shop NS a.example.", Reason::Redirects(name("www.shop"), RecordType::NS)),
-        ("ns.shop NS b.example.", Reason::Redirects(name("ns.shop"), RecordType::NS)),
-        ("shop DNAME a.example.", Reason::Redirects(name("shop"), RecordType::DNAME)),
+        ("new TXT a", ManualReviewReason::Standing(AuthorRelation::Free)),
+        (&link, ManualReviewReason::Standing(AuthorRelation::Free)),
+        ("new.shop TXT a", ManualReviewReason::NewName(name("new.shop"))),
+        ("shop._owners TXT EVE", ManualReviewReason::Standing(AuthorRelation::HandsOver(public(EVE)))),
+        ("shop._owners", ManualReviewReason::Standing(AuthorRelation::GivesUp)),
+        ("shop", ManualReviewReason::RemovesName(name("shop"))),
+        ("www.shop NS a.example.", ManualReviewReason::Redirects(name("www.shop"), RecordType::NS)),
+        ("ns.shop NS b.example.", ManualReviewReason::Redirects(name("ns.shop"), RecordType::NS)),
+        ("shop DNAME a.example.", ManualReviewReason::Redirects(name("shop"), RecordType::DNAME)),
         (
             &format!("shop TYPE65280 \\# 32 {}", Id::ZERO),
-            Reason::Redirects(name("shop"), RecordType::PAGE),
+            ManualReviewReason::Redirects(name("shop"), RecordType::PAGE),
         ),
-        ("shop A 192.0.2.5|*.shop A 192.0.2.5", Reason::Wildcard(name("*.shop"))),
-        (&many.join("|"), Reason::TooLarge(name("shop"))),
-        (&large, Reason::TooLarge(name("shop"))),
+        ("shop A 192.0.2.5|*.shop A 192.0.2.5", ManualReviewReason::Wildcard(name("*.shop"))),
+        (&many.join("|"), ManualReviewReason::TooLarge(name("shop"))),
+        (&large, ManualReviewReason::TooLarge(name("shop"))),
     ] {
-        assert_eq!(club.decide(0, &club.ask(ZOE, 5, lines)), Decision::Person(expect), "{lines}");
+        assert_eq!(club.decide(0, &club.ask(ZOE, 5, lines)), AutoApprovalDecision::Person(expect), "{lines}");
     }
 }
 
@@ -440,11 +440,11 @@ fn a_moderators_change_stops_the_rule_once() {
             let open = club.propose(0, club.changes(lines));
             assert_eq!(
                 club.decide(2, &request),
-                Decision::Person(Reason::Undecided(name("shop"))),
+                AutoApprovalDecision::Person(ManualReviewReason::Undecided(name("shop"))),
                 "the owner cannot overtake {lines}"
             );
             club.vote(1, &open, Choice::Approve);
-            assert_eq!(club.decide(2, &request), Decision::Person(Reason::Moderated(name("shop"))));
+            assert_eq!(club.decide(2, &request), AutoApprovalDecision::Person(ManualReviewReason::Moderated(name("shop"))));
             club.grant(ZOE, 5, "shop A 192.0.2.5");
             approved(club.decide(2, &club.ask(ZOE, 6, "shop A 192.0.2.6")));
         }
@@ -454,19 +454,19 @@ fn a_moderators_change_stops_the_rule_once() {
 #[test]
 fn a_reverted_request_is_not_applied_again() {
     let mut club = Club::new();
-    let mut approvals = Approvals::default();
+    let mut approvals = AutoApprovalLog::default();
     club.grant(ZOE, 4, "shop A 192.0.2.4");
     let before = [name("shop"), name("shop._owners")].map(|at| (at.clone(), club.sets(&at)));
     let request = [club.ask(ZOE, 5, "shop A 192.0.2.5")];
     club.remember(&request[0], &mut approvals);
     club.ratify(approved(club.decide(0, &request[0])).0);
     let record = club.sets(&name("shop._owners"));
-    assert_eq!(direct::rewritten(&record, before[1].1.clone()), record);
-    let heir = direct::rewritten(&record, OwnerRecord::bare(public(EVE)).sets());
-    assert_eq!(heir, OwnerRecord { key: public(EVE), date: Timestamp(5), state: None }.sets());
+    assert_eq!(direct::rewrite_owner_record(&record, before[1].1.clone()), record);
+    let heir = direct::rewrite_owner_record(&record, OwnerRecord::from_key(public(EVE)).to_record_sets());
+    assert_eq!(heir, OwnerRecord { key: public(EVE), date: Timestamp(5), state: None }.to_record_sets());
     // Version 0.3 also reverts the record of the owner.
     club.ratify(before.map(|entry| club.change(entry)));
-    let moderated = Decision::Person(Reason::Moderated(name("shop")));
+    let moderated = AutoApprovalDecision::Person(ManualReviewReason::Moderated(name("shop")));
     assert_eq!(club.decide_with(0, &request, &approvals, NOW), [moderated]);
 }
 
@@ -478,12 +478,12 @@ fn rules_agree_on_the_oldest_request() {
     club.propose(0, approved(club.decide(0, &requests[0])).0);
     let older = club.plan(&requests[1..]).changes.into_values();
     let older = club.propose(1, older);
-    let mut decisions = club.decide_with(0, &requests, &Approvals::default(), NOW);
-    assert_eq!((approved(decisions.remove(1)).1, decisions), (true, vec![Decision::Wait]));
+    let mut decisions = club.decide_with(0, &requests, &AutoApprovalLog::default(), NOW);
+    assert_eq!((approved(decisions.remove(1)).1, decisions), (true, vec![AutoApprovalDecision::Wait]));
     club.vote(0, &older, Choice::Approve);
     assert!(!approved(club.decide(0, &requests[0])).1);
     let moderators = [0, 1, 2, 3, 4].map(public);
-    let turns = moderators.map(|voter| rule::turn(&requests[0].id, &voter, &moderators));
+    let turns = moderators.map(|voter| rule::moderator_delay(&requests[0].id, &voter, &moderators));
     assert_eq!(std::collections::BTreeSet::from(turns).len(), 5);
     assert_eq!(turns.iter().max().map(std::time::Duration::as_secs), Some(3));
 }
@@ -491,17 +491,17 @@ fn rules_agree_on_the_oldest_request() {
 #[test]
 fn limits_of_rate_are_stored_and_end() {
     let club = Club::new();
-    let mut approvals = Approvals::default();
+    let mut approvals = AutoApprovalLog::default();
     let asked = |date| club.ask(ZOE, date, "shop A 192.0.2.5");
-    (1..=rule::PER_OWNER_MAX as u64).for_each(|date| club.remember(&asked(date), &mut approvals));
+    (1..=rule::OWNER_APPROVALS_MAX as u64).for_each(|date| club.remember(&asked(date), &mut approvals));
     let stored = approvals.to_string();
-    assert_eq!(Approvals::parse(&format!("damaged\n{stored}")), approvals);
+    assert_eq!(AutoApprovalLog::parse(&format!("damaged\n{stored}")), approvals);
     let requests = [asked(99), club.ask(EVE, 5, "eve.users A 192.0.2.5")];
     let mut decisions = club.decide_with(0, &requests, &approvals, NOW);
     approved(decisions.remove(1));
-    assert_eq!(decisions, [Decision::Person(Reason::OwnerRate)]);
-    let full = Approvals::parse(&stored.repeat(rule::TOTAL_MAX / rule::PER_OWNER_MAX));
-    assert_eq!(club.decide_with(0, &requests, &full, NOW)[1], Decision::Person(Reason::TotalRate));
+    assert_eq!(decisions, [AutoApprovalDecision::Person(ManualReviewReason::OwnerRate)]);
+    let full = AutoApprovalLog::parse(&stored.repeat(rule::TOTAL_APPROVALS_MAX / rule::OWNER_APPROVALS_MAX));
+    assert_eq!(club.decide_with(0, &requests, &full, NOW)[1], AutoApprovalDecision::Person(ManualReviewReason::TotalRate));
     approved(club.decide_with(0, &requests, &full, Timestamp(NOW.0 + 3600)).remove(0));
 }
 
@@ -513,9 +513,9 @@ fn a_vote_covers_only_the_record_of_its_name() {
         club.moderate("shop._owners TXT ZOE date=3");
         let changes = club.changes(lines);
         let voted =
-            changes.iter().position(|change| recorded_name(&change.owner).is_none()).unwrap();
+            changes.iter().position(|change| owned_name_for_record(&change.owner).is_none()).unwrap();
         let ids = club.propose(0, changes);
-        direct::companions(&club.page, &[ids[voted]]).len()
+        direct::find_owner_record_changes(&club.page, &[ids[voted]]).len()
     };
     for lines in [
         "shop|shop._owners",
@@ -551,6 +551,6 @@ fn a_companion_of_unlink_can_pass_alone() {
     let unlink = club.admit(0, Body::Operation(operation));
     club.vote(0, &[unlink, removal], Choice::Approve);
 
-    let companions = direct::companions(&club.page, &[unlink]);
+    let companions = direct::find_owner_record_changes(&club.page, &[unlink]);
     assert!(matches!(&companions[..], [only] if only.can_pass_alone));
 }

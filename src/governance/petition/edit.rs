@@ -19,11 +19,11 @@ const PREFIX: &str = "edit:";
 
 /// The changes that a petition requests, by ascending record type. The records are in the petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Edit(Vec<Step>);
+pub struct Edit(Vec<RecordSetEdit>);
 
 /// The change of one record set.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Step {
+struct RecordSetEdit {
     rtype: RecordType,
     /// The positions of the added records in the petition's set. `None` replaces or deletes the set.
     added: Option<Vec<usize>>,
@@ -32,7 +32,7 @@ struct Step {
 }
 
 /// A version of an entry, as a host knows it.
-pub(crate) struct Version {
+pub(crate) struct EntryVersion {
     pub sets: Vec<RecordSet>,
     /// Whether it was written after the petition arrived.
     pub is_later: bool,
@@ -42,7 +42,7 @@ impl Edit {
     pub(crate) const NONE: Edit = Edit(Vec::new());
 
     /// The edit that makes `after` from `before`. With `adds`, a new set is added to a set that appears meanwhile.
-    pub(crate) fn between(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
+    pub(crate) fn from_diff(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
         let types: BTreeSet<RecordType> =
             before.iter().chain(after).map(|set| set.rtype).collect_tree();
         let step = |rtype| {
@@ -57,7 +57,7 @@ impl Edit {
             });
             let old_ttl = old.map_or(TTL_DEFAULT, |old| old.ttl);
             let sets_ttl = new.is_some_and(|new| new.ttl != old_ttl);
-            (old != new).then_some(Step { rtype, added, sets_ttl })
+            (old != new).then_some(RecordSetEdit { rtype, added, sets_ttl })
         };
         Edit(types.into_iter().filter_map(step).collect())
     }
@@ -65,13 +65,13 @@ impl Edit {
     /// One edit for several edits in a row, each with the record sets of its petition. `result` are the record sets after all of them.
     ///
     /// A type that any edit replaces stays replaced. So the result is the same if an earlier edit is granted after all.
-    pub(crate) fn combined(edits: &[(&Edit, &Vec<RecordSet>)], result: &[RecordSet]) -> Edit {
-        let mut steps: Vec<Step> = Vec::new();
+    pub(crate) fn combine(edits: &[(&Edit, &Vec<RecordSet>)], result: &[RecordSet]) -> Edit {
+        let mut steps: Vec<RecordSetEdit> = Vec::new();
         for (edit, asked) in edits {
             for step in &edit.0 {
-                let step = step.moved(asked, result);
+                let step = step.rebase(asked, result);
                 match steps.binary_search_by_key(&step.rtype, |earlier| earlier.rtype) {
-                    Ok(place) => steps[place].join(step),
+                    Ok(place) => steps[place].merge_later_edit(step),
                     Err(place) => steps.insert(place, step),
                 }
             }
@@ -82,7 +82,7 @@ impl Edit {
     /// The present entry with the requested changes. `asked` are the record sets of the petition.
     pub(crate) fn apply(&self, asked: &[RecordSet], present: &[RecordSet]) -> Vec<RecordSet> {
         let mut sets = present.to_vec();
-        for Step { rtype, added, sets_ttl } in &self.0 {
+        for RecordSetEdit { rtype, added, sets_ttl } in &self.0 {
             sets.retain(|set| set.rtype != *rtype);
             let Some(new) = set_of(asked, *rtype) else { continue };
             let old = set_of(present, *rtype);
@@ -102,14 +102,14 @@ impl Edit {
     }
 
     /// The words of a petition with this edit. A message that leaves no space for the edit stays as it is.
-    pub(crate) fn words(&self, message: &str) -> String {
+    pub(crate) fn append_to_message(&self, message: &str) -> String {
         let space = if message.is_empty() { "" } else { " " };
         let words = format!("{message}{space}{self}");
         if words.len() <= REASON_BYTES_MAX { words } else { message.to_owned() }
     }
 
     /// The author's message, and the edit if the petition states one.
-    pub(crate) fn read(asking: &Asking) -> (&str, Option<Edit>) {
+    pub(crate) fn split_from_message(asking: &Asking) -> (&str, Option<Edit>) {
         let (message, last) = asking.words.rsplit_once(' ').unwrap_or(("", &asking.words));
         match Edit::parse(last, &asking.sets) {
             Some(edit) => (message, Some(edit)),
@@ -129,9 +129,9 @@ impl Edit {
                     Some(list.split_terminator('.').map(position).collect::<Option<_>>()?)
                 }
             };
-            Some(Step { rtype, added, sets_ttl: head.ends_with('t') })
+            Some(RecordSetEdit { rtype, added, sets_ttl: head.ends_with('t') })
         };
-        let steps: Vec<Step> =
+        let steps: Vec<RecordSetEdit> =
             word.strip_prefix(PREFIX)?.split(',').map(step).collect::<Option<_>>()?;
         steps.is_sorted_by(|a, b| a.rtype < b.rtype).then_some(Edit(steps))
     }
@@ -143,30 +143,30 @@ impl Edit {
     /// might remove records that its author did not see.
     pub(crate) fn infer(
         asked: &[RecordSet],
-        versions: impl IntoIterator<Item = Version>,
+        versions: impl IntoIterator<Item = EntryVersion>,
         is_complete: impl FnOnce() -> bool,
     ) -> Option<Edit> {
         let mut present = None;
         let mut newest = None;
-        for Version { sets, is_later } in versions {
+        for EntryVersion { sets, is_later } in versions {
             let present = present.get_or_insert_with(|| sets.clone());
             if is_later {
                 continue;
             }
-            let edit = Edit::between(&sets, asked, false);
+            let edit = Edit::from_diff(&sets, asked, false);
             if edit.is_one_command(asked) {
-                return edit.unless_ambiguous(asked, &sets, present);
+                return edit.reject_if_ambiguous(asked, &sets, present);
             }
             newest.get_or_insert((edit, sets));
         }
         let present = present?;
         // No version fits. If the first version was reached, the author saw the newest earlier version.
         match newest.filter(|_| is_complete()) {
-            Some((edit, seen)) => edit.unless_ambiguous(asked, &seen, &present),
+            Some((edit, seen)) => edit.reject_if_ambiguous(asked, &seen, &present),
             None => {
-                let edit = Edit::between(&present, asked, false);
+                let edit = Edit::from_diff(&present, asked, false);
                 let is_harmless =
-                    |step: &Step| step.added.is_some() || set_of(&present, step.rtype).is_none();
+                    |step: &RecordSetEdit| step.added.is_some() || set_of(&present, step.rtype).is_none();
                 edit.0.iter().all(is_harmless).then_some(edit)
             }
         }
@@ -176,20 +176,20 @@ impl Edit {
     fn is_one_command(&self, asked: &[RecordSet]) -> bool {
         match &self.0[..] {
             [] => false,
-            [Step { added: Some(added), .. }] => added.len() <= 1,
-            [Step { rtype, .. }] => set_of(asked, *rtype).is_none_or(|set| set.rdata.len() == 1),
+            [RecordSetEdit { added: Some(added), .. }] => added.len() <= 1,
+            [RecordSetEdit { rtype, .. }] => set_of(asked, *rtype).is_none_or(|set| set.rdata.len() == 1),
             _ => asked.is_empty(),
         }
     }
 
     /// `set` and `add` make the same new record set, but differ once other records of that type have appeared.
-    fn unless_ambiguous(
+    fn reject_if_ambiguous(
         self,
         asked: &[RecordSet],
         seen: &[RecordSet],
         present: &[RecordSet],
     ) -> Option<Edit> {
-        let is_ambiguous = |Step { rtype, .. }: &Step| {
+        let is_ambiguous = |RecordSetEdit { rtype, .. }: &RecordSetEdit| {
             let now = set_of(present, *rtype);
             set_of(seen, *rtype).is_none() && now.is_some() && now != set_of(asked, *rtype)
         };
@@ -197,22 +197,22 @@ impl Edit {
     }
 }
 
-impl Step {
+impl RecordSetEdit {
     /// The same step for a petition that has the record sets `to` in place of `from`.
-    fn moved(&self, from: &[RecordSet], to: &[RecordSet]) -> Step {
+    fn rebase(&self, from: &[RecordSet], to: &[RecordSet]) -> RecordSetEdit {
         let (Some(added), Some(from), Some(to)) =
             (&self.added, set_of(from, self.rtype), set_of(to, self.rtype))
         else {
-            return Step { added: None, ..self.clone() };
+            return RecordSetEdit { added: None, ..self.clone() };
         };
 
         let records = added.iter().filter_map(|place| from.rdata.get(*place));
         let places = records.filter_map(|record| to.rdata.iter().position(|rdata| rdata == record));
-        Step { added: Some(places.collect()), ..self.clone() }
+        RecordSetEdit { added: Some(places.collect()), ..self.clone() }
     }
 
     /// Includes a later step of the same type and petition.
-    fn join(&mut self, later: Step) {
+    fn merge_later_edit(&mut self, later: RecordSetEdit) {
         self.sets_ttl |= later.sets_ttl;
         self.added = self.added.take().zip(later.added).map(|(mut added, more)| {
             added.extend(more);
@@ -225,7 +225,7 @@ impl Step {
 
 impl fmt::Display for Edit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (n, Step { rtype, added, sets_ttl }) in self.0.iter().enumerate() {
+        for (n, RecordSetEdit { rtype, added, sets_ttl }) in self.0.iter().enumerate() {
             let before = if n == 0 { PREFIX } else { "," };
             let ttl = if *sets_ttl { "t" } else { "" };
             write!(f, "{before}{}{ttl}", rtype.0)?;
@@ -281,9 +281,9 @@ mod tests {
             ("a1", "a1/60", false, "a12", "a12/60"),
             ("a1", "a1/60", false, "t1", "t1"),
         ] {
-            let words = Edit::between(&sets(seen), &sets(asked), adds).words("for my shop");
+            let words = Edit::from_diff(&sets(seen), &sets(asked), adds).append_to_message("for my shop");
             let asking = asking(sets(asked), words);
-            let (message, edit) = Edit::read(&asking);
+            let (message, edit) = Edit::split_from_message(&asking);
             assert_eq!(message, "for my shop");
             assert_eq!(
                 edit.unwrap().apply(&asking.sets, &sets(present)),
@@ -304,10 +304,10 @@ mod tests {
         ] {
             let first = sets(first);
             let second = sets(second);
-            let earlier = Edit::between(&sets("a1"), &first, false);
-            let later = Edit::between(&first, &second, false);
+            let earlier = Edit::from_diff(&sets("a1"), &first, false);
+            let later = Edit::from_diff(&first, &second, false);
 
-            let edit = Edit::combined(&[(&earlier, &first), (&later, &second)], &second);
+            let edit = Edit::combine(&[(&earlier, &first), (&later, &second)], &second);
             assert_eq!(edit.apply(&second, &sets(present)), sets(expect));
         }
     }
@@ -317,10 +317,10 @@ mod tests {
         for words in
             ["edit:", "edit:x", "edit:1+1", "edit:16+0", "edit:16,1", "edit:1,1", "edit:1 please"]
         {
-            assert_eq!(Edit::read(&asking(sets("a1"), words.to_owned())), (words, None));
+            assert_eq!(Edit::split_from_message(&asking(sets("a1"), words.to_owned())), (words, None));
         }
         let long = "x".repeat(REASON_BYTES_MAX);
-        assert_eq!(Edit::between(&[], &sets("a1"), false).words(&long), long);
+        assert_eq!(Edit::from_diff(&[], &sets("a1"), false).append_to_message(&long), long);
     }
 
     /// G13 refuses: a petition without an edit that might remove records which its author did not see.
@@ -339,7 +339,7 @@ mod tests {
             ("t1", &["a1"], false, None),
             ("a1 t1", &["!a1"], false, Some("a1 t1")),
         ] {
-            let version = |text: &&str| Version {
+            let version = |text: &&str| EntryVersion {
                 sets: sets(text.trim_start_matches('!')),
                 is_later: text.starts_with('!'),
             };

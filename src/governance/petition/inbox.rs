@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Petition, PetitionRefusal, Refusal,
-    request::{RequestKey, Words},
+    request::{RequestKey, PetitionText},
 };
 pub use crate::util::quota::Source;
 use crate::{
@@ -117,11 +117,11 @@ impl Inbox {
         source: Source,
         now: u64,
     ) -> Result<Vec<Id>, InboxRefusal> {
-        self.admit_as(petition, source, false, now)
+        self.admit_with_ownership(petition, source, false, now)
     }
 
     /// [`Inbox::admit`]. If its author owns the name, the petition takes a place that strangers cannot take.
-    pub(crate) fn admit_as(
+    pub(crate) fn admit_with_ownership(
         &mut self,
         petition: Petition,
         source: Source,
@@ -133,11 +133,11 @@ impl Inbox {
         }
         check_date(petition.asking().created, now)?;
         self.check_quotas(&petition, source, is_owners, now)?;
-        let dropped = self.to_evict(is_owners, now).ok_or(InboxRefusal::Full)?;
+        let dropped = self.choose_evictions(is_owners, now).ok_or(InboxRefusal::Full)?;
         for id in &dropped {
             self.remove(id);
         }
-        self.restore_as(Row { petition, source, received: now, verdict: None }, is_owners);
+        self.restore_with_ownership(Row { petition, source, received: now, verdict: None }, is_owners);
         Ok(dropped)
     }
 
@@ -151,19 +151,19 @@ impl Inbox {
         operation: &Statement,
         now: u64,
     ) -> Result<(), InboxRefusal> {
-        let sets = self.waiting(petition, now)?.petition.asking().sets.clone();
-        self.take_up_with(petition, operation, &sets, now)
+        let sets = self.waiting_row_mut(petition, now)?.petition.asking().sets.clone();
+        self.record_proposal_with_sets(petition, operation, &sets, now)
     }
 
     /// [`Inbox::take_up`] for an entry that may have changed since. `sets` is the entry with the requested change.
-    pub(crate) fn take_up_with(
+    pub(crate) fn record_proposal_with_sets(
         &mut self,
         petition: &Id,
         operation: &Statement,
         sets: &[RecordSet],
         now: u64,
     ) -> Result<(), InboxRefusal> {
-        let row = self.waiting(petition, now)?;
+        let row = self.waiting_row_mut(petition, now)?;
         let asking = row.petition.asking();
         let change = operation.as_operation().map(|operation| &operation.change);
         let is_asked = match (row.petition.joining(), change) {
@@ -192,7 +192,7 @@ impl Inbox {
     /// # Errors
     /// [`InboxRefusal`]; nothing has changed then.
     pub fn refuse(&mut self, refusal: Refusal, now: u64) -> Result<(), InboxRefusal> {
-        let row = self.waiting(&refusal.petition(), now)?;
+        let row = self.waiting_row_mut(&refusal.petition(), now)?;
         row.verdict = Some(Verdict::Refused(refusal));
         Ok(())
     }
@@ -204,7 +204,7 @@ impl Inbox {
     }
 
     /// [`Inbox::restore`] for a row whose author may own the name.
-    pub(crate) fn restore_as(&mut self, row: Row, is_owners: bool) {
+    pub(crate) fn restore_with_ownership(&mut self, row: Row, is_owners: bool) {
         self.of_owners.extend(is_owners.then(|| row.petition.id()));
         self.restore(row);
     }
@@ -220,7 +220,7 @@ impl Inbox {
     }
 
     /// Notes that a petition is compared with this version of its entry. Returns whether that is the first time.
-    pub(crate) fn examine(&mut self, petition: &Id, version: Id) -> bool {
+    pub(crate) fn mark_compared_with_version(&mut self, petition: &Id, version: Id) -> bool {
         self.examined.insert(*petition, version) != Some(version)
     }
 
@@ -230,19 +230,19 @@ impl Inbox {
     }
 
     /// The rows of one author, ordered by id.
-    pub(crate) fn of_author(&self, author: PublicKey) -> impl Iterator<Item = &Row> {
+    pub(crate) fn rows_by_author(&self, author: PublicKey) -> impl Iterator<Item = &Row> {
         let ids = (author.raw(), Id::ZERO)..=(author.raw(), Id::from_bytes([u8::MAX; 32]));
         self.by_author.range(ids).filter_map(|(_, id)| self.rows.get(id))
     }
 
     /// The rows whose ids start with these hexadecimal digits, ordered by id.
-    pub(crate) fn with_prefix(&self, prefix: &str) -> impl Iterator<Item = &Row> {
+    pub(crate) fn rows_with_id_prefix(&self, prefix: &str) -> impl Iterator<Item = &Row> {
         let rows = Id::with_hex_prefix(prefix).map(|ids| self.rows.range(ids));
         rows.into_iter().flatten().map(|(_, row)| row)
     }
 
     /// Notes that a petition is taken up by an operation, although it was refused or withdrawn.
-    pub(crate) fn overrule(&mut self, refusal: Refusal, operation: Id) {
+    pub(crate) fn overrule_refusal(&mut self, refusal: Refusal, operation: Id) {
         if let Some(row) = self.rows.get_mut(&refusal.petition()) {
             row.verdict = Some(Verdict::TakenUp(operation));
             self.objections.insert(refusal.petition(), refusal);
@@ -250,12 +250,12 @@ impl Inbox {
     }
 
     /// The refusal that an operation has overruled.
-    pub(crate) fn objection(&self, petition: &Id) -> Option<&Refusal> {
+    pub(crate) fn overruled_refusal(&self, petition: &Id) -> Option<&Refusal> {
         self.objections.get(petition)
     }
 
     /// Each overruled refusal, with its row and the operation.
-    pub(crate) fn objections(&self) -> impl Iterator<Item = (&Refusal, &Row, Id)> {
+    pub(crate) fn overruled_refusals(&self) -> impl Iterator<Item = (&Refusal, &Row, Id)> {
         self.objections.iter().filter_map(|(id, refusal)| {
             let row = self.rows.get(id)?;
             let Some(Verdict::TakenUp(operation)) = row.verdict else { return None };
@@ -264,13 +264,13 @@ impl Inbox {
     }
 
     /// Replaces a row that had an objection by the row with its lasting verdict.
-    pub(crate) fn end_objection(&mut self, row: Row) {
+    pub(crate) fn resolve_overruled_refusal(&mut self, row: Row) {
         self.objections.remove(&row.petition.id());
         self.restore(row);
     }
 
     /// A value that changes whenever a petition is decided.
-    pub(crate) fn mark(&self) -> Id {
+    pub(crate) fn decisions_fingerprint(&self) -> Id {
         let decided = self.rows.iter().filter(|(_, row)| row.verdict.is_some());
         Id::hash(&decided.map(|(id, _)| &id.as_bytes()[..]).collect::<Vec<&[u8]>>())
     }
@@ -287,7 +287,7 @@ impl Inbox {
         rows
     }
 
-    fn waiting(&mut self, petition: &Id, now: u64) -> Result<&mut Row, InboxRefusal> {
+    fn waiting_row_mut(&mut self, petition: &Id, now: u64) -> Result<&mut Row, InboxRefusal> {
         let row = self.rows.get_mut(petition).ok_or(InboxRefusal::Unknown(*petition))?;
         match row.fate(now) {
             Fate::Waiting => Ok(row),
@@ -296,7 +296,7 @@ impl Inbox {
     }
 
     /// The rows of owners, or of strangers.
-    fn rows_of(&self, is_owners: bool) -> impl Iterator<Item = (&Id, &Row)> {
+    fn rows_by_ownership(&self, is_owners: bool) -> impl Iterator<Item = (&Id, &Row)> {
         self.rows.iter().filter(move |(id, _)| self.of_owners.contains(*id) == is_owners)
     }
 
@@ -314,19 +314,19 @@ impl Inbox {
         let mut of_key = Vec::new();
         // A withdrawn row counts for its address, or for its owner. Otherwise sending and withdrawing would push out all decided rows.
         let is_withdrawn = |row: &Row| {
-            !row.is_past(now) && row.refusal().is_some_and(|refusal| refusal.withdraws(&row.petition))
+            !row.has_expired(now) && row.refusal().is_some_and(|refusal| refusal.withdraws(&row.petition))
         };
         for (_, row) in
-            self.rows_of(is_owners).filter(|(_, row)| row.waits(now) || is_withdrawn(row))
+            self.rows_by_ownership(is_owners).filter(|(_, row)| row.is_waiting(now) || is_withdrawn(row))
         {
-            if row.waits(now) {
-                taken += places(&row.petition);
+            if row.is_waiting(now) {
+                taken += quota_cost(&row.petition);
             }
             // The control socket has no address to count by, and a user who may write to it could also remove the inbox.
             if group.is_some() && row.source.group() == group {
-                of_address += places(&row.petition);
+                of_address += quota_cost(&row.petition);
             }
-            if row.petition.author() == author && (is_owners || row.waits(now)) {
+            if row.petition.author() == author && (is_owners || row.is_waiting(now)) {
                 of_key.push(&row.petition);
             }
         }
@@ -334,16 +334,16 @@ impl Inbox {
         let is_over_key_quota = if is_owners {
             // A share of the free places, so that a few owners cannot shut out the others.
             let share = (free / 8).clamp(1, PETITIONS_PER_OWNER_MAX);
-            of_key.iter().map(|other| places(other)).sum::<usize>() >= share
+            of_key.iter().map(|other| quota_cost(other)).sum::<usize>() >= share
         } else {
-            exceeds_requests(petition, &of_key)
+            exceeds_request_limits(petition, &of_key)
         };
         let per_address = Shares::of_free(free).per_address.max(PETITIONS_PER_ADDRESS_MAX);
         if is_over_key_quota {
             Err(InboxRefusal::KeyQuota)
         } else if !is_owners && of_address >= per_address {
             Err(InboxRefusal::AddressQuota)
-        } else if places(petition) > free {
+        } else if quota_cost(petition) > free {
             Err(InboxRefusal::Full)
         } else {
             Ok(())
@@ -352,7 +352,7 @@ impl Inbox {
 
     /// The petitions to drop so that one more fits; `None` when all of them still wait. Strangers never push out the decided
     /// petitions of owners, which could then be sent again.
-    fn to_evict(&self, is_owners: bool, now: u64) -> Option<Vec<Id>> {
+    fn choose_evictions(&self, is_owners: bool, now: u64) -> Option<Vec<Id>> {
         let of_owners = self.of_owners.len();
         let count = if is_owners { of_owners } else { self.rows.len() - of_owners };
         let missing = (count + 1).saturating_sub(rows_max(is_owners));
@@ -360,9 +360,9 @@ impl Inbox {
             return Some(Vec::new());
         }
         let mut over: Vec<(bool, u64, Id)> = self
-            .rows_of(is_owners)
-            .filter(|(_, row)| !row.waits(now))
-            .map(|(id, row)| (!row.is_past(now), row.received, *id))
+            .rows_by_ownership(is_owners)
+            .filter(|(_, row)| !row.is_waiting(now))
+            .map(|(id, row)| (!row.has_expired(now), row.received, *id))
             .collect();
         over.sort_unstable();
         let dropped = over.get(..missing)?;
@@ -374,25 +374,25 @@ fn rows_max(is_owners: bool) -> usize {
     if is_owners { OWNERS_PETITIONS_MAX } else { PETITIONS_MAX }
 }
 
-fn places(petition: &Petition) -> usize {
+fn quota_cost(petition: &Petition) -> usize {
     petition.bytes().len().div_ceil(PETITION_PLACE_BYTES)
 }
 
 /// Whether a petition begins one request too many, or is one part too many. `waiting` are the petitions of its author.
-fn exceeds_requests(petition: &Petition, waiting: &[&Petition]) -> bool {
+fn exceeds_request_limits(petition: &Petition, waiting: &[&Petition]) -> bool {
     let mut requests: BTreeMap<RequestKey, usize> = BTreeMap::new();
     for other in waiting {
-        *requests.entry(RequestKey::of(other)).or_default() += 1;
+        *requests.entry(RequestKey::from_petition(other)).or_default() += 1;
     }
-    match requests.get(&RequestKey::of(petition)) {
-        Some(parts) => Words::read(petition.asking()).part.is_none_or(|part| *parts >= part.count),
+    match requests.get(&RequestKey::from_petition(petition)) {
+        Some(parts) => PetitionText::parse(petition.asking()).part.is_none_or(|part| *parts >= part.count),
         None => requests.len() >= PETITIONS_PER_KEY_MAX,
     }
 }
 
 impl Row {
-    pub(crate) fn waits(&self, now: u64) -> bool {
-        self.verdict.is_none() && !self.is_past(now)
+    pub(crate) fn is_waiting(&self, now: u64) -> bool {
+        self.verdict.is_none() && !self.has_expired(now)
     }
 
     pub(crate) fn refusal(&self) -> Option<&Refusal> {
@@ -407,7 +407,7 @@ impl Row {
         match &self.verdict {
             Some(Verdict::TakenUp(operation)) => Fate::TakenUp(*operation),
             Some(Verdict::Refused(refusal)) => Fate::Refused(refusal.clone()),
-            None if self.is_past(now) => Fate::Expired,
+            None if self.has_expired(now) => Fate::Expired,
             None => Fate::Waiting,
         }
     }
@@ -418,7 +418,7 @@ impl Row {
     }
 
     /// Whether its time is over, decided or not.
-    fn is_past(&self, now: u64) -> bool {
+    fn has_expired(&self, now: u64) -> bool {
         now >= self.expires()
     }
 

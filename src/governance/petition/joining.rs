@@ -23,7 +23,7 @@ const JOINING_OWNER: &[u8] = b"\x05_join";
 const REJOINING_OWNER: &[u8] = b"\x07_rejoin";
 
 /// Follows the newcomer's name in the reason of a vote (G13). Released versions write the same.
-const AFTER_NAME: &str = " asked to join";
+const NAME_SUFFIX: &str = " asked to join";
 
 fn joining_owner() -> Owner {
     Owner::from_wire(JOINING_OWNER).expect("it is one label")
@@ -84,7 +84,7 @@ impl Joining {
     }
 
     /// As [`Joining::asking`], for an author who asks to take the place of a lost key.
-    pub(crate) fn asking_to_replace(
+    pub(crate) fn build_key_replacement_request(
         &self,
         lost: &PublicKey,
         author: RawKey,
@@ -95,20 +95,20 @@ impl Joining {
     }
 
     /// The reason of the proposer's vote on an addition. It brings the name to nodes that never get the request.
-    pub(crate) fn vote_reason(name: &str, reason: &str) -> String {
+    pub(crate) fn format_vote_reason(name: &str, reason: &str) -> String {
         let colon = if reason.is_empty() { "" } else { ": " };
-        let named = format!("{name}{AFTER_NAME}{colon}{reason}");
+        let named = format!("{name}{NAME_SUFFIX}{colon}{reason}");
         if is_name(name) && named.len() <= REASON_BYTES_MAX { named } else { reason.to_owned() }
     }
 
-    /// The name in a [`Joining::vote_reason`].
-    pub(crate) fn name_in(reason: &str) -> Option<&str> {
+    /// The name in a [`Joining::format_vote_reason`].
+    pub(crate) fn parse_name_from_reason(reason: &str) -> Option<&str> {
         let first = reason.split(':').next()?;
-        first.strip_suffix(AFTER_NAME).filter(|name| is_name(name))
+        first.strip_suffix(NAME_SUFFIX).filter(|name| is_name(name))
     }
 
     /// The request in a petition, if that is one and its agreement is valid.
-    pub(super) fn read(petition: &Petition) -> Option<Joining> {
+    pub(super) fn from_petition(petition: &Petition) -> Option<Joining> {
         let Asking { words, author, .. } = petition.asking();
         let words =
             if petition.lost_key().is_some() { words.split_once(' ')?.1 } else { words.as_str() };
@@ -139,10 +139,10 @@ mod tests {
     #[test]
     fn a_vote_carries_the_name_of_the_newcomer() {
         for reason in ["", "my sister: zoe asked to join"] {
-            assert_eq!(Joining::name_in(&Joining::vote_reason("fay m", reason)), Some("fay m"));
+            assert_eq!(Joining::parse_name_from_reason(&Joining::format_vote_reason("fay m", reason)), Some("fay m"));
         }
-        assert_eq!(Joining::vote_reason("", "welcome"), "welcome");
-        assert_eq!(Joining::name_in("<b> asked to join"), None);
+        assert_eq!(Joining::format_vote_reason("", "welcome"), "welcome");
+        assert_eq!(Joining::parse_name_from_reason("<b> asked to join"), None);
     }
 
     /// G13 accepts: a request to take the place of a lost key.
@@ -154,7 +154,7 @@ mod tests {
         let joining = plain.joining().unwrap();
         let new = plain.asking().author;
         let rejoin =
-            petition(Id::ZERO, |asking| *asking = joining.asking_to_replace(&lost, new, 1000));
+            petition(Id::ZERO, |asking| *asking = joining.build_key_replacement_request(&lost, new, 1000));
         assert_eq!((rejoin.joining(), rejoin.lost_key()), (Some(joining.clone()), Some(lost)));
         let acceptance = joining.acceptance;
         let replace = |old: PublicKey| {

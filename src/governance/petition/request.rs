@@ -17,30 +17,30 @@ use crate::{
 pub(crate) const PARTS_MAX: usize = 16;
 
 /// The first word of the message of a request that brings a page in line with its zone file.
-pub(crate) const ZONE_FILE: &str = "[zone-file]";
+pub(crate) const ZONE_FILE_MARK: &str = "[zone-file]";
 
 /// Whether a request with this message comes from a zone file. Its author becomes no owner, and her next such request replaces it.
-pub(crate) fn is_zone_file(message: &str) -> bool {
-    message.starts_with(ZONE_FILE)
+pub(crate) fn is_zone_file_message(message: &str) -> bool {
+    message.starts_with(ZONE_FILE_MARK)
 }
 
 /// Begins the word that makes a petition a part of a request.
-const PREFIX: &str = "part:";
+const PART_MARKER_PREFIX: &str = "part:";
 
 /// The words of a petition, taken apart.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Words<'a> {
+pub(crate) struct PetitionText<'a> {
     /// What the author wrote for the moderators.
     pub message: &'a str,
     /// `None` if the petition is a whole request.
-    pub part: Option<Part>,
+    pub part: Option<PartMarker>,
     /// `None` in a petition of version 0.3.
     pub edit: Option<Edit>,
 }
 
 /// The place of a petition in a request of several petitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Part {
+pub(crate) struct PartMarker {
     /// From 1.
     pub number: usize,
     pub count: usize,
@@ -49,7 +49,7 @@ pub(crate) struct Part {
 
 /// The change of one entry that an author wants.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Wanted {
+pub(crate) struct RequestedEntry {
     pub owner: Owner,
     /// The whole entry after the change.
     pub sets: Vec<RecordSet>,
@@ -58,7 +58,7 @@ pub(crate) struct Wanted {
 
 /// The petitions of one request that are here. `T` is a petition, or a row that holds a petition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Request<T> {
+pub(crate) struct PetitionGroup<T> {
     /// In the author's order. Never empty.
     pub parts: Vec<T>,
     /// The id of the first of `parts`, under which the request is shown.
@@ -76,38 +76,38 @@ pub(crate) enum RequestKey {
     Several { page: Id, author: [u8; 32], created: u64, count: usize, digest: u128 },
 }
 
-impl Words<'_> {
+impl PetitionText<'_> {
     /// Takes the words of a petition apart. A malformed marker is part of the message.
-    pub(crate) fn read(asking: &Asking) -> Words<'_> {
-        let (rest, edit) = Edit::read(asking);
+    pub(crate) fn parse(asking: &Asking) -> PetitionText<'_> {
+        let (rest, edit) = Edit::split_from_message(asking);
         let (message, last) = rest.rsplit_once(' ').unwrap_or(("", rest));
-        let part = Part::parse(last).filter(|_| edit.is_some());
-        Words { message: if part.is_some() { message } else { rest }, part, edit }
+        let part = PartMarker::parse(last).filter(|_| edit.is_some());
+        PetitionText { message: if part.is_some() { message } else { rest }, part, edit }
     }
 }
 
-impl Part {
-    fn parse(word: &str) -> Option<Part> {
-        let (place, digest) = word.strip_prefix(PREFIX)?.split_once(':')?;
+impl PartMarker {
+    fn parse(word: &str) -> Option<PartMarker> {
+        let (place, digest) = word.strip_prefix(PART_MARKER_PREFIX)?.split_once(':')?;
         let (number, count) = place.split_once('/')?;
         let number = number.parse().ok()?;
         let count = count.parse().ok()?;
-        let part = Part { number, count, digest: u128::from_str_radix(digest, 16).ok()? };
+        let part = PartMarker { number, count, digest: u128::from_str_radix(digest, 16).ok()? };
         let is_in_range = (2..=PARTS_MAX).contains(&count) && (1..=count).contains(&number);
-        (is_in_range && part.word() == word).then_some(part)
+        (is_in_range && part.to_word() == word).then_some(part)
     }
 
-    fn word(self) -> String {
-        format!("{PREFIX}{}/{}:{:032x}", self.number, self.count, self.digest)
+    fn to_word(self) -> String {
+        format!("{PART_MARKER_PREFIX}{}/{}:{:032x}", self.number, self.count, self.digest)
     }
 }
 
 impl RequestKey {
-    pub(crate) fn of(petition: &Petition) -> RequestKey {
+    pub(crate) fn from_petition(petition: &Petition) -> RequestKey {
         let Asking { author, created, .. } = petition.asking();
-        match Words::read(petition.asking()).part {
+        match PetitionText::parse(petition.asking()).part {
             None => RequestKey::Single(petition.id()),
-            Some(Part { count, digest, .. }) => {
+            Some(PartMarker { count, digest, .. }) => {
                 let page = petition.page();
                 let author = author.0;
                 let created = *created;
@@ -121,21 +121,21 @@ impl RequestKey {
 ///
 /// # Errors
 /// If a petition is too large, or the message leaves no space for the markers.
-pub(crate) fn sign(
+pub(crate) fn sign_petitions(
     page: &Id,
     key: &SecretKey,
     created: u64,
     message: &str,
-    wanted: &[Wanted],
+    wanted: &[RequestedEntry],
 ) -> Result<Vec<Petition>, PetitionRefusal> {
     let join = |marker: String| [message, &marker].join(if message.is_empty() { "" } else { " " });
-    let digest = digest(wanted.iter().map(|entry| (&entry.owner, &entry.sets[..], message, &entry.edit)));
-    let sign = |(entry, number): (&Wanted, usize)| {
-        let part = Part { number, count: wanted.len(), digest };
+    let digest = hash_parts(wanted.iter().map(|entry| (&entry.owner, &entry.sets[..], message, &entry.edit)));
+    let sign = |(entry, number): (&RequestedEntry, usize)| {
+        let part = PartMarker { number, count: wanted.len(), digest };
         let words = if wanted.len() == 1 {
-            entry.edit.words(message)
+            entry.edit.append_to_message(message)
         } else {
-            join(format!("{} {}", part.word(), entry.edit))
+            join(format!("{} {}", part.to_word(), entry.edit))
         };
         let author = key.public().raw();
         let owner = entry.owner.clone();
@@ -146,14 +146,14 @@ pub(crate) fn sign(
 }
 
 /// Groups petitions into requests, in the order of each request's earliest item.
-pub(crate) fn group<T>(
+pub(crate) fn group_petitions<T>(
     items: impl IntoIterator<Item = T>,
     petition: impl Fn(&T) -> &Petition,
-) -> Vec<Request<T>> {
+) -> Vec<PetitionGroup<T>> {
     let mut places = BTreeMap::new();
     let mut groups = Vec::<Vec<T>>::new();
     for item in items {
-        let place = *places.entry(RequestKey::of(petition(&item))).or_insert(groups.len());
+        let place = *places.entry(RequestKey::from_petition(petition(&item))).or_insert(groups.len());
         match groups.get_mut(place) {
             Some(parts) => parts.push(item),
             None => groups.push(vec![item]),
@@ -161,29 +161,29 @@ pub(crate) fn group<T>(
     }
     let request = |mut parts: Vec<T>| {
         parts.sort_by_cached_key(|item| {
-            let part = Words::read(petition(item).asking()).part;
+            let part = PetitionText::parse(petition(item).asking()).part;
             (part.map(|part| part.number), petition(item).id())
         });
         let petitions: Vec<&Petition> = parts.iter().map(&petition).collect();
         let id = petitions[0].id();
-        let part = Words::read(petitions[0].asking()).part;
-        let is_whole = part.is_none_or(|part| fit_together(&petitions, part));
-        Request { id, count: part.map_or(1, |part| part.count), is_whole, parts }
+        let part = PetitionText::parse(petitions[0].asking()).part;
+        let is_whole = part.is_none_or(|part| are_complete_parts(&petitions, part));
+        PetitionGroup { id, count: part.map_or(1, |part| part.count), is_whole, parts }
     };
     groups.into_iter().map(request).collect()
 }
 
 /// Whether these are exactly the parts that `first` announces, each for another name.
-fn fit_together(parts: &[&Petition], first: Part) -> bool {
+fn are_complete_parts(parts: &[&Petition], first: PartMarker) -> bool {
     let owners: BTreeSet<&Owner> = parts.iter().map(|part| &part.asking().owner).collect_tree();
-    let words: Vec<Words<'_>> = parts.iter().map(|part| Words::read(part.asking())).collect();
+    let words: Vec<PetitionText<'_>> = parts.iter().map(|part| PetitionText::parse(part.asking())).collect();
     let contents = parts.iter().zip(&words).filter_map(|(part, words)| {
         Some((&part.asking().owner, &part.asking().sets[..], words.message, words.edit.as_ref()?))
     });
-    parts.len() == first.count && owners.len() == first.count && digest(contents) == first.digest
+    parts.len() == first.count && owners.len() == first.count && hash_parts(contents) == first.digest
 }
 
-fn digest<'a>(
+fn hash_parts<'a>(
     parts: impl Iterator<Item = (&'a Owner, &'a [RecordSet], &'a str, &'a Edit)>,
 ) -> u128 {
     let parts: Vec<_> = parts
@@ -198,20 +198,20 @@ mod tests {
     use super::*;
     use crate::page::{entry::Rdata, name::Name, record::RecordType};
 
-    fn wanted(name: &str, last: u8) -> Wanted {
+    fn wanted(name: &str, last: u8) -> RequestedEntry {
         let rdata = vec![Rdata([192, 0, 2, last].into())];
         let sets = vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }];
         let owner = Owner::parse(name, &Name::parse("ff.ct").unwrap()).unwrap();
-        Wanted { owner, edit: Edit::between(&[], &sets, false), sets }
+        RequestedEntry { owner, edit: Edit::from_diff(&[], &sets, false), sets }
     }
 
-    fn signed(by: u8, message: &str, wanted: &[Wanted]) -> Vec<Petition> {
-        sign(&Id::ZERO, &SecretKey::from_seed(&[by; 32]), 7, message, wanted).unwrap()
+    fn signed(by: u8, message: &str, wanted: &[RequestedEntry]) -> Vec<Petition> {
+        sign_petitions(&Id::ZERO, &SecretKey::from_seed(&[by; 32]), 7, message, wanted).unwrap()
     }
 
     /// The number of parts of each request, and whether it is whole.
     fn grouped(petitions: &[&Petition]) -> Vec<(usize, bool)> {
-        let requests = group(petitions.iter().copied(), |petition| *petition);
+        let requests = group_petitions(petitions.iter().copied(), |petition| *petition);
         requests.iter().map(|request| (request.parts.len(), request.is_whole)).collect()
     }
 
@@ -224,10 +224,10 @@ mod tests {
         let single = signed(9, "", &three[..1]);
         let mixed = [&ours[2], &single[0], &theirs[1], &ours[0], &ours[1]];
         assert_eq!(grouped(&mixed), [(3, true), (1, true), (1, false)]);
-        let request = group(mixed.map(Petition::clone), |petition| petition).remove(0);
+        let request = group_petitions(mixed.map(Petition::clone), |petition| petition).remove(0);
         assert_eq!((request.id, request.count, &request.parts), (ours[0].id(), 3, &ours));
-        assert!(ours.iter().all(|part| Words::read(part.asking()).message == "my shop"));
-        assert_eq!(Words::read(signed(9, "", &three)[0].asking()).message, "");
+        assert!(ours.iter().all(|part| PetitionText::parse(part.asking()).message == "my shop"));
+        assert_eq!(PetitionText::parse(signed(9, "", &three)[0].asking()).message, "");
     }
 
     /// G13 refuses: a request with a part that its author has exchanged, or with one name twice.
@@ -248,7 +248,7 @@ mod tests {
         for place in ["0/2", "3/2", "1/1", "1/17", "01/2", "1"] {
             let message = format!("part:{place}:{digest}");
             let petition = signed(9, &message, &[wanted("shop", 1)]).remove(0);
-            let words = Words::read(petition.asking());
+            let words = PetitionText::parse(petition.asking());
             assert_eq!((words.message, words.part), (message.as_str(), None));
         }
     }

@@ -6,13 +6,13 @@
 use super::{
     Electorate, Rounds,
     moved::{CitedQuorum, MovedSeat},
-    support,
+    sum_power_for_value,
 };
 use crate::{governance::seal::Step, id::Id, key::RawKey};
 
 impl Rounds {
     /// Notes the seats whose node is not sealed.
-    pub(crate) fn note_moved_seats(&mut self, seats: Vec<MovedSeat>) {
+    pub(crate) fn set_moved_seats(&mut self, seats: Vec<MovedSeat>) {
         self.moved_seats = seats;
     }
 
@@ -21,7 +21,7 @@ impl Rounds {
     }
 
     /// Notes whether a proposed seal is dated ahead of this node's clock.
-    pub(crate) fn note_date(&mut self, seal: Id, is_ahead: bool) {
+    pub(crate) fn set_dated_ahead(&mut self, seal: Id, is_ahead: bool) {
         if is_ahead {
             self.dated_ahead.insert(seal);
         } else {
@@ -30,12 +30,12 @@ impl Rounds {
     }
 
     /// Whether the newest seal names this node for a seat that has moved since.
-    pub(crate) fn is_replaced(&self, node: &RawKey) -> bool {
+    pub(crate) fn is_node_replaced(&self, node: &RawKey) -> bool {
         self.moved_seats.iter().any(|seat| seat.sealed_node == Some(*node))
     }
 
     /// Looks for a quorum of prevotes for a seal. Each seat counts once, also if both of its nodes have prevoted.
-    pub(super) fn cited_quorum(
+    pub(super) fn check_cited_quorum(
         &self,
         round: u32,
         seal: Id,
@@ -47,7 +47,7 @@ impl Rounds {
         let has_prevoted =
             |node: &RawKey| prevotes.get(node).is_some_and(|seals| seals.contains(&Some(seal)));
 
-        let mut shown = support(prevotes, &Some(seal), electorate);
+        let mut shown = sum_power_for_value(prevotes, &Some(seal), electorate);
         let mut unknown = 0;
         for seat in self.moved_seats.iter().filter(|seat| !has_prevoted(&seat.node)) {
             if seat.sealed_node.as_ref().is_some_and(has_prevoted) {
@@ -95,12 +95,12 @@ mod tests {
             |n| MovedSeat { power: 1, node: node(n), sealed_node: (n == 0).then(|| node(OLD)) };
 
         let mut rounds = Rounds::new(node(100));
-        rounds.note_moved_seats((0..moved).map(seat).collect());
-        rounds.note_date(SEAL, is_ahead);
+        rounds.set_moved_seats((0..moved).map(seat).collect());
+        rounds.set_dated_ahead(SEAL, is_ahead);
         for n in prevoters {
             rounds.vote(node(*n), Vote { round: 0, step: Step::Prevote, seal: Some(SEAL) });
         }
-        rounds.cited_quorum(0, SEAL, &electorate)
+        rounds.check_cited_quorum(0, SEAL, &electorate)
     }
 
     /// S2 accepts: the prevote of a replaced node, to show a cited quorum.

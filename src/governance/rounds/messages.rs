@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Proposed, Vote,
     objections::SignedObjection,
-    place::{PageHeight, is_signed, mark},
+    place::{PageHeight, has_valid_signature, message_fingerprint},
 };
 use crate::{
     governance::seal::{Contents, Seal, Step},
@@ -80,12 +80,12 @@ impl SignedVote {
     /// Whether the node signed it, for this height.
     pub fn is_signed(&self, place: &PageHeight) -> bool {
         let body = codec::encode(&(place.height, self.round, self.step, self.seal));
-        is_signed(&self.node, Kind::Vote, place, &body, &self.signature)
+        has_valid_signature(&self.node, Kind::Vote, place, &body, &self.signature)
     }
 
     /// A short hash of the message, by which nodes tell each other what they have.
     pub fn mark(&self) -> u64 {
-        mark(&codec::encode(&(self.node, self.round, self.step, self.seal)))
+        message_fingerprint(&codec::encode(&(self.node, self.round, self.step, self.seal)))
     }
 }
 
@@ -109,12 +109,12 @@ impl SignedProposal {
     /// Whether the node signed it, for this height.
     pub fn is_signed(&self, place: &PageHeight) -> bool {
         let body = codec::encode(&(place.height, self.round, &self.valid_round, self.seal));
-        is_signed(&self.node, Kind::Proposal, place, &body, &self.signature)
+        has_valid_signature(&self.node, Kind::Proposal, place, &body, &self.signature)
     }
 
     /// As [`SignedVote::mark`].
     pub fn mark(&self) -> u64 {
-        mark(&codec::encode(&(self.node, self.round, &self.valid_round, self.seal)))
+        message_fingerprint(&codec::encode(&(self.node, self.round, &self.valid_round, self.seal)))
     }
 }
 
@@ -138,7 +138,7 @@ impl RoundMessages {
     }
 
     /// The marks of the messages that are enclosed.
-    pub(crate) fn marks_of_contents(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn enclosed_fingerprints(&self) -> impl Iterator<Item = u64> {
         let votes = self.votes.iter().map(SignedVote::mark);
         let proposals = self.proposals.iter().map(SignedProposal::mark);
         votes.chain(proposals).chain(self.objections.iter().map(SignedObjection::mark))

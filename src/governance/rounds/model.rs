@@ -21,13 +21,13 @@ use super::*;
 use crate::limits::ROUND_LONG_TIME_MAX;
 
 /// The values of a vote: none, or one of two seals.
-const WORDS: [Option<Id>; 3] = [None, Some(Id::from_bytes([1; 32])), Some(Id::from_bytes([2; 32]))];
+const VOTE_VALUES: [Option<Id>; 3] = [None, Some(Id::from_bytes([1; 32])), Some(Id::from_bytes([2; 32]))];
 const STEPS: [Step; 2] = [Step::Prevote, Step::Precommit];
-const LIAR: RawKey = RawKey([255; 32]);
+const FAULTY_NODE: RawKey = RawKey([255; 32]);
 
 /// A defect that the model has to find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fault {
+enum InjectedDefect {
     LocksIgnored,
     LockLostWithRound,
     ValidRoundNotCompared,
@@ -35,14 +35,14 @@ enum Fault {
 
 /// The stored state of an honest node (S5).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Stored {
+struct PersistedNodeState {
     round: u32,
     locked: Option<(u32, Id)>,
     valid: Option<(u32, Id)>,
     votes: Vec<Vote>,
 }
 
-/// How many other honest nodes have to say each of [`WORDS`] in one step of one round.
+/// How many other honest nodes have to say each of [`VOTE_VALUES`] in one step of one round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct RequiredVotes {
     step: usize,
@@ -50,7 +50,7 @@ struct RequiredVotes {
 }
 
 /// Votes that reach a node together, alone or with one of these proposals.
-struct Mail {
+struct MessageDelivery {
     /// The ways in which the others can come to say this, with the faulty node's help.
     heard: Vec<RequiredVotes>,
     votes: Vec<(RawKey, Vote)>,
@@ -58,26 +58,26 @@ struct Mail {
 }
 
 /// One node's actions up to some moment, and the actions that can follow. Histories go by number.
-struct History {
-    stored: Stored,
-    /// Its vote in each step, as an index into [`WORDS`].
+struct NodeHistory {
+    stored: PersistedNodeState,
+    /// Its vote in each step, as an index into [`VOTE_VALUES`].
     said: Vec<Option<usize>>,
     next: Vec<(RequiredVotes, usize)>,
-    /// The seals that it can decide, as places in [`WORDS`].
+    /// The seals that it can decide, as places in [`VOTE_VALUES`].
     decides: Vec<(RequiredVotes, usize)>,
 }
 
-fn node(n: usize) -> RawKey {
+fn node_key(n: usize) -> RawKey {
     RawKey([n as u8; 32])
 }
 
-fn seals() -> impl Iterator<Item = Id> {
-    WORDS.into_iter().flatten()
+fn seal_ids() -> impl Iterator<Item = Id> {
+    VOTE_VALUES.into_iter().flatten()
 }
 
-/// The place of a vote in [`WORDS`].
-fn word(seal: Option<Id>) -> usize {
-    WORDS.iter().position(|word| *word == seal).expect("only these are proposed")
+/// The place of a vote in [`VOTE_VALUES`].
+fn vote_value_index(seal: Option<Id>) -> usize {
+    VOTE_VALUES.iter().position(|word| *word == seal).expect("only these are proposed")
 }
 
 /// The number of a step, counted from the first round.
@@ -86,7 +86,7 @@ fn step_number(round: u32, step: Step) -> usize {
 }
 
 /// Notes what leads to an end, unless less is enough.
-fn add(ways: &mut Vec<(RequiredVotes, usize)>, heard: RequiredVotes, end: usize) {
+fn add_minimal_transition(ways: &mut Vec<(RequiredVotes, usize)>, heard: RequiredVotes, end: usize) {
     let is_enough = |less: &RequiredVotes, more: &RequiredVotes| {
         (less.step == more.step || less.by == [0; 3])
             && less.by.iter().zip(more.by).all(|(less, more)| *less <= more)
@@ -97,7 +97,7 @@ fn add(ways: &mut Vec<(RequiredVotes, usize)>, heard: RequiredVotes, end: usize)
     }
 }
 
-impl Stored {
+impl PersistedNodeState {
     fn restart(&self, me: RawKey) -> Rounds {
         let round = self.round;
         let locked = self.locked;
@@ -108,12 +108,12 @@ impl Stored {
     }
 
     /// The same with each seal in the place of the other.
-    fn mirrored(&self) -> Stored {
-        let other = |seal: Option<Id>| WORDS[[0, 2, 1][word(seal)]];
+    fn with_seals_swapped(&self) -> PersistedNodeState {
+        let other = |seal: Option<Id>| VOTE_VALUES[[0, 2, 1][vote_value_index(seal)]];
         let of =
             |held: Option<(u32, Id)>| held.and_then(|(at, seal)| Some((at, other(Some(seal))?)));
         let votes = self.votes.iter().map(|vote| Vote { seal: other(vote.seal), ..*vote });
-        Stored {
+        PersistedNodeState {
             round: self.round,
             locked: of(self.locked),
             valid: of(self.valid),
@@ -123,7 +123,7 @@ impl Stored {
 }
 
 impl RequiredVotes {
-    fn mirrored(self) -> RequiredVotes {
+    fn with_seals_swapped(self) -> RequiredVotes {
         let [none, one, other] = self.by;
         RequiredVotes { by: [none, other, one], ..self }
     }
@@ -131,13 +131,13 @@ impl RequiredVotes {
 
 /// The histories that were found, in order.
 #[derive(Default)]
-struct Known {
-    all: Vec<Stored>,
-    numbers: HashMap<Stored, usize>,
+struct HistoryIndex {
+    all: Vec<PersistedNodeState>,
+    numbers: HashMap<PersistedNodeState, usize>,
 }
 
-impl Known {
-    fn number(&mut self, stored: Stored) -> usize {
+impl HistoryIndex {
+    fn intern(&mut self, stored: PersistedNodeState) -> usize {
         *self.numbers.entry(stored).or_insert_with_key(|stored| {
             self.all.push(stored.clone());
             self.all.len() - 1
@@ -146,75 +146,75 @@ impl Known {
 }
 
 /// All that can happen to one honest node.
-struct Engine {
+struct NodeExplorer {
     /// How many rounds are looked at.
     rounds: u32,
     electorate: Electorate,
-    mails: Vec<Mail>,
-    fault: Option<Fault>,
+    mails: Vec<MessageDelivery>,
+    fault: Option<InjectedDefect>,
     moved_seats: Vec<MovedSeat>,
 }
 
-impl Engine {
+impl NodeExplorer {
     /// For honest nodes of this power, and a faulty node.
-    fn new(rounds: u32, honest: &[u64], liar: u64, fault: Option<Fault>) -> Engine {
-        let nodes = honest.iter().enumerate().map(|(n, power)| (node(n), *power));
-        let power: BTreeMap<RawKey, u64> = nodes.chain(once((LIAR, liar))).collect();
+    fn new(rounds: u32, honest: &[u64], liar: u64, fault: Option<InjectedDefect>) -> NodeExplorer {
+        let nodes = honest.iter().enumerate().map(|(n, power)| (node_key(n), *power));
+        let power: BTreeMap<RawKey, u64> = nodes.chain(once((FAULTY_NODE, liar))).collect();
         let total = power.values().sum();
         let quorum = super::super::seal::quorum(7000, total);
-        let turns = vec![(total, Some(LIAR))];
+        let turns = vec![(total, Some(FAULTY_NODE))];
         let electorate = Electorate { page: Id::ZERO, height: 1, power, total, quorum, turns };
-        let mails = mails(rounds, honest.len() - 1, honest[0] == liar);
-        Engine { rounds, electorate, mails, fault, moved_seats: Vec::new() }
+        let mails = enumerate_deliveries(rounds, honest.len() - 1, honest[0] == liar);
+        NodeExplorer { rounds, electorate, mails, fault, moved_seats: Vec::new() }
     }
 
     /// All histories that begin with this one.
-    fn histories(&self, first: Stored) -> Vec<History> {
-        let mut known = Known::default();
-        known.number(first);
-        let mut histories: Vec<History> = Vec::new();
+    fn explore_histories(&self, first: PersistedNodeState) -> Vec<NodeHistory> {
+        let mut known = HistoryIndex::default();
+        known.intern(first);
+        let mut histories: Vec<NodeHistory> = Vec::new();
         while let Some(stored) = known.all.get(histories.len()).cloned() {
             let mut next = Vec::new();
             let mut decides = Vec::new();
-            let twin = known.numbers.get(&stored.mirrored());
+            let twin = known.numbers.get(&stored.with_seals_swapped());
             if let Some(twin) = twin.and_then(|twin| histories.get(*twin)) {
                 for (heard, to) in &twin.next {
-                    let then = known.all[*to].mirrored();
-                    next.push((heard.mirrored(), known.number(then)));
+                    let then = known.all[*to].with_seals_swapped();
+                    next.push((heard.with_seals_swapped(), known.intern(then)));
                 }
                 let ways = twin.decides.iter();
-                decides.extend(ways.map(|(heard, seal)| (heard.mirrored(), 3 - seal)));
+                decides.extend(ways.map(|(heard, seal)| (heard.with_seals_swapped(), 3 - seal)));
             } else {
-                self.try_all(&stored, &mut |heard, then, decided| {
+                self.try_all_deliveries(&stored, &mut |heard, then, decided| {
                     if decided.is_some() {
-                        add(&mut decides, heard, word(decided));
+                        add_minimal_transition(&mut decides, heard, vote_value_index(decided));
                     }
                     if then != stored && then.round < self.rounds {
-                        add(&mut next, heard, known.number(then));
+                        add_minimal_transition(&mut next, heard, known.intern(then));
                     }
                 });
             }
             let mut said = vec![None; self.rounds as usize * 2];
             for vote in &stored.votes {
-                said[step_number(vote.round, vote.step)] = Some(word(vote.seal));
+                said[step_number(vote.round, vote.step)] = Some(vote_value_index(vote.seal));
             }
             decides.sort_unstable();
-            histories.push(History { stored, said, next, decides });
+            histories.push(NodeHistory { stored, said, next, decides });
         }
         histories
     }
 
     /// Lets a node get each mail after a restart.
-    fn try_all(&self, stored: &Stored, found: &mut dyn FnMut(RequiredVotes, Stored, Option<Id>)) {
-        let mut idle = stored.restart(node(0));
-        idle.note_moved_seats(self.moved_seats.clone());
+    fn try_all_deliveries(&self, stored: &PersistedNodeState, found: &mut dyn FnMut(RequiredVotes, PersistedNodeState, Option<Id>)) {
+        let mut idle = stored.restart(node_key(0));
+        idle.set_moved_seats(self.moved_seats.clone());
         idle.locked = match self.fault {
             None => idle.locked,
-            Some(Fault::LocksIgnored) => None,
-            Some(Fault::LockLostWithRound) => idle.locked.filter(|(round, _)| *round == idle.round),
-            Some(Fault::ValidRoundNotCompared) => idle.locked.map(|(_, seal)| (0, seal)),
+            Some(InjectedDefect::LocksIgnored) => None,
+            Some(InjectedDefect::LockLostWithRound) => idle.locked.filter(|(round, _)| *round == idle.round),
+            Some(InjectedDefect::ValidRoundNotCompared) => idle.locked.map(|(_, seal)| (0, seal)),
         };
-        seals().for_each(|seal| idle.judge(seal, Judgement::Fresh));
+        seal_ids().for_each(|seal| idle.judge(seal, Judgement::Fresh));
         let mut started = idle.clone();
         started.start(0);
         let nodes = if idle == started { vec![idle] } else { vec![idle, started] };
@@ -228,11 +228,11 @@ impl Engine {
             for proposed in &mail.proposals {
                 let mut node = node.clone();
                 if let Some(proposed) = proposed
-                    && !node.proposal(LIAR, *proposed, &self.electorate)
+                    && !node.proposal(FAULTY_NODE, *proposed, &self.electorate)
                 {
                     continue;
                 }
-                self.run(node, stored, &mut |then, decided| {
+                self.run_until_timeout(node, stored, &mut |then, decided| {
                     mail.heard.iter().for_each(|heard| found(*heard, then.clone(), decided));
                 });
             }
@@ -240,7 +240,7 @@ impl Engine {
     }
 
     /// Lets a node do what it can, and then lets its time run out: with all nodes online, or after weeks without.
-    fn run(&self, mut node: Rounds, stored: &Stored, found: &mut dyn FnMut(Stored, Option<Id>)) {
+    fn run_until_timeout(&self, mut node: Rounds, stored: &PersistedNodeState, found: &mut dyn FnMut(PersistedNodeState, Option<Id>)) {
         let mut votes = stored.votes.clone();
         let mut step = |node: &mut Rounds, votes: &mut Vec<Vote>, now| {
             let mut decided = None;
@@ -252,21 +252,21 @@ impl Engine {
                 }
             }
             let Memory { round, locked, valid } = node.memory();
-            let then = Stored { round, locked, valid, votes: votes.clone() };
+            let then = PersistedNodeState { round, locked, valid, votes: votes.clone() };
             if then != *stored || decided.is_some() {
                 found(then, decided);
             }
         };
-        node.note_online(&Online::default(), 0, &self.electorate);
+        node.record_online_nodes(&OnlineNodes::default(), 0, &self.electorate);
         step(&mut node, &mut votes, 0);
-        if node.wait().is_none() && node.wake_at().is_none() {
+        if node.current_wait().is_none() && node.wake_at().is_none() {
             return;
         }
         let mut apart = node.clone();
         let mut votes_apart = votes.clone();
-        apart.note_online(&apart_online(), ROUND_LONG_TIME_MAX.as_secs(), &self.electorate);
+        apart.record_online_nodes(&no_other_voter_online(), ROUND_LONG_TIME_MAX.as_secs(), &self.electorate);
         step(&mut apart, &mut votes_apart, 0);
-        node.note_online(&all_online(&self.electorate), 0, &self.electorate);
+        node.record_online_nodes(&all_online(&self.electorate), 0, &self.electorate);
         step(&mut node, &mut votes, 0);
         if let Some(now) = node.wake_at() {
             step(&mut node, &mut votes, now);
@@ -275,28 +275,28 @@ impl Engine {
 }
 
 /// A peer is there, but no other node with a seat.
-fn apart_online() -> Online {
-    Online { is_settled: true, ..Online::default() }
+fn no_other_voter_online() -> OnlineNodes {
+    OnlineNodes { is_settled: true, ..OnlineNodes::default() }
 }
 
-fn all_online(electorate: &Electorate) -> Online {
-    Online { nodes: electorate.power.keys().copied().collect(), ..apart_online() }
+fn all_online(electorate: &Electorate) -> OnlineNodes {
+    OnlineNodes { nodes: electorate.power.keys().copied().collect(), ..no_other_voter_online() }
 }
 
 /// The sets of messages that may reach a node together: the votes of one step in every mixture, and any proposal that refers to them.
 ///
 /// If all nodes have the same power, it does not matter which of them is the faulty node.
-fn mails(rounds: u32, others: usize, is_equal: bool) -> Vec<Mail> {
-    let mut mails: Vec<Mail> = Vec::new();
+fn enumerate_deliveries(rounds: u32, others: usize, is_equal: bool) -> Vec<MessageDelivery> {
+    let mut mails: Vec<MessageDelivery> = Vec::new();
     for (round, step) in (0..rounds).flat_map(|round| STEPS.map(|step| (round, step))) {
-        for (by, lie) in mixtures(others) {
-            let honest = WORDS.iter().zip(by).flat_map(|(seal, count)| repeat_n(*seal, count));
-            let honest = (1..).map(node).zip(honest);
-            let mut said: Vec<_> = lie.map(|seal| (LIAR, seal)).into_iter().chain(honest).collect();
+        for (by, lie) in enumerate_vote_counts(others) {
+            let honest = VOTE_VALUES.iter().zip(by).flat_map(|(seal, count)| repeat_n(*seal, count));
+            let honest = (1..).map(node_key).zip(honest);
+            let mut said: Vec<_> = lie.map(|seal| (FAULTY_NODE, seal)).into_iter().chain(honest).collect();
             if is_equal {
                 let mut words: Vec<Option<Id>> = said.iter().map(|(_, seal)| *seal).collect();
                 words.sort_unstable();
-                said = once(LIAR).chain((1..).map(node)).zip(words).collect();
+                said = once(FAULTY_NODE).chain((1..).map(node_key)).zip(words).collect();
             }
             let votes: Vec<(RawKey, Vote)> =
                 said.into_iter().map(|(from, seal)| (from, Vote { round, step, seal })).collect();
@@ -312,29 +312,29 @@ fn mails(rounds: u32, others: usize, is_equal: bool) -> Vec<Mail> {
                 let later = (round + 1..rounds).map(|later| (later, Some(round)));
                 let new = votes.is_empty().then_some((round, None));
                 proposals.extend(later.chain(new).flat_map(|(round, valid_round)| {
-                    seals().map(move |seal| Some(Proposed { round, valid_round, seal }))
+                    seal_ids().map(move |seal| Some(Proposed { round, valid_round, seal }))
                 }));
             }
-            mails.push(Mail { heard: vec![heard], votes, proposals });
+            mails.push(MessageDelivery { heard: vec![heard], votes, proposals });
         }
     }
     mails
 }
 
-/// The votes that other nodes may cast in one step: how many of them each of [`WORDS`], and the faulty node.
-fn mixtures(others: usize) -> impl Iterator<Item = ([usize; 3], Option<Option<Id>>)> {
+/// The votes that other nodes may cast in one step: how many of them each of [`VOTE_VALUES`], and the faulty node.
+fn enumerate_vote_counts(others: usize) -> impl Iterator<Item = ([usize; 3], Option<Option<Id>>)> {
     let count = others + 1;
     let all = (0..count.pow(3)).map(move |n| [n % count, n / count % count, n / count / count]);
     let possible = all.filter(move |by| by.iter().sum::<usize>() <= others);
-    possible.flat_map(|by| once(None).chain(WORDS.map(Some)).map(move |lie| (by, lie)))
+    possible.flat_map(|by| once(None).chain(VOTE_VALUES.map(Some)).map(move |lie| (by, lie)))
 }
 
 /// Makes one of all histories that neither the other nodes nor the rounds to come can tell apart.
-fn merged(histories: Vec<History>) -> Vec<History> {
-    let next = |history: &History, groups: &[usize], group: usize| {
+fn merge_equivalent_histories(histories: Vec<NodeHistory>) -> Vec<NodeHistory> {
+    let next = |history: &NodeHistory, groups: &[usize], group: usize| {
         let mut next = Vec::new();
         for (heard, to) in history.next.iter().filter(|(_, to)| groups[*to] != group) {
-            add(&mut next, *heard, groups[*to]);
+            add_minimal_transition(&mut next, *heard, groups[*to]);
         }
         next.sort_unstable();
         next
@@ -356,29 +356,29 @@ fn merged(histories: Vec<History>) -> Vec<History> {
     let mut merged = Vec::new();
     for (history, group) in histories.into_iter().zip(&groups) {
         if *group == merged.len() {
-            merged.push(History { next: next(&history, &groups, *group), ..history });
+            merged.push(NodeHistory { next: next(&history, &groups, *group), ..history });
         }
     }
     merged
 }
 
 /// The honest nodes at one height. A state is the history of each.
-struct Height {
-    histories: Vec<History>,
+struct HeightModel {
+    histories: Vec<NodeHistory>,
     nodes: usize,
     /// The nodes that may be taken for the speakers of the seats: one set, if S2 holds.
     speakers: Vec<Vec<usize>>,
     /// Whether a seal can still be decided after a state.
-    progress: fn(&Height, &[usize]) -> bool,
+    progress: fn(&HeightModel, &[usize]) -> bool,
 }
 
-impl Height {
-    fn new(histories: Vec<History>, nodes: usize) -> Height {
+impl HeightModel {
+    fn new(histories: Vec<NodeHistory>, nodes: usize) -> HeightModel {
         let speakers = vec![(0..nodes).collect()];
-        Height { histories, nodes, speakers, progress: |_, _| true }
+        HeightModel { histories, nodes, speakers, progress: |_, _| true }
     }
 
-    fn can_hear(&self, state: &[usize], me: usize, heard: &RequiredVotes) -> bool {
+    fn are_votes_available(&self, state: &[usize], me: usize, heard: &RequiredVotes) -> bool {
         let said = |node: &usize| self.histories[state[*node]].said[heard.step];
         self.speakers.iter().any(|speakers| {
             let mut lacking = heard.by;
@@ -390,11 +390,11 @@ impl Height {
     }
 
     /// The seals that some node can decide. As votes stay, it can do so for ever.
-    fn decided(&self, state: &[usize]) -> Vec<usize> {
+    fn decidable_seals(&self, state: &[usize]) -> Vec<usize> {
         let mut seals = Vec::new();
         for (node, history) in state.iter().enumerate() {
             for (heard, seal) in &self.histories[*history].decides {
-                if !seals.contains(seal) && self.can_hear(state, node, heard) {
+                if !seals.contains(seal) && self.are_votes_available(state, node, heard) {
                     seals.push(*seal);
                 }
             }
@@ -404,30 +404,30 @@ impl Height {
 
     /// Whether all honest nodes decide, once everything that they say arrives and the faulty node has gone, by the
     /// short timers and by the long ones.
-    fn goes_on(&self, state: &[usize]) -> bool {
-        self.rest(state).decides_by_both_timers()
+    fn eventually_decides(&self, state: &[usize]) -> bool {
+        self.restart_honest_nodes(state).decides_by_both_timers()
     }
 
     /// The honest nodes after a restart, with all votes that they have stored.
-    fn rest(&self, state: &[usize]) -> Rest {
+    fn restart_honest_nodes(&self, state: &[usize]) -> LosslessNetwork {
         let stored = || state.iter().map(|history| &self.histories[*history].stored);
-        let mut rest = Rest::new(stored().enumerate().map(|(n, stored)| stored.restart(node(n))));
+        let mut rest = LosslessNetwork::new(stored().enumerate().map(|(n, stored)| stored.restart(node_key(n))));
         for (n, stored) in stored().enumerate() {
-            rest.votes.extend(stored.votes.iter().map(|vote| (node(n), *vote)));
+            rest.votes.extend(stored.votes.iter().map(|vote| (node_key(n), *vote)));
             // Nodes store the votes that made a seal valid, the faulty node's too.
             rest.votes.extend(stored.valid.map(|(round, seal)| {
-                (LIAR, Vote { round, step: Step::Prevote, seal: Some(seal) })
+                (FAULTY_NODE, Vote { round, step: Step::Prevote, seal: Some(seal) })
             }));
         }
         rest
     }
 
     /// The votes of each node.
-    fn story(&self, state: &[usize]) -> String {
+    fn describe_votes(&self, state: &[usize]) -> String {
         let votes = |history: &usize| {
             let votes = self.histories[*history].stored.votes.iter();
             let votes = votes.map(|vote| {
-                format!("{} {:?} {}", vote.round, vote.step, ["none", "A", "B"][word(vote.seal)])
+                format!("{} {:?} {}", vote.round, vote.step, ["none", "A", "B"][vote_value_index(vote.seal)])
             });
             votes.collect::<Vec<_>>().join(", ")
         };
@@ -435,14 +435,14 @@ impl Height {
     }
 
     /// Goes through all states. Returns their number, or what was said before something went wrong.
-    fn check(self) -> Result<usize, String> {
+    fn check_all_states(self) -> Result<usize, String> {
         let has_equals = self.speakers.len() == 1;
         let checker = self.checker().finish_when(HasDiscoveries::AnyFailures).threads(2);
         let checker = if has_equals { checker.symmetry_fn(sorted) } else { checker };
         let checker = checker.spawn_dfs().join();
         for name in ["one seal", "progress"] {
             if let Some(path) = checker.discovery(name) {
-                return Err(format!("{name}:\n{}", checker.model().story(path.last_state())));
+                return Err(format!("{name}:\n{}", checker.model().describe_votes(path.last_state())));
             }
         }
         assert!(checker.discovery("a seal").is_some(), "nothing can be decided");
@@ -457,7 +457,7 @@ fn sorted(state: &Vec<usize>) -> Vec<usize> {
     sorted
 }
 
-impl Model for Height {
+impl Model for HeightModel {
     type State = Vec<usize>;
     /// One node, and its next history.
     type Action = (usize, usize);
@@ -469,7 +469,7 @@ impl Model for Height {
     fn actions(&self, state: &Vec<usize>, actions: &mut Vec<(usize, usize)>) {
         for (node, history) in state.iter().enumerate() {
             let next = self.histories[*history].next.iter();
-            let next = next.filter(|(heard, _)| self.can_hear(state, node, heard));
+            let next = next.filter(|(heard, _)| self.are_votes_available(state, node, heard));
             actions.extend(next.map(|(_, to)| (node, *to)));
         }
     }
@@ -480,23 +480,23 @@ impl Model for Height {
         Some(next)
     }
 
-    fn properties(&self) -> Vec<Property<Height>> {
+    fn properties(&self) -> Vec<Property<HeightModel>> {
         type State = Vec<usize>;
         vec![
-            Property::always("one seal", |all: &Height, state: &State| {
-                all.decided(state).len() < 2
+            Property::always("one seal", |all: &HeightModel, state: &State| {
+                all.decidable_seals(state).len() < 2
             }),
-            Property::sometimes("a seal", |all: &Height, state: &State| {
-                !all.decided(state).is_empty()
+            Property::sometimes("a seal", |all: &HeightModel, state: &State| {
+                !all.decidable_seals(state).is_empty()
             }),
-            Property::always("progress", |all: &Height, state: &State| (all.progress)(all, state)),
+            Property::always("progress", |all: &HeightModel, state: &State| (all.progress)(all, state)),
         ]
     }
 }
 
 /// Three honest nodes of four in a network that loses nothing.
 #[derive(Clone)]
-struct Rest {
+struct LosslessNetwork {
     electorate: Electorate,
     nodes: Vec<Rounds>,
     votes: Vec<(RawKey, Vote)>,
@@ -507,15 +507,15 @@ struct Rest {
     earlier_seals: Judgement,
 }
 
-impl Rest {
-    fn new(nodes: impl Iterator<Item = Rounds>) -> Rest {
-        let turns = [node(0), node(1), node(2), LIAR];
+impl LosslessNetwork {
+    fn new(nodes: impl Iterator<Item = Rounds>) -> LosslessNetwork {
+        let turns = [node_key(0), node_key(1), node_key(2), FAULTY_NODE];
         let turns = (1..).zip(turns.map(Some)).collect();
-        let electorate = Electorate { turns, ..Engine::new(0, &[1; 3], 1, None).electorate };
+        let electorate = Electorate { turns, ..NodeExplorer::new(0, &[1; 3], 1, None).electorate };
         let votes = Vec::new();
         let proposals = Vec::new();
         let decided = BTreeMap::new();
-        Rest {
+        LosslessNetwork {
             electorate,
             nodes: nodes.collect(),
             votes,
@@ -528,22 +528,22 @@ impl Rest {
 
     fn decides_by_both_timers(mut self) -> bool {
         let together = all_online(&self.electorate);
-        self.clone().decide(&apart_online()) && self.decide(&together)
+        self.clone().run_until_agreement(&no_other_voter_online()) && self.run_until_agreement(&together)
     }
 
     /// Whether all decide the same in the end.
-    fn decide(&mut self, online: &Online) -> bool {
+    fn run_until_agreement(&mut self, online: &OnlineNodes) -> bool {
         let mut unix = 0;
         let long = ROUND_LONG_TIME_MAX.as_secs();
         for node in &mut self.nodes {
-            node.note_online(online, unix, &self.electorate);
+            node.record_online_nodes(online, unix, &self.electorate);
             node.start(0);
         }
         while self.decided.len() < self.nodes.len() {
             let before = self.nodes.clone();
             let open = |n: &usize| !self.decided.contains_key(n);
             let open: Vec<usize> = (0..before.len()).filter(open).collect();
-            open.iter().for_each(|n| self.run(*n));
+            open.iter().for_each(|n| self.run_node(*n));
             if self.nodes == before {
                 let next = open.iter().filter_map(|n| self.nodes[*n].wake_at()).min();
                 unix += if next.is_none() { long } else { 0 };
@@ -553,14 +553,14 @@ impl Rest {
                 }
                 self.nodes
                     .iter_mut()
-                    .for_each(|node| node.note_online(online, unix, &self.electorate));
+                    .for_each(|node| node.record_online_nodes(online, unix, &self.electorate));
             }
         }
         self.decided.values().all(|seal| *seal == self.decided[&0])
     }
 
     /// Gives a node everything, and lets it do all that it can.
-    fn run(&mut self, n: usize) {
+    fn run_node(&mut self, n: usize) {
         let rounds = &mut self.nodes[n];
         let me = rounds.me();
         for (from, vote) in &self.votes {
@@ -576,7 +576,7 @@ impl Rest {
         }
         loop {
             for seal in rounds.wanted(&self.electorate) {
-                let is_earlier = WORDS.contains(&Some(seal));
+                let is_earlier = VOTE_VALUES.contains(&Some(seal));
                 rounds.judge(seal, if is_earlier { self.earlier_seals } else { Judgement::Fresh });
             }
             if rounds.is_to_propose(&self.electorate) {
@@ -597,7 +597,7 @@ impl Rest {
     }
 }
 
-fn is_full() -> bool {
+fn is_full_check_enabled() -> bool {
     std::env::var_os("DJDNS_FULL").is_some()
 }
 
@@ -605,9 +605,9 @@ fn is_full() -> bool {
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn a_liar_of_four_gets_no_second_seal() {
-    let engine = Engine::new(if is_full() { 3 } else { 2 }, &[1; 3], 1, None);
-    let height = Height::new(merged(engine.histories(Stored::default())), 3);
-    let states = height.check().unwrap();
+    let engine = NodeExplorer::new(if is_full_check_enabled() { 3 } else { 2 }, &[1; 3], 1, None);
+    let height = HeightModel::new(merge_equivalent_histories(engine.explore_histories(PersistedNodeState::default())), 3);
+    let states = height.check_all_states().unwrap();
     println!("{states} states");
     assert!(states > 10_000);
 }
@@ -616,18 +616,18 @@ fn a_liar_of_four_gets_no_second_seal() {
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn a_liar_of_four_stops_nothing_for_ever() {
-    let engine = Engine::new(if is_full() { 2 } else { 1 }, &[1; 3], 1, None);
-    let height = Height::new(engine.histories(Stored::default()), 3);
-    println!("{} states", Height { progress: Height::goes_on, ..height }.check().unwrap());
+    let engine = NodeExplorer::new(if is_full_check_enabled() { 2 } else { 1 }, &[1; 3], 1, None);
+    let height = HeightModel::new(engine.explore_histories(PersistedNodeState::default()), 3);
+    println!("{} states", HeightModel { progress: HeightModel::eventually_decides, ..height }.check_all_states().unwrap());
 }
 
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_ignored_and_lost_locks() {
-    for fault in [Fault::LocksIgnored, Fault::LockLostWithRound] {
-        let engine = Engine::new(2, &[1; 3], 1, Some(fault));
-        let height = Height::new(merged(engine.histories(Stored::default())), 3);
-        assert!(height.check().unwrap_err().starts_with("one seal"), "{fault:?}");
+    for fault in [InjectedDefect::LocksIgnored, InjectedDefect::LockLostWithRound] {
+        let engine = NodeExplorer::new(2, &[1; 3], 1, Some(fault));
+        let height = HeightModel::new(merge_equivalent_histories(engine.explore_histories(PersistedNodeState::default())), 3);
+        assert!(height.check_all_states().unwrap_err().starts_with("one seal"), "{fault:?}");
     }
 }
 
@@ -635,27 +635,27 @@ fn the_model_finds_ignored_and_lost_locks() {
 #[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_valid_rounds_not_compared() {
     // B got a quorum in round 0, but no node saw it in time. In round 1 all vote for A.
-    let [none, a, b] = WORDS;
+    let [none, a, b] = VOTE_VALUES;
     let votes = [(0, Step::Prevote, b), (0, Step::Precommit, none), (1, Step::Prevote, a)];
     let votes = votes.map(|(round, step, seal)| Vote { round, step, seal }).to_vec();
     let valid = b.map(|seal| (0, seal));
-    let first = Stored { round: 1, locked: None, valid, votes };
+    let first = PersistedNodeState { round: 1, locked: None, valid, votes };
     let check = |fault| {
-        let histories = Engine::new(3, &[1; 3], 1, fault).histories(first.clone());
-        Height::new(merged(histories), 3).check()
+        let histories = NodeExplorer::new(3, &[1; 3], 1, fault).explore_histories(first.clone());
+        HeightModel::new(merge_equivalent_histories(histories), 3).check_all_states()
     };
-    if is_full() {
+    if is_full_check_enabled() {
         check(None).unwrap();
     }
-    assert!(check(Some(Fault::ValidRoundNotCompared)).unwrap_err().starts_with("one seal"));
+    assert!(check(Some(InjectedDefect::ValidRoundNotCompared)).unwrap_err().starts_with("one seal"));
 }
 
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_a_liar_with_too_much_power() {
     let check = |liar| {
-        let histories = Engine::new(1, &[3; 2], liar, None).histories(Stored::default());
-        Height::new(merged(histories), 2).check()
+        let histories = NodeExplorer::new(1, &[3; 2], liar, None).explore_histories(PersistedNodeState::default());
+        HeightModel::new(merge_equivalent_histories(histories), 2).check_all_states()
     };
     check(3).unwrap();
     assert!(check(4).unwrap_err().starts_with("one seal"));
@@ -665,8 +665,8 @@ fn the_model_finds_a_liar_with_too_much_power() {
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_two_speakers_of_one_seat() {
-    let histories = || merged(Engine::new(1, &[1; 3], 1, None).histories(Stored::default()));
+    let histories = || merge_equivalent_histories(NodeExplorer::new(1, &[1; 3], 1, None).explore_histories(PersistedNodeState::default()));
     let speakers = vec![vec![0, 1, 2], vec![0, 1, 3]];
-    let height = Height { speakers, ..Height::new(histories(), 4) };
-    assert!(height.check().unwrap_err().starts_with("one seal"));
+    let height = HeightModel { speakers, ..HeightModel::new(histories(), 4) };
+    assert!(height.check_all_states().unwrap_err().starts_with("one seal"));
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Electorate,
-    place::{PageHeight, is_signed, mark},
+    place::{PageHeight, has_valid_signature, message_fingerprint},
 };
 use crate::{
     governance::operation::Register,
@@ -56,12 +56,12 @@ impl SignedObjection {
     /// Whether the node signed it, for this height.
     pub fn is_signed(&self, place: &PageHeight) -> bool {
         let body = codec::encode(&(place.height, self.round, &self.registers));
-        is_signed(&self.node, Kind::Objection, place, &body, &self.signature)
+        has_valid_signature(&self.node, Kind::Objection, place, &body, &self.signature)
     }
 
     /// As [`SignedVote::mark`](super::messages::SignedVote::mark).
     pub fn mark(&self) -> u64 {
-        mark(&codec::encode(&(self.node, self.round, &self.registers)))
+        message_fingerprint(&codec::encode(&(self.node, self.round, &self.registers)))
     }
 }
 
@@ -88,7 +88,7 @@ impl Objections {
     pub fn upheld(&self, electorate: &Electorate) -> Vec<Id> {
         let mut against: BTreeMap<Id, u64> = BTreeMap::new();
         for objection in self.0.values() {
-            let power = electorate.power([&objection.node]);
+            let power = electorate.sum_power([&objection.node]);
             for register in &objection.registers {
                 *against.entry(*register).or_default() += power;
             }

@@ -4,7 +4,7 @@ use crate::id::Id;
 
 /// The seals for which the replacement of a lost node may vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Permit {
+pub(crate) enum VotingPermit {
     AnySeal,
     /// The lost node may have completed this seal.
     Only(Id),
@@ -12,8 +12,8 @@ pub(crate) enum Permit {
     NoSeal,
 }
 
-impl Permit {
+impl VotingPermit {
     pub(crate) fn allows(self, seal: Id) -> bool {
-        self == Permit::AnySeal || self == Permit::Only(seal)
+        self == VotingPermit::AnySeal || self == VotingPermit::Only(seal)
     }
 }

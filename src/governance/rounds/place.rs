@@ -21,7 +21,7 @@ pub struct PageHeight {
 pub type Place = PageHeight;
 
 /// Whether a node signed the body of a message, for this height.
-pub(super) fn is_signed(
+pub(super) fn has_valid_signature(
     node: &RawKey,
     kind: Kind,
     place: &PageHeight,
@@ -33,7 +33,7 @@ pub(super) fn is_signed(
 }
 
 /// A short hash, by which nodes tell each other which messages they have.
-pub(super) fn mark(bytes: &[u8]) -> u64 {
+pub(super) fn message_fingerprint(bytes: &[u8]) -> u64 {
     let hash = Id::hash(&[bytes]);
     hash.as_bytes().first_chunk().map_or(0, |head| u64::from_be_bytes(*head))
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Electorate, Phase, Rounds, support};
+use super::{Electorate, RoundPhase, Rounds, sum_power_for_value};
 use crate::{
     governance::seal::Step,
     key::{PublicKey, RawKey},
@@ -14,15 +14,15 @@ const NODES_LOGGED_MAX: usize = 8;
 
 /// The state of the current round.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Progress {
+pub(crate) struct RoundProgress {
     /// The share of the prevotes and precommits that a seal needs.
     pub percent: u64,
-    pub awaited: Awaited,
+    pub awaited: AwaitedEvent,
 }
 
 /// The event that a round waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Awaited {
+pub(crate) enum AwaitedEvent {
     /// The proposal of this node, or of a seat without a node. The turn passes on after `until`.
     Proposal { node: Option<RawKey>, until: Option<Timestamp> },
     /// A vote of any of these nodes.
@@ -31,50 +31,50 @@ pub(crate) enum Awaited {
 
 impl Rounds {
     /// The state of the current round, by the votes that this node has.
-    pub(crate) fn progress(&self, electorate: &Electorate) -> Progress {
-        let prevotes = self.best_support(Step::Prevote, electorate);
-        let precommits = self.best_support(Step::Precommit, electorate);
+    pub(crate) fn progress(&self, electorate: &Electorate) -> RoundProgress {
+        let prevotes = self.leading_seal_power(Step::Prevote, electorate);
+        let precommits = self.leading_seal_power(Step::Precommit, electorate);
         let has_begun =
             self.proposed.contains_key(&self.round) || prevotes.or(precommits).is_some();
-        if !has_begun && matches!(self.phase, Phase::Idle | Phase::Propose) {
+        if !has_begun && matches!(self.phase, RoundPhase::Idle | RoundPhase::Propose) {
             let node = electorate.proposer(self.round);
-            let until = self.waits_until();
-            return Progress { percent: 0, awaited: Awaited::Proposal { node, until } };
+            let until = self.wait_deadline();
+            return RoundProgress { percent: 0, awaited: AwaitedEvent::Proposal { node, until } };
         }
 
         let (step, signed) = match (prevotes.unwrap_or(0), precommits) {
             (_, Some(precommits)) => (Step::Precommit, electorate.quorum + precommits),
             (all, None) if all == electorate.quorum => (Step::Precommit, all),
-            (_, None) if self.phase == Phase::Precommit => (Step::Precommit, 0),
+            (_, None) if self.phase == RoundPhase::Precommit => (Step::Precommit, 0),
             (prevotes, None) => (Step::Prevote, prevotes),
         };
 
         let slot = self.votes.get(&(self.round, step));
         let is_awaited = |node: &&RawKey| slot.is_none_or(|slot| !slot.contains_key(node));
         let nodes = electorate.power.keys().filter(is_awaited).copied().collect();
-        Progress { percent: signed * 50 / electorate.quorum.max(1), awaited: Awaited::Votes(nodes) }
+        RoundProgress { percent: signed * 50 / electorate.quorum.max(1), awaited: AwaitedEvent::Votes(nodes) }
     }
 
     /// The most power that has voted for one seal in a step of the current round, up to the quorum.
-    fn best_support(&self, step: Step, electorate: &Electorate) -> Option<u64> {
+    fn leading_seal_power(&self, step: Step, electorate: &Electorate) -> Option<u64> {
         let slot = self.votes.get(&(self.round, step))?;
         let seals = slot.values().flatten().filter(|seal| seal.is_some());
-        seals.map(|seal| support(slot, seal, electorate).min(electorate.quorum)).max()
+        seals.map(|seal| sum_power_for_value(slot, seal, electorate).min(electorate.quorum)).max()
     }
 
     /// Writes the state of the current round for the log. Nodes have the same short keys as in `djdns peers`.
-    pub(crate) fn describe(
+    pub(crate) fn format_round_state(
         &self,
         f: &mut fmt::Formatter<'_>,
         electorate: &Electorate,
     ) -> fmt::Result {
         let [prevotes, precommits] = [Step::Prevote, Step::Precommit]
-            .map(|step| self.best_support(step, electorate).unwrap_or(0));
+            .map(|step| self.leading_seal_power(step, electorate).unwrap_or(0));
         let step = match self.phase {
-            Phase::Idle => "idle",
-            Phase::Propose => "proposal",
-            Phase::Prevote => "prevote",
-            Phase::Precommit | Phase::Decided => "precommit",
+            RoundPhase::Idle => "idle",
+            RoundPhase::Propose => "proposal",
+            RoundPhase::Prevote => "prevote",
+            RoundPhase::Precommit | RoundPhase::Decided => "precommit",
         };
         let quorum = electorate.quorum;
         write!(f, "round {}, step {step}, ", self.round)?;
@@ -84,8 +84,8 @@ impl Rounds {
         }
 
         let awaited = match self.progress(electorate).awaited {
-            Awaited::Proposal { node, .. } => Vec::from_iter(node),
-            Awaited::Votes(nodes) => nodes,
+            AwaitedEvent::Proposal { node, .. } => Vec::from_iter(node),
+            AwaitedEvent::Votes(nodes) => nodes,
         };
         let named = awaited.iter().take(NODES_LOGGED_MAX);
         let mut names: Vec<String> =

@@ -1,11 +1,11 @@
 //! Restricts the votes of a node that replaces a lost node with 2q - T (S5). The module `witnesses` decides on the permit.
 
-use super::{Rounds, permit::Permit};
+use super::{Rounds, permit::VotingPermit};
 use crate::{governance::seal::Step, id::Id};
 
 impl Rounds {
     /// Sets the seals for which this node may vote. `None` ends all restrictions.
-    pub(crate) fn set_permit(&mut self, permit: Option<Permit>) {
+    pub(crate) fn set_permit(&mut self, permit: Option<VotingPermit>) {
         if permit != self.permit {
             self.permit = permit;
             self.has_refused = false;

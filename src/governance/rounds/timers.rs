@@ -13,8 +13,8 @@ use std::{
 };
 
 use super::{
-    Electorate, Judgement, Phase, Rounds, support,
-    waiting::{Online, Wait},
+    Electorate, Judgement, RoundPhase, Rounds, sum_power_for_value,
+    waiting::{OnlineNodes, StepWait},
 };
 use crate::{
     governance::seal::Step,
@@ -28,7 +28,7 @@ impl Rounds {
     /// Notes who is online, and the time in seconds since 1970 (UTC).
     ///
     /// Without this call a node assumes that all nodes are online, and follows the rules of version 0.2.
-    pub(crate) fn note_online(&mut self, online: &Online, unix: u64, electorate: &Electorate) {
+    pub(crate) fn record_online_nodes(&mut self, online: &OnlineNodes, unix: u64, electorate: &Electorate) {
         if self.online.as_ref() != Some(online) {
             self.online = Some(online.clone());
         }
@@ -41,21 +41,21 @@ impl Rounds {
     }
 
     /// Notes about how many statements the proposer has to replay. A round that ends before she is done wastes her work.
-    pub(crate) fn note_open_statements(&mut self, count: usize) {
+    pub(crate) fn set_open_statement_count(&mut self, count: usize) {
         let count = u32::try_from(count.min(SEAL_IDS_MAX)).unwrap_or(u32::MAX);
         self.replay_time = ROUND_STATEMENT_TIME * count;
     }
 
     /// The wait to store, if one has begun.
-    pub(crate) fn wait(&self) -> Option<Wait> {
+    pub(crate) fn current_wait(&self) -> Option<StepWait> {
         self.wait
     }
 
     /// Continues in a stored round and wait. The caller recalls the node's own votes first.
-    pub(crate) fn resume(&mut self, round: u32, wait: Option<Wait>) {
+    pub(crate) fn resume(&mut self, round: u32, wait: Option<StepWait>) {
         if round > self.round {
             self.round = round;
-            self.phase = Phase::Idle;
+            self.phase = RoundPhase::Idle;
         }
         self.wait = wait;
     }
@@ -77,22 +77,22 @@ impl Rounds {
 
         let nodes: BTreeSet<&RawKey> =
             voted_nil.chain(ahead).chain(&online.nodes).chain([&self.me]).collect_tree();
-        electorate.power(nodes) >= electorate.quorum
+        electorate.sum_power(nodes) >= electorate.quorum
     }
 
     /// Whether the node knows enough about its peers to propose.
     pub(super) fn may_propose(&self, electorate: &Electorate) -> bool {
-        self.is_settled() || self.has_quorum_online(electorate)
+        self.is_online_view_settled() || self.has_quorum_online(electorate)
     }
 
     /// Whether the node waits for days, and would wait for seconds if it knew that a quorum is online.
     pub(crate) fn is_stalled(&self, electorate: &Electorate) -> bool {
-        self.is_waiting(electorate) && !self.has_quorum_online(electorate)
+        self.can_step_time_out(electorate) && !self.has_quorum_online(electorate)
     }
 
     /// The earliest end of the current wait, while no quorum is online.
-    pub(super) fn waits_until(&self) -> Option<Timestamp> {
-        let wait = self.wait.filter(|wait| self.is_current(wait))?;
+    pub(super) fn wait_deadline(&self) -> Option<Timestamp> {
+        let wait = self.wait.filter(|wait| self.is_current_wait(wait))?;
         let timeout = ROUND_LONG_TIME + ROUND_LONG_EXTRA.saturating_mul(self.round);
         Some(wait.since + timeout.min(ROUND_LONG_TIME_MAX))
     }
@@ -103,7 +103,7 @@ impl Rounds {
             return;
         }
 
-        let is_waiting = self.is_waiting(electorate);
+        let is_waiting = self.can_step_time_out(electorate);
         match self.short_timeout(electorate) {
             Some(timeout) if is_waiting => {
                 let started = *self.timer_started.get_or_insert(now);
@@ -118,8 +118,8 @@ impl Rounds {
         let mut is_late = self.deadline.is_some_and(|at| at <= now);
         if self.online.is_some() {
             is_late |= is_waiting && self.run_long_timer();
-            is_late |= self.is_hopeless(Step::Prevote, electorate)
-                || self.is_hopeless(Step::Precommit, electorate);
+            is_late |= self.is_quorum_impossible(Step::Prevote, electorate)
+                || self.is_quorum_impossible(Step::Precommit, electorate);
         }
 
         if is_late {
@@ -145,13 +145,13 @@ impl Rounds {
     }
 
     /// Whether no seal can get a quorum in this step of the current round any more.
-    pub(super) fn is_hopeless(&self, step: Step, electorate: &Electorate) -> bool {
+    pub(super) fn is_quorum_impossible(&self, step: Step, electorate: &Electorate) -> bool {
         let Some(slot) = self.votes.get(&(self.round, step)) else { return false };
 
         let seals: BTreeSet<_> =
             slot.values().flatten().filter(|seal| seal.is_some()).collect_tree();
-        let best = seals.into_iter().map(|seal| support(slot, seal, electorate)).max().unwrap_or(0);
-        let voted = electorate.power(slot.keys());
+        let best = seals.into_iter().map(|seal| sum_power_for_value(slot, seal, electorate)).max().unwrap_or(0);
+        let voted = electorate.sum_power(slot.keys());
 
         // Seats without a node are not awaited once all other seats have voted.
         let is_complete = self.online.is_some()
@@ -162,39 +162,39 @@ impl Rounds {
 
     /// Returns whether the wait by the wall clock is over.
     fn run_long_timer(&mut self) -> bool {
-        let since = match self.wait.filter(|wait| self.is_current(wait)) {
+        let since = match self.wait.filter(|wait| self.is_current_wait(wait)) {
             // The clock may have been set back. Until the node has met a peer, the clock may not be set at all.
-            Some(wait) if self.is_settled() => wait.since.min(self.unix),
+            Some(wait) if self.is_online_view_settled() => wait.since.min(self.unix),
             Some(wait) => wait.since,
             None => self.unix,
         };
-        self.wait = Some(Wait { round: self.round, phase: self.phase as u8, since });
+        self.wait = Some(StepWait { round: self.round, phase: self.phase as u8, since });
 
         // A peer may bring what the node waits for.
-        self.is_settled() && self.waits_until().is_some_and(|until| until <= self.unix)
+        self.is_online_view_settled() && self.wait_deadline().is_some_and(|until| until <= self.unix)
     }
 
-    fn is_current(&self, wait: &Wait) -> bool {
+    fn is_current_wait(&self, wait: &StepWait) -> bool {
         (wait.round, wait.phase) == (self.round, self.phase as u8)
     }
 
-    fn is_settled(&self) -> bool {
+    fn is_online_view_settled(&self) -> bool {
         self.online.as_ref().is_none_or(|online| online.is_settled)
     }
 
     /// Whether the current step can time out. Votes are awaited without a limit until a quorum has voted or moved on.
-    fn is_waiting(&self, electorate: &Electorate) -> bool {
+    fn can_step_time_out(&self, electorate: &Electorate) -> bool {
         let step = match self.phase {
-            Phase::Idle | Phase::Decided => return false,
-            Phase::Propose => return true,
-            Phase::Prevote => Step::Prevote,
-            Phase::Precommit => Step::Precommit,
+            RoundPhase::Idle | RoundPhase::Decided => return false,
+            RoundPhase::Propose => return true,
+            RoundPhase::Prevote => Step::Prevote,
+            RoundPhase::Precommit => Step::Precommit,
         };
 
         // A node in a later round casts no more votes in this round. The nodes that took it there may be lost since.
         let voters = self.votes.get(&(self.round, step)).into_iter().flat_map(BTreeMap::keys);
         let nodes: BTreeSet<&RawKey> = voters.chain(self.nodes_ahead()).collect_tree();
-        electorate.power(nodes) >= electorate.quorum
+        electorate.sum_power(nodes) >= electorate.quorum
     }
 
     /// The nodes that have voted in a later round.
@@ -207,7 +207,7 @@ impl Rounds {
         if !self.has_quorum_online(electorate) {
             return self.short_timeout_without_quorum(electorate);
         }
-        if self.phase != Phase::Propose {
+        if self.phase != RoundPhase::Propose {
             return Some(round_timeout(ROUND_VOTE_TIME, self.round));
         }
         if self.online.is_some() && self.round > 0 && self.is_proposer_silent(electorate) {
@@ -218,7 +218,7 @@ impl Rounds {
 
     /// Without a quorum online, only a disputed proposal and a proposer that has missed a turn time out soon.
     fn short_timeout_without_quorum(&self, electorate: &Electorate) -> Option<Duration> {
-        if self.phase != Phase::Propose || !self.is_settled() {
+        if self.phase != RoundPhase::Propose || !self.is_online_view_settled() {
             return None;
         }
 

@@ -8,7 +8,7 @@ use crate::{key::RawKey, time::Timestamp};
 
 /// A node's view of the nodes that are online.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Online {
+pub(crate) struct OnlineNodes {
     /// Peers, and nodes whose signatures have just arrived through peers.
     pub nodes: BTreeSet<RawKey>,
     /// Whether the node has peers, and has had time to sync with them.
@@ -19,7 +19,7 @@ pub(crate) struct Online {
 
 /// The wait in one step. It lasts across restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Wait {
+pub(crate) struct StepWait {
     pub round: u32,
     pub phase: u8,
     /// When it began.

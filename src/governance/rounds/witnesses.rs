@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Vote, permit::Permit};
+use super::{Vote, permit::VotingPermit};
 use crate::{governance::seal::Step, id::Id, key::RawKey, limits::ROUNDS_KEPT};
 
 /// The nodes that can be witnesses.
@@ -47,7 +47,7 @@ struct Witness {
 
 impl Witnesses {
     /// Records a response with all votes that a node has of its own. `newest_round` is the highest round of any vote that it has.
-    pub(crate) fn record(&mut self, node: RawKey, own_votes: &[Vote], newest_round: u32) {
+    pub(crate) fn record_response(&mut self, node: RawKey, own_votes: &[Vote], newest_round: u32) {
         let index = match self.0.binary_search_by_key(&node, |witness| witness.node) {
             Ok(index) => index,
             Err(index) => {
@@ -69,7 +69,7 @@ impl Witnesses {
         }
     }
 
-    pub(crate) fn has(&self, node: &RawKey) -> bool {
+    pub(crate) fn has_response_from(&self, node: &RawKey) -> bool {
         self.0.binary_search_by_key(node, |witness| witness.node).is_ok()
     }
 
@@ -78,22 +78,22 @@ impl Witnesses {
         self.enough_agree(table, &|_| true)
     }
 
-    pub(crate) fn permit(&self, table: &WitnessTable) -> Permit {
+    pub(crate) fn compute_permit(&self, table: &WitnessTable) -> VotingPermit {
         // No witness may be able to name a seal of an old round, so these rounds have to be over.
         let first_kept_round = self.0.iter().map(|witness| witness.first_kept_round).max();
         if !self.enough_agree(table, &|witness| Some(witness.open_round) >= first_kept_round) {
-            return Permit::NoSeal;
+            return VotingPermit::NoSeal;
         }
 
-        let mut permit = Permit::AnySeal;
+        let mut permit = VotingPermit::AnySeal;
         for (round, seal) in
             self.0.iter().flat_map(|witness| witness.prevotes.iter().chain(&witness.lock))
         {
-            if self.is_ruled_out(table, *round, *seal) {
+            if self.is_seal_ruled_out(table, *round, *seal) {
                 continue;
             }
             permit =
-                if permit.allows(*seal) { Permit::Only(*seal) } else { return Permit::NoSeal };
+                if permit.allows(*seal) { VotingPermit::Only(*seal) } else { return VotingPermit::NoSeal };
         }
         permit
     }
@@ -104,12 +104,12 @@ impl Witnesses {
     }
 
     /// The nodes whose response could widen the permit: they have not responded, or not since other witnesses have left a round.
-    pub(crate) fn awaited(&self, table: &WitnessTable) -> Vec<RawKey> {
+    pub(crate) fn awaited_nodes(&self, table: &WitnessTable) -> Vec<RawKey> {
         let newest_round = self.0.iter().map(|witness| witness.open_round).max();
         let are_enough = self.are_enough(table);
 
         let mut awaited: Vec<RawKey> =
-            table.power.keys().filter(|node| !self.has(node)).copied().collect();
+            table.power.keys().filter(|node| !self.has_response_from(node)).copied().collect();
         for witness in &self.0 {
             if are_enough && Some(witness.open_round) < newest_round {
                 awaited.push(witness.node);
@@ -119,7 +119,7 @@ impl Witnesses {
     }
 
     /// The three rules of the module's header.
-    fn is_ruled_out(&self, table: &WitnessTable, round: u32, seal: Id) -> bool {
+    fn is_seal_ruled_out(&self, table: &WitnessTable, round: u32, seal: Id) -> bool {
         let has_not_prevoted = |witness: &Witness| {
             witness.first_kept_round <= round && !witness.prevotes.contains(&(round, seal))
         };
@@ -163,7 +163,7 @@ impl Witness {
 
 #[cfg(test)]
 mod tests {
-    use super::{Permit::*, *};
+    use super::{VotingPermit::*, *};
 
     const A: Id = Id::from_bytes([1; 32]);
     const B: Id = Id::from_bytes([2; 32]);
@@ -177,14 +177,14 @@ mod tests {
     }
 
     /// The permit after these responses, on a page of seven seats of which the lost node had three. The other nodes are 0 to 3.
-    fn permit(responses: &[(u8, &[Vote])]) -> Permit {
+    fn permit(responses: &[(u8, &[Vote])]) -> VotingPermit {
         let power = (0..4).map(|node| (RawKey([node; 32]), 1)).collect();
         let mut witnesses = Witnesses::default();
         for (node, votes) in responses {
             let newest_round = votes.iter().map(|vote| vote.round).max().unwrap_or(0);
-            witnesses.record(RawKey([*node; 32]), votes, newest_round);
+            witnesses.record_response(RawKey([*node; 32]), votes, newest_round);
         }
-        witnesses.permit(&WitnessTable { power, needed: 3 })
+        witnesses.compute_permit(&WitnessTable { power, needed: 3 })
     }
 
     /// S5 refuses: a vote for a seal before witnesses with T - q + 1 have responded.

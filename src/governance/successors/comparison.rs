@@ -25,69 +25,69 @@ const RECORD_BYTES_MAX: usize = 4 << 20;
 
 /// The first items of a list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sample<T> {
+pub struct TruncatedList<T> {
     pub first: Vec<T>,
     /// The length of the whole list.
     pub count: usize,
 }
 
-impl<T> Sample<T> {
-    pub(crate) fn new(items: impl IntoIterator<Item = T>, limit: usize) -> Sample<T> {
+impl<T> TruncatedList<T> {
+    pub(crate) fn new(items: impl IntoIterator<Item = T>, limit: usize) -> TruncatedList<T> {
         let mut items = items.into_iter();
         let first: Vec<T> = items.by_ref().take(limit).collect();
         let count = first.len() + items.count();
 
-        Sample { first, count }
+        TruncatedList { first, count }
     }
 
     /// The number of items that are not listed.
-    pub(crate) fn more(&self) -> usize {
+    pub(crate) fn omitted_count(&self) -> usize {
         self.count.saturating_sub(self.first.len())
     }
 }
 
 /// The differences between two pages, as they are ratified now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Comparison {
+pub struct SuccessorComparison {
     /// The number of the successor's names with the same records.
     pub same_names: usize,
     /// The differences that no vote on the successor explains come first.
-    pub records: Sample<RecordDifference>,
+    pub records: TruncatedList<RecordDifference>,
     /// The old records do not fit under the successor's name, so they are compared as they are.
     pub is_renaming_invalid: bool,
     /// The links that a renaming drops, because subpages are bound to their names.
-    pub dropped_links: Sample<Owner>,
+    pub dropped_links: TruncatedList<Owner>,
     /// The participants of the old page that the successor lacks, with their power.
-    pub left_out: Sample<(PublicKey, u32)>,
+    pub left_out: TruncatedList<(PublicKey, u32)>,
     /// The participants of the successor that the old page lacks, with their power.
-    pub added: Sample<(PublicKey, u32)>,
+    pub added: TruncatedList<(PublicKey, u32)>,
     /// Participants of both pages, with their old and new power.
-    pub changed_power: Sample<(PublicKey, u32, u32)>,
+    pub changed_power: TruncatedList<(PublicKey, u32, u32)>,
     /// Parameters with their old and new values.
     pub parameters: Vec<(String, u32, u32)>,
     /// `None` if the successor's genesis has no further differences.
-    pub founding: Option<Founding>,
+    pub founding: Option<GenesisDifferences>,
 }
 
 /// The differences of a successor's genesis that its present state hides. Its founders can sign another history at any time (T4).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Founding {
+pub struct GenesisDifferences {
     /// The founders whose power neither page has now, with that power.
-    pub powers: Sample<(PublicKey, u32)>,
+    pub powers: TruncatedList<(PublicKey, u32)>,
     /// The parameters whose first value neither page has now, with that value.
     pub parameters: Vec<(String, u32)>,
     /// The number of founders, if they are too few for a seal among the participants that both pages have now.
     pub few_founders: Option<usize>,
 }
 
-impl Founding {
-    fn new(old: &Page, new: &Page, limit: usize) -> Option<Founding> {
+impl GenesisDifferences {
+    fn new(old: &Page, new: &Page, limit: usize) -> Option<GenesisDifferences> {
         let founders = new.genesis().roster();
         let is_hidden = |(key, power): &(&PublicKey, u32)| {
             ![old.roster().power(key), new.roster().power(key)].contains(&Some(*power))
         };
         let hidden = founders.iter().filter(is_hidden).map(|(key, power)| (*key, power));
-        let powers = Sample::new(hidden, limit);
+        let powers = TruncatedList::new(hidden, limit);
 
         let present = [old.parameters().rows(), new.parameters().rows()].concat();
         let first = new.genesis().raw().parameters.rows().into_iter();
@@ -109,7 +109,7 @@ impl Founding {
 
         let differs = powers.count > 0 || !parameters.is_empty() || are_few;
         let few_founders = are_few.then_some(founders.len());
-        differs.then_some(Founding { powers, parameters, few_founders })
+        differs.then_some(GenesisDifferences { powers, parameters, few_founders })
     }
 }
 
@@ -125,10 +125,10 @@ pub struct RecordDifference {
     pub is_voted: bool,
 }
 
-impl Comparison {
+impl SuccessorComparison {
     /// Compares two pages. Each list has at most `limit` items.
-    pub(crate) fn new(old: &Governance, new: &Governance, limit: usize) -> Comparison {
-        let records = Records::compare(old, new);
+    pub(crate) fn new(old: &Governance, new: &Governance, limit: usize) -> SuccessorComparison {
+        let records = RecordComparison::compare(old, new);
         let old_roster = old.page().roster();
         let new_roster = new.page().roster();
 
@@ -144,16 +144,16 @@ impl Comparison {
             .filter(|((_, before), (_, after))| before != after)
             .map(|((name, before), (_, after))| (name.to_owned(), before, after));
 
-        Comparison {
+        SuccessorComparison {
             same_names: records.same_names,
-            records: record_sample(records.differences, limit),
+            records: truncate_differences(records.differences, limit),
             is_renaming_invalid: records.is_renaming_invalid,
-            dropped_links: Sample::new(records.dropped_links, limit),
-            left_out: Sample::new(left_out.map(|(key, power)| (*key, power)), limit),
-            added: Sample::new(added.map(|(key, power)| (*key, power)), limit),
-            changed_power: Sample::new(changed_power, limit),
+            dropped_links: TruncatedList::new(records.dropped_links, limit),
+            left_out: TruncatedList::new(left_out.map(|(key, power)| (*key, power)), limit),
+            added: TruncatedList::new(added.map(|(key, power)| (*key, power)), limit),
+            changed_power: TruncatedList::new(changed_power, limit),
             parameters: parameters.collect(),
-            founding: Founding::new(old.page(), new.page(), limit),
+            founding: GenesisDifferences::new(old.page(), new.page(), limit),
         }
     }
 
@@ -170,16 +170,16 @@ pub(crate) fn missed_changes(
     old: &Governance,
     new: &Governance,
     limit: usize,
-) -> Sample<RecordDifference> {
-    let mut differences = Records::compare(old, new).differences;
+) -> TruncatedList<RecordDifference> {
+    let mut differences = RecordComparison::compare(old, new).differences;
     differences.retain(|difference| {
         let register = Register::Entry(difference.owner.clone());
         !difference.is_voted
-            && is_changed(old, &difference.owner)
+            && is_changed_since_genesis(old, &difference.owner)
             && new.proposals_on(&register).next().is_none()
     });
 
-    record_sample(differences, limit)
+    truncate_differences(differences, limit)
 }
 
 /// The founders of the successor whom the old page lacks. The successor still has them, and no open proposal to remove them.
@@ -202,15 +202,15 @@ pub(crate) fn missed_removals(old: &Governance, new: &Governance) -> Vec<PublicK
     members
 }
 
-struct Records {
+struct RecordComparison {
     same_names: usize,
     differences: Vec<RecordDifference>,
     is_renaming_invalid: bool,
     dropped_links: Vec<Owner>,
 }
 
-impl Records {
-    fn compare(old: &Governance, new: &Governance) -> Records {
+impl RecordComparison {
+    fn compare(old: &Governance, new: &Governance) -> RecordComparison {
         let entries = old.contents().into_iter().map(|(owner, sets)| (owner, sets.into_vec()));
         let renamed = renaming::rename(entries.collect(), old.page().name(), new.page().name());
 
@@ -236,7 +236,7 @@ impl Records {
         let mut differences: Vec<RecordDifference> = pairs
             .into_iter()
             .map(|(owner, before, after)| RecordDifference {
-                is_voted: is_changed(new, &owner),
+                is_voted: is_changed_since_genesis(new, &owner),
                 owner,
                 old: before,
                 new: after,
@@ -245,16 +245,16 @@ impl Records {
         differences.sort_unstable_by(|a, b| (a.is_voted, &a.owner).cmp(&(b.is_voted, &b.owner)));
 
         let dropped_links = links.map(|(_, owner)| owner).collect();
-        Records { same_names, differences, is_renaming_invalid, dropped_links }
+        RecordComparison { same_names, differences, is_renaming_invalid, dropped_links }
     }
 }
 
 /// Whether a vote has changed a name since the page was founded.
-fn is_changed(page: &Governance, owner: &Owner) -> bool {
+fn is_changed_since_genesis(page: &Governance, owner: &Owner) -> bool {
     page.version(&Register::Entry(owner.clone())) != origin_version(&page.page().id(), owner)
 }
 
-fn record_sample(differences: Vec<RecordDifference>, limit: usize) -> Sample<RecordDifference> {
+fn truncate_differences(differences: Vec<RecordDifference>, limit: usize) -> TruncatedList<RecordDifference> {
     let mut bytes = 0;
     let fitting = differences.iter().take_while(|difference| {
         let records = difference.old.iter().chain(&difference.new).flat_map(|set| &set.rdata);
@@ -263,5 +263,5 @@ fn record_sample(differences: Vec<RecordDifference>, limit: usize) -> Sample<Rec
     });
 
     let limit = limit.min(fitting.count());
-    Sample::new(differences, limit)
+    TruncatedList::new(differences, limit)
 }

@@ -8,7 +8,7 @@ use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    governance::{presence::Presence, seal::quorum, seat_table::Endorsed},
+    governance::{presence::Presence, seal::quorum, seat_table::EndorsedPage},
     id::Id,
     key::PublicKey,
     limits::{HEARD_LISTENED_MIN, NODE_LOST_AFTER},
@@ -33,7 +33,7 @@ pub(crate) struct SeatSignatures {
 
 /// The last signatures on the old page, as far as this machine knows them.
 #[derive(Clone, Debug)]
-pub(crate) struct Signatures {
+pub(crate) struct LastPageSignatures {
     /// A light copy may lack seats. Their power counts as heard.
     pub seats: Vec<SeatSignatures>,
     pub total_power: u64,
@@ -44,7 +44,7 @@ pub(crate) struct Signatures {
 
 /// How long this machine has looked for the page's nodes since it started or woke up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Search {
+pub(crate) enum PeerSearchStage {
     Begun,
     /// The first peers have responded.
     Settled,
@@ -54,15 +54,15 @@ pub(crate) enum Search {
 
 /// What this machine could hear of the old page.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Listener {
+pub(crate) struct LocalContactState {
     /// When it last had a peer of the page. `None` if that is not known.
     pub contact: Option<Timestamp>,
-    pub search: Search,
+    pub search: PeerSearchStage,
 }
 
 /// Who is still heard on the old page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hearing {
+pub struct MemberActivity {
     total_power: u64,
     track1_power: u64,
     track2_power: u64,
@@ -75,7 +75,7 @@ pub struct Hearing {
     has_lacked_quorum: bool,
     /// Whether this machine has a peer of the page. Otherwise the last week ends with the newest signature.
     pub has_contact: bool,
-    search: Search,
+    search: PeerSearchStage,
 }
 
 /// The power of the seats that the endorsers of a successor have borrowed, and whose lenders have not been heard.
@@ -94,20 +94,20 @@ struct Backing {
 
 /// How a successor is shown to a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Support {
+pub(crate) enum SuccessorSupport {
     /// Its endorsers hold Track 2's power.
     Quorum,
     /// The old page has lacked a quorum for a week, and the endorsers hold most of the power that is still heard.
     Remaining,
     /// The reader is told, but following it needs her explicit consent (T2).
-    Split(Doubt),
+    Split(NotOfferedReason),
     /// The reader is not told.
     Few,
 }
 
 /// Why a successor is not offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Doubt {
+pub(crate) enum NotOfferedReason {
     /// The other participants who are still heard hold at least as much power.
     NoMajority,
     /// The old page has had a quorum in the last week.
@@ -163,9 +163,9 @@ pub(crate) fn borrowers_successor<'p>(
     delegate.successor().filter(|_| delegate.node == lender.node && !delegate.is_seat_lent())
 }
 
-impl Signatures {
+impl LastPageSignatures {
     /// Who was heard in the week before the last contact.
-    pub(crate) fn hearing(&self, listener: Listener, now: Timestamp) -> Hearing {
+    pub(crate) fn measure_activity(&self, listener: LocalContactState, now: Timestamp) -> MemberActivity {
         let times = self.seats.iter().flat_map(|seat| [Some(seat.by_participant), seat.by_node]);
         let times = times.chain([Some(self.sealed), listener.contact]).flatten();
         let end = times.filter(|time| *time <= now).max().unwrap_or_default();
@@ -202,7 +202,7 @@ impl Signatures {
 
         let total_power = self.total_power;
         let track2_power = quorum(self.parameters.track2_bp, total_power);
-        Hearing {
+        MemberActivity {
             total_power,
             track1_power: quorum(self.parameters.track1_bp, total_power),
             track2_power,
@@ -216,20 +216,20 @@ impl Signatures {
     }
 }
 
-impl Hearing {
+impl MemberActivity {
     /// For a page of which no signature is known. All of its power counts as heard.
-    pub(crate) fn unknown(total_power: u64, parameters: &Parameters) -> Hearing {
+    pub(crate) fn unknown(total_power: u64, parameters: &Parameters) -> MemberActivity {
         let parameters = parameters.clone();
         let none =
-            Signatures { seats: Vec::new(), total_power, parameters, sealed: Timestamp::EPOCH };
+            LastPageSignatures { seats: Vec::new(), total_power, parameters, sealed: Timestamp::EPOCH };
 
-        none.hearing(Listener { contact: None, search: Search::Begun }, Timestamp::EPOCH)
+        none.measure_activity(LocalContactState { contact: None, search: PeerSearchStage::Begun }, Timestamp::EPOCH)
     }
 
     /// For a light copy whose seal is fresh (T6). Track 1's power has signed within a day, whatever a response has left out.
-    pub(crate) fn with_fresh_seal(self) -> Hearing {
+    pub(crate) fn with_fresh_seal(self) -> MemberActivity {
         let heard_power = self.heard_power.max(self.track1_power);
-        Hearing { heard_power, has_lacked_quorum: false, ..self }
+        MemberActivity { heard_power, has_lacked_quorum: false, ..self }
     }
 
     /// The borrowed power that counts for the endorsers of a successor.
@@ -244,7 +244,7 @@ impl Hearing {
     }
 
     /// Orders successors for a reader, so that a few ordinary members cannot hide the successor of the delegates.
-    pub(crate) fn rank(&self, mut successors: Vec<Endorsed>) -> Vec<Endorsed> {
+    pub(crate) fn rank(&self, mut successors: Vec<EndorsedPage>) -> Vec<EndorsedPage> {
         successors.order_by_key(|new| {
             (!self.has_majority(new.page, new.power), Reverse(new.power), new.page)
         });
@@ -252,48 +252,48 @@ impl Hearing {
     }
 
     /// The support of a successor whose endorsers hold this power of their own.
-    pub(crate) fn support(&self, successor: Id, power: u64) -> Support {
+    pub(crate) fn classify_support(&self, successor: Id, power: u64) -> SuccessorSupport {
         if power >= self.track2_power {
-            return Support::Quorum;
+            return SuccessorSupport::Quorum;
         }
 
         // No withheld signature can take the lead from most of all power.
-        let needed = if power > self.total_power / 2 { Search::Settled } else { Search::Complete };
+        let needed = if power > self.total_power / 2 { PeerSearchStage::Settled } else { PeerSearchStage::Complete };
         let has_searched = self.search >= needed;
         let has_majority = self.has_majority(successor, power);
 
         let doubt = if !has_majority {
-            Doubt::NoMajority
+            NotOfferedReason::NoMajority
         } else if !self.has_lacked_quorum {
-            Doubt::RecentQuorum
+            NotOfferedReason::RecentQuorum
         } else if !has_searched {
-            Doubt::Searching
+            NotOfferedReason::Searching
         } else {
-            return Support::Remaining;
+            return SuccessorSupport::Remaining;
         };
 
         let is_told = power >= self.track1_power || has_majority && has_searched;
-        if is_told { Support::Split(doubt) } else { Support::Few }
+        if is_told { SuccessorSupport::Split(doubt) } else { SuccessorSupport::Few }
     }
 }
 
-impl Search {
+impl PeerSearchStage {
     /// `awake`: the time since the start or the last sleep. `has_listened`: as for lost nodes (S8).
-    pub(crate) fn after(awake: Duration, has_listened: bool) -> Search {
+    pub(crate) fn from_uptime(awake: Duration, has_listened: bool) -> PeerSearchStage {
         if awake >= HEARD_LISTENED_MIN {
-            Search::Complete
+            PeerSearchStage::Complete
         } else if has_listened {
-            Search::Settled
+            PeerSearchStage::Settled
         } else {
-            Search::Begun
+            PeerSearchStage::Begun
         }
     }
 }
 
-impl Support {
+impl SuccessorSupport {
     /// Whether a reader can follow in one step.
     pub(crate) fn is_offered(self) -> bool {
-        matches!(self, Support::Quorum | Support::Remaining)
+        matches!(self, SuccessorSupport::Quorum | SuccessorSupport::Remaining)
     }
 }
 

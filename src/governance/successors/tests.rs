@@ -21,14 +21,14 @@ fn presence(sequence: u64, successor: Option<Id>) -> Presence {
 #[test]
 fn the_later_endorsement_wins_a_merge() {
     let endorsed = presence(5, Some(id(1)));
-    assert_eq!(presence(9, None).merged_with(&endorsed).successor(), Some(id(1)));
-    assert_eq!(presence(9, Some(id(2))).merged_with(&endorsed).successor(), Some(id(2)));
+    assert_eq!(presence(9, None).merge_with_older(&endorsed).successor(), Some(id(1)));
+    assert_eq!(presence(9, Some(id(2))).merge_with_older(&endorsed).successor(), Some(id(2)));
 
     let mut withdrawn = Presence { sequence: 7, ..endorsed.clone() };
     withdrawn.set_successor(None);
     let unaware = Presence { sequence: 9, ..endorsed.clone() };
-    assert_eq!(withdrawn.merged_with(&endorsed).successor(), None);
-    assert_eq!(unaware.merged_with(&withdrawn).successor(), None);
+    assert_eq!(withdrawn.merge_with_older(&endorsed).successor(), None);
+    assert_eq!(unaware.merge_with_older(&withdrawn).successor(), None);
 }
 
 /// G16 refuses: an endorsement that would take the place of another entry.

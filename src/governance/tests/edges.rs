@@ -344,9 +344,9 @@ fn of_ballots_without_end_the_strongest_are_enough() {
     let proposal = page.proposal(&op.id()).unwrap();
     let of = |voter: u8| proposal.cast[&key(voter).public()].ballot.clone();
     let bytes: usize = (0..3).chain([4]).map(|voter| of(voter).bytes().len()).sum();
-    assert_eq!(page.support(proposal, bytes).len(), 4);
+    assert_eq!(page.supporting_statements(proposal, bytes).len(), 4);
     // Two of six reach 30.01 %, and the least number of voters; the delegate comes first.
-    let chosen = page.support(proposal, bytes - 1);
+    let chosen = page.supporting_statements(proposal, bytes - 1);
     assert_eq!(chosen.len(), 2);
     assert_eq!(chosen[0], of(4));
     let smaller = [0, 1].map(of).into_iter().min_by_key(Statement::id);
@@ -363,7 +363,7 @@ fn as_many_ballots_are_enough_as_the_thresholds_take() {
         let mut page = Governance::new(Page::found(raw, []).unwrap().0);
         let op = set(&page, 0, 0, "brick", brick(&page), a(9));
         pass(&mut page, &op, &people);
-        let chosen = page.support(page.proposal(&op.id()).unwrap(), 0);
+        let chosen = page.supporting_statements(page.proposal(&op.id()).unwrap(), 0);
         let power = |ballot: &Statement| page.page().roster().power(&ballot.author()).unwrap();
         assert_eq!(chosen.iter().map(power).collect::<Vec<_>>(), expect, "{powers:?}");
     };

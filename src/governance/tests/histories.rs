@@ -345,8 +345,8 @@ fn whole_picture(page: &Governance) -> impl PartialEq + std::fmt::Debug + use<> 
         .collect();
     let has_part = |id: &Id| page.operations.contains_key(id) || batches.contains_key(id);
     let of_slot =
-        |ids: &OrdSet<Rank>| ids.iter().map(|(_, id)| *id).filter(has_part).collect::<Vec<Id>>();
-    let slots: BTreeMap<Slot, Vec<Id>> = page
+        |ids: &OrdSet<SlotPriority>| ids.iter().map(|(_, id)| *id).filter(has_part).collect::<Vec<Id>>();
+    let slots: BTreeMap<AuthorSlot, Vec<Id>> = page
         .slots
         .iter()
         .map(|(slot, ids)| (*slot, of_slot(ids)))
@@ -474,7 +474,7 @@ fn check_checkpoint(page: &Governance) {
     page.write_checkpoint(&mut written).expect("its open statements lead to the same page");
     let mut from = Reader(&written.0);
     let read = Governance::read_checkpoint(page.page().clone(), &mut from).unwrap();
-    assert!(from.0.is_empty() && page.counts_like(&read));
+    assert!(from.0.is_empty() && page.has_same_derived_state(&read));
     assert_eq!((&page.past, &page.apart), (&read.past, &read.apart));
     assert_eq!((&page.newest_ballot, &page.evidence), (&read.newest_ballot, &read.evidence));
 }
@@ -566,9 +566,9 @@ proptest! {
             page = above;
             check_checkpoint(&page);
             let mut written = Writer::default();
-            chains[1].write(&mut written);
+            chains[1].write_checkpoint(&mut written);
             let from = &mut Reader(&written.0);
-            chains[1] = CertificateChain::read(page.page(), record.seal.clone(), from).unwrap();
+            chains[1] = CertificateChain::read_checkpoint(page.page(), record.seal.clone(), from).unwrap();
             prop_assert_eq!(chains[0].above(0), chains[1].above(0));
         }
         check_checkpoint(&page);

@@ -18,7 +18,7 @@ pub(super) fn invariants(page: &Governance) {
 pub(super) fn invariant_tallies_and_walks(page: &Governance) {
     for proposal in page.proposals() {
         let casts = proposal.cast();
-        let casts = casts.map(|(voter, cast)| (page.position(voter).unwrap(), cast.choice));
+        let casts = casts.map(|(voter, cast)| (page.roster_position(voter).unwrap(), cast.choice));
         let flow = Flow::count(&page.lending, casts);
         assert_eq!(flow, proposal.flow);
         let tally = flow.tally();
@@ -26,9 +26,9 @@ pub(super) fn invariant_tallies_and_walks(page: &Governance) {
         assert_eq!(tally.total, u128::from(page.page.roster().total()) * POWER_UNITS);
     }
     for (register, standing) in &page.registers {
-        assert_eq!(standing.chain, page.walk(register), "{register:?}");
+        assert_eq!(standing.chain, page.find_ratified_chain(register), "{register:?}");
     }
-    let rows = page.rows.iter().filter(|(target, _)| !page.knows(target));
+    let rows = page.rows.iter().filter(|(target, _)| !page.knows_vote_target(target));
     let waiting: usize = rows.map(|(_, rows)| rows.len()).sum();
     assert_eq!(waiting, page.waiting.values().sum::<usize>());
 }
@@ -41,7 +41,7 @@ fn invariant_operations_are_indexed(page: &Governance) {
     let by_base = page.operations.iter().map(|(id, proposal)| (proposal.base_time, *id));
     assert_eq!(by_base.chain(of_batches).collect::<OrdSet<_>>(), page.by_base);
     let mut registers: OrdMap<Register, OrdSet<Id>> = OrdMap::new();
-    let mut slots: OrdMap<Slot, OrdSet<Rank>> = OrdMap::new();
+    let mut slots: OrdMap<AuthorSlot, OrdSet<SlotPriority>> = OrdMap::new();
     for (id, proposal) in &page.operations {
         registers.entry(proposal.register()).or_default().insert(*id);
         let slot = (proposal.statement.author(), Kind::Operation, proposal.operation().slot);
@@ -53,7 +53,7 @@ fn invariant_operations_are_indexed(page: &Governance) {
     }
     assert_eq!(slots, page.slots);
     assert!(slots.values().all(|contenders| contenders.len() <= 2));
-    let of = |standing: &Standing| standing.operations.clone();
+    let of = |standing: &RegisterState| standing.operations.clone();
     let found: OrdMap<_, _> = page.registers.iter().map(|(r, s)| (r.clone(), of(s))).collect();
     assert_eq!(found, registers);
 }
@@ -75,12 +75,12 @@ fn invariant_batches_and_rows_are_indexed(page: &Governance) {
 /// G10: no ended operation is in a table of open ones, and no open one is based on a past version.
 fn invariant_nothing_is_open_and_past(page: &Governance) {
     for (id, _) in page.past.closed() {
-        let is_open = page.knows(id) || page.rows.contains_key(id);
+        let is_open = page.knows_vote_target(id) || page.rows.contains_key(id);
         assert!(!is_open, "{id} ended and is open: {:?}", page.outcome(id));
     }
     for proposal in page.proposals() {
         let parent = proposal.operation().change.parent();
-        assert!(!page.is_past(&proposal.register(), &parent), "{:?}", proposal.statement.id());
+        assert!(!page.is_replaced_version(&proposal.register(), &parent), "{:?}", proposal.statement.id());
         assert!(!history::has_expired(proposal.base_time, page.page.head().time));
     }
     for batch in page.batches.values() {
@@ -133,7 +133,7 @@ fn invariant_the_page_can_be_governed(page: &Governance) {
     assert!(roster.total() > 0 && roster.iter().all(|(_, power)| power > 0));
     let quorum = seal::quorum(parameters.track2_bp, roster.total());
     assert!((1..=roster.total()).contains(&quorum));
-    let all = roster.iter().map(|(key, _)| (page.position(key).unwrap(), Approve));
+    let all = roster.iter().map(|(key, _)| (page.roster_position(key).unwrap(), Approve));
     let tally = Flow::count(&page.lending, all).tally();
     assert!(tally.is_eligible(Track::Two, parameters, roster.len()));
 }

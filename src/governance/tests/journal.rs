@@ -53,7 +53,7 @@ impl LockedNode {
 
         let mut node = LockedNode { page, place, key, peers, height, seal };
         node.receive_prevotes(2, 0, Some(seal));
-        assert_eq!(node.height.own_vote(), Some(node.lock()));
+        assert_eq!(node.height.last_own_vote(), Some(node.lock()));
         node
     }
 
@@ -114,7 +114,7 @@ fn a_response_brings_back_forgotten_votes() {
     let mut forgetful = node.without_journal();
     forgetful.receive(&node.peers[0].public(), &node.height.all_messages(), true).unwrap();
 
-    assert_eq!(forgetful.own_vote(), Some(node.lock()));
+    assert_eq!(forgetful.last_own_vote(), Some(node.lock()));
 }
 
 /// S5 accepts: a vote after responses of nodes that hold a quorum together with the node.

@@ -248,7 +248,7 @@ fn the_statements_of_a_seal_are_limited() {
         let mut contents = proposal.contents.clone();
         contents.operations.clone_from(&ids);
         contents.operations.sort_by_key(|id| page.operations[id].register());
-        contents.ballots = page.ballots().keys().copied().collect();
+        contents.ballots = page.counted_ballots().keys().copied().collect();
         let seal = Seal { contents: contents.root(), ..proposal.seal.clone() };
         let refused = page.judge(&seal, &contents, &|id| said.get(id).cloned(), None).err();
         assert_eq!(refused, is_too_large.then_some(SealRefusal::TooLarge(bytes)));

@@ -10,7 +10,7 @@ fn remove(who: u8) -> RosterChange {
 
 /// Proposes a change where a client would, with these approvals.
 fn propose(page: &mut Governance, author: u8, change: RosterChange, voters: &[u8]) -> Id {
-    let parent = page.roster_parent(&key(author).public(), &change, false);
+    let parent = page.choose_roster_parent(&key(author).public(), &change, false);
     let slot = page.free_slots(&key(author).public(), 1)[0];
     let statement = operation(page, author, slot, Change::SetRoster(SetRoster { parent, change }));
     page.admit(&statement).unwrap();
@@ -30,7 +30,7 @@ fn a_change_follows_the_changes_that_it_expects() {
     let mut page = page(5);
     let sealed = page.page().roster_version();
     let parent = |page: &Governance, author: u8, change: RosterChange, is_independent: bool| {
-        page.roster_parent(&key(author).public(), &change, is_independent)
+        page.choose_roster_parent(&key(author).public(), &change, is_independent)
     };
     let rules = || RosterChange::SetParameters(Parameters::default());
     let first = propose(&mut page, 0, remove(4), &[0, 4]);
@@ -52,18 +52,18 @@ fn a_change_shares_the_fate_of_its_parent() {
     let first = propose(&mut page, 0, remove(4), &[0]);
     let second = propose(&mut page, 0, remove(3), &[0, 1, 2, 3]);
     let of =
-        |page: &Governance| [first, second].map(|id| page.hindrance(page.proposal(&id).unwrap()));
-    assert_eq!(of(&page), [None, Some(Hindrance::OpenParent(first))]);
+        |page: &Governance| [first, second].map(|id| page.find_blocking_operation(page.proposal(&id).unwrap()));
+    assert_eq!(of(&page), [None, Some(BlockingOperation::OpenParent(first))]);
     let mut rejected = page.clone();
     vote(&mut rejected, first, &[3, 4], Reject);
-    assert_eq!(of(&rejected), [None, Some(Hindrance::FailedParent(first))]);
+    assert_eq!(of(&rejected), [None, Some(BlockingOperation::FailedParent(first))]);
     let rival = propose(&mut page, 1, remove(2), &[1, 2, 3, 4]);
-    assert_eq!(of(&page), [Some(Hindrance::Rival(rival)), Some(Hindrance::FailedParent(first))]);
+    assert_eq!(of(&page), [Some(BlockingOperation::Rival(rival)), Some(BlockingOperation::FailedParent(first))]);
 }
 
 /// Proposes a chain of removals as one batch.
 fn propose_removals(page: &mut Governance, author: u8, members: Range<u8>) -> (Id, Vec<Id>) {
-    let mut parent = page.roster_parent(&key(author).public(), &remove(members.start), false);
+    let mut parent = page.choose_roster_parent(&key(author).public(), &remove(members.start), false);
     let slots = page.free_slots(&key(author).public(), members.len());
 
     let mut ids = Vec::new();
@@ -87,24 +87,24 @@ fn a_roster_chain_is_longer_than_an_entry_chain() {
     let mut page = page(100);
     let (batch, ids) = propose_removals(&mut page, 0, 10..90);
     let last = *ids.last().unwrap();
-    let hindrance = |page: &Governance| page.hindrance(page.proposal(&last).unwrap());
+    let hindrance = |page: &Governance| page.find_blocking_operation(page.proposal(&last).unwrap());
     assert!(ids.len() > SOFT_CHAIN_MAX + 1);
 
     assert_eq!(state(&page, &last), State::Open);
-    assert_eq!(hindrance(&page), Some(Hindrance::OpenParent(ids[0])));
+    assert_eq!(hindrance(&page), Some(BlockingOperation::OpenParent(ids[0])));
     assert_eq!(page.rivals(page.proposal(&last).unwrap()).count(), 0);
-    assert_eq!(page.roster_parent(&key(0).public(), &remove(90), false), last);
+    assert_eq!(page.choose_roster_parent(&key(0).public(), &remove(90), false), last);
     assert_eq!(page.pending_removals().count(), ids.len());
 
     let mut rejected = page.clone();
     vote(&mut rejected, ids[0], &Vec::from_iter(1..40), Reject);
-    assert_eq!(hindrance(&rejected), Some(Hindrance::FailedParent(ids[0])));
+    assert_eq!(hindrance(&rejected), Some(BlockingOperation::FailedParent(ids[0])));
     assert_eq!(rejected.pending_removals().count(), 0);
 
     vote(&mut page, batch, &Vec::from_iter(1..70), Approve);
     assert_eq!(state(&page, &last), State::Passed);
     assert_eq!(hindrance(&page), None);
-    assert_eq!(page.walk_to_seal(&Register::Roster), [ids[0]]);
+    assert_eq!(page.find_sealable_chain(&Register::Roster), [ids[0]]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use super::{
     sealing::{hosted, pass, sealed},
     *,
 };
-use crate::governance::{seal::Seal, seal_date::AgeBy, sealing::Unready};
+use crate::governance::{seal::Seal, seal_date::OperationAgeSource, sealing::Unready};
 
 const DAY: u64 = 24 * 3600;
 
@@ -50,10 +50,10 @@ fn an_operation_is_as_old_as_its_arrival() {
     pass(&mut page, &operation, &[0]);
     assert_eq!(page.check_ready(41 * DAY), Ok(()));
 
-    page.note_arrivals(41 * DAY, &|_| Some(41 * DAY));
-    page.note_arrivals(50 * DAY, &|_| unreachable!("the arrival is known"));
+    page.record_arrival_times(41 * DAY, &|_| Some(41 * DAY));
+    page.record_arrival_times(50 * DAY, &|_| unreachable!("the arrival is known"));
     assert_eq!(page.check_ready(70 * DAY), Err(Unready::Nothing));
     assert_eq!(page.expiry(page.proposal(&operation.id()).unwrap()), 71 * DAY);
     assert_eq!(page.check_ready(71 * DAY), Ok(()));
-    assert!(!page.would_expire_recent(41 * DAY, 41 * DAY, AgeBy::Ballots));
+    assert!(!page.would_expire_recent(41 * DAY, 41 * DAY, OperationAgeSource::Ballots));
 }

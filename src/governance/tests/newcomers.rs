@@ -12,7 +12,7 @@ fn addition(page: &Governance, who: u8) -> RosterChange {
 
 /// Participant 0 proposes a chain of changes as one batch. Returns the batch, and its operations in order.
 fn propose(page: &mut Governance, changes: Vec<RosterChange>) -> (Id, Vec<Id>) {
-    let mut parent = page.roster_parent(&key(0).public(), &changes[0], false);
+    let mut parent = page.choose_roster_parent(&key(0).public(), &changes[0], false);
     let mut ids = Vec::new();
     for change in changes {
         let slot = page.free_slots(&key(0).public(), 1)[0];
@@ -62,7 +62,7 @@ fn an_addition_waits_for_an_earlier_newcomer() {
     let (mut page, _, ids) = with_two_newcomers();
     assert_eq!(state(&page, &ids[2]), State::Passed);
     assert!(page.holds_back_addition());
-    assert!(page.walk_to_seal(&Register::Roster).is_empty());
+    assert!(page.find_sealable_chain(&Register::Roster).is_empty());
     assert_eq!(page.newcomers_without_node().count(), 2);
 
     host(&mut page, 5);
@@ -86,7 +86,7 @@ fn a_member_who_chose_no_node_holds_nothing_back() {
 fn only_the_proposer_holds_an_addition_back() {
     let (page, _, ids) = with_two_newcomers();
     let contents = seal::Contents { operations: vec![ids[2]], ..Default::default() };
-    assert!(page.differing(&contents, &|_| None).is_empty());
+    assert!(page.find_disputed_registers(&contents, &|_| None).is_empty());
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn the_first_newcomer_never_waits() {
 #[test]
 fn a_removal_does_not_wait_for_a_held_addition() {
     let (page, _, ids) = with_two_newcomers();
-    let parent = |change: RosterChange| page.roster_parent(&key(0).public(), &change, false);
+    let parent = |change: RosterChange| page.choose_roster_parent(&key(0).public(), &change, false);
 
     assert_eq!(parent(RosterChange::Remove(key(5).public().raw())), ids[1]);
     assert_eq!(parent(addition(&page, 10)), ids[4]);

@@ -240,7 +240,7 @@ fn a_handover_waits_for_the_nodes_of_all_friends() {
     assert_eq!(state(&page, &handover.id()), State::Passed);
     assert_eq!(page.check_ready(300), Err(crate::governance::sealing::Unready::Nothing));
     assert_eq!(
-        page.walk_to_replay(&Register::Roster),
+        page.find_chain_for_replay(&Register::Roster),
         [handover.id()],
         "a seal with it would be valid"
     );

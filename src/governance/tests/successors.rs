@@ -4,7 +4,7 @@ use super::{
     sealing::{hosted, pass, presence, sealed},
     *,
 };
-use crate::governance::successors::comparison::{Comparison, missed_changes, missed_removals};
+use crate::governance::successors::comparison::{SuccessorComparison, missed_changes, missed_removals};
 
 fn endorse(page: &mut Governance, who: u8, successor: Id, node: u8) {
     let endorsed = presence(page, who, |presence| {
@@ -47,7 +47,7 @@ fn endorsements_are_added_up_for_each_page() {
     endorse(&mut old, 2, first, 101);
     endorse(&mut old, 3, own_id, 102);
 
-    let powers: Vec<(Id, u64)> = old.successors().iter().map(|endorsed| (endorsed.page, endorsed.power)).collect();
+    let powers: Vec<(Id, u64)> = old.endorsed_successors().iter().map(|endorsed| (endorsed.page, endorsed.power)).collect();
     assert_eq!(powers, [(first, 2), (second, 1)]);
     assert_eq!(old.endorsed_by_seats_of(&key(101).public()), Some(first));
     assert_eq!(old.endorsed_by_seats_of(&key(100).public()), None);
@@ -56,18 +56,18 @@ fn endorsements_are_added_up_for_each_page() {
 #[test]
 fn a_faithful_successor_only_leaves_members_out() {
     let new = successor(&[(0, 1), (1, 1), (2, 1)], Parameters::default(), 1);
-    let comparison = Comparison::new(&page(5), &new, 1);
+    let comparison = SuccessorComparison::new(&page(5), &new, 1);
 
     assert!(!comparison.has_changes());
     assert_eq!(comparison.same_names, 2);
-    assert_eq!((comparison.left_out.count, comparison.left_out.more()), (2, 1));
+    assert_eq!((comparison.left_out.count, comparison.left_out.omitted_count()), (2, 1));
 }
 
 #[test]
 fn every_difference_of_a_successor_is_found() {
     let parameters = Parameters { min_voters: 1, ..Parameters::default() };
     let new = successor(&[(0, 5), (1, 1), (9, 1)], parameters, 66);
-    let comparison = Comparison::new(&page(5), &new, 10);
+    let comparison = SuccessorComparison::new(&page(5), &new, 10);
 
     assert_eq!(comparison.added.first, [(key(9).public(), 1)]);
     assert_eq!(comparison.changed_power.first, [(key(0).public(), 1, 5)]);
@@ -102,7 +102,7 @@ fn the_genesis_of_a_successor_is_compared() {
     let (new, _) = sealed(&new, 100);
 
     let old = successor(&[(0, 2), (1, 1), (2, 1)], Parameters::default(), 1);
-    let comparison = Comparison::new(&old, &new, 10);
+    let comparison = SuccessorComparison::new(&old, &new, 10);
 
     assert_eq!(comparison.changed_power.count, 0);
     assert!(comparison.has_changes());

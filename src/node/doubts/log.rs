@@ -54,7 +54,7 @@ impl Node {
         // Sealing reports a damaged journal.
         let sealed = store.vote(&id, &key.raw()).ok().flatten().map(|vote| vote.height);
         let open = store.open_height(&id, &key.raw()).ok().flatten();
-        let open = open.as_deref().and_then(OpenHeight::height_in);
+        let open = open.as_deref().and_then(OpenHeight::read_journal_height);
         let voted = sealed.max(open.map(|open| open.saturating_sub(1))).unwrap_or(0);
         state.of(&id).sealing.note_voted_height(voted);
         if self.lost_seal(state, page).is_some() && state.doubts.doubt_log(id) {

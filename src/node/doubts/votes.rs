@@ -73,12 +73,12 @@ impl Node {
             open.note_waited();
         }
         if doubt.height == head.height + 1 {
-            open.note_answered(doubt.answered.iter().copied());
+            open.record_responding_nodes(doubt.answered.iter().copied());
         }
 
-        let answered: Vec<RawKey> = open.answered_voters().collect();
+        let answered: Vec<RawKey> = open.responding_voters().collect();
         let updated = VoteDoubt { height: head.height + 1, answered, ..doubt.clone() };
-        if !open.has_answers() || updated == *doubt && !open.may_vote() {
+        if !open.has_peer_responses() || updated == *doubt && !open.may_vote() {
             return;
         }
 

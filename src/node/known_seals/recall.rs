@@ -26,7 +26,7 @@ pub(crate) fn want(node: &Node, page: &Id, height: u64) {
     let mut state = node.state();
     let Some(held) = state.pages.get_mut(page) else { return };
 
-    let is_dropped = held.certificates.as_ref().is_some_and(|ladder| ladder.has_dropped(height));
+    let is_dropped = held.certificates.as_ref().is_some_and(|ladder| ladder.may_have_dropped_milestone(height));
     if is_dropped && held.recall.wanted.is_none() && held.recall.rests_until <= node.tick() {
         held.recall.wanted = Some(height);
         node.notify_change(page);
@@ -64,10 +64,10 @@ fn add_milestone(node: &Node, page: &Id, height: u64) -> Result<(), Failure> {
     let is_logged = node.store.find_in(page, &then.seal()).map_err(sentence)?.is_some();
     state.update(page, |held| {
         if let Some(ladder) = &mut held.certificates
-            && ladder.has_dropped(then.height())
+            && ladder.may_have_dropped_milestone(then.height())
             && is_logged
         {
-            *ladder = ladder.with_recalled(&earlier.ladder, then);
+            *ladder = ladder.with_rebuilt_milestone(&earlier.ladder, then);
         }
     });
     Ok(())

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    governance::known_seal::{Agreement, KnownSeal},
+    governance::known_seal::{KnownSealAgreement, KnownSeal},
     id::Id,
     store::{Store, files},
 };
@@ -30,7 +30,7 @@ impl Row {
 pub(crate) struct KnownSeals {
     pub(super) rows: BTreeMap<Id, Row>,
     /// What peers' proofs have shown about the stored copies, newest first.
-    pub compared: BTreeMap<Id, Vec<(KnownSeal, Agreement)>>,
+    pub compared: BTreeMap<Id, Vec<(KnownSeal, KnownSealAgreement)>>,
 }
 
 impl KnownSeals {

@@ -74,7 +74,7 @@ impl PendingAppend {
     fn push_seal(&mut self, seal: &SealRecord, (page, owners): (Governance, Vec<Owner>)) {
         let whole = &self.page.with_seats(seal).certificate;
         self.certificates =
-            self.certificates.climbed_with(seal, whole, self.page.page(), page.page());
+            self.certificates.with_next_seal(seal, whole, self.page.page(), page.page());
         self.page = page;
         // It would be written with the next statement, which does not contradict it (G11).
         self.page.take_joined();

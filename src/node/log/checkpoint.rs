@@ -77,7 +77,7 @@ impl Checkpoint {
             to.bytes(value);
         }
         page.write_checkpoint(&mut to)?;
-        ladder.write(&mut to);
+        ladder.write_checkpoint(&mut to);
         to.bytes(&window.as_ref().map(Window::encode).unwrap_or_default());
         write_statements(&mut to, &mut unsealed.values());
         self.origin.write(&mut to);
@@ -104,7 +104,7 @@ impl Checkpoint {
         }
         let page = Page::at_known_seal(genesis, seal.head(), &seal.state_root, leaves.finish());
         let page = Governance::read_checkpoint(page.ok()?, from)?;
-        let ladder = CertificateChain::read(page.page(), seal, from)?;
+        let ladder = CertificateChain::read_checkpoint(page.page(), seal, from)?;
         let window = Some(from.bytes()?).filter(|bytes| !bytes.is_empty());
         let window = window.map(Window::decode).transpose().ok()?;
         let unsealed = read_statements(from)?.into_iter().map(|statement| (statement.id(), statement)).collect();

@@ -593,7 +593,7 @@ impl Replayed {
                 Step::Sealed(below, record, page) => {
                     let whole = &below.with_seats(record).certificate;
                     certificates =
-                        certificates.climbed_with(record, whole, below.page(), page.page());
+                        certificates.with_next_seal(record, whole, below.page(), page.page());
                 }
                 Step::Jumped(own, snapshot, page) => {
                     let jumped = certificates.jumped(own.page(), &snapshot.proofs, page.page());

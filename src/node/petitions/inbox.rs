@@ -25,7 +25,7 @@ use crate::{
             Petition, Refusal,
             inbox::{Fate, Inbox, InboxRefusal, Row, Source, Verdict},
             is_namesake,
-            request::{self, Request, RequestKey},
+            request::{self, PetitionGroup, RequestKey},
         },
         statement::Statement,
     },
@@ -142,7 +142,7 @@ pub(super) fn stages(
             Fate::Expired => Stage::Expired,
         };
         let stages = petitions.iter().map(|id| inbox.row(id).map_or(Stage::Unknown, stage));
-        Ok(Response { mark: inbox.mark(), stages: stages.collect() })
+        Ok(Response { mark: inbox.decisions_fingerprint(), stages: stages.collect() })
     })
 }
 
@@ -163,7 +163,7 @@ pub(super) fn adopt(
             .map_err(refused)
             .and_then(|refusal| objections::receive(node, &refusal, now)),
         PetitionAnswer::TakenUp(operation) => with_inbox(node, &id, |inbox| {
-            let Some(row) = inbox.row(petition).filter(|row| row.waits(now.0)) else {
+            let Some(row) = inbox.row(petition).filter(|row| row.is_waiting(now.0)) else {
                 return Ok(());
             };
             let statement = node.stored_statement(&id, operation);
@@ -207,7 +207,7 @@ fn settle(
     let is_current = |row: &&Row| now.0 < row.expires() || row.refusal().is_some();
     let rows: Vec<Row> = match authors {
         Some(authors) => {
-            let rows = authors.iter().flat_map(|author| inbox.of_author(*author));
+            let rows = authors.iter().flat_map(|author| inbox.rows_by_author(*author));
             rows.filter(is_current).cloned().collect()
         }
         None => inbox.iter().filter(is_current).cloned().collect(),
@@ -221,7 +221,7 @@ fn settle(
         }
         // Lists and answers go on while the disk is full.
         if let Err(failure) = mark_taken_up(node, inbox, &petition, operation) {
-            inbox.examine(&petition, Id::ZERO);
+            inbox.mark_compared_with_version(&petition, Id::ZERO);
             tracing::debug!(%petition, %failure, "cannot record that a petition was taken up");
         }
     }
@@ -243,8 +243,8 @@ fn mark_taken_up(
 }
 
 fn parts_of<'a>(inbox: &'a Inbox, petition: &Petition) -> impl Iterator<Item = &'a Row> + use<'a> {
-    let key = RequestKey::of(petition);
-    inbox.of_author(petition.author()).filter(move |row| RequestKey::of(&row.petition) == key)
+    let key = RequestKey::from_petition(petition);
+    inbox.rows_by_author(petition.author()).filter(move |row| RequestKey::from_petition(&row.petition) == key)
 }
 
 /// The request that a petition in the inbox is a part of.
@@ -253,11 +253,11 @@ pub(crate) fn request_of(
     page: &Governance,
     petition: &Id,
     now: Timestamp,
-) -> Result<Option<Request<Row>>, Failure> {
+) -> Result<Option<PetitionGroup<Row>>, Failure> {
     with_inbox(node, &page.page().id(), |inbox| {
         settle_authors(node, page, inbox, &[*petition], now);
         let parts = inbox.row(petition).into_iter().flat_map(|row| parts_of(inbox, &row.petition));
-        Ok(request::group(parts.cloned(), |row| &row.petition).pop())
+        Ok(request::group_petitions(parts.cloned(), |row| &row.petition).pop())
     })
 }
 
@@ -267,14 +267,14 @@ pub(crate) fn requests(
     page: &Governance,
     all: bool,
     now: Timestamp,
-) -> Result<Vec<Request<Row>>, Failure> {
+) -> Result<Vec<PetitionGroup<Row>>, Failure> {
     let id = page.page().id();
     with_inbox(node, &id, |inbox| {
         settle(node, page, inbox, None, now);
         Ok(())
     })?;
-    let mut requests = request::group(rows(node, &id, true, now)?, |row| &row.petition);
-    let waits = |row: &Row| row.waits(now.0) && !is_answered(node, page, row);
+    let mut requests = request::group_petitions(rows(node, &id, true, now)?, |row| &row.petition);
+    let waits = |row: &Row| row.is_waiting(now.0) && !is_answered(node, page, row);
     let is_refused = |row: &Row| matches!(row.verdict, Some(Verdict::Refused(_)));
     requests.retain(|request| all || request.parts.iter().any(waits) && !request.parts.iter().any(is_refused));
     Ok(requests)
@@ -340,7 +340,7 @@ fn admit(
     let mut after = inbox.clone();
     let is_owners = is_owners(page, petition);
     // Dropped petitions are removed first, so that the files never exceed their limit.
-    for id in after.admit_as(petition.clone(), source, is_owners, now.0).map_err(refused)? {
+    for id in after.admit_with_ownership(petition.clone(), source, is_owners, now.0).map_err(refused)? {
         node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
         inbox.remove(&id);
     }
@@ -354,7 +354,7 @@ fn admit(
 
 /// Whether the author of a petition owns its name.
 fn is_owners(page: &Governance, petition: &Petition) -> bool {
-    owners::recorded_key(page, &petition.asking().owner) == Some(petition.author())
+    owners::nearest_owner_key(page, &petition.asking().owner) == Some(petition.author())
 }
 
 fn refused(reason: impl std::fmt::Display) -> Failure {
@@ -374,7 +374,7 @@ fn answer_about(inbox: &Inbox, petition: &Id, now: Timestamp) -> PetitionAnswer 
 
 /// Petitions to a page whose id starts with these digits.
 pub(crate) fn with_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Row>, Failure> {
-    with_inbox(node, page, |inbox| Ok(inbox.with_prefix(prefix).cloned().collect()))
+    with_inbox(node, page, |inbox| Ok(inbox.rows_with_id_prefix(prefix).cloned().collect()))
 }
 
 /// Petitions to a page in the order of their arrival: those that wait, or `all`.
@@ -528,7 +528,7 @@ pub(crate) fn try_take_up(
             Some(_) => Vec::new(),
             None => requested::result(node, &page, row).ok_or_else(|| requested::unclear(row))?,
         };
-        after.take_up_with(petition, operation, &sets, now).map_err(undecidable)?;
+        after.record_proposal_with_sets(petition, operation, &sets, now).map_err(undecidable)?;
         if let Err(error) = node.try_submit(statements)? {
             return Ok(Err(error));
         }
@@ -615,7 +615,7 @@ fn read(node: &Node, page: &Id) -> Result<Inbox, Failure> {
     let page = node.page(page);
     for row in rows {
         let is_owners = page.as_ref().is_some_and(|page| is_owners(page, &row.petition));
-        inbox.restore_as(row, is_owners);
+        inbox.restore_with_ownership(row, is_owners);
     }
     Ok(inbox)
 }

@@ -18,7 +18,7 @@ use crate::{
     governance::petition::{
         Petition, Refusal,
         inbox::{Fate, Row},
-        request::{self, Request, RequestKey},
+        request::{self, PetitionGroup, RequestKey},
     },
     id::Id,
     key::PublicKey,
@@ -169,13 +169,13 @@ pub(crate) fn row(node: &Node, page: &Id, petition: &Id) -> Result<Option<Sent>,
 pub(crate) fn request_of(
     node: &Node,
     petition: &Petition,
-) -> Result<Option<Request<Sent>>, Failure> {
+) -> Result<Option<PetitionGroup<Sent>>, Failure> {
     let author = petition.author();
-    let key = RequestKey::of(petition);
+    let key = RequestKey::from_petition(petition);
     with_outbox(node, &petition.page(), |outbox| {
         let own = outbox.rows().filter(|row| row.petition.author() == author);
-        let parts = own.filter(|row| RequestKey::of(&row.petition) == key).cloned();
-        Ok(request::group(parts, |row| &row.petition).pop())
+        let parts = own.filter(|row| RequestKey::from_petition(&row.petition) == key).cloned();
+        Ok(request::group_petitions(parts, |row| &row.petition).pop())
     })
 }
 

@@ -8,7 +8,7 @@ use crate::{
         Governance,
         operation::Register,
         petition::{
-            edit::{Edit, Version},
+            edit::{Edit, EntryVersion},
             inbox::Row,
         },
     },
@@ -23,7 +23,7 @@ pub(super) const VERSIONS_MAX: usize = 16;
 /// The requested change. `None` if the entry has changed so that the petition's meaning is unknown.
 pub(crate) fn edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
     let asking = row.petition.asking();
-    if let (_, Some(edit)) = Edit::read(asking) {
+    if let (_, Some(edit)) = Edit::split_from_message(asking) {
         return Some(edit);
     }
     let id = page.page().id();
@@ -38,10 +38,10 @@ pub(crate) fn edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
         newer = Some(version);
         if version == origin_version(&id, owner) {
             is_complete.set(true);
-            return Some(Version { sets, is_later: false });
+            return Some(EntryVersion { sets, is_later: false });
         }
         let is_later = stored_at(node, &id, &version).is_some_and(|time| time > row.received);
-        Some(Version { sets, is_later })
+        Some(EntryVersion { sets, is_later })
     });
     Edit::infer(&asking.sets, versions.take(VERSIONS_MAX), || is_complete.get())
 }

@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    governance::{petition::citation::Citation, statement::Statement},
+    governance::{petition::citation::RequestCitation, statement::Statement},
     id::{Id, Kind},
     node::log::replay::{NOTE, Note},
     store::{Record, Store},
@@ -38,7 +38,7 @@ impl StoredChange {
         for record in records.iter().filter(|record| record.kind == Kind::Ballot as u8) {
             let Ok(statement) = Statement::reopen(&record.bytes) else { continue };
             let Some(ballot) = statement.as_ballot() else { continue };
-            let Some((citation, _)) = Citation::read(&ballot.reason) else { continue };
+            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else { continue };
             cited.extend(ballot.rows.iter().map(|(operation, _)| (*operation, citation.request)));
         }
 

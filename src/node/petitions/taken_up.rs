@@ -7,13 +7,13 @@ use crate::{
     governance::{
         Governance, Proposal, State,
         history::Outcome,
-        known_seal::only_new_seal,
+        known_seal::find_seal_only_change,
         operation::{Change, Register},
         owners,
         petition::{
             Petition,
             inbox::{Fate, Inbox, Row},
-            request::{self, Request, Words},
+            request::{self, PetitionGroup, PetitionText},
         },
     },
     id::Id,
@@ -32,7 +32,7 @@ pub(super) fn find(
     now: Timestamp,
 ) -> Vec<(Id, Id)> {
     let mut found = Vec::new();
-    for request in request::group(rows, |row| &row.petition) {
+    for request in request::group_petitions(rows, |row| &row.petition) {
         let open = request.parts.iter().filter(|row| is_open(page, row, now));
         let mut operation_of = |row: &Row| {
             let name = changed_name(page, &row.petition);
@@ -61,7 +61,7 @@ pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> S
     match (page.proposal(operation).map(|open| page.state(open)), page.outcome(operation)) {
         (Some(State::Ratified | State::Passed), _) => Stage::Accepted,
         (Some(State::Defeated | State::Faulty(_)), _) => Stage::Rejected,
-        (Some(_), _) if !page.is_wanted(operation) => Stage::Rejected,
+        (Some(_), _) if !page.is_open_and_wanted(operation) => Stage::Rejected,
         (Some(_), _) => Stage::Proposed,
         (None, Some(Outcome::Sealed(_))) => Stage::Final,
         (None, Some(_)) => Stage::Rejected,
@@ -100,7 +100,7 @@ pub(crate) fn has_lost(page: &Governance, operation: &Id) -> bool {
 /// The name whose operation takes up a petition. Giving up a linked name changes only that name, not its owner's record.
 pub(super) fn changed_name(page: &Governance, petition: &Petition) -> Owner {
     let asking = petition.asking();
-    let given_up = owners::recorded_name(&asking.owner).filter(|_| asking.sets.is_empty());
+    let given_up = owners::owned_name_for_record(&asking.owner).filter(|_| asking.sets.is_empty());
     let was_used = |name: &Owner| {
         let version = page.version(&Register::Entry(name.clone()));
         version != origin_version(&page.page().id(), name) || !page.ratified(name).0.is_empty()
@@ -118,7 +118,7 @@ pub(crate) fn citing_operation(page: &Governance, request: &Id, petition: &Petit
     citing.min_by_key(|operation| has_lost(page, operation))
 }
 
-fn open_operation(page: &Governance, request: &Request<Row>, row: &Row) -> Option<Id> {
+fn open_operation(page: &Governance, request: &PetitionGroup<Row>, row: &Row) -> Option<Id> {
     let operation = citing_operation(page, &request.id, &row.petition)?;
     if !has_lost(page, &operation) {
         return Some(operation);
@@ -131,7 +131,7 @@ fn open_operation(page: &Governance, request: &Request<Row>, row: &Row) -> Optio
 /// An open operation that gives a link the known seal that a petition requests. Each member of the linked page may ask for it (T9).
 fn equal_seal_operation(page: &Governance, petition: &Petition) -> Option<Id> {
     let asking = petition.asking();
-    only_new_seal(page.ratified(&asking.owner).0.as_slice(), &asking.sets)?;
+    find_seal_only_change(page.ratified(&asking.owner).0.as_slice(), &asking.sets)?;
 
     let register = Register::Entry(asking.owner.clone());
     let is_equal = |open: &&Proposal| matches!(&open.operation().change, Change::SetEntry(set) if set.sets == asking.sets);
@@ -144,14 +144,14 @@ fn written(
     node: &Node,
     page: &Governance,
     inbox: &mut Inbox,
-    request: &Request<Row>,
+    request: &PetitionGroup<Row>,
     row: &Row,
     owner: &Owner,
 ) -> Option<Id> {
     let id = page.page().id();
     let petition = &row.petition;
     let present = page.version(&Register::Entry(owner.clone()));
-    if present == origin_version(&id, owner) || !inbox.examine(&petition.id(), present) {
+    if present == origin_version(&id, owner) || !inbox.mark_compared_with_version(&petition.id(), present) {
         return None;
     }
     let parent =
@@ -170,11 +170,11 @@ fn written(
         // Two people may ask for the same records, but only one of them gets the name.
         // A refused request stays refused if its author asks again with success.
         let is_fulfilled = row.refusal().is_none()
-            && inbox.objection(&petition.id()).is_none()
+            && inbox.overruled_refusal(&petition.id()).is_none()
             && is_present(page, petition);
         let is_for_author = || {
             is_ratified_after(node, page, &present, row.received)
-                && owners::recorded_key(page, owner).is_none_or(|key| key == petition.author())
+                && owners::nearest_owner_key(page, owner).is_none_or(|key| key == petition.author())
         };
         let is_granted =
             is_fulfilled && (is_for_author() || is_new_seal(node, page, owner, &present));
@@ -187,7 +187,7 @@ fn is_new_seal(node: &Node, page: &Governance, owner: &Owner, present: &Id) -> b
     let sets = page.ratified(owner).0;
     sets.page_link().is_some()
         && replaced_by(node, page, present)
-            .is_some_and(|(_, before)| only_new_seal(&before, sets.as_slice()).is_some())
+            .is_some_and(|(_, before)| find_seal_only_change(&before, sets.as_slice()).is_some())
 }
 
 /// Whether an operation in effect was stored, got a vote, or was sealed after this time. Its proposal may be much older.
@@ -212,7 +212,7 @@ const CLOCKS_APART: u64 = crate::limits::PETITION_AHEAD_MAX.as_secs();
 pub(crate) fn is_present(page: &Governance, petition: &Petition) -> bool {
     let asking = petition.asking();
     let present = page.ratified(&asking.owner).0.into_vec();
-    match Words::read(asking).edit {
+    match PetitionText::parse(asking).edit {
         Some(edit) => edit.apply(&asking.sets, &present) == present,
         None => asking.sets == present,
     }

@@ -9,7 +9,7 @@ use crate::{
         Governance,
         petition::{
             inbox::{Row, Verdict},
-            request::is_zone_file,
+            request::is_zone_file_message,
         },
     },
     key::PublicKey,
@@ -20,7 +20,7 @@ use crate::{
 pub(crate) fn last_granted(page: &Governance, rows: &[Row]) -> Option<PublicKey> {
     let is_granted = |row: &&Row| {
         let Some(Verdict::TakenUp(operation)) = &row.verdict else { return false };
-        is_zone_file(&row.petition.asking().words)
+        is_zone_file_message(&row.petition.asking().words)
             && taken_up::stage(page, &row.petition, operation) >= Stage::Accepted
     };
 
@@ -30,7 +30,7 @@ pub(crate) fn last_granted(page: &Governance, rows: &[Row]) -> Option<PublicKey>
 
 /// How the author of a request with this message stands to [`last_granted`]. `None` unless the request is a zone file.
 pub(crate) fn of(message: &str, author: PublicKey, job: Option<PublicKey>) -> Option<ZoneSender> {
-    is_zone_file(message).then_some(match job {
+    is_zone_file_message(message).then_some(match job {
         Some(job) if job == author => ZoneSender::Usual,
         Some(job) => ZoneSender::InsteadOf(job),
         None => ZoneSender::First,

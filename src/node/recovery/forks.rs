@@ -11,7 +11,7 @@ use crate::{
     dns::Trouble,
     governance::{
         Governance,
-        forks::{Decision, Forks, freezes},
+        forks::{Decision, Forks, rival_freezes_page},
         known_seal::KnownSeal,
         seal::SealRecord,
     },
@@ -35,7 +35,7 @@ pub(crate) fn keep_evidence(
 ) -> Result<bool, Failure> {
     let mut forks = state.forks_of(id);
     if is_ignored(node, state, id, fork) {
-        let is_new = Arc::make_mut(&mut forks).ignore(fork.clone(), false);
+        let is_new = Arc::make_mut(&mut forks).record_ignored_rival(fork.clone(), false);
         if is_new {
             tracing::warn!(page = %id, height = fork.seal.height, "keys without power have signed another history");
             save_ignored(node, state, id, forks)?;
@@ -63,12 +63,12 @@ pub(crate) fn keep_evidence(
 /// Whether a rival seal would be kept apart, if it is valid.
 pub(in crate::node) fn is_ignored(node: &Node, state: &State, id: &Id, rival: &SealRecord) -> bool {
     state.forks_of(id).decided(rival.seal.height).is_none()
-        && state.page(id).is_some_and(|page| !freezes(page, rival, node.timestamp()))
+        && state.page(id).is_some_and(|page| !rival_freezes_page(page, rival, node.timestamp()))
 }
 
 /// Ignored rivals are not in the log, where every rival stops the page.
 fn save_ignored(node: &Node, state: &mut State, id: &Id, forks: Arc<Forks>) -> Result<(), Failure> {
-    let encoded = codec::encode(&forks.ignored());
+    let encoded = codec::encode(&forks.ignored_rivals());
     node.store.set_page_file(id, PageFile::Rivals, Some(&encoded)).map_err(sentence)?;
 
     state.of(id).recovery.forks = Some(forks);
@@ -81,7 +81,7 @@ pub(in crate::node) fn restore_ignored(node: &Node, id: &Id, forks: &mut Forks) 
     let rivals: Vec<(SealRecord, bool)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
 
     for (record, is_dismissed) in rivals {
-        forks.ignore(record, is_dismissed);
+        forks.record_ignored_rival(record, is_dismissed);
     }
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn other_history(node: &Node, id: &Id) -> Option<TrustFault> {
     let is_open = |(record, is_dismissed): &&(SealRecord, bool)| {
         !is_dismissed && forks.decided(record.seal.height).is_none()
     };
-    let (rival, _) = forks.ignored().iter().filter(is_open).min_by_key(|(rival, _)| rival.seal.height)?;
+    let (rival, _) = forks.ignored_rivals().iter().filter(is_open).min_by_key(|(rival, _)| rival.seal.height)?;
 
     let signers = rival.certificate.seats();
     Some(TrustFault::OtherHistory { rival: KnownSeal::of(&rival.seal), signers })
@@ -105,7 +105,7 @@ pub(crate) fn dismiss_other_histories(
 ) -> Result<(), Failure> {
     let mut state = node.state();
     let mut forks = state.forks_of(id);
-    if forks.ignored().is_empty() {
+    if forks.ignored_rivals().is_empty() {
         return Ok(());
     }
 

@@ -129,7 +129,7 @@ fn find_seal(
     digits: &str,
 ) -> Result<(Decision, bool), Failure> {
     let name = page.page().name();
-    let evidence = forks.all().map(|fork| (fork.seal.height, fork.seal.id()));
+    let evidence = forks.all_rivals().map(|fork| (fork.seal.height, fork.seal.id()));
     let left = forks
         .decisions()
         .flat_map(|earlier| [earlier.seal, earlier.against].map(|seal| (earlier.height, seal)));

@@ -62,7 +62,7 @@ impl Node {
     /// [`Node::is_hosted`] while the node is locked.
     pub(crate) fn is_hosted_in(&self, state: &State, page: &Governance) -> bool {
         let id = page.page().id();
-        page.seating().includes(&self.key())
+        page.seating().includes_node(&self.key())
             && match self.page_choice_in(state, &id) {
                 Choice::User => true,
                 // One participant can propose a link to any page.
@@ -77,7 +77,7 @@ impl Node {
         state: &State,
         page: &Governance,
     ) -> bool {
-        page.seating().includes(&self.key())
+        page.seating().includes_node(&self.key())
             && self.page_choice_in(state, &page.page().id()) != Choice::User
     }
 

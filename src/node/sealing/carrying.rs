@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Sealing, sealer::Sealer};
 use crate::{
-    governance::height::{OpenHeight, carried::Revision},
+    governance::height::{OpenHeight, carried::MessagesRevision},
     id::Id,
     limits::CARRIED_BYTES_PER_SECOND,
     node::{Node, State, sentence},
@@ -21,7 +21,7 @@ pub(super) enum CarriedFile {
     Nothing,
     /// Messages of a height that is over, or that cannot be read.
     Outdated,
-    Current(Revision),
+    Current(MessagesRevision),
 }
 
 impl CarriedFile {
@@ -32,8 +32,8 @@ impl CarriedFile {
         }
         *self = match store.page_file(id, PageFile::Carried) {
             None => CarriedFile::Nothing,
-            Some(stored) if height.take_carried(&stored) => {
-                height.revision().map_or(CarriedFile::Outdated, CarriedFile::Current)
+            Some(stored) if height.restore_messages(&stored) => {
+                height.messages_revision().map_or(CarriedFile::Outdated, CarriedFile::Current)
             }
             Some(_) => CarriedFile::Outdated,
         };
@@ -43,12 +43,12 @@ impl CarriedFile {
     /// number of bytes written.
     pub(super) fn store(&mut self, store: &Store, id: &Id, height: Option<&OpenHeight>) -> usize {
         let wanted = height
-            .and_then(OpenHeight::revision)
+            .and_then(OpenHeight::messages_revision)
             .map_or(CarriedFile::Nothing, CarriedFile::Current);
         if *self == wanted || *self == CarriedFile::Unread {
             return 0;
         }
-        let content = height.filter(|_| wanted != CarriedFile::Nothing).map(OpenHeight::carried);
+        let content = height.filter(|_| wanted != CarriedFile::Nothing).map(OpenHeight::encode_messages);
         if let Err(error) = store.set_page_file(id, PageFile::Carried, content.as_deref()) {
             let why = sentence(error).message;
             tracing::warn!(page = %id, "the votes on the next seal could not be stored: {why}");

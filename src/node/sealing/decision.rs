@@ -6,7 +6,7 @@ use std::fmt;
 
 use crate::{
     api::problem::HeldBack,
-    governance::{lent_seats::Risk, sealing::Unready},
+    governance::{lent_seats::SingleNodeRisk, sealing::Unready},
 };
 
 /// The part that a node has in the next seal.
@@ -109,8 +109,8 @@ impl SealWait {
 
 impl Role {
     pub(super) fn new(power: u64, quorum: u64, total: u64) -> Role {
-        match Risk::with_power(power, quorum, total) {
-            Some(Risk::SealAlone) => Role::Alone,
+        match SingleNodeRisk::for_power(power, quorum, total) {
+            Some(SingleNodeRisk::SealAlone) => Role::Alone,
             _ if power == 0 => Role::Follower,
             _ => Role::Voter,
         }

@@ -43,7 +43,7 @@ impl Sealer<'_> {
         let sealing = &mut entry.sealing;
         let open = sealing.open_rounds(page, time);
         if is_asking && open.is_none() {
-            return sealing.height.as_ref().map(OpenHeight::exchange);
+            return sealing.height.as_ref().map(OpenHeight::peer_exchange_state);
         }
 
         let has_other_nodes = sealing.online != sealing.peers.online(&entry.attestations, now);
@@ -131,7 +131,7 @@ impl Sealer<'_> {
         };
 
         let is_stored = |wanted: &Id| matches!(node.store.find_in(&id, wanted), Ok(Some(_)));
-        height.next_lacking(&node.logged_statements(page), &is_stored)
+        height.next_missing_statements(&node.logged_statements(page), &is_stored)
     }
 
     /// Opens the height for a visit, and records the messages of its file. Returns the number of new messages, or `None` if
@@ -154,7 +154,7 @@ impl Sealer<'_> {
 
         let mut taken = 0;
         if let Some((messages, listed)) = file {
-            taken = height.take_file(messages, listed, &node.logged_statements(page));
+            taken = height.import_bundle_messages(messages, listed, &node.logged_statements(page));
         }
         if has_recalled {
             height.note_recalled();
@@ -205,7 +205,7 @@ impl Sealing {
         let height = self.height.as_ref()?;
         let is_wanted = || page.check_ready(now.0) != Err(Unready::Nothing);
         let carries = || height.has_messages() && height.is_above(page) && is_wanted();
-        height.open_rounds().or_else(|| carries().then(|| height.exchange()))
+        height.open_rounds().or_else(|| carries().then(|| height.peer_exchange_state()))
     }
 
     /// Whether a proposal or a prevote has waited for the statements of peers, and need not wait any more.

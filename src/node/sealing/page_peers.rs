@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use crate::{
-    governance::{attestations::Attestations, height::Clocks, rounds::waiting::Online},
+    governance::{attestations::Attestations, height::Clocks, rounds::waiting::OnlineNodes},
     key::PublicKey,
     limits::*,
     time::{Tick, Timestamp},
@@ -69,15 +69,15 @@ impl PagePeers {
     }
 
     /// The nodes that are online: peers, and nodes that have signed something while this node had peers.
-    pub(crate) fn online(&self, attestations: &Attestations, now: Clocks) -> Online {
+    pub(crate) fn online(&self, attestations: &Attestations, now: Clocks) -> OnlineNodes {
         if self.nodes.is_empty() {
             let is_by_file = self.has_file;
-            return Online { is_settled: is_by_file, is_by_file, ..Online::default() };
+            return OnlineNodes { is_settled: is_by_file, is_by_file, ..OnlineNodes::default() };
         }
         let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFE);
-        let nodes = self.nodes.iter().chain(attestations.online_since(since.0));
+        let nodes = self.nodes.iter().chain(attestations.nodes_online_since(since.0));
         let is_settled = self.settles_at().is_some_and(|at| at <= Tick(now.ticks));
-        Online { nodes: nodes.map(PublicKey::raw).collect_tree(), is_settled, is_by_file: false }
+        OnlineNodes { nodes: nodes.map(PublicKey::raw).collect_tree(), is_settled, is_by_file: false }
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.
@@ -129,7 +129,7 @@ mod tests {
         let settled: Vec<u64> = (0..34).filter(settled).collect();
         assert_eq!(settled, (2..=30).chain([33]).collect::<Vec<u64>>());
         peers.update(&[], |_| true, at(40));
-        assert_eq!(peers.online(&Attestations::default(), at(50)), Online::default());
+        assert_eq!(peers.online(&Attestations::default(), at(50)), OnlineNodes::default());
         assert!(peers.has_met());
     }
 

@@ -37,7 +37,7 @@ impl ReplacementFile {
         id: &Id,
         height: &OpenHeight,
     ) -> Result<(), StoreError> {
-        let content = height.stored_replacement();
+        let content = height.encode_replacement_state();
         if content.as_deref() != self.content(store, id) {
             store.set_page_file(id, PageFile::Replacement, content.as_deref())?;
             self.content = content;

@@ -8,7 +8,7 @@ use crate::{
     api::problem::{HeldBack, Problem, ProblemKind},
     governance::{
         Governance,
-        rounds::{progress::Progress, waiting::Online},
+        rounds::{progress::RoundProgress, waiting::OnlineNodes},
     },
     id::Id,
     key::PublicKey,
@@ -39,14 +39,14 @@ impl Node {
     }
 
     /// How far the next seal of a page is. None if this node follows no consensus there.
-    pub(crate) fn seal_progress(&self, id: &Id) -> Option<Progress> {
+    pub(crate) fn seal_progress(&self, id: &Id) -> Option<RoundProgress> {
         let mut state = self.state();
         let page = state.page(id)?.clone();
         Some(Sealer::new(self, &mut state, *id).open_height(&page)?.progress())
     }
 
     /// The nodes of a page that are online. None if no peer of the page was connected since the start.
-    pub(crate) fn online_sealers(&self, id: &Id) -> Option<Online> {
+    pub(crate) fn online_sealers(&self, id: &Id) -> Option<OnlineNodes> {
         let state = self.state();
         let entry = state.pages.get(id).filter(|entry| entry.sealing.peers.has_met())?;
         Some(entry.sealing.peers.online(&entry.attestations, machine_clocks(self)))

@@ -39,7 +39,7 @@ impl<'a> Sealer<'a> {
     /// Why this node cannot seal the page now.
     pub(crate) fn seal_early(&mut self, now: Timestamp) -> Result<(), String> {
         let page = self.page().ok_or("the page is not here")?;
-        if self.open_height_of_replacement().is_some_and(|height| height.is_restricted()) {
+        if self.open_height_of_replacement().is_some_and(|height| height.is_voting_restricted()) {
             return Err(
                 "this node has taken over the seats of a lost node, which is not sealed yet"
                     .to_owned(),
@@ -181,7 +181,7 @@ fn restore_height(node: &Node, page: &Governance) -> Result<OpenHeight, HeldBack
     }
 
     let sealed = node.store.vote(&id, &key.raw()).map_err(unreadable)?;
-    let open = journal.as_deref().and_then(OpenHeight::height_in).filter(|open| *open > next);
+    let open = journal.as_deref().and_then(OpenHeight::read_journal_height).filter(|open| *open > next);
     match open.max(sealed.map(|vote| vote.height)).filter(|voted| *voted >= next) {
         None => Ok(height),
         Some(voted) => Err(HeldBack::VotedAlready { voted, height: next - 1 }),

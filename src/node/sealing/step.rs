@@ -95,7 +95,7 @@ impl Sealer<'_> {
         sealing.online =
             sealing.peers.online(&entry.attestations, Clocks { unix: now.0, ..clocks });
         if sealing.peers.is_tracked {
-            height.note_online(&sealing.online, clocks.unix);
+            height.record_online_nodes(&sealing.online, clocks.unix);
         }
 
         let electorate = height.electorate();
@@ -154,9 +154,9 @@ impl Sealer<'_> {
         sealing.has_recalled |= is_voter;
 
         // A node that seals alone takes no proposal from a peer, and syncs after its start (S5).
-        height.note_syncing(is_voter && sealing.sync_wait.applies(&step.page, tick));
+        height.set_syncing(is_voter && sealing.sync_wait.applies(&step.page, tick));
 
-        let proposed = height.own_proposal();
+        let proposed = height.last_proposed_round();
         let (Stepped { has_spoken, decided }, refused_proposal) = step.run_rounds(node, height);
         let has_begun_waiting = height.awaits_sync() && sealing.sync_wait.begin(tick);
         sealing.wait = decide(&Situation { refused_proposal, ..situation }).wait;
@@ -172,9 +172,9 @@ impl Sealer<'_> {
         }
 
         // Only a restriction keeps a node that seals alone from deciding in the step in which it votes.
-        if has_spoken && (step.role != Role::Alone || height.is_restricted()) {
+        if has_spoken && (step.role != Role::Alone || height.is_voting_restricted()) {
             // A proposal that no peer has yet would be lost in a crash, and its round could only time out.
-            if height.own_proposal() != proposed {
+            if height.last_proposed_round() != proposed {
                 sealing.carried.store(&node.store, &id, Some(height));
             }
             if let Err(error) = node.store_journal(&id, height) {

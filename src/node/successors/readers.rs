@@ -14,8 +14,8 @@ use crate::{
         attest::Attestation,
         statement::Statement,
         successors::{
-            comparison::Comparison,
-            readers::{Hearing, Listener, Search, SeatSignatures, Signatures, Support},
+            comparison::SuccessorComparison,
+            readers::{MemberActivity, LocalContactState, PeerSearchStage, SeatSignatures, LastPageSignatures, SuccessorSupport},
         },
     },
     id::Id,
@@ -53,7 +53,7 @@ pub(super) struct ReaderState {
 
 impl Node {
     /// Who is still heard on a whole page.
-    pub(crate) fn hearing(&self, page: &Governance) -> Hearing {
+    pub(crate) fn hearing(&self, page: &Governance) -> MemberActivity {
         let id = page.page().id();
         let now = self.timestamp();
         let awake = self.clock_steady_for();
@@ -62,27 +62,27 @@ impl Node {
         // By a clock that is ahead, all other nodes seem silent.
         let has_contact = awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
             && self.clock_ahead_since().is_none();
-        let listener = Listener {
+        let listener = LocalContactState {
             contact: Some(now).filter(|_| has_contact),
-            search: Search::after(awake, self.has_listened(&id)),
+            search: PeerSearchStage::from_uptime(awake, self.has_listened(&id)),
         };
-        self.last_signatures(page).hearing(listener, now)
+        self.last_signatures(page).measure_activity(listener, now)
     }
 
     /// Who is still heard on the page of a light copy.
-    pub(crate) fn light_hearing(&self, copy: &LightCopy, report: &Report) -> Hearing {
+    pub(crate) fn light_hearing(&self, copy: &LightCopy, report: &Report) -> MemberActivity {
         let now = self.timestamp();
 
         // One peer can withhold all attestations, and the other peers respond only to an unconditional request.
         let search = if report.is_searched(SEARCH_KEPT) {
-            Search::after(self.clock_steady_for(), true)
+            PeerSearchStage::from_uptime(self.clock_steady_for(), true)
         } else {
-            Search::Begun
+            PeerSearchStage::Begun
         };
         let contact = Some(report.received).filter(|_| self.clock_ahead_since().is_none());
-        let listener = Listener { contact, search };
+        let listener = LocalContactState { contact, search };
 
-        let mut hearing = report.signatures(&copy.seal).hearing(listener, now);
+        let mut hearing = report.signatures(&copy.seal).measure_activity(listener, now);
         hearing.has_contact &= now.since(report.received) < CONTACT_KEPT;
 
         // A page without a seal is fresh without any attestation.
@@ -91,7 +91,7 @@ impl Node {
     }
 
     /// A connection is no signature: an endorser's node stays connected after it has left the page.
-    fn last_signatures(&self, page: &Governance) -> Signatures {
+    fn last_signatures(&self, page: &Governance) -> LastPageSignatures {
         let id = page.page().id();
         let now = self.now();
         let heard = self.last_heard(&id);
@@ -114,7 +114,7 @@ impl Node {
             .with_ballot(page.last_voted(key))
         };
 
-        Signatures {
+        LastPageSignatures {
             seats: page.page().roster().iter().map(seat).collect(),
             total_power: page.page().roster().total(),
             parameters: page.page().parameters().clone(),
@@ -130,7 +130,7 @@ impl Node {
             return *differences;
         }
 
-        let differences = Differences::from(&Comparison::new(old, new, 0));
+        let differences = Differences::from(&SuccessorComparison::new(old, new, 0));
         let mut known = lock(known);
         if known.len() >= COMPARISONS_MAX {
             known.clear();
@@ -145,12 +145,12 @@ impl Node {
         let page = self.page(&request.page).filter(|page| !page.page().is_demonstration());
         let Some(page) = page else { return Some(endorsements::empty_response()) };
 
-        let endorsed = page.successors();
+        let endorsed = page.endorsed_successors();
         let is_news = || {
             let now = self.timestamp();
-            let listener = Listener { contact: Some(now), search: Search::Complete };
-            let hearing = self.last_signatures(&page).hearing(listener, now);
-            endorsed.iter().any(|new| hearing.support(new.page, new.power) != Support::Few)
+            let listener = LocalContactState { contact: Some(now), search: PeerSearchStage::Complete };
+            let hearing = self.last_signatures(&page).measure_activity(listener, now);
+            endorsed.iter().any(|new| hearing.classify_support(new.page, new.power) != SuccessorSupport::Few)
         };
         if !request.is_unconditional && (endorsed.is_empty() || !is_news()) {
             return Some(endorsements::empty_response());

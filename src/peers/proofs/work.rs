@@ -17,7 +17,7 @@ use crate::{
     dns::Lacking,
     governance::{
         chain::Known,
-        known_seal::{Agreement, KnownSeal},
+        known_seal::{KnownSealAgreement, KnownSeal},
     },
     id::Id,
     key::PublicKey,
@@ -71,7 +71,7 @@ impl Work {
         let unproved = unproved.filter(|_| node.light_choice(page) != Some(true));
 
         let mut to_compare = known_seals::to_compare(node, page);
-        to_compare.retain(|seal| known_seals::agreement(node, page, *seal) != Some(Agreement::Agrees));
+        to_compare.retain(|seal| known_seals::agreement(node, page, *seal) != Some(KnownSealAgreement::Agrees));
 
         let hole = holes::last_snapshot(node, page)
             .filter(|_| node.counts_all_votes(page) && backfill::false_seal(node, page).is_none());
@@ -106,10 +106,10 @@ pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
     for known in work.to_compare {
         let before = known_seals::agreement(node, page, known);
         let is_other = match peers.compare(known) {
-            Agreement::Contradicts => true,
+            KnownSealAgreement::Contradicts => true,
             // A copy of the same history would have caught up since the last attempt.
-            Agreement::Behind => before == Some(Agreement::Behind) && !peers.is_downloading(),
-            Agreement::Agrees | Agreement::Unproved => false,
+            KnownSealAgreement::Behind => before == Some(KnownSealAgreement::Behind) && !peers.is_downloading(),
+            KnownSealAgreement::Agrees | KnownSealAgreement::Unproved => false,
         };
         if is_other {
             follow_link(shared, page, known);
@@ -169,11 +169,11 @@ impl Peers {
 
 impl PagePeers<'_> {
     /// Compares the stored copy with a known seal, and remembers the result.
-    pub(crate) fn compare(&self, known: KnownSeal) -> Agreement {
+    pub(crate) fn compare(&self, known: KnownSeal) -> KnownSealAgreement {
         let node = &*self.shared.node;
         let before = known_seals::agreement(node, &self.page, known);
-        if before == Some(Agreement::Agrees) {
-            return Agreement::Agrees;
+        if before == Some(KnownSealAgreement::Agrees) {
+            return KnownSealAgreement::Agrees;
         }
 
         let mut result = None;
@@ -184,15 +184,15 @@ impl PagePeers<'_> {
                 _ => None,
             };
             // A contradiction stays proved when its source has gone.
-            let proved = before.filter(|before| *before == Agreement::Contradicts);
-            result = found.or(proved).or(Some(Agreement::Unproved));
+            let proved = before.filter(|before| *before == KnownSealAgreement::Contradicts);
+            result = found.or(proved).or(Some(KnownSealAgreement::Unproved));
             found.is_some()
         });
 
         if let Some(agreement) = result {
             known_seals::note_agreement(&mut node.state(), &self.page, known, agreement);
         }
-        result.or(before).unwrap_or(Agreement::Unproved)
+        result.or(before).unwrap_or(KnownSealAgreement::Unproved)
     }
 
     /// Whether a peer proves these seals of a stored page in one ladder.

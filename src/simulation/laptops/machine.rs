@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Rule;
 use crate::{
     governance::{
-        rounds::{Action, Electorate, Judgement, Proposed, Rounds, Vote, waiting::Online},
+        rounds::{Action, Electorate, Judgement, Proposed, Rounds, Vote, waiting::OnlineNodes},
         seal::Step,
     },
     id::Id,
@@ -94,7 +94,7 @@ impl Machine {
         }
         let me = self.rounds.me();
         let memory = self.rounds.memory();
-        let wait = self.rounds.wait();
+        let wait = self.rounds.current_wait();
         self.rounds = Rounds::restore(me, memory);
         for message in std::mem::take(&mut self.messages) {
             self.take(&message, electorate);
@@ -106,7 +106,7 @@ impl Machine {
     pub(crate) fn step<'m>(
         &mut self,
         messages: impl Iterator<Item = &'m Message>,
-        online: &Online,
+        online: &OnlineNodes,
         now: u64,
         electorate: &Electorate,
     ) -> (bool, Option<Id>) {
@@ -120,7 +120,7 @@ impl Machine {
             is_changed |= !self.messages.contains(message) && self.take(message, electorate);
         }
         if self.rule == Rule::Current {
-            self.rounds.note_online(online, now / 1000, electorate);
+            self.rounds.record_online_nodes(online, now / 1000, electorate);
         }
         if self.has_change && electorate.power.contains_key(&me) {
             self.rounds.start(now);

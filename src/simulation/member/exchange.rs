@@ -2,7 +2,7 @@
 
 use super::{Member, watch::Source};
 use crate::{
-    governance::{increment::Increment, rounds::messages::RoundMessages},
+    governance::{increment::IncrementalBundle, rounds::messages::RoundMessages},
     id::Id,
     node::{Node, visit},
     page::codec,
@@ -58,7 +58,7 @@ impl Member {
 
     /// Reads an incremental bundle. Returns whether the node has accepted it.
     pub(crate) fn import(&self, file: &[u8]) -> bool {
-        let (Some(node), Ok(increment)) = (&self.node, Increment::read(file)) else { return false };
+        let (Some(node), Ok(increment)) = (&self.node, IncrementalBundle::decode(file)) else { return false };
         self.watch_before(node, Some((&increment.messages, Source::File)));
 
         let is_read = visit::import(node, file).is_ok();
@@ -81,7 +81,7 @@ impl Member {
         self.watch_after(node, None);
 
         let (file, _) = exported.ok()?;
-        let messages = Increment::read(&file).ok()?.messages;
+        let messages = IncrementalBundle::decode(&file).ok()?.messages;
         self.watch.borrow_mut().check_sent(node, &self.disk, &messages);
         Some(file)
     }

@@ -16,7 +16,7 @@ use self::{
 };
 use crate::{
     governance::{
-        height::{OpenHeight, carried::Revision},
+        height::{OpenHeight, carried::MessagesRevision},
         rounds::{Electorate, messages::RoundMessages, place::PageHeight},
     },
     id::Id,
@@ -52,7 +52,7 @@ pub(crate) struct VoteWatch {
     heights: BTreeMap<Id, HeightRecord>,
     responders: BTreeMap<Id, BTreeSet<RawKey>>,
     /// The open height of each page at the last look.
-    revisions: BTreeMap<Id, Revision>,
+    revisions: BTreeMap<Id, MessagesRevision>,
     awaited: Awaited,
     /// The newest seal at the last look of a restored node, and the nodes that decide above it.
     last_electorate: Option<(Id, Electorate)>,
@@ -149,7 +149,7 @@ impl VoteWatch {
         for page in pages {
             self.end_wait_if_reminded(node, &page);
 
-            let Some(revision) = open_height(node, &page, &OpenHeight::revision).flatten() else {
+            let Some(revision) = open_height(node, &page, &OpenHeight::messages_revision).flatten() else {
                 continue;
             };
             if self.revisions.insert(page, revision) != Some(revision) {
@@ -176,9 +176,9 @@ impl VoteWatch {
             can_replay: &can_replay,
             // A file is read in several passes, so the node may have acted on a part of it. The replacement of a lost node
             // may have to refuse a seal (S5).
-            owes_progress: !is_file && height.stored_replacement().is_none(),
+            owes_progress: !is_file && height.encode_replacement_state().is_none(),
             is_active: height.is_open() && height.own_power() > 0 && node.seal_wait(id).is_none(),
-            lacks_timer: height.has_quorum_online() && height.exchange().wake_at == u64::MAX,
+            lacks_timer: height.has_quorum_online() && height.peer_exchange_state().wake_at == u64::MAX,
         };
 
         let at_height = |what: &str| format!("{what}, at height {}", messages.place.height);
@@ -272,7 +272,7 @@ pub(crate) fn open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) 
 }
 
 fn is_open_at(node: &Node, place: &PageHeight) -> bool {
-    let previous = open_height(node, &place.page, &|height| height.exchange().previous);
+    let previous = open_height(node, &place.page, &|height| height.peer_exchange_state().previous);
     previous == Some(place.previous)
 }
 

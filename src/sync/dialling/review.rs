@@ -123,7 +123,7 @@ impl SyncEngine {
     pub(super) fn is_fellow_member(&self) -> impl Fn(&PublicKey) -> bool + use<> {
         let own = self.pages.iter().filter(|(_, page)| page.supply.role == Role::Member);
         let seatings: Vec<_> = own.map(|(id, _)| self.manager.named.seating(id)).collect();
-        move |key| seatings.iter().any(|seating| seating.includes(key))
+        move |key| seatings.iter().any(|seating| seating.includes_node(key))
     }
 
     /// The connected machines of the members of this node's own pages.

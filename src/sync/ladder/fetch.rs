@@ -8,7 +8,7 @@ use super::message::{
 use crate::{
     governance::chain::{
         ChainProof,
-        compact::{Excerpts, ProofHead},
+        compact::{ExcerptsByDigest, ProofHead},
     },
     id::Id,
     limits::{ANSWER_BYTES_MAX, LADDER_MEMORY_MAX, PLAIN_LADDER_BYTES_MAX},
@@ -168,8 +168,8 @@ impl LadderFetch {
 
     /// The proofs of a complete fetch.
     pub(crate) fn proofs(&self) -> Result<Vec<ChainProof>, LadderFailure> {
-        let excerpts = Excerpts::new(self.sources[self.earlier..].to_vec());
-        excerpts.expand(&self.heads).ok_or(LadderFailure::TooLarge)
+        let excerpts = ExcerptsByDigest::new(self.sources[self.earlier..].to_vec());
+        excerpts.expand_proofs(&self.heads).ok_or(LadderFailure::TooLarge)
     }
 
     /// What has arrived, as sources for a later fetch.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     governance::chain::{
         ChainProof,
-        compact::{Compact, ProofHead},
+        compact::{GenericProof, ProofHead},
     },
     id::Id,
     limits::{CHAIN_PROOF_BYTES_MAX, LADDER_RUNGS_MAX},
@@ -103,7 +103,7 @@ pub(crate) fn decode_proofs(items: &[Rdata]) -> Result<Vec<ChainProof>, CodecRef
 /// The digests of the excerpts that heads name, each once, in the order in which they are fetched.
 pub(super) fn digests(heads: &[ProofHead]) -> Vec<Id> {
     let mut seen = BTreeSet::new();
-    heads.iter().flat_map(Compact::excerpts).copied().filter(|digest| seen.insert(*digest)).collect()
+    heads.iter().flat_map(GenericProof::excerpts).copied().filter(|digest| seen.insert(*digest)).collect()
 }
 
 /// Wants the whole excerpts from a position on, each with the previous excerpt as its base.

@@ -5,7 +5,7 @@ use super::message::{
     WantedExcerpt, digests, whole_excerpts,
 };
 use crate::{
-    governance::chain::compact::{Compact, CompactProof, Excerpts, ProofHead},
+    governance::chain::compact::{GenericProof, CompactProof, ExcerptsByDigest, ProofHead},
     id::Id,
     limits::{CHAIN_PROOF_BYTES_MAX, KIB, MIB, PLAIN_LADDER_BYTES_MAX, REQUEST_BYTES_MAX},
     page::{codec, entry::Rdata, excerpt_parts::write_part, trie::Excerpt},
@@ -37,7 +37,7 @@ pub(in crate::sync) fn ladder_through(
     for height in through.iter().filter(|height| **height > above) {
         replica.note_wanted_seal(&held.governance.page().id(), *height);
     }
-    held.ladder.for_peer(above, through)
+    held.ladder.build_ladder_for_peer(above, through)
 }
 
 /// The response to a request that all versions send. Half of a ladder would prove no state that this node has, so it is empty
@@ -53,7 +53,7 @@ pub(in crate::sync) fn whole_ladder(
     let mut ladder = ladder_through(&held, above, through, replica);
     // The detour through the newest milestone is only a help for the peer.
     if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX && through.is_empty() {
-        ladder = held.ladder.compact_above(above);
+        ladder = held.ladder.compact_proofs_above(above);
     }
     if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX {
         tracing::debug!(page = %page.short(), "the proofs are too large for a peer before version 0.8");
@@ -63,11 +63,11 @@ pub(in crate::sync) fn whole_ladder(
 }
 
 pub(in crate::sync) fn expanded_bytes(ladder: &[CompactProof]) -> usize {
-    ladder.iter().map(CompactProof::expanded_bytes).fold(0, usize::saturating_add)
+    ladder.iter().map(CompactProof::full_proof_bytes).fold(0, usize::saturating_add)
 }
 
 fn encode_whole(ladder: &[CompactProof]) -> Vec<u8> {
-    let items: Vec<Rdata> = ladder.iter().map(|proof| Rdata(proof.plain().encode().into())).collect();
+    let items: Vec<Rdata> = ladder.iter().map(|proof| Rdata(proof.to_signers_only_proof().encode().into())).collect();
     codec::encode(&items)
 }
 
@@ -83,13 +83,13 @@ fn heads(request: &HeadsRequest, replica: &dyn Replica) -> Vec<u8> {
 }
 
 pub(in crate::sync) fn encode_heads(ladder: &[CompactProof], has_seats: bool) -> Vec<u8> {
-    let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::head).collect();
+    let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::to_head).collect();
 
     let mut parts = Vec::new();
     if !has_seats {
         let wanted: Vec<WantedExcerpt> =
             whole_excerpts(&digests(&heads), 0).take(PARTS_MAX).collect();
-        let excerpts: Vec<Excerpt> = ladder.iter().flat_map(Compact::excerpts).cloned().collect();
+        let excerpts: Vec<Excerpt> = ladder.iter().flat_map(GenericProof::excerpts).cloned().collect();
         parts = write_parts(&wanted, excerpts, FIRST_PARTS_BYTES);
     }
     HeadsResponse::encode_heads(&heads, &parts)
@@ -107,7 +107,7 @@ pub(in crate::sync) fn write_parts(
     mut free_bytes: usize,
 ) -> Vec<Rdata> {
     let Some(newest) = excerpts.last().cloned() else { return Vec::new() };
-    let excerpts = Excerpts::new(excerpts);
+    let excerpts = ExcerptsByDigest::new(excerpts);
 
     let mut written = Vec::new();
     for WantedExcerpt { digest, base, parts } in wanted {

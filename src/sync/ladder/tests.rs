@@ -10,7 +10,7 @@ use super::{
 use crate::{
     governance::chain::{
         Known,
-        compact::{Compact, CompactProof, reusable_seats},
+        compact::{GenericProof, CompactProof, reusable_seats},
         tests::compact::ladders_with_churn,
     },
     id::Id,
@@ -26,7 +26,7 @@ pub(in crate::sync) fn as_heads(response: &[u8]) -> Vec<u8> {
     let Ok(HeadsResponse::Whole(proofs)) = HeadsResponse::decode(response) else {
         panic!("the ladder is not whole");
     };
-    encode_heads(&CompactProof::all(&proofs), true)
+    encode_heads(&CompactProof::from_ladder(&proofs), true)
 }
 
 /// Begins a fetch for which no parts come with the heads.
@@ -41,7 +41,7 @@ fn next_parts(fetch: &LadderFetch, ladder: &[CompactProof]) -> Vec<Rdata> {
     let request = codec::decode(&fetch.request().unwrap(), REQUEST_BYTES_MAX).unwrap();
     let LadderRequest::Parts(request) = request else { panic!("a request for heads") };
 
-    let excerpts = ladder.iter().flat_map(Compact::excerpts).cloned().collect();
+    let excerpts = ladder.iter().flat_map(GenericProof::excerpts).cloned().collect();
     write_parts(&request.excerpts, excerpts, RESPONSE_BYTES)
 }
 
@@ -72,7 +72,7 @@ fn each_seat_of_a_ladder_travels_once() {
     let bytes = transfer(&mut fetch, ladder, usize::MAX);
     assert_eq!(proved_height(&fetch, genesis), 6);
 
-    let leaves = ladder.iter().flat_map(Compact::excerpts).flat_map(Excerpt::leaves);
+    let leaves = ladder.iter().flat_map(GenericProof::excerpts).flat_map(Excerpt::leaves);
     let seats: BTreeSet<&[u8]> = leaves.map(|(_, value)| value).collect();
     let seat_bytes: usize = seats.iter().map(|seat| seat.len()).sum();
     assert!(2 * bytes < 3 * seat_bytes, "{bytes} bytes for seats of {seat_bytes}");
@@ -83,7 +83,7 @@ fn stored_seats_are_not_fetched_again() {
     let (genesis, ladders) = ladders_with_churn(200, 1);
     let ladder = &ladders[1];
 
-    let fetch = begin(ladder, reusable_seats(&ladder[0].expanded()));
+    let fetch = begin(ladder, reusable_seats(&ladder[0].to_full_proof()));
     assert!(fetch.request().is_none());
     assert_eq!(proved_height(&fetch, genesis), 1);
 }
@@ -140,12 +140,12 @@ fn a_peer_cannot_respond_for_ever() {
 
     assert_eq!(take(Vec::new()), Err(LadderFailure::Gone));
 
-    let only_digest = [&[5], &ladder[0].known().digest().as_bytes()[..]].concat();
+    let only_digest = [&[5], &ladder[0].known_seal_seats().digest().as_bytes()[..]].concat();
     assert!(matches!(take(vec![only_digest]), Err(LadderFailure::Part(_))));
 
     let nested_branches = [1, 0, 1].repeat(100_000);
     assert!(matches!(take(vec![nested_branches]), Err(LadderFailure::Part(_))));
 
-    let heads = vec![ladder[0].head(); LADDER_RUNGS_MAX + 1];
+    let heads = vec![ladder[0].to_head(); LADDER_RUNGS_MAX + 1];
     assert!(HeadsResponse::decode(&HeadsResponse::encode_heads(&heads, &[])).is_err());
 }

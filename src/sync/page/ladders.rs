@@ -26,7 +26,7 @@ impl Page {
 
         let store = light_store(manager, replica).filter(|_| held.is_none());
         let copy = store.and_then(|store| store.light_copy(&self.context.id));
-        self.context.ladder.foot = copy.as_ref().map(|copy| copy.seal.foot_height());
+        self.context.ladder.foot = copy.as_ref().map(|copy| copy.seal.proof_base_height());
 
         let seats = held.map(seats_of).or_else(|| Some(copy?.seats.excerpts().to_vec()));
         self.ladder.set_stored(seats.unwrap_or_default(), &mut self.context);

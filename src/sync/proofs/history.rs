@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::{FoundingPart, ProofRequest, SEALS_BYTES, SEALS_MAX, Source, send};
 use crate::{
-    governance::{covered::Cover, known_seal::KnownSeal, seal::SealRecord, statement::Statement},
+    governance::{covered::BatchCoverage, known_seal::KnownSeal, seal::SealRecord, statement::Statement},
     id::Id,
     key::KnownKeys,
     limits::{PIECE_SHOWN_BYTES_MAX, RECORD_OVERHEAD_BYTES, SEAL_BYTES_MAX, STATEMENTS_IDS_MAX},
@@ -66,8 +66,8 @@ impl Collector<'_> {
         // A peer that has removed a signature must not make an honest seal look false.
         for record in &seals {
             let listed = || record.contents.ids().filter_map(|id| statements.get(id));
-            let cover = Cover::new(&record.contents, listed());
-            if listed().any(|statement| statement.is_covered() && !cover.proves(statement)) {
+            let cover = BatchCoverage::new(&record.contents, listed());
+            if listed().any(|statement| statement.is_covered() && !cover.covers_operation(statement)) {
                 return Err(CollectError::Missing);
             }
         }

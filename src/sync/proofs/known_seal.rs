@@ -7,7 +7,7 @@ use crate::{
             ChainProof, Known,
             certificate_chain::{Standpoint, climb},
         },
-        known_seal::{Agreement, KnownSeal},
+        known_seal::{KnownSealAgreement, KnownSeal},
         seal::Seal,
     },
     limits::{ANSWER_BYTES_MAX, CHAIN_PROOF_BYTES_MAX},
@@ -63,26 +63,26 @@ fn fetch_roll(seal: &Seal, source: Source) -> Option<(Excerpt, Roll)> {
 }
 
 /// Compares a whole copy with a known seal. `None` if this peer's proofs do not decide it.
-pub(crate) fn compare(held: &LocalPage, known: KnownSeal, source: Source) -> Option<Agreement> {
+pub(crate) fn compare(held: &LocalPage, known: KnownSeal, source: Source) -> Option<KnownSealAgreement> {
     let page = held.governance.page();
     let ladder = fetch_ladder(Known::genesis(page.genesis()), &[known], &seats_of(held), source)?;
     let position = known.position_in(&ladder)?;
 
     if ladder[position..].iter().any(|proof| proof.seal.id() == page.seal()) {
-        return Some(Agreement::Agrees);
+        return Some(KnownSealAgreement::Agrees);
     }
     if page.height() < known.height {
         let leads_there = climb(Standpoint::Page(page), &ladder[..=position]).is_ok();
-        return Some(if leads_there { Agreement::Behind } else { Agreement::Contradicts });
+        return Some(if leads_there { KnownSealAgreement::Behind } else { KnownSealAgreement::Contradicts });
     }
     if held.governance.seal_at(known.height).is_some_and(|own| own.seal != known.id) {
-        return Some(Agreement::Contradicts);
+        return Some(KnownSealAgreement::Contradicts);
     }
 
     let seal = &ladder[position].seal;
     let (roll, _) = fetch_roll(seal, source)?;
-    let follows = held.ladder.follows_from(seal, &roll);
-    Some(if follows { Agreement::Agrees } else { Agreement::Contradicts })
+    let follows = held.ladder.is_proved_from(seal, &roll);
+    Some(if follows { KnownSealAgreement::Agrees } else { KnownSealAgreement::Contradicts })
 }
 
 /// [`compare`] for a light copy, which knows only the signers of its newest seal.
@@ -90,23 +90,23 @@ pub(crate) fn compare_light(
     copy: &LightCopy,
     known: KnownSeal,
     source: Source,
-) -> Option<Agreement> {
+) -> Option<KnownSealAgreement> {
     let held = &copy.seal;
     let ladder = fetch_ladder(held.known_genesis(), &[known], copy.seats.excerpts(), source)?;
     let later = &ladder[known.position_in(&ladder)?..];
 
     if later.iter().any(|proof| held.is_proved_from(KnownSeal::of(&proof.seal))) {
-        return Some(Agreement::Agrees);
+        return Some(KnownSealAgreement::Agrees);
     }
     if held.newest.height < known.height {
-        return Some(Agreement::Behind);
+        return Some(KnownSealAgreement::Behind);
     }
     if held.contradicts(known.height, &known.id) {
-        return Some(Agreement::Contradicts);
+        return Some(KnownSealAgreement::Contradicts);
     }
 
     // A true seal can be proved from every height that its proof skips (T1). Its signers may have joined after lower seals.
-    let skipped = later.iter().find(|proof| held.skips(proof.seal.height))?;
+    let skipped = later.iter().find(|proof| held.proof_spans_height(proof.seal.height))?;
     let (_, roll) = fetch_roll(&skipped.seal, source)?;
-    Some(if held.has_quorum_in(&roll) { Agreement::Agrees } else { Agreement::Contradicts })
+    Some(if held.has_quorum_in(&roll) { KnownSealAgreement::Agrees } else { KnownSealAgreement::Contradicts })
 }

@@ -6,7 +6,7 @@ use crate::{
         change::{Effect, EntryChange, PageContext},
         sentence::{Clause, Description},
     },
-    governance::owners::recorded_name,
+    governance::owners::owned_name_for_record,
     page::entry::RecordSets,
     text::sentence::words,
 };
@@ -42,7 +42,7 @@ pub(super) fn describe<'e>(
 
 fn is_rename(old: &EntryChange, new: &EntryChange) -> bool {
     let is_plain = new.after.iter().all(|set| !set.rtype.is_private());
-    let is_owner_record = recorded_name(&old.owner).or(recorded_name(&new.owner)).is_some();
+    let is_owner_record = owned_name_for_record(&old.owner).or(owned_name_for_record(&new.owner)).is_some();
 
     old.after.is_empty()
         && !new.after.is_empty()

@@ -7,8 +7,8 @@ use crate::{
         sentence::{Clause, Description, Note, Text, Word},
     },
     governance::{
-        corrections::REPLACED,
-        owners::{OwnerRecord, recorded_name},
+        corrections::REPLACED_REASON,
+        owners::{OwnerRecord, owned_name_for_record},
     },
     key::{PublicKey, RawKey},
     limits::REVIEW_VALUES_MAX,
@@ -48,7 +48,7 @@ fn objection(page: &Name, objection: &RequestObjection) -> Note {
         Some(owner) => words![" for ", name(page, owner)],
         None => words![" to join"],
     };
-    let end = if refused_by == requester && reason == REPLACED {
+    let end = if refused_by == requester && reason == REPLACED_REASON {
         words![" was replaced by a later change."]
     } else if refused_by == requester {
         words![" was withdrawn."]
@@ -79,10 +79,10 @@ fn requested(page: &Name, request: &Requested) -> Note {
 
 /// The change of a record of an owner. `None` for other entries, and if the entry has other records too.
 pub(super) fn of_owner_record(page: &Name, entry: &EntryChange) -> Option<Description> {
-    let owned = name(page, &recorded_name(&entry.owner)?);
+    let owned = name(page, &owned_name_for_record(&entry.owner)?);
     let key = |sets: &RecordSets| match sets.as_slice() {
         [] => Some(None),
-        sets @ [_] => OwnerRecord::read(sets).map(|record| Some(record.key)),
+        sets @ [_] => OwnerRecord::from_record_sets(sets).map(|record| Some(record.key)),
         _ => None,
     };
     let person = |key: PublicKey| person(key.raw());

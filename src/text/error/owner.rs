@@ -5,10 +5,10 @@ use std::fmt;
 use crate::{
     api::error::owner::{OwnerError, OwnerNote},
     governance::owners::{
-        Standing,
-        direct::Companion,
-        plan::Obstacle,
-        rule::{DATA_BYTES_MAX, PER_OWNER_MAX, RECORDS_MAX, Reason, TOTAL_MAX},
+        AuthorRelation,
+        direct::OwnerRecordChange,
+        plan::RequestSkipReason,
+        rule::{DATA_BYTES_MAX, OWNER_APPROVALS_MAX, RECORDS_MAX, ManualReviewReason, TOTAL_APPROVALS_MAX},
     },
     page::record::RecordType,
     text::{
@@ -25,17 +25,17 @@ impl fmt::Display for OwnerError {
                 let page = typed(page);
                 let request = request.short();
                 let remedy = match &**obstacle {
-                    Obstacle::NoFreeSlot => "Approve it when your other proposals are final".into(),
-                    Obstacle::Contested { proposal, .. } => format!(
+                    RequestSkipReason::NoFreeSlot => "Approve it when your other proposals are final".into(),
+                    RequestSkipReason::Contested { proposal, .. } => format!(
                         "To prefer this request, first reject that proposal: `djdns vote {page} {} reject`",
                         proposal.short()
                     ),
-                    Obstacle::Rejected { proposal, .. } => format!(
+                    RequestSkipReason::Rejected { proposal, .. } => format!(
                         "To refuse it: `djdns request refuse {request} --reason TEXT`\n\
                          A member can also change her vote: `djdns vote {page} {}`",
                         proposal.short()
                     ),
-                    Obstacle::Linked { name, .. } => format!(
+                    RequestSkipReason::Linked { name, .. } => format!(
                         "Use `relink` or `unlink`, which need more votes: `djdns propose {page} unlink {}`",
                         typed(name)
                     ),
@@ -82,10 +82,10 @@ impl Describe for OwnerNote {
                 request.short()
             ),
             OwnerRemoved { name } => format!("this also removes the owner of `{name}`"),
-            VoteCovers(Companion { name, after: Some(owner), .. }) => {
+            VoteCovers(OwnerRecordChange { name, after: Some(owner), .. }) => {
                 format!("your vote also covers that {} owns `{name}`", people.brief(owner))
             }
-            VoteCovers(Companion { name, .. }) => {
+            VoteCovers(OwnerRecordChange { name, .. }) => {
                 format!("your vote also covers that `{name}` loses its owner")
             }
             Approved { page, request, name } => format!(
@@ -108,63 +108,63 @@ impl Describe for OwnerNote {
     }
 }
 
-fn cause(obstacle: &Obstacle) -> String {
+fn cause(obstacle: &RequestSkipReason) -> String {
     match obstacle {
-        Obstacle::WritesOwner(name) => {
+        RequestSkipReason::WritesOwner(name) => {
             format!("it writes the owner of `{name}`, and is not a handover by that owner")
         }
-        Obstacle::OutdatedHandover(name) => {
+        RequestSkipReason::OutdatedHandover(name) => {
             format!("it changes the owner of `{name}`, who has made a newer request since")
         }
-        Obstacle::Conflict { name, request } => {
+        RequestSkipReason::Conflict { name, request } => {
             format!(
                 "the request {} of the same batch decides about `{name}` first",
                 request.short()
             )
         }
-        Obstacle::Contested { name, proposal } => {
+        RequestSkipReason::Contested { name, proposal } => {
             format!("the open proposal {} gives `{name}` to another key", proposal.short())
         }
-        Obstacle::Rejected { name, .. } => {
+        RequestSkipReason::Rejected { name, .. } => {
             format!("the members have rejected this change of `{name}`")
         }
-        Obstacle::Unchanged(name) => format!("`{name}` already has exactly these records"),
-        Obstacle::Linked { name, subpage } => {
+        RequestSkipReason::Unchanged(name) => format!("`{name}` already has exactly these records"),
+        RequestSkipReason::Linked { name, subpage } => {
             format!("the subpage {} is linked at `{name}`", subpage.short())
         }
-        Obstacle::Invalid { name, cause } => format!("invalid entry at `{name}`: {cause}"),
-        Obstacle::NoFreeSlot => "you have no free slots for its changes".into(),
+        RequestSkipReason::Invalid { name, cause } => format!("invalid entry at `{name}`: {cause}"),
+        RequestSkipReason::NoFreeSlot => "you have no free slots for its changes".into(),
     }
 }
 
-fn why(reason: &Reason) -> String {
+fn why(reason: &ManualReviewReason) -> String {
     match reason {
-        Reason::Standing(Standing::HandsOver(_)) => "it hands a name over".into(),
-        Reason::Standing(Standing::GivesUp) => "it gives a name up".into(),
-        Reason::Standing(Standing::Outdated) => {
+        ManualReviewReason::Standing(AuthorRelation::HandsOver(_)) => "it hands a name over".into(),
+        ManualReviewReason::Standing(AuthorRelation::GivesUp) => "it gives a name up".into(),
+        ManualReviewReason::Standing(AuthorRelation::Outdated) => {
             "it is not newer than the owner's last applied request".into()
         }
-        Reason::Standing(_) => "its author does not own all of its names".into(),
-        Reason::NewName(name) => format!("`{name}` is a new name"),
-        Reason::Wildcard(name) => format!("`{name}` is a wildcard"),
-        Reason::Redirects(name, RecordType::PAGE) => format!("it concerns a link at `{name}`"),
-        Reason::Redirects(name, rtype) => format!("it concerns {rtype} records at `{name}`"),
-        Reason::RemovesName(name) => format!("it removes `{name}`, and so its owner"),
-        Reason::TooLarge(name) => format!(
+        ManualReviewReason::Standing(_) => "its author does not own all of its names".into(),
+        ManualReviewReason::NewName(name) => format!("`{name}` is a new name"),
+        ManualReviewReason::Wildcard(name) => format!("`{name}` is a wildcard"),
+        ManualReviewReason::Redirects(name, RecordType::PAGE) => format!("it concerns a link at `{name}`"),
+        ManualReviewReason::Redirects(name, rtype) => format!("it concerns {rtype} records at `{name}`"),
+        ManualReviewReason::RemovesName(name) => format!("it removes `{name}`, and so its owner"),
+        ManualReviewReason::TooLarge(name) => format!(
             "`{name}` would have more than {RECORDS_MAX} records or {DATA_BYTES_MAX} bytes of data"
         ),
-        Reason::Moderated(name) => {
+        ManualReviewReason::Moderated(name) => {
             format!("the moderators have changed `{name}` since its owner's last request")
         }
-        Reason::Undecided(name) => format!("another proposal for `{name}` needs a decision first"),
-        Reason::HandedOver(name) => {
+        ManualReviewReason::Undecided(name) => format!("another proposal for `{name}` needs a decision first"),
+        ManualReviewReason::HandedOver(name) => {
             format!("the owner's key has asked to part with `{name}`, so a thief may have that key")
         }
-        Reason::Opposed => "a moderator has voted against it".into(),
-        Reason::OwnerRate => {
-            format!("{PER_OWNER_MAX} requests of its owner were approved in the last hour")
+        ManualReviewReason::Opposed => "a moderator has voted against it".into(),
+        ManualReviewReason::OwnerRate => {
+            format!("{OWNER_APPROVALS_MAX} requests of its owner were approved in the last hour")
         }
-        Reason::TotalRate => format!("{TOTAL_MAX} requests were approved in the last hour"),
-        Reason::Impossible(obstacle) => cause(obstacle),
+        ManualReviewReason::TotalRate => format!("{TOTAL_APPROVALS_MAX} requests were approved in the last hour"),
+        ManualReviewReason::Impossible(obstacle) => cause(obstacle),
     }
 }

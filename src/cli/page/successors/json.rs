@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use crate::{
     api::{
-        reader_news::Support,
-        successors::{Comparison, Sample, Succession, Successor},
+        reader_news::SuccessorSupport,
+        successors::{SuccessorComparison, TruncatedList, Succession, Successor},
     },
     text::successors::changed_records,
     time::Timestamp,
@@ -20,7 +20,7 @@ pub(in crate::cli) struct SuccessionJson {
     switched_to: Option<String>,
     missed_changes: usize,
     /// The members of the chosen successor whom the old page no longer has.
-    missed_removals: Sample<String>,
+    missed_removals: TruncatedList<String>,
     successors: Vec<SuccessorJson>,
     /// The number of endorsed pages with less power that are not listed.
     more: usize,
@@ -29,7 +29,7 @@ pub(in crate::cli) struct SuccessionJson {
 #[derive(Serialize)]
 struct SuccessorJson {
     page_id: String,
-    endorsers: Sample<String>,
+    endorsers: TruncatedList<String>,
     power: u64,
     declined: bool,
     /// What a reader is shown: `offered`, `split` or `nothing`.
@@ -42,13 +42,13 @@ struct SuccessorJson {
 
 #[derive(Serialize)]
 struct Differences {
-    left_out: Sample<Member>,
-    added: Sample<Member>,
-    changed_power: Sample<Changed>,
+    left_out: TruncatedList<Member>,
+    added: TruncatedList<Member>,
+    changed_power: TruncatedList<Changed>,
     parameters: Vec<Changed>,
     /// Whether the page was founded with members, power or parameters that these lists do not show.
     founded_differently: bool,
-    records: Sample<Records>,
+    records: TruncatedList<Records>,
 }
 
 #[derive(Serialize)]
@@ -90,7 +90,7 @@ impl SuccessionJson {
                 .iter()
                 .map(|successor| SuccessorJson::new(succession, successor))
                 .collect(),
-            more: succession.successors.more(),
+            more: succession.successors.omitted_count(),
         }
     }
 }
@@ -104,10 +104,10 @@ impl SuccessorJson {
             endorsers: convert(&successor.endorsers, ToString::to_string),
             power: successor.power,
             declined: successor.is_declined,
-            for_readers: match succession.hearing.support(successor.page, successor.power) {
-                Support::Quorum | Support::Remaining => "offered",
-                Support::Split(_) => "split",
-                Support::Few => "nothing",
+            for_readers: match succession.hearing.classify_support(successor.page, successor.power) {
+                SuccessorSupport::Quorum | SuccessorSupport::Remaining => "offered",
+                SuccessorSupport::Split(_) => "split",
+                SuccessorSupport::Few => "nothing",
             },
             name: stored.map(|stored| stored.name.to_string()),
             height: stored.map(|stored| stored.height),
@@ -118,7 +118,7 @@ impl SuccessorJson {
 }
 
 impl Differences {
-    fn new(comparison: &Comparison, last_seen: &[Option<Timestamp>]) -> Differences {
+    fn new(comparison: &SuccessorComparison, last_seen: &[Option<Timestamp>]) -> Differences {
         let [mut left_out, added] = [&comparison.left_out, &comparison.added].map(|members| {
             convert(members, |(key, power)| Member {
                 key: key.to_string(),
@@ -150,6 +150,6 @@ impl Differences {
     }
 }
 
-fn convert<T, U>(sample: &Sample<T>, item: impl Fn(&T) -> U) -> Sample<U> {
-    Sample { first: sample.first.iter().map(item).collect(), count: sample.count }
+fn convert<T, U>(sample: &TruncatedList<T>, item: impl Fn(&T) -> U) -> TruncatedList<U> {
+    TruncatedList { first: sample.first.iter().map(item).collect(), count: sample.count }
 }

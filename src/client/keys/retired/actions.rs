@@ -25,7 +25,7 @@ use crate::{
         presence::update_node,
         propose::{entry::Sets, plan::Plan},
     },
-    governance::owners::{OwnerRecord, direct, record_name},
+    governance::owners::{OwnerRecord, direct, owner_record_name},
     hooks::Features,
     id::Id,
     key::{PublicKey, SecretKey},
@@ -299,12 +299,12 @@ impl Client {
                 )?;
             }
             (Right::OwnedName { name }, _) => {
-                let record = record_name(&owner(name)?, &page.name);
+                let record = owner_record_name(&owner(name)?, &page.name);
                 let record = record.ok_or(ClientError::UnexpectedResponse)?;
-                let heir = OwnerRecord::bare(pair.new.public()).sets();
+                let heir = OwnerRecord::from_key(pair.new.public()).to_record_sets();
                 let hand_over = |sets: &mut Sets| {
                     *sets = match member {
-                        Some(_) => direct::rewritten(sets, heir.clone()),
+                        Some(_) => direct::rewrite_owner_record(sets, heir.clone()),
                         None => heir.clone(),
                     };
                     Ok(())

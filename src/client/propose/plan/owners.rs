@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Plan, steps::Step};
 use crate::{
     client::{Client, Result},
-    governance::owners::{direct, record_name, recorded_name},
+    governance::owners::{direct, owner_record_name, owned_name_for_record},
     page::{name::Owner, origin_version},
     util::collect::CollectTree as _,
 };
@@ -13,8 +13,8 @@ use crate::{
 /// Keeps the dates in the records of owners that a zone file or a revert writes.
 pub(super) fn keep_dates(steps: &mut [Step]) {
     for Step { change, .. } in steps {
-        if recorded_name(&change.owner).is_some() {
-            change.after = direct::rewritten(&change.before, std::mem::take(&mut change.after));
+        if owned_name_for_record(&change.owner).is_some() {
+            change.after = direct::rewrite_owner_record(&change.before, std::mem::take(&mut change.after));
         }
     }
 }
@@ -27,7 +27,7 @@ pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Resu
     let mut records = Vec::new();
     for (place, Step { change, replaces, .. }) in steps.iter().enumerate() {
         if (change.before.is_empty() != change.after.is_empty() || !replaces.is_empty())
-            && let Some(record) = record_name(&change.owner, &plan.page.name)
+            && let Some(record) = owner_record_name(&change.owner, &plan.page.name)
             && (change.after.is_empty() || !written.contains(&record))
         {
             places.push(place);
@@ -46,7 +46,7 @@ pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Resu
 
         let Step { change, parent, group, .. } = &steps[place];
         let is_original = *parent == origin_version(&plan.page.id, &change.owner);
-        let after = if direct::ends_record(
+        let after = if direct::ends_owner_record(
             !change.before.is_empty(),
             !change.after.is_empty(),
             is_original,

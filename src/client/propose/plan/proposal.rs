@@ -31,9 +31,9 @@ use crate::{
     demo,
     governance::{
         ballot::Choice,
-        corrections::{REPLACED, addition_reason, coauthor_reason, import_reason, is_import},
+        corrections::{REPLACED_REASON, addition_reason, coauthor_reason, import_reason, is_import},
         operation::{Change, SetEntry, Track},
-        owners::recorded_name,
+        owners::owned_name_for_record,
         statement::Statement,
     },
     id::Id,
@@ -316,7 +316,7 @@ impl Proposing<'_> {
             moved.to_vec(),
         );
         let ballots =
-            signing::ballots(draft, self.key, client.call(call)?, Choice::Withdraw, REPLACED)?;
+            signing::ballots(draft, self.key, client.call(call)?, Choice::Withdraw, REPLACED_REASON)?;
         if let Some(last) = ballots.last().and_then(Statement::as_ballot) {
             draft.sequence = last.sequence.saturating_add(1);
         }
@@ -443,7 +443,7 @@ impl Work {
         // A new batch has only her own operations. If it removes a name, it must not depend on the vote on another proposal.
         let has_new = found.operations.iter().take(self.new.len()).any(Option::is_none);
         let is_removal = |step: &Step| {
-            step.change.after.is_empty() && recorded_name(&step.change.owner).is_none()
+            step.change.after.is_empty() && owned_name_for_record(&step.change.owner).is_none()
         };
         let stays_whole = has_new && self.new.iter().any(is_removal);
 
@@ -493,7 +493,7 @@ impl Work {
     fn check_links(&self, client: &mut Client, plan: &Plan) -> Result<()> {
         let mut links = Vec::new();
         for Step { change, .. } in self.new.iter().chain(self.open.iter().map(|(step, _)| step)) {
-            if entry::linked(&change.before).is_none() {
+            if entry::linked_page(&change.before).is_none() {
                 links.extend(NewLink::in_records(&plan.page.name, &change.owner, &change.after));
             }
         }
@@ -510,7 +510,7 @@ impl Work {
     /// The types that the approval marks as added. One ballot covers all names, so only the change of one name has a mark.
     fn added_types(&self) -> &[RecordType] {
         let steps = self.new.iter().chain(self.open.iter().map(|(step, _)| step));
-        let mut names = steps.filter(|step| recorded_name(&step.change.owner).is_none());
+        let mut names = steps.filter(|step| owned_name_for_record(&step.change.owner).is_none());
         match (names.next(), names.next()) {
             (Some(only), None) => &only.added_types,
             _ => &[],

@@ -15,10 +15,10 @@ use crate::{
     },
     clock,
     governance::{
-        corrections::REPLACED,
+        corrections::REPLACED_REASON,
         petition::{
             edit::Edit,
-            request::{PARTS_MAX, Wanted, is_zone_file},
+            request::{PARTS_MAX, RequestedEntry, is_zone_file_message},
         },
     },
     id::Id,
@@ -44,7 +44,7 @@ pub(crate) struct RequestEdit<'e> {
 struct Earlier {
     report: Petition,
     /// The parts that are not in effect.
-    parts: Vec<Wanted>,
+    parts: Vec<RequestedEntry>,
 }
 
 /// What an author has asked for so far, around some names.
@@ -117,8 +117,8 @@ impl<'a> Requesting<'a> {
             let sets = steps::result(&self.plan.page.name, owner, &draft, *edit)?;
 
             is_repeated &= sets == draft.records();
-            let edit = Edit::between(draft.records(), &sets, *adds);
-            history.push(Wanted { owner: owner.clone(), sets, edit });
+            let edit = Edit::from_diff(draft.records(), &sets, *adds);
+            history.push(RequestedEntry { owner: owner.clone(), sets, edit });
             wanted.extend(self.combined(&history));
         }
         if wanted.len() > PARTS_MAX {
@@ -150,7 +150,7 @@ impl<'a> Requesting<'a> {
     pub(crate) fn change_link(
         mut self,
         client: &mut Client,
-        wanted: Wanted,
+        wanted: RequestedEntry,
         message: &str,
     ) -> Result<Petition> {
         let mut earlier = std::mem::take(&mut self.earlier);
@@ -173,18 +173,18 @@ impl<'a> Requesting<'a> {
     }
 
     /// The parts of a request that are not granted, and would still change their names.
-    fn open_parts(&self, client: &mut Client, report: &Petition) -> Result<Vec<Wanted>> {
+    fn open_parts(&self, client: &mut Client, report: &Petition) -> Result<Vec<RequestedEntry>> {
         let (_, signed) = client.signed_request(&report.id.to_string())?;
 
         let mut parts = Vec::new();
         for (part, petition) in report.parts.iter().zip(&signed) {
             let asking = petition.asking();
             let served = self.served(&asking.owner);
-            let edit = Edit::read(asking).1;
-            let edit = edit.unwrap_or_else(|| Edit::between(served, &asking.sets, false));
+            let edit = Edit::split_from_message(asking).1;
+            let edit = edit.unwrap_or_else(|| Edit::from_diff(served, &asking.sets, false));
 
             if !part.is_granted() && edit.apply(&asking.sets, served) != served {
-                parts.push(Wanted { owner: asking.owner.clone(), sets: asking.sets.clone(), edit });
+                parts.push(RequestedEntry { owner: asking.owner.clone(), sets: asking.sets.clone(), edit });
             }
         }
         Ok(parts)
@@ -193,13 +193,13 @@ impl<'a> Requesting<'a> {
     fn changes_link(&self, request: &Earlier) -> bool {
         request.parts.iter().any(|part| {
             let served = self.served(&part.owner);
-            let link = entry::linked(served);
-            link.is_some() && link != entry::linked(&part.edit.apply(&part.sets, served))
+            let link = entry::linked_page(served);
+            link.is_some() && link != entry::linked_page(&part.edit.apply(&part.sets, served))
         })
     }
 
     /// The earlier changes of a name. The last item has the served records with all of these changes.
-    fn history(&self, owner: &Owner) -> Vec<Wanted> {
+    fn history(&self, owner: &Owner) -> Vec<RequestedEntry> {
         let served = self.served(owner);
         let mut history = Vec::new();
         let mut pending = served.to_vec();
@@ -217,14 +217,14 @@ impl<'a> Requesting<'a> {
         }
 
         if !history.is_empty() {
-            history.push(Wanted { owner: owner.clone(), sets: pending, edit: Edit::NONE });
+            history.push(RequestedEntry { owner: owner.clone(), sets: pending, edit: Edit::NONE });
         }
         history
     }
 
     /// One petition for all changes of a name. `None` if they end with the served records.
-    fn combined(&self, history: &[Wanted]) -> Option<Wanted> {
-        let Wanted { owner, sets, .. } = history.last()?.clone();
+    fn combined(&self, history: &[RequestedEntry]) -> Option<RequestedEntry> {
+        let RequestedEntry { owner, sets, .. } = history.last()?.clone();
         let served = self.served(&owner);
         if sets == served {
             return None;
@@ -232,21 +232,21 @@ impl<'a> Requesting<'a> {
 
         let changes: Vec<(&Edit, &Sets)> =
             history.iter().map(|part| (&part.edit, &part.sets)).collect();
-        let mut edit = Edit::combined(&changes, &sets);
+        let mut edit = Edit::combine(&changes, &sets);
         if edit.apply(&sets, served) != sets {
-            edit = Edit::between(served, &sets, false);
+            edit = Edit::from_diff(served, &sets, false);
         }
-        Some(Wanted { owner, sets, edit })
+        Some(RequestedEntry { owner, sets, edit })
     }
 
     /// The message of each earlier request, with its changes of the names that `edits` leave alone.
-    fn carried(&self, edits: &[RequestEdit<'_>]) -> Vec<(String, Vec<Wanted>)> {
+    fn carried(&self, edits: &[RequestEdit<'_>]) -> Vec<(String, Vec<RequestedEntry>)> {
         let mut done: Vec<&Owner> = edits.iter().map(|edit| &edit.owner).collect();
         let mut requests = Vec::new();
 
         for request in &self.earlier {
             let mut parts = Vec::new();
-            for Wanted { owner, .. } in &request.parts {
+            for RequestedEntry { owner, .. } in &request.parts {
                 if !done.contains(&owner) {
                     done.push(owner);
                     parts.extend(self.combined(&self.history(owner)));
@@ -283,7 +283,7 @@ impl<'a> Requesting<'a> {
     fn replace(
         mut self,
         client: &mut Client,
-        requests: &[(String, Vec<Wanted>)],
+        requests: &[(String, Vec<RequestedEntry>)],
     ) -> Result<Petition> {
         // An invalid request must not cost the author her earlier request.
         let mut signed = Vec::new();
@@ -298,7 +298,7 @@ impl<'a> Requesting<'a> {
         // The withdrawals come first, because an inbox holds only a few waiting requests of one key.
         let mut result = Err(ClientError::UnexpectedResponse);
         for request in &self.earlier {
-            result = Ok(client.withdraw_request_with(&request.report, self.key, REPLACED)?);
+            result = Ok(client.withdraw_request_with(&request.report, self.key, REPLACED_REASON)?);
         }
 
         let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();
@@ -323,7 +323,7 @@ impl<'a> Requesting<'a> {
 /// Whether a request of this author may still be granted as a whole. A job's request is replaced only by its next file.
 fn is_correctable(request: &Petition, plan: &Plan, key: &SecretKey) -> bool {
     let is_own = request.page_id == plan.page.id && request.author == key.public();
-    let is_for_records = request.joins_as.is_none() && !is_zone_file(&request.message);
+    let is_for_records = request.joins_as.is_none() && !is_zone_file_message(&request.message);
 
     // A request whose vote is unknown here may have been decided long ago.
     let is_undecided = match request.proposal {

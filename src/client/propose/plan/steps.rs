@@ -211,7 +211,7 @@ pub(super) fn result(
 
     // An edit that refuses the proposed records, as for a taken name, must not replace them. Only a link excludes all other
     // records, so there the later change stays.
-    let adds_link = |sets: &[RecordSet]| entry::linked(sets) != entry::linked(&draft.ratified);
+    let adds_link = |sets: &[RecordSet]| entry::linked_page(sets) != entry::linked_page(&draft.ratified);
     if is_refused && !adds_link(pending) && !adds_link(&alone) {
         return Err(conflict);
     }

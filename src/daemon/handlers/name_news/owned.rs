@@ -14,7 +14,7 @@ use crate::{
         Governance,
         history::Outcome,
         operation::Register,
-        owners::{OwnerRecord, record_name, recorded_key, recorded_name},
+        owners::{OwnerRecord, owner_record_name, nearest_owner_key, owned_name_for_record},
     },
     id::Id,
     key::PublicKey,
@@ -35,15 +35,15 @@ pub(super) fn losses(
     let id = page.page().id();
     let version_of = |name: &Owner| page.version(&Register::Entry(name.clone()));
     let is_own = |sets: &RecordSets| {
-        OwnerRecord::read(sets.as_slice()).is_some_and(|record| keys.contains(&record.key))
+        OwnerRecord::from_record_sets(sets.as_slice()).is_some_and(|record| keys.contains(&record.key))
     };
 
     // Each name with the operation that may have taken it.
     let mut lost = Vec::new();
     let mut rewritten = Vec::new();
     for name in candidates(node, page, requests) {
-        let Some(record) = record_name(&name, page.page().name()) else { continue };
-        let is_kept = recorded_key(page, &name).is_some_and(|owner| keys.contains(&owner));
+        let Some(record) = owner_record_name(&name, page.page().name()) else { continue };
+        let is_kept = nearest_owner_key(page, &name).is_some_and(|owner| keys.contains(&owner));
         if is_kept || latest_granted(requests, id, &name).is_some_and(gives_away) {
             continue;
         }
@@ -114,7 +114,7 @@ fn candidates(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet
     requested
         .chain(sealed)
         .chain(ratified)
-        .map(|name| recorded_name(&name).unwrap_or(name))
+        .map(|name| owned_name_for_record(&name).unwrap_or(name))
         .collect_tree()
 }
 
@@ -122,7 +122,7 @@ fn candidates(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet
 fn latest_granted<'r>(requests: &'r [Petition], page: Id, name: &Owner) -> Option<&'r Petition> {
     use ProposalState::{Passed, Ratified, Sealed};
 
-    let is_meant = |owner: &Owner| owner == name || recorded_name(owner).as_ref() == Some(name);
+    let is_meant = |owner: &Owner| owner == name || owned_name_for_record(owner).as_ref() == Some(name);
     let granted = requests.iter().filter(|request| {
         request.page_id == page
             && matches!(request.proposal_state, Some(Ratified | Passed | Sealed))
@@ -134,5 +134,5 @@ fn latest_granted<'r>(requests: &'r [Petition], page: Id, name: &Owner) -> Optio
 /// Whether the owner has asked to delete the name, to give it up, or to hand it over.
 fn gives_away(request: &Petition) -> bool {
     matches!(request.purpose, Purpose::Records(Subject::Entry { is_deletion: true, .. }))
-        || request.parts.iter().any(|part| recorded_name(&part.owner).is_some())
+        || request.parts.iter().any(|part| owned_name_for_record(&part.owner).is_some())
 }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use crate::{
     governance::{
-        Governance, operation::Change, owners, petition::citation::Citation, statement::Statement,
+        Governance, operation::Change, owners, petition::citation::RequestCitation, statement::Statement,
     },
     id::{Id, Kind},
     key::PublicKey,
@@ -35,8 +35,8 @@ pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> 
             notable.insert(statement.id(), statement);
             return;
         };
-        if let Some((Citation { from_owner: Some(true), requester, .. }, _)) =
-            Citation::read(&ballot.reason)
+        if let Some((RequestCitation { from_owner: Some(true), requester, .. }, _)) =
+            RequestCitation::parse_ballot_reason(&ballot.reason)
         {
             of_owners.extend(ballot.rows.iter().map(|(operation, _)| (*operation, requester)));
         }
@@ -60,6 +60,6 @@ pub(in crate::daemon::handlers) fn owner_of(
     statement: &Statement,
 ) -> Option<PublicKey> {
     let Change::SetEntry(set) = &statement.as_operation()?.change else { return None };
-    let name = owners::recorded_name(&set.owner).unwrap_or_else(|| set.owner.clone());
+    let name = owners::owned_name_for_record(&set.owner).unwrap_or_else(|| set.owner.clone());
     Some(owners::nearest_record(page, &name)?.key)
 }

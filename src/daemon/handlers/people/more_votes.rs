@@ -53,7 +53,7 @@ pub(super) fn cause(
         let new = sealed.roster().power(&key);
         // The page has forgotten the ballots of a key that has left.
         let choice = match new {
-            Some(_) => proposal.cast_of(&key).map(|cast| cast.choice),
+            Some(_) => proposal.vote_by(&key).map(|cast| cast.choice),
             None if old.is_some() => logged.get(&raw).copied(),
             None => None,
         };

@@ -19,7 +19,7 @@ use crate::{
     },
     daemon::handlers::{Api, operations::read_statement, review, superseded::last_choices, survey},
     governance::{
-        Fault, Governance, Hindrance, Proposal, State,
+        Fault, Governance, BlockingOperation, Proposal, State,
         agenda::{self, AgendaItem},
         ballot::Choice,
         history::{Ended, Outcome},
@@ -165,7 +165,7 @@ impl History<'_> {
 
     /// The setbacks of the open operations of which this key is the author or a co-author.
     fn open_rows(&self, author: &PublicKey) -> Vec<Row> {
-        let mut items = agenda::of(self.page);
+        let mut items = agenda::list_items(self.page);
         for item in &mut items {
             item.operations.retain(|operation| operation.is_proposed_by(author));
         }
@@ -226,7 +226,7 @@ impl History<'_> {
         let id = proposal.statement().id();
         let own_choice = proposal.last_vote(author).map(|vote| vote.choice);
         let state = page.state(proposal);
-        let hindrance = page.hindrance(proposal);
+        let hindrance = page.find_blocking_operation(proposal);
         let setback = |setback, cause| Row::new(id, setback, cause);
         Some(match (&state, hindrance) {
             (State::Ratified | State::Faulty(Fault::ChainFull), _) | (State::Passed, None) => {
@@ -236,14 +236,14 @@ impl History<'_> {
             (State::Defeated, _) => setback(Setback::Rejected, None),
             (State::Displaced(by), _) => setback(Setback::Displaced, Some(*by)),
             (State::Faulty(_), _) => setback(Setback::Impossible, None),
-            (_, Some(Hindrance::Rival(by))) => setback(Setback::Outranked, Some(by)),
+            (_, Some(BlockingOperation::Rival(by))) => setback(Setback::Outranked, Some(by)),
             (State::Outvoted(by), _) => setback(Setback::Outranked, Some(*by)),
-            (_, Some(Hindrance::FailedParent(parent))) => {
+            (_, Some(BlockingOperation::FailedParent(parent))) => {
                 setback(Setback::ParentFailed, Some(parent))
             }
-            _ if item.strands(proposal) => setback(Setback::Incomplete, None),
+            _ if item.is_operation_stranded(proposal) => setback(Setback::Incomplete, None),
             (State::Open, _) if is_partial => setback(Setback::PartlyInEffect, None),
-            (State::Passed | State::Waiting, Some(Hindrance::OpenParent(parent))) => {
+            (State::Passed | State::Waiting, Some(BlockingOperation::OpenParent(parent))) => {
                 setback(Setback::Blocked, Some(parent))
             }
             (State::Open | State::Waiting, _) => self.of_undecided(item, proposal)?,

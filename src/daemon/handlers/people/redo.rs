@@ -6,7 +6,7 @@ use crate::{
     api::{change::EntryChange, people::ProposedChange, request::Failure},
     daemon::handlers::superseded::last_choices,
     governance::{
-        Governance, Hindrance, agenda::is_in_effect, ballot::Choice, history::Outcome,
+        Governance, BlockingOperation, agenda::is_in_effect, ballot::Choice, history::Outcome,
         operation::Change, statement::Statement,
     },
     id::Id,
@@ -76,9 +76,9 @@ fn withdrawn_parts(node: &Node, batch: &Statement, ids: &[Id]) -> BTreeSet<Id> {
 
 /// The operation that took the place of a failed operation, if both have the same author.
 fn own_winner(node: &Node, page: &Governance, failed: &Statement) -> Option<Statement> {
-    let open = page.proposal(&failed.id()).and_then(|open| page.hindrance(open));
+    let open = page.proposal(&failed.id()).and_then(|open| page.find_blocking_operation(open));
     let mut id = match open {
-        Some(Hindrance::Rival(rival)) => rival,
+        Some(BlockingOperation::Rival(rival)) => rival,
         _ => match page.outcome(&failed.id())? {
             Outcome::Superseded { by, .. } => by,
             _ => return None,

@@ -13,7 +13,7 @@ use crate::{
     dns::Lacking,
     governance::petition::{
         Petition, PetitionRefusal, Refusal,
-        request::{Request, Words},
+        request::{PetitionGroup, PetitionText},
     },
     id::Id,
     key::PublicKey,
@@ -100,7 +100,7 @@ pub(super) fn send(
     outbox::put(node, petition, now).map(drop)
 }
 
-pub(super) fn report(copy: &LightCopy, request: &Request<Sent>, now: Timestamp) -> Reported {
+pub(super) fn report(copy: &LightCopy, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
     merged(request, request.parts.iter().map(|row| part(copy, row, now)).collect())
 }
 
@@ -110,7 +110,7 @@ fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
     let asking = petition.asking();
     let progress = sent_progress(row, &fate);
     let id = petition.id();
-    let words = Words::read(asking);
+    let words = PetitionText::parse(asking);
     let before = copy.sets(&asking.owner).unwrap_or_default();
     let entry = shown_change(&copy.name, petition, words.edit.as_ref(), before);
     let purpose = Purpose::Records(Subject::of_entry(&entry));

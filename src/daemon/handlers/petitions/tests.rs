@@ -207,7 +207,7 @@ fn a_citation_takes_up_a_request_on_any_host() {
     use crate::{
         governance::{
             operation::{Register, SetEntry},
-            petition::citation::Citation,
+            petition::citation::RequestCitation,
         },
         node::petitions::polls,
         page::entry::RecordSet,
@@ -235,7 +235,7 @@ fn a_citation_takes_up_a_request_on_any_host() {
     let operation = Operation { author: key(1).public().raw(), slot: 0, base: page, change };
     let operation = Statement::sign(&page, Body::Operation(operation), &key(1)).unwrap();
     let rows = vec![(operation.id(), Choice::Approve)];
-    let reason = Citation::of(&asked).reason("");
+    let reason = RequestCitation::from_petition(&asked).format_ballot_reason("");
     let ballot = Ballot { voter: key(1).public().raw(), sequence: 1, rows, reason };
     let ballot = Statement::sign(&page, Body::Ballot(ballot), &key(1)).unwrap();
     host.submit(&[operation, ballot]).unwrap();

@@ -6,13 +6,13 @@ use crate::{
     api::plan::{EntryDraft, KeptPart},
     daemon::handlers::{entry_version::at_version, superseded::last_votes},
     governance::{
-        Governance, Hindrance, Proposal, State,
+        Governance, BlockingOperation, Proposal, State,
         agenda::{self, AgendaItem},
         ballot::Choice,
         corrections::{added_types, is_import},
         operation::Register,
-        owners::recorded_name,
-        petition::citation::Citation,
+        owners::owned_name_for_record,
+        petition::citation::RequestCitation,
         statement::Statement,
     },
     id::Id,
@@ -123,7 +123,7 @@ pub(super) fn rest_of_batches(
             let is_wanted = operation.statement().author() == *author
                 && approved_at(page, operation, author).is_some()
                 && can_take_effect(page, operation)
-                && !item.strands(operation);
+                && !item.is_operation_stranded(operation);
             if is_wanted && seen.insert(id) {
                 let mut own_halves = RenameHalf::all_of(page, operation).into_iter();
                 rest.push(KeptPart {
@@ -153,7 +153,7 @@ impl RenameHalf {
             return Vec::new();
         };
         // The record of an owner only follows its name.
-        if recorded_name(owner).is_some() {
+        if owned_name_for_record(owner).is_some() {
             return Vec::new();
         }
 
@@ -195,23 +195,23 @@ fn approved_at(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Op
         return None;
     }
 
-    let cast = proposal.cast_of(author).filter(|cast| cast.choice == Choice::Approve)?;
+    let cast = proposal.vote_by(author).filter(|cast| cast.choice == Choice::Approve)?;
     let ballot = cast.ballot.as_ballot()?;
 
     // An operation that takes up a request is the requester's change.
-    let is_own = Citation::read(&ballot.reason).is_none();
+    let is_own = RequestCitation::parse_ballot_reason(&ballot.reason).is_none();
     (is_own && page.state(proposal) != State::Ratified).then_some(ballot.sequence)
 }
 
 /// The reason of an author's vote, with its marks.
 fn own_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str {
-    let ballot = proposal.cast_of(author).and_then(|cast| cast.ballot.as_ballot());
+    let ballot = proposal.vote_by(author).and_then(|cast| cast.ballot.as_ballot());
     ballot.map_or("", |ballot| &ballot.reason)
 }
 
 fn can_take_effect(page: &Governance, proposal: &Proposal) -> bool {
     matches!(
-        (page.state(proposal), page.hindrance(proposal)),
-        (State::Open, None) | (State::Open | State::Waiting, Some(Hindrance::OpenParent(_)))
+        (page.state(proposal), page.find_blocking_operation(proposal)),
+        (State::Open, None) | (State::Open | State::Waiting, Some(BlockingOperation::OpenParent(_)))
     )
 }

@@ -43,7 +43,7 @@ fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<Grant<'
 
     let mut grants: Vec<Grant<'p>> = Vec::new();
     for proposal in own {
-        let Some((citation, reason)) = proposal.own_citation() else { continue };
+        let Some((citation, reason)) = proposal.author_citation() else { continue };
         if citation.by_rule || proposal.sets().is_none() || page.state(proposal) == State::Ratified
         {
             continue;
@@ -122,11 +122,11 @@ fn equal_operations<'p>(
         let register = own.register();
         let mut equal = Vec::new();
         for other in page.proposals_on(&register) {
-            let is_approved = other.own_cast().is_some_and(|cast| cast.choice == Choice::Approve);
+            let is_approved = other.author_vote().is_some_and(|cast| cast.choice == Choice::Approve);
             if is_approved
                 && other.statement().author() != voter
                 && other.operation().change == own.operation().change
-                && other.own_citation().is_some_and(|(cited, _)| cited.request == grant.request)
+                && other.author_citation().is_some_and(|(cited, _)| cited.request == grant.request)
             {
                 equal.push(other);
             }

@@ -7,7 +7,7 @@ use crate::{
         quorum::{Attendance, Seats},
     },
     governance::{
-        Governance, seal_date::AgeBy, sealing::Unready, statement::Statement, tally::voters_needed,
+        Governance, seal_date::OperationAgeSource, sealing::Unready, statement::Statement, tally::voters_needed,
     },
     key::PublicKey,
     limits::{BASE_AGE_MAX, BASE_SEAL_TIMEOUT},
@@ -45,7 +45,7 @@ pub(super) fn of(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSea
     NextSeal {
         renews_base: age > BASE_AGE_MAX.as_secs()
             && !page.page().is_demonstration()
-            && !page.would_expire_recent(clock, clock, AgeBy::Arrival),
+            && !page.would_expire_recent(clock, clock, OperationAgeSource::Arrival),
         frees_slots: page.seal_frees_slots(author),
         decides_alone: seals_alone && ratifies_alone,
         needs_presence,

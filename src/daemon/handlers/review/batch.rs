@@ -8,7 +8,7 @@ use crate::{
     daemon::handlers::hooks::ReviewHooks,
     governance::{
         Governance,
-        owners::{OwnerRecord, recorded_name},
+        owners::{OwnerRecord, owned_name_for_record},
         presence::Presence,
         statement::Statement,
     },
@@ -31,10 +31,10 @@ type Changed<'a> = HashMap<&'a Owner, &'a EntryChange>;
 fn is_bookkeeping(found: &Found) -> bool {
     let Found::Entry(entry) = found else { return false };
     let read = |sets: &RecordSets| {
-        OwnerRecord::read(sets.as_slice()).filter(|record| record.sets() == sets.as_slice())
+        OwnerRecord::from_record_sets(sets.as_slice()).filter(|record| record.to_record_sets() == sets.as_slice())
     };
-    let before = || OwnerRecord::read(entry.known_before().as_slice());
-    recorded_name(&entry.owner).is_some()
+    let before = || OwnerRecord::from_record_sets(entry.known_before().as_slice());
+    owned_name_for_record(&entry.owner).is_some()
         && entry.known_before().as_slice().len() == 1
         && before().zip(read(&entry.after)).is_some_and(|(a, b)| a.key == b.key && a.date <= b.date)
 }
@@ -46,7 +46,7 @@ fn kind(found: &Found, changed: &Changed<'_>) -> Option<EffectKind> {
         Found::Other(_) => return Some(EffectKind::Governance),
         Found::Unknown => return None,
     };
-    if let Some(name) = recorded_name(&entry.owner) {
+    if let Some(name) = owned_name_for_record(&entry.owner) {
         let goes_with = |name: &&EntryChange| {
             let is_new =
                 |entry: &EntryChange| entry.before.as_ref().is_some_and(RecordSets::is_empty);
@@ -80,7 +80,7 @@ pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -
         _ => None,
     });
     let mut changed = Changed::new();
-    if entries.clone().any(|entry| recorded_name(&entry.owner).is_some()) {
+    if entries.clone().any(|entry| owned_name_for_record(&entry.owner).is_some()) {
         changed.extend(entries.clone().map(|entry| (&entry.owner, entry)));
     }
     let is_only_bookkeeping = all.iter().all(is_bookkeeping);

@@ -10,7 +10,7 @@ use crate::{
 
 /// Whether one more approval, by `voter`, makes a proposal eligible.
 pub(super) fn decides(page: &Governance, proposal: &Proposal, voter: &PublicKey) -> bool {
-    let tally = page.tally_with(proposal, &mut std::iter::once(voter));
+    let tally = page.tally_with_approvals(proposal, &mut std::iter::once(voter));
     let track = proposal.operation().change.track();
 
     tally.is_eligible(track, page.page().parameters(), page.page().roster().len())
@@ -22,8 +22,8 @@ pub(super) fn viewer_decides(page: &Governance, open: &[&Proposal], viewers: &[P
         || open.iter().filter(|proposal| matches!(page.state(proposal), State::Open | State::Defeated));
 
     viewers.iter().any(|viewer| {
-        page.carried_by(viewer).is_some_and(|power| power.lent > 0)
-            && lacking().all(|proposal| proposal.cast_of(viewer).is_none() && decides(page, proposal, viewer))
+        page.power_as_sole_voter(viewer).is_some_and(|power| power.lent > 0)
+            && lacking().all(|proposal| proposal.vote_by(viewer).is_none() && decides(page, proposal, viewer))
     })
 }
 
@@ -37,12 +37,12 @@ pub(super) fn cast_for(
     ended: Option<u64>,
 ) -> Vec<LentVote> {
     let is_newer = |key: &PublicKey| {
-        let loan = page.loan_of(key);
+        let loan = page.lending_presence(key);
         loan.zip(ended).is_some_and(|(loan, ended)| loan.sequence > ended)
     };
 
     let of_lender = |lender: &PublicKey| {
-        let path = page.vote_path(lender, &|key| choice_of(key).is_some());
+        let path = page.trace_lent_vote(lender, &|key| choice_of(key).is_some());
         if path.passed.iter().any(is_newer) {
             return None;
         }

@@ -90,7 +90,7 @@ fn not_vanished(reviewer: &Reviewer<'_>, removed: &[RawKey]) -> Option<NotVanish
 
     Some(NotVanished {
         count: others.len(),
-        named: page.strongest(others.into_iter(), REVIEW_PEOPLE_MAX),
+        named: page.strongest_participants(others.into_iter(), REVIEW_PEOPLE_MAX),
     })
 }
 

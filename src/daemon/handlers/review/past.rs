@@ -335,7 +335,7 @@ pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, F
 fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
     let mut newest: HashMap<Id, u64> = HashMap::new();
     let mut cited: HashSet<Id> = HashSet::new();
-    let lent_since = keys.iter().filter_map(|key| Some(page.loan_of(key)?.sequence)).min();
+    let lent_since = keys.iter().filter_map(|key| Some(page.lending_presence(key)?.sequence)).min();
     for (target, voters) in &tail.ballots {
         let is_open = page.proposal(target).is_some() || page.batch(target).is_some();
         let during_loan = voters
@@ -347,7 +347,7 @@ fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
         newest.extend(own.map(|(sequence, ..)| *sequence).max().map(|at| (*target, at)));
     }
     let mut seen = HashSet::new();
-    let cast = page.proposals().flat_map(|open| keys.iter().filter_map(|key| open.cast_of(key)));
+    let cast = page.proposals().flat_map(|open| keys.iter().filter_map(|key| open.vote_by(key)));
     for ballot in cast.filter(|cast| seen.insert(cast.ballot.id())) {
         let Some(ballot) = ballot.ballot.as_ballot() else { continue };
         cited.extend(cited_operations(ballot));

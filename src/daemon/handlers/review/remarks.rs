@@ -155,7 +155,7 @@ pub(super) fn earlier_votes(page: &Governance, open: &[&Proposal]) -> Vec<Remark
                 for (voter, cast) in earlier.cast() {
                     let remark = Remark::EarlierVote(*voter, choice);
                     if cast.choice == choice
-                        && proposal.cast_of(voter).is_none()
+                        && proposal.vote_by(voter).is_none()
                         && !remarks.contains(&remark)
                     {
                         remarks.push(remark);

@@ -9,12 +9,12 @@ use crate::{
         Governance, Proposal,
         ballot::Choice,
         operation::{Change, Register, SetLink},
-        owners::{OwnerRecord, nearest_record, plan::linked, recorded_key, recorded_name},
+        owners::{OwnerRecord, nearest_record, plan::linked_page, nearest_owner_key, owned_name_for_record},
         petition::{
             Petition,
-            citation::Citation,
+            citation::RequestCitation,
             inbox::{Row, Verdict},
-            request::{self, PARTS_MAX, Request, RequestKey, Words},
+            request::{self, PARTS_MAX, PetitionGroup, RequestKey, PetitionText},
         },
         statement::Statement,
     },
@@ -38,7 +38,7 @@ use crate::{
 /// The whole requests for records in a page's inbox.
 #[derive(Default)]
 pub(super) struct Held {
-    requests: HashMap<Id, Request<Row>>,
+    requests: HashMap<Id, PetitionGroup<Row>>,
     /// The requests for each name that are not refused, each with the operation that has taken it up.
     wanted: HashMap<Owner, Vec<(Id, Option<Id>)>>,
     /// The petitions of each author for each name, oldest first.
@@ -59,7 +59,7 @@ impl Held {
         rows.order_by_key(|row| row.petition.asking().created);
         let job = zone_sender::last_granted(page, &rows);
         let mut held = Held { objections, job, ..Held::default() };
-        for request in request::group(rows, |row| &row.petition) {
+        for request in request::group_petitions(rows, |row| &row.petition) {
             if !request.is_whole {
                 continue;
             }
@@ -79,20 +79,20 @@ impl Held {
     }
 
     /// Whether a request asks for this change, or brings it about as the record of an owner.
-    fn asks_for(&self, request: &Request<Row>, entry: &EntryChange) -> bool {
+    fn asks_for(&self, request: &PetitionGroup<Row>, entry: &EntryChange) -> bool {
         let mut parts = request.parts.iter().map(|row| &row.petition);
-        let recorded = recorded_name(&entry.owner);
+        let recorded = owned_name_for_record(&entry.owner);
         let name = recorded.as_ref().unwrap_or(&entry.owner);
-        let key = OwnerRecord::read(entry.after.as_slice()).map(|record| record.key);
+        let key = OwnerRecord::from_record_sets(entry.after.as_slice()).map(|record| record.key);
         parts.any(|part| {
             let asking = part.asking();
-            match (recorded_name(&asking.owner), &recorded) {
+            match (owned_name_for_record(&asking.owner), &recorded) {
                 // The owner gives the name up, or hands it over.
                 (Some(top), _) if asking.sets.is_empty() => {
                     entry.after.is_empty() && is_within(name, &top)
                 }
                 (Some(top), Some(_)) if top == *name => {
-                    key.is_some() && key == OwnerRecord::read(&asking.sets).map(|heir| heir.key)
+                    key.is_some() && key == OwnerRecord::from_record_sets(&asking.sets).map(|heir| heir.key)
                 }
                 (Some(top), Some(_)) => entry.after.is_empty() && is_within(name, &top),
                 (Some(_), None) => false,
@@ -120,7 +120,7 @@ impl Held {
 
 fn applied(petition: &Petition, present: &[RecordSet]) -> Vec<RecordSet> {
     let asking = petition.asking();
-    Words::read(asking)
+    PetitionText::parse(asking)
         .edit
         .map_or_else(|| asking.sets.clone(), |edit| edit.apply(&asking.sets, present))
 }
@@ -131,7 +131,7 @@ fn is_within(name: &Owner, top: &Owner) -> bool {
 
 /// The ballots on open operations that may cite a request: first the author's, then some of the other voters.
 pub(super) fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
-    let own = open.iter().filter_map(|proposal| proposal.cast_of(&proposal.statement().author()));
+    let own = open.iter().filter_map(|proposal| proposal.vote_by(&proposal.statement().author()));
     let first = open.iter().take(REVIEW_REQUESTS_MAX);
     let others = first.flat_map(|proposal| proposal.cast().take(REVIEW_CITING_VOTERS_MAX).map(|(_, vote)| vote));
     own.chain(others).filter(|cast| cast.choice == Choice::Approve).map(|vote| &vote.ballot).collect()
@@ -150,7 +150,7 @@ impl Reviewer<'_> {
         let mut members: Option<HashSet<&Id>> = None;
         for statement in ballots.iter().filter(|statement| read.insert(statement.id())) {
             let Some(ballot) = statement.as_ballot() else { continue };
-            let Some((citation, _)) = Citation::read(&ballot.reason) else { continue };
+            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else { continue };
             if citation.by_rule && !all.by_rule.contains(&ballot.voter) {
                 all.by_rule.push(ballot.voter);
             }
@@ -173,7 +173,7 @@ impl Reviewer<'_> {
             }
         }
         for (request, ids) in uncited {
-            let citation = Citation::of(&self.held().requests[&request].parts[0].petition);
+            let citation = RequestCitation::from_petition(&self.held().requests[&request].parts[0].petition);
             all.listed.extend(self.requested(citation, None, (ids, Vec::new()), tense));
         }
         all.listed.order_by_key(|request| (request.from_owner != Some(false), request.names.first().cloned()));
@@ -195,12 +195,12 @@ impl Reviewer<'_> {
     fn objections(&self, ids: &[Id]) -> Vec<RequestObjection> {
         let mut listed = BTreeSet::new();
         let objections = self.held().objections.iter().filter(|objection| {
-            ids.contains(&objection.operation) && listed.insert(RequestKey::of(&objection.petition))
+            ids.contains(&objection.operation) && listed.insert(RequestKey::from_petition(&objection.petition))
         });
 
         let described = objections.map(|Objection { petition, refusal, .. }| {
             let owner = &petition.asking().owner;
-            let name = recorded_name(owner).unwrap_or_else(|| owner.clone());
+            let name = owned_name_for_record(owner).unwrap_or_else(|| owner.clone());
             RequestObjection {
                 requester: petition.author().raw(),
                 name: (!petition.has_joining_form()).then_some(name),
@@ -223,14 +223,14 @@ impl Reviewer<'_> {
     }
 
     /// Whether a request asks for exactly this change of a link, and is newer than the owner's record.
-    fn asks_for_link(&self, request: &Request<Row>, link: &SetLink) -> bool {
+    fn asks_for_link(&self, request: &PetitionGroup<Row>, link: &SetLink) -> bool {
         let [Row { petition, .. }] = &request.parts[..] else { return false };
         let asking = petition.asking();
 
         let is_asked = match link.page.first() {
-            Some(page) => asking.owner == link.owner && linked(&asking.sets) == Some(*page),
+            Some(page) => asking.owner == link.owner && linked_page(&asking.sets) == Some(*page),
             None => {
-                let name = recorded_name(&asking.owner).unwrap_or_else(|| asking.owner.clone());
+                let name = owned_name_for_record(&asking.owner).unwrap_or_else(|| asking.owner.clone());
                 asking.sets.is_empty() && name == link.owner
             }
         };
@@ -244,7 +244,7 @@ impl Reviewer<'_> {
     /// `None` if no voter cites the request, and it cannot be verified.
     fn requested(
         &self,
-        citation: Citation,
+        citation: RequestCitation,
         voter: Option<PublicKey>,
         (shown, rest): (Vec<Id>, Vec<Id>),
         tense: Tense,
@@ -255,14 +255,14 @@ impl Reviewer<'_> {
         };
         let changes = entries(&shown);
         let requester = citation.requester;
-        let name = |change: &EntryChange| recorded_name(&change.owner).unwrap_or_else(|| change.owner.clone());
+        let name = |change: &EntryChange| owned_name_for_record(&change.owner).unwrap_or_else(|| change.owner.clone());
         let mut names: Vec<Owner> = changes.iter().map(name).collect();
         let link = self.only_link(&shown);
         names.extend(link.iter().map(|link| link.owner.clone()));
         names.order_by_key(|name| (name.label_count(), name.clone()));
         names.dedup();
         // The page overrules the voter, as long as it has the owners from before the change.
-        let owners = || names.iter().filter_map(|name| recorded_key(self.page, name));
+        let owners = || names.iter().filter_map(|name| nearest_owner_key(self.page, name));
         let from_owner = match citation.from_owner {
             cited if tense != Tense::Wants => cited,
             _ if owners().any(|owner| owner != requester) => Some(false),
@@ -272,8 +272,8 @@ impl Reviewer<'_> {
         let verified = held.requests.get(&citation.request).and_then(|request| {
             let first = &request.parts[0].petition;
             let is_newer_than_record = |entry: &EntryChange| {
-                let record = OwnerRecord::read(entry.known_before().as_slice());
-                recorded_name(&entry.owner).is_some()
+                let record = OwnerRecord::from_record_sets(entry.known_before().as_slice());
+                owned_name_for_record(&entry.owner).is_some()
                     && record
                         .is_some_and(|record| record.key == requester && record.date.0 < first.asking().created)
             };
@@ -284,7 +284,7 @@ impl Reviewer<'_> {
                 && (from_owner != Some(true)
                     || changes.iter().chain(&entries(&rest)).any(is_newer_than_record));
             let is_true = first.author() == requester && (fits_link || fits_entries);
-            is_true.then(|| Words::read(first.asking()).message.to_owned())
+            is_true.then(|| PetitionText::parse(first.asking()).message.to_owned())
         });
         let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };
         let words = verified.unwrap_or(citation.words);

@@ -226,10 +226,10 @@ fn past_parameters(reviewer: &Reviewer<'_>, version: Id) -> Option<Parameters> {
 /// Whether the founder gives up deciding alone by this operation, or did so (G14).
 fn is_handover(reviewer: &Reviewer<'_>, statement: &Statement, set: &SetRoster) -> bool {
     if let Some(proposal) = reviewer.page.proposal(&statement.id()) {
-        return reviewer.page.is_handover(proposal);
+        return reviewer.page.is_founder_handover(proposal);
     }
     let RosterChange::SetPower(new) = &set.change else { return false };
-    let founder = founding::founder(reviewer.page.page().genesis().roster().iter());
+    let founder = founding::find_founder(reviewer.page.page().genesis().roster().iter());
     let is_of_founder =
         |change: &RosterChange| matches!(change, RosterChange::SetPower(old) if old.key == new.key);
     new.power == 1

@@ -15,7 +15,7 @@ use crate::{
     governance::{
         Governance,
         operation::{self, Register},
-        petition::request::is_zone_file,
+        petition::request::is_zone_file_message,
         statement::Statement,
     },
     id::Id,
@@ -102,7 +102,7 @@ fn of_proposal(reviewer: &Reviewer<'_>, change: &Change, statement: &Statement) 
 
     // An import is a batch, also if it changes one name.
     let is_file =
-        statement.as_batch().is_some() || requests.iter().any(|request| is_zone_file(&request.words));
+        statement.as_batch().is_some() || requests.iter().any(|request| is_zone_file_message(&request.words));
     Proposed { people, is_file, entries }
 }
 
@@ -115,7 +115,7 @@ fn of_request(reviewer: &Reviewer<'_>, change: &Change) -> Result<Proposed, Fail
         return Ok(proposed);
     };
 
-    proposed.is_file = change.diffs.len() > 1 || is_zone_file(&stored.petition.asking().words);
+    proposed.is_file = change.diffs.len() > 1 || is_zone_file_message(&stored.petition.asking().words);
     for diff in &change.diffs {
         let sets = diff.entry.after.as_slice().to_vec();
         let entry = ProposedEntry { owner: diff.entry.owner.clone(), sets, files: None };

@@ -12,7 +12,7 @@ use crate::{
         hooks::{EarlierChange, ReviewHooks},
     },
     governance::{
-        Governance, operation::Change, owners, petition::citation::Citation, statement::Statement,
+        Governance, operation::Change, owners, petition::citation::RequestCitation, statement::Statement,
     },
     hooks::Features,
     id::{Id, Kind},
@@ -100,8 +100,8 @@ fn chains<'a>(node: &Node, page: &Governance, proposals: &'a [Proposed]) -> Vec<
         for (entry, version) in &proposed.entries {
             // The record of an owner follows its name, and an owner decides about her own names.
             if *version == origin_version(&page.page().id(), &entry.owner)
-                || owners::recorded_name(&entry.owner).is_some()
-                || owners::recorded_key(page, &entry.owner).as_ref().is_some_and(is_own)
+                || owners::owned_name_for_record(&entry.owner).is_some()
+                || owners::nearest_owner_key(page, &entry.owner).as_ref().is_some_and(is_own)
             {
                 continue;
             }
@@ -220,7 +220,7 @@ fn requesters(node: &Node, page: &Governance) -> HashMap<(Id, PublicKey), Public
         if Kind::from_tag(record.kind) == Some(Kind::Ballot)
             && let Ok(statement) = Statement::reopen(&record.bytes)
             && let Some(ballot) = statement.as_ballot()
-            && let Some((citation, _)) = Citation::read(&ballot.reason)
+            && let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason)
         {
             for (operation, _) in &ballot.rows {
                 requesters.insert((*operation, statement.author()), citation.requester);

@@ -9,8 +9,8 @@ use crate::{
         review::{Group, Needed, Voter, Votes},
     },
     governance::{
-        Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED, operation::Track,
-        petition::citation::Citation, statement::Statement, tally::Tally,
+        Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED_REASON, operation::Track,
+        petition::citation::RequestCitation, statement::Statement, tally::Tally,
     },
     key::PublicKey,
     limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS, REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
@@ -43,7 +43,7 @@ pub(super) fn of(
         (needs_votes(proposal), required(proposal).saturating_sub(proposal.tally().approve), proposal.tally().reject)
     })?;
     let tally = weakest.tally();
-    let choice_on = |proposal: &Proposal, key| proposal.cast_of(key).map(|cast| cast.choice);
+    let choice_on = |proposal: &Proposal, key| proposal.vote_by(key).map(|cast| cast.choice);
     let own = viewers.iter().filter_map(|key| {
         let choice = choice_on(weakest, key)?;
         let is_on_all = open.iter().all(|proposal| choice_on(proposal, key) == Some(choice));
@@ -61,7 +61,7 @@ pub(super) fn of(
         ..Votes::default()
     };
     if !page.is_abandoned(weakest) {
-        votes.lent = lent::cast_for(page, viewers, &|key| Some(weakest.cast_of(key)?.choice), None);
+        votes.lent = lent::cast_for(page, viewers, &|key| Some(weakest.vote_by(key)?.choice), None);
     }
     if needs_votes(weakest) {
         let missing = missing(page, weakest);
@@ -120,13 +120,13 @@ fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[Publ
 
 /// The reason of a ballot, without the citation of a request.
 pub(super) fn own_reason(ballot: &Statement) -> String {
-    ballot.as_ballot().map_or("", |ballot| Citation::own_reason(&ballot.reason)).to_owned()
+    ballot.as_ballot().map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason)).to_owned()
 }
 
 /// What an author means by the ballot with which she withdraws or rejects her proposal.
 pub(super) fn withdrawal(ballot: &Statement) -> Withdrawal {
     match ballot.as_ballot() {
-        Some(ballot) if ballot.reason == REPLACED => Withdrawal::Replaced,
+        Some(ballot) if ballot.reason == REPLACED_REASON => Withdrawal::Replaced,
         _ => Withdrawal::TakenBack,
     }
 }
@@ -138,7 +138,7 @@ fn missing(page: &Governance, proposal: &Proposal) -> Vec<PublicKey> {
         return Vec::new();
     }
     let mut missing: Vec<(&PublicKey, u32)> =
-        roster.iter().filter(|(key, _)| proposal.cast_of(key).is_none()).collect();
+        roster.iter().filter(|(key, _)| proposal.vote_by(key).is_none()).collect();
     missing.order_by_key(|(_, power)| Reverse(*power));
     missing.into_iter().map(|(key, _)| *key).collect()
 }
@@ -170,7 +170,7 @@ fn outlook(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) 
         Outlook { needed, deciders, absent }
     };
 
-    if !page.has_lent_power(proposal) && reviewer.absences().is_empty() {
+    if !page.has_non_voting_lender(proposal) && reviewer.absences().is_empty() {
         return count();
     }
     let choices = proposal.cast().map(|(key, cast)| (*key, cast.choice)).collect();
@@ -184,7 +184,7 @@ fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -
     let roster = page.page().roster();
     let parameters = page.page().parameters();
     let is_enough = |tally: &Tally| tally.is_eligible(track, parameters, roster.len());
-    let is_lent = page.has_lent_power(proposal);
+    let is_lent = page.has_non_voting_lender(proposal);
     if is_lent && (1..=REVIEW_COMBINED_VOTERS_MAX).contains(&missing.len()) {
         return by_combination(page, proposal, missing, &is_enough);
     }
@@ -196,7 +196,7 @@ fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -
         Some((least, most)) if is_lent => {
             // The strongest delegates vote first.
             let delegates = page.waiting_delegates(proposal);
-            let mut tallies = page.tallies_with(proposal, &delegates);
+            let mut tallies = page.tallies_after_each_approval(proposal, &delegates);
             let fewest = tallies.position(|tally| is_enough(&tally)).map_or(least, |at| at + 1);
             Needed::About { least: least.min(fewest), most }
         }
@@ -219,7 +219,7 @@ fn by_combination(
         missing.iter().enumerate().filter(move |(n, _)| set >> n & 1 == 1).map(|(_, key)| key)
     };
     let (enough, too_few): (Vec<u32>, Vec<u32>) = (0..1u32 << missing.len())
-        .partition(|set| is_enough(&page.tally_with(proposal, &mut members(*set))));
+        .partition(|set| is_enough(&page.tally_with_approvals(proposal, &mut members(*set))));
     let Some(smallest) = enough.into_iter().min_by_key(|set| set.count_ones()) else {
         return Needed::Blocked;
     };

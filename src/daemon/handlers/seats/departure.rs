@@ -34,7 +34,7 @@ pub(super) fn vanished(
 
     let mut approved = BTreeSet::new();
     for (member, removal) in page.pending_removals() {
-        if removal.cast_of(&author).is_some_and(|cast| cast.choice == Choice::Approve) {
+        if removal.vote_by(&author).is_some_and(|cast| cast.choice == Choice::Approve) {
             approved.insert(member);
         }
     }
@@ -81,7 +81,7 @@ pub(super) fn remaining(
     let mut lenders = 0;
     if !page.seat_table().delegates.is_disjoint(&raw_leavers) {
         lenders =
-            staying().filter(|(key, _)| page.loan_of(key).is_some_and(lends_to_leaver)).count();
+            staying().filter(|(key, _)| page.lending_presence(key).is_some_and(lends_to_leaver)).count();
     }
 
     let mut machines = page.seats_by_node();
@@ -101,7 +101,7 @@ pub(super) fn remaining(
 
     let mut passing = Vec::new();
     if let Some(rows) = lends_to {
-        for proposal in page.passing_with(&leavers, rows).into_iter().take(LOAN_NAMES_MAX) {
+        for proposal in page.proposals_passing_if_lent(&leavers, rows).into_iter().take(LOAN_NAMES_MAX) {
             passing
                 .push((proposal.statement().id(), operations::subject(page, proposal.operation())));
         }
@@ -122,7 +122,7 @@ pub(super) fn remaining(
 
     // In a circle, each lender relies on the next lender to vote.
     let leads_back = |key: &PublicKey| {
-        let ends = page.vote_path(key, &|voter| leavers.contains(voter)).ends;
+        let ends = page.trace_lent_vote(key, &|voter| leavers.contains(voter)).ends;
         !ends.is_empty() && ends.iter().all(|(end, _)| leavers.contains(end))
     };
     let closes_circle =
@@ -135,7 +135,7 @@ pub(super) fn remaining(
         }
     };
     let voters = staying().map(|(key, _)| *key).filter(is_voter);
-    let mut votes = page.power_cast_without(&leavers, lends_to.unwrap_or_default(), voters);
+    let mut votes = page.power_cast_if_lent(&leavers, lends_to.unwrap_or_default(), voters);
 
     let mut seats: u64 = 0;
     let mut movable: u64 = 0;

@@ -13,7 +13,7 @@ use crate::{
         ballot::Choice,
         corrections::lasting_marks,
         operation::Change,
-        owners::recorded_name,
+        owners::owned_name_for_record,
         statement::Statement,
     },
     id::Id,
@@ -45,7 +45,7 @@ impl Coverage {
         for target in targets {
             let Some(item) = AgendaItem::find(page, target) else { continue };
             let author = item.statement.author();
-            let correction = item.correction().map(Statement::id);
+            let correction = item.correcting_batch().map(Statement::id);
             if author.raw() == voter {
                 coverage.own_corrections.extend(correction.map(|later| (*target, later)));
                 coverage.dropped.extend(split_dropped(page, &item).0);
@@ -54,7 +54,7 @@ impl Coverage {
                 coverage.replacements.push(Replacement { batch: *target, later, author });
             }
 
-            let is_corrected_in_part = correction.is_some() && item.remainder().is_some();
+            let is_corrected_in_part = correction.is_some() && item.approvable_operations().is_some();
             let caution = if is_outdated(node, page, &item, voter)
                 || is_corrected_in_part && !stands_alone(node, page, &item)
             {
@@ -79,7 +79,7 @@ impl Coverage {
 
     fn add(&mut self, node: &Node, page: &Governance, item: &AgendaItem<'_>, voter: RawKey) {
         let author = item.statement.author();
-        if author.raw() != voter && item.is_disowned() {
+        if author.raw() != voter && item.is_withdrawn_by_author() {
             self.taken_back.push((item.id(), author));
         }
 
@@ -95,7 +95,7 @@ impl Coverage {
             (!dropped.is_empty() && !rest.is_empty()).then_some(rest)
         });
         self.remainders.extend(remainder.map(|remainder| (item.id(), remainder)));
-        if let Some(later) = item.correction().filter(|later| !has_all_of(page, item, later)) {
+        if let Some(later) = item.correcting_batch().filter(|later| !has_all_of(page, item, later)) {
             self.cautions.push(Caution::Corrected { target: item.id(), later: later.id() });
         }
     }
@@ -127,7 +127,7 @@ impl Coverage {
         for target in covered {
             match self.remainders.iter().find(|(id, _)| id == target) {
                 Some((_, remainder)) => operations.extend(remainder.iter().copied()),
-                None => operations.extend(page.operations_behind(target)),
+                None => operations.extend(page.operations_for_target(target)),
             }
         }
 
@@ -153,8 +153,8 @@ impl Approved {
     /// An earlier target that changes one of the same names. With a vote for both, each name would get its own winner.
     fn rival_of(&self, page: &Governance, item: &AgendaItem<'_>) -> Option<Id> {
         let is_stranded = item.is_stranded();
-        let rest = item.viable().filter(|_| is_stranded);
-        for operation in item.offered().chain(rest).filter(|operation| operation.sets().is_some()) {
+        let rest = item.viable_operations().filter(|_| is_stranded);
+        for operation in item.votable_operations().chain(rest).filter(|operation| operation.sets().is_some()) {
             for rival in page.rivals(operation).take(RIVALS_SOUGHT_MAX) {
                 if let Some(&(target, is_batch)) = self.0.get(&rival.statement().id())
                     && target != item.id()
@@ -183,7 +183,7 @@ fn split_dropped(page: &Governance, item: &AgendaItem<'_>) -> (Vec<Id>, Vec<Id>)
         return (dropped, rest);
     }
 
-    for id in page.operations_behind(&item.id()) {
+    for id in page.operations_for_target(&item.id()) {
         match page.proposal(&id) {
             Some(operation) if operation.is_replaced() && page.is_abandoned(operation) => {
                 dropped.push(id);
@@ -221,7 +221,7 @@ fn has_all_of(page: &Governance, item: &AgendaItem<'_>, later: &Statement) -> bo
 
 /// The operations of a batch that can still take effect, without the grants of replaced requests.
 fn current_rest(node: &Node, item: &AgendaItem<'_>) -> Vec<Id> {
-    let rest = item.viable().filter(|operation| !is_outdated_grant(node, operation));
+    let rest = item.viable_operations().filter(|operation| !is_outdated_grant(node, operation));
     rest.map(|operation| operation.statement().id()).collect()
 }
 
@@ -234,7 +234,7 @@ fn stands_alone(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> bool {
 
     // A removal may be half of a rename, and the record of an owner may belong to a lost name.
     let is_bound = |operation: &Proposal| match &operation.operation().change {
-        Change::SetEntry(set) => set.sets.is_empty() || recorded_name(&set.owner).is_some(),
+        Change::SetEntry(set) => set.sets.is_empty() || owned_name_for_record(&set.owner).is_some(),
         _ => true,
     };
     if rest.iter().filter_map(|id| page.proposal(id)).any(is_bound) {
@@ -266,9 +266,9 @@ fn may_be_new_names(node: &Node, page: &Governance, open: &BTreeSet<Id>, lost: &
     removed.len() >= open.len() || brought.any(|records| removed.contains(records))
 }
 
-/// [`AgendaItem::remainder`] without the grants of replaced requests. The other requests of their batch stay.
+/// [`AgendaItem::approvable_operations`] without the grants of replaced requests. The other requests of their batch stay.
 fn remainder(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> Option<Vec<Id>> {
-    let wanted = item.remainder();
+    let wanted = item.approvable_operations();
     let all = || item.operations.iter().map(|operation| operation.statement().id()).collect();
 
     let mut current: Vec<Id> = wanted.clone().unwrap_or_else(all);

@@ -40,7 +40,7 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
         seen: attendance.last_met(&page, &key).map(|time| now.since(time)),
         has_listened: node.has_listened(&target.page),
         call_failed: peers.call_failed_at(&key).map(|time| now.since(time)),
-        are_members: node.is_hosted(&page) && page.seating().includes(&key),
+        are_members: node.is_hosted(&page) && page.seating().includes_node(&key),
     };
     Some(ServiceMachine { owner, state: sighting.state() })
 }

@@ -31,12 +31,12 @@ fn seat_by_seat(field: &Attestations, page: &Governance, now: u64) -> Picture {
     let mut naming = 0;
     let mut attested = 0;
     for (key, power) in roster.iter().map(|(key, power)| (key, u64::from(power))) {
-        let nodes = page.nodes_of(key);
+        let nodes = page.signing_nodes_for(key);
         naming += if nodes == [None, None] { 0 } else { power };
         let words = nodes.iter().flatten();
-        let words = words.filter_map(|node| Some((field.word(node, now)?, *node)));
-        let newest = words.max_by_key(|(word, node)| (word.rank(), Reverse(*node)));
-        let Some((Word { height, seal, time, is_commit }, node)) = newest else { continue };
+        let words = words.filter_map(|node| Some((field.valid_claim_at(node, now)?, *node)));
+        let newest = words.max_by_key(|(word, node)| (word.priority_key(), Reverse(*node)));
+        let Some((SealClaim { height, seal, time, is_commit }, node)) = newest else { continue };
         let silent = Voice { node, seats: 0, power: 0, time, is_commit };
         let voice = rows.entry((height, seal)).or_default().entry(node).or_insert(silent);
         (voice.seats, voice.power) = (voice.seats + 1, voice.power + power);

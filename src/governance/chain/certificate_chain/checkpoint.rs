@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use imbl::Vector;
 
-use super::{CertificateChain, Foot, Milestones, Rung, RungProof, Steady};
+use super::{CertificateChain, RungBaseSeats, Milestones, Rung, RungProof, ContinuousRoster};
 use crate::{
     governance::{
-        chain::compact::{Excerpts, read_proof, store_excerpts, write_proof},
+        chain::compact::{ExcerptsByDigest, read_proof, store_excerpts, write_proof},
         seal::Seal,
     },
     page::{
@@ -21,7 +21,7 @@ use crate::{
 
 impl CertificateChain {
     /// Writes the rungs and the milestones.
-    pub(crate) fn write(&self, to: &mut Writer) {
+    pub(crate) fn write_checkpoint(&self, to: &mut Writer) {
         to.bytes(&store_excerpts(&mut self.excerpts().iter()));
 
         to.count(self.rungs.len());
@@ -32,32 +32,32 @@ impl CertificateChain {
 
             let between = rung.between.as_deref().unwrap_or_default();
             to.count(between.len());
-            between.iter().for_each(|steady| steady.write(&self.here, to));
+            between.iter().for_each(|steady| steady.write_diff(&self.here, to));
         }
 
-        self.milestones.write(to);
+        self.milestones.write_checkpoint(to);
     }
 
-    /// Reads what [`CertificateChain::write`] wrote for this page and its newest seal.
-    pub(crate) fn read(page: &Page, newest: Seal, from: &mut Reader) -> Option<CertificateChain> {
-        let excerpts = Excerpts::new(excerpt_parts::read_all(from.bytes()?)?);
-        let here = Steady::of(page);
+    /// Reads what [`CertificateChain::write_checkpoint`] wrote for this page and its newest seal.
+    pub(crate) fn read_checkpoint(page: &Page, newest: Seal, from: &mut Reader) -> Option<CertificateChain> {
+        let excerpts = ExcerptsByDigest::new(excerpt_parts::read_all(from.bytes()?)?);
+        let here = ContinuousRoster::from_page(page);
 
         let mut rungs = Vector::new();
         for _ in 0..from.number()? {
             let proof = read_proof(&excerpts, from)?;
-            let excerpt = proof.known().clone();
-            let foot = Foot { height: from.number()?, excerpt, is_whole: from.flag()? };
+            let excerpt = proof.known_seal_seats().clone();
+            let foot = RungBaseSeats { height: from.number()?, excerpt, is_whole: from.flag()? };
 
-            let between: Vec<Steady> =
-                (0..from.number()?).map(|_| Steady::read(&here, from)).collect::<Option<_>>()?;
+            let between: Vec<ContinuousRoster> =
+                (0..from.number()?).map(|_| ContinuousRoster::read_diff(&here, from)).collect::<Option<_>>()?;
             let between = Some(between).filter(|between| !between.is_empty());
 
             let seal = proof.seal.clone();
             rungs.push_back(Arc::new(Rung::new(seal, foot, between, RungProof::Ready(proof))));
         }
 
-        let milestones = Milestones::read(&excerpts, from)?;
+        let milestones = Milestones::read_checkpoint(&excerpts, from)?;
         Some(CertificateChain {
             rungs,
             here,

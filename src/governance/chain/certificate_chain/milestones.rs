@@ -14,10 +14,10 @@ use crate::{
     governance::{
         chain::{
             ChainProof, Known,
-            compact::{CompactProof, Excerpts, read_proof, write_proof},
+            compact::{CompactProof, ExcerptsByDigest, read_proof, write_proof},
         },
         known_seal::{KeptShares, KnownSeal},
-        seal::{Seal, node_in},
+        seal::{Seal, presence_node},
         statement::Statement,
     },
     key::RawKey,
@@ -36,7 +36,7 @@ const MILESTONES_MAX: usize = 1024;
 /// The memory that they need besides the seats of the oldest milestone (choice). The newest milestone is always kept.
 const MEMORY_MAX: usize = 48 * MIB;
 /// The dropped milestones that are kept after peers have asked for them (choice: a link, and a few invitations).
-const RECALLED_MAX: usize = 4;
+const REBUILT_MILESTONES_MAX: usize = 4;
 /// The seats of the milestones in a snapshot (choice: some 50 MB of proofs, which its reader has to verify).
 const EXPORTED_SEATS_MAX: usize = 32_768;
 
@@ -80,11 +80,11 @@ pub(super) fn have_seats_changed(before: &Page, after: &Page) -> bool {
 }
 
 fn named_node(presence: Option<&[u8]>) -> Option<RawKey> {
-    node_in(&Statement::reopen(presence?).ok()?)
+    presence_node(&Statement::reopen(presence?).ok()?)
 }
 
 /// Whether a seat of an earlier seal has the same power and the same node on this page.
-fn is_unchanged(then: &Seat, now: Option<Seat>) -> bool {
+fn is_seat_unchanged(then: &Seat, now: Option<Seat>) -> bool {
     now.is_some_and(|now| {
         (then.power, then.joined_by) == (now.power, now.joined_by)
             && (then.presence == now.presence
@@ -97,7 +97,7 @@ fn shows_present_seats(excerpt: &Excerpt, under: &Seal, page: &Page) -> bool {
     let Ok(roll) = Roll::read(excerpt, &under.state_root) else { return false };
 
     roll.version == page.stored_roster_version()
-        && roll.seats.iter().all(|(key, seat)| is_unchanged(seat, page.seat(key)))
+        && roll.seats.iter().all(|(key, seat)| is_seat_unchanged(seat, page.seat(key)))
 }
 
 /// The parameters of the roll `then`, and its seats that the roll `now` lacks or has otherwise.
@@ -108,9 +108,9 @@ fn changed_seats(then: &Excerpt, now: &Excerpt) -> Option<Roll> {
 }
 
 /// The power in the roll `then` of the seats that have changed since. `now` is the roll of `page`.
-fn moved_power(then: &Excerpt, now: &Excerpt, page: &Page) -> u64 {
+fn changed_seat_power(then: &Excerpt, now: &Excerpt, page: &Page) -> u64 {
     let seats = changed_seats(then, now).map(|roll| roll.seats).unwrap_or_default();
-    let moved = seats.iter().filter(|(key, seat)| !is_unchanged(seat, page.seat(key)));
+    let moved = seats.iter().filter(|(key, seat)| !is_seat_unchanged(seat, page.seat(key)));
     moved.map(|(_, seat)| u64::from(seat.power)).sum()
 }
 
@@ -125,7 +125,7 @@ fn append_rungs(
     for proof in rungs.filter(|proof| proof.seal.height > start) {
         match from.take() {
             _ if proof.seal.height <= above => {}
-            Some(milestone) => ladder.push(proof.rebased(start, &milestone.roll)),
+            Some(milestone) => ladder.push(proof.rebase_on(start, &milestone.roll)),
             None => ladder.push(CompactProof::clone(proof)),
         }
     }
@@ -138,31 +138,31 @@ impl CertificateChain {
     }
 
     /// Whether this chain can prove the seal, and the newest seal from it.
-    pub(crate) fn has_seal(&self, known: KnownSeal) -> bool {
+    pub(crate) fn can_prove_seal(&self, known: KnownSeal) -> bool {
         self.milestones.all().iter().any(|milestone| milestone.seal == known)
             || self.rungs.iter().any(|rung| KnownSeal::of(&rung.seal) == known)
     }
 
     /// The seal of the milestone at a height, and all seats under it.
-    pub(crate) fn milestone(&self, height: u64) -> Option<(&Seal, &Excerpt)> {
+    pub(crate) fn milestone_at(&self, height: u64) -> Option<(&Seal, &Excerpt)> {
         let milestone = self.milestones.all().into_iter().find(|milestone| milestone.seal.height == height)?;
         Some((&milestone.ladder.last()?.seal, &milestone.roll))
     }
 
     /// Whether the seal at this height may have been a milestone, and has to be made again before it can be proved.
-    pub(crate) fn has_dropped(&self, height: u64) -> bool {
-        self.milestones.dropped.contains(&height) && self.milestone(height).is_none()
+    pub(crate) fn may_have_dropped_milestone(&self, height: u64) -> bool {
+        self.milestones.dropped.contains(&height) && self.milestone_at(height).is_none()
     }
 
     /// The chain with a further milestone. `earlier` is the same chain as it was at an earlier seal, and `page` is the page there.
     #[must_use]
-    pub(crate) fn with_recalled(
+    pub(crate) fn with_rebuilt_milestone(
         &self,
         earlier: &CertificateChain,
         page: &Page,
     ) -> CertificateChain {
         let like = self.milestones.kept.front().map(|milestone| milestone.roll.clone()).unwrap_or_default();
-        let ladder = earlier.rungs.iter().map(|rung| Arc::new(rung.proof().sharing(&like)));
+        let ladder = earlier.rungs.iter().map(|rung| Arc::new(rung.proof().share_memory_with(&like)));
         let milestone = Milestone {
             seal: KnownSeal { height: page.height(), id: page.seal() },
             ladder: ladder.collect(),
@@ -174,14 +174,14 @@ impl CertificateChain {
         let mut chain = self.clone();
         let recalled = &mut chain.milestones.recalled;
         recalled.push_back(Arc::new(milestone));
-        if recalled.len() > RECALLED_MAX {
+        if recalled.len() > REBUILT_MILESTONES_MAX {
             recalled.pop_front();
         }
         chain
     }
 
     /// The seats of `page`, which is the page under the newest seal. Their presences may be older, with the same nodes.
-    fn present_roll(&self, page: &Page) -> Excerpt {
+    fn current_roll(&self, page: &Page) -> Excerpt {
         match self.milestones.kept.last().filter(|last| Some(last.seal) == self.known_seal()) {
             Some(milestone) => milestone.roll.clone(),
             None => page.whole_roll(&self.recent_roll()),
@@ -189,15 +189,15 @@ impl CertificateChain {
     }
 
     /// The seats of an earlier roll that may have changed on `page`, which is the page under the newest seal.
-    pub(crate) fn changed_since(&self, roll: &Excerpt, page: &Page) -> Option<Roll> {
-        changed_seats(roll, &self.present_roll(page))
+    pub(crate) fn seats_changed_since(&self, roll: &Excerpt, page: &Page) -> Option<Roll> {
+        changed_seats(roll, &self.current_roll(page))
     }
 
-    /// [`CertificateChain::changed_since`] for each milestone from a height on, if its seats may have lost a quorum.
+    /// [`CertificateChain::seats_changed_since`] for each milestone from a height on, if its seats may have lost a quorum.
     pub(crate) fn outdated_rolls(&self, from: u64, page: &Page) -> impl Iterator<Item = Roll> {
-        let present = self.present_roll(page);
+        let present = self.current_roll(page);
         let kept = &self.milestones.kept;
-        let mut moved = kept.last().map_or(0, |last| moved_power(&last.roll, &present, page));
+        let mut moved = kept.last().map_or(0, |last| changed_seat_power(&last.roll, &present, page));
 
         let mut outdated = Vec::new();
         for milestone in kept.iter().rev().take_while(|milestone| milestone.seal.height >= from) {
@@ -217,8 +217,8 @@ impl CertificateChain {
 
     /// The ladder for a peer at the height `above`. It passes through the milestones at `heights`, and through the newest
     /// milestone, so that the peer can name that seal too.
-    pub(crate) fn for_peer(&self, above: u64, heights: &[u64]) -> Vec<CompactProof> {
-        self.through(above, &|seal| {
+    pub(crate) fn build_ladder_for_peer(&self, above: u64, heights: &[u64]) -> Vec<CompactProof> {
+        self.build_ladder_via_milestones(above, &|seal| {
             seal.height == above
                 || heights.contains(&seal.height)
                 || Some(seal) == self.known_seal()
@@ -226,7 +226,7 @@ impl CertificateChain {
     }
 
     /// The ladder through the newest milestones, for a snapshot that replaces the history.
-    pub(crate) fn with_all_milestones(&self) -> Vec<ChainProof> {
+    pub(crate) fn build_snapshot_ladder(&self) -> Vec<ChainProof> {
         let mut from = u64::MAX;
         let mut seats = 0;
         for milestone in self.milestones.kept.iter().rev() {
@@ -237,10 +237,10 @@ impl CertificateChain {
             from = milestone.seal.height;
         }
 
-        self.through(0, &|seal| seal.height >= from).iter().map(CompactProof::plain).collect()
+        self.build_ladder_via_milestones(0, &|seal| seal.height >= from).iter().map(CompactProof::to_signers_only_proof).collect()
     }
 
-    fn through(&self, above: u64, is_wanted: &dyn Fn(KnownSeal) -> bool) -> Vec<CompactProof> {
+    fn build_ladder_via_milestones(&self, above: u64, is_wanted: &dyn Fn(KnownSeal) -> bool) -> Vec<CompactProof> {
         let mut ladder = Vec::new();
         let mut from = None;
         for milestone in self.milestones.all().into_iter().filter(|milestone| is_wanted(milestone.seal)) {
@@ -271,11 +271,11 @@ impl CertificateChain {
     }
 
     /// Whether the newest seal is proved from a lower seal. `roll` has to be verified, and to show all seats under that seal.
-    pub(crate) fn follows_from(&self, seal: &Seal, roll: &Excerpt) -> bool {
+    pub(crate) fn is_proved_from(&self, seal: &Seal, roll: &Excerpt) -> bool {
         let Some(rung) = self.rungs.iter().find(|rung| rung.seal.height > seal.height) else {
             return false;
         };
-        rung.proof().rebased(seal.height, roll).expanded().check(&Known::seal(seal)).is_ok()
+        rung.proof().rebase_on(seal.height, roll).to_full_proof().check(&Known::seal(seal)).is_ok()
     }
 
     /// Makes the newest seal a milestone. `page` is the page under that seal.
@@ -289,7 +289,7 @@ impl CertificateChain {
         let (memory, moved_power) = kept.last().map_or((0, 0), |previous| {
             let below = top.newest_seats();
             let seats = below.memory_beside(&previous.roll) + roll.memory_beside(below);
-            (seats + top.head_bytes(), moved_power(&previous.roll, &roll, page))
+            (seats + top.head_bytes(), changed_seat_power(&previous.roll, &roll, page))
         });
 
         let seal = KnownSeal { height: page.height(), id: page.seal() };
@@ -308,7 +308,7 @@ impl CertificateChain {
     /// Finds the known seal after a snapshot with these new rungs: the lowest rung that has the present seats.
     ///
     /// The ladder never drops the lower rungs of a snapshot, so only the top rung needs a milestone.
-    pub(super) fn note_snapshot(&mut self, proofs: &[ChainProof], page: &Page) {
+    pub(super) fn set_milestone_from_snapshot(&mut self, proofs: &[ChainProof], page: &Page) {
         let is_present =
             |pair: &&[ChainProof]| shows_present_seats(&pair[1].known, &pair[0].seal, page);
 
@@ -335,7 +335,7 @@ impl Milestones {
     }
 
     /// Writes the kept milestones into a checkpoint, with each shared rung once.
-    pub(super) fn write(&self, to: &mut Writer) {
+    pub(super) fn write_checkpoint(&self, to: &mut Writer) {
         to.number(self.newest.map_or(0, |known| known.height));
         to.optional_id(self.newest.as_ref().map(|known| &known.id));
         to.number(self.dropped.start);
@@ -359,7 +359,7 @@ impl Milestones {
         }
     }
 
-    pub(super) fn read(excerpts: &Excerpts, from: &mut Reader) -> Option<Milestones> {
+    pub(super) fn read_checkpoint(excerpts: &ExcerptsByDigest, from: &mut Reader) -> Option<Milestones> {
         let height = from.number()?;
         let newest = from.optional_id()?.map(|id| KnownSeal { height, id });
         let dropped = from.number()?..from.number()?;

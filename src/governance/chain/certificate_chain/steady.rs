@@ -17,13 +17,13 @@ use crate::{
 };
 
 /// The power of a participant, and the operation that added her.
-type Row = (u32, Option<Id>);
+type SeatTenure = (u32, Option<Id>);
 
 /// The participants that took part under each of several seals without a break, with their least
 /// power.
 #[derive(Clone)]
-pub(super) struct Steady {
-    power: OrdMap<PublicKey, Row>,
+pub(super) struct ContinuousRoster {
+    power: OrdMap<PublicKey, SeatTenure>,
     /// The greatest quorum.
     quorum: u64,
     /// The version of roster and parameters, if it is the same under all of these seals.
@@ -32,7 +32,7 @@ pub(super) struct Steady {
 
 /// The participants at the heights of both, lower heights first. When there are many rosters, the
 /// lowest are merged into one, in which each participant has its least power.
-pub(super) fn joined(lower: &[Steady], upper: &[Steady]) -> Vec<Steady> {
+pub(super) fn merge_rosters(lower: &[ContinuousRoster], upper: &[ContinuousRoster]) -> Vec<ContinuousRoster> {
     let mut all = lower.to_vec();
     for steady in upper {
         if all.last().is_none_or(|last| last.version.is_none() || last.version != steady.version) {
@@ -40,32 +40,32 @@ pub(super) fn joined(lower: &[Steady], upper: &[Steady]) -> Vec<Steady> {
         }
     }
     while all.len() > LADDER_ORDERS_MAX {
-        let lowest = all[0].and(&all[1]);
+        let lowest = all[0].intersect(&all[1]);
         all.splice(..2, [lowest]);
     }
     all
 }
 
-fn row_of(page: &Page, key: &PublicKey) -> Option<Row> {
+fn find_seat_tenure(page: &Page, key: &PublicKey) -> Option<SeatTenure> {
     page.seat(key).map(|seat| (seat.power, seat.joined_by))
 }
 
-impl Steady {
-    pub(crate) fn of(page: &Page) -> Steady {
-        let rows = page.roster().iter().filter_map(|(key, _)| Some((*key, row_of(page, key)?)));
-        Steady::with_rows(page, rows.collect())
+impl ContinuousRoster {
+    pub(crate) fn from_page(page: &Page) -> ContinuousRoster {
+        let rows = page.roster().iter().filter_map(|(key, _)| Some((*key, find_seat_tenure(page, key)?)));
+        ContinuousRoster::from_tenures(page, rows.collect())
     }
 
-    fn with_rows(page: &Page, power: OrdMap<PublicKey, Row>) -> Steady {
+    fn from_tenures(page: &Page, power: OrdMap<PublicKey, SeatTenure>) -> ContinuousRoster {
         let quorum = quorum(page.parameters().track2_bp, page.roster().total());
-        Steady { power, quorum, version: Some(page.stored_roster_version()) }
+        ContinuousRoster { power, quorum, version: Some(page.stored_roster_version()) }
     }
 
-    pub(crate) fn of_genesis(genesis: &Genesis) -> Steady {
+    pub(crate) fn from_genesis(genesis: &Genesis) -> ContinuousRoster {
         let roster = genesis.roster();
         let power = roster.iter().map(|(key, power)| (*key, (power, None))).collect();
         let quorum = quorum(genesis.raw().parameters.track2_bp, roster.total());
-        Steady { power, quorum, version: Some(Id::ZERO) }
+        ContinuousRoster { power, quorum, version: Some(Id::ZERO) }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -73,23 +73,23 @@ impl Steady {
     }
 
     /// The participants of `page`. `self` has the participants of `below`, which is one seal lower.
-    pub(crate) fn after(&self, below: &Page, page: &Page) -> Steady {
+    pub(crate) fn advance_to_page(&self, below: &Page, page: &Page) -> ContinuousRoster {
         if self.version == Some(page.stored_roster_version()) {
             return self.clone();
         }
 
         let mut power = self.power.clone();
         for key in below.roster().differences(page.roster()) {
-            match row_of(page, &key) {
+            match find_seat_tenure(page, &key) {
                 Some(row) => power.insert(key, row),
                 None => power.remove(&key),
             };
         }
-        Steady::with_rows(page, power)
+        ContinuousRoster::from_tenures(page, power)
     }
 
     /// The rows of `self` that `other` lacks or has otherwise, each with the row of `other` if that is the same seat.
-    fn changed_in(&self, other: &Steady) -> Vec<(PublicKey, Row, Option<u32>)> {
+    fn diff_against(&self, other: &ContinuousRoster) -> Vec<(PublicKey, SeatTenure, Option<u32>)> {
         let changed = self.power.diff(&other.power).filter_map(|item| match item {
             DiffItem::Add(..) => None,
             DiffItem::Remove(key, row) => Some((*key, *row, None)),
@@ -101,30 +101,30 @@ impl Steady {
     }
 
     /// The participants under all seals of both.
-    fn and(&self, other: &Steady) -> Steady {
+    fn intersect(&self, other: &ContinuousRoster) -> ContinuousRoster {
         if self.version.is_some() && self.version == other.version {
             return self.clone();
         }
 
         // The result shares its memory with the later set.
         let mut power = other.power.clone();
-        for (key, (own, joined_by), earlier) in other.changed_in(self) {
+        for (key, (own, joined_by), earlier) in other.diff_against(self) {
             match earlier {
                 Some(earlier) => power.insert(key, (own.min(earlier), joined_by)),
                 None => power.remove(&key),
             };
         }
-        Steady { power, quorum: self.quorum.max(other.quorum), version: None }
+        ContinuousRoster { power, quorum: self.quorum.max(other.quorum), version: None }
     }
 
     /// Whether these sorted signers, who decide under `self`, have a quorum in each of the `earlier` sets.
-    pub(crate) fn convinces(&self, signers: &[PublicKey], earlier: &[Steady]) -> bool {
+    pub(crate) fn has_quorum_in_all(&self, signers: &[PublicKey], earlier: &[ContinuousRoster]) -> bool {
         let rows = signers.iter().filter_map(|key| self.power.get(key));
         let signed_here: u64 = rows.map(|(power, _)| u64::from(*power)).sum();
 
         earlier.iter().all(|steady| {
             let mut signed = signed_here;
-            for (key, (power, _), then) in self.changed_in(steady) {
+            for (key, (power, _), then) in self.diff_against(steady) {
                 if signers.binary_search(&key).is_ok() {
                     signed = signed - u64::from(power) + then.map_or(0, u64::from);
                 }
@@ -134,7 +134,7 @@ impl Steady {
     }
 
     /// Writes the set as its differences from `base`.
-    pub(crate) fn write(&self, base: &Steady, to: &mut Writer) {
+    pub(crate) fn write_diff(&self, base: &ContinuousRoster, to: &mut Writer) {
         to.number(self.quorum);
         to.optional_id(self.version.as_ref());
 
@@ -154,7 +154,7 @@ impl Steady {
         to.flag(false);
     }
 
-    pub(crate) fn read(base: &Steady, from: &mut Reader) -> Option<Steady> {
+    pub(crate) fn read_diff(base: &ContinuousRoster, from: &mut Reader) -> Option<ContinuousRoster> {
         let quorum = from.number()?;
         let version = from.optional_id()?;
 
@@ -165,6 +165,6 @@ impl Steady {
                 (key, own, joined_by) => power.insert(key, (own, joined_by)),
             };
         }
-        Some(Steady { power, quorum, version })
+        Some(ContinuousRoster { power, quorum, version })
     }
 }

@@ -2,15 +2,15 @@
 
 use super::*;
 use crate::{
-    governance::chain::compact::{CompactProof, Excerpts, store_excerpts},
+    governance::chain::compact::{CompactProof, ExcerptsByDigest, store_excerpts},
     page::excerpt_parts,
 };
 
 /// The proof as a peer reads it from its head and its excerpts.
 pub(super) fn transferred(proof: &ChainProof) -> ChainProof {
-    let compact = CompactProof::all(std::slice::from_ref(proof)).remove(0);
+    let compact = CompactProof::from_ladder(std::slice::from_ref(proof)).remove(0);
     let excerpts = excerpt_parts::read_all(&store_excerpts(&mut compact.excerpts())).unwrap();
-    Excerpts::new(excerpts).expand(&[compact.head()]).unwrap().remove(0)
+    ExcerptsByDigest::new(excerpts).expand_proofs(&[compact.to_head()]).unwrap().remove(0)
 }
 
 /// The genesis of a page in which a fifth of the participants is replaced at each seal, and its ladder at each height.
@@ -20,7 +20,7 @@ pub(crate) fn ladders_with_churn(people: u16, seals: usize) -> (Known, Vec<Vec<C
         story.turn_over(usize::from(people) / 5);
     }
 
-    let ladders = story.ladders().iter().map(|ladder| ladder.compact_above(0)).collect();
+    let ladders = story.ladders().iter().map(|ladder| ladder.compact_proofs_above(0)).collect();
     (story.known(0), ladders)
 }
 
@@ -32,7 +32,7 @@ fn a_head_has_neither_presences_nor_seats() {
     assert_eq!(proof.certificate.presences.len(), 40);
 
     // A commit has a key and a signature.
-    let compact = CompactProof::all(std::slice::from_ref(&proof)).remove(0);
+    let compact = CompactProof::from_ladder(std::slice::from_ref(&proof)).remove(0);
     assert!(compact.head_bytes() < 40 * 105 + 400, "{}", compact.head_bytes());
     assert_eq!(transferred(&proof), proof);
 }

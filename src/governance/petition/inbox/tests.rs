@@ -181,14 +181,14 @@ fn as_many_petitions_wait_as_their_quotas_allow() {
 fn owners_get_through_a_flood_of_keys() {
     let mut inbox = Inbox::default();
     let decided = petition(9000, 0, START);
-    inbox.admit_as(decided.clone(), from(1), true, START).unwrap();
+    inbox.admit_with_ownership(decided.clone(), from(1), true, START).unwrap();
     inbox.refuse(refusal(&decided.id()), START).unwrap();
     let mut admits = |n: u16, source| inbox.admit(petition(n, 0, START), source, START).is_ok();
     assert_eq!((0..1000).filter(|n| admits(*n, from(1))).count(), 400);
     assert_eq!((1000..2700).filter(|n| admits(*n, from(2 + (n % 200) as u8))).count(), 1600);
     assert_eq!(inbox.admit(petition(2700, 0, START), from(250), START), Err(InboxRefusal::Full));
     assert!(inbox.row(&decided.id()).is_some(), "it cannot be replayed");
-    let mut admits = |by: u16, n| inbox.admit_as(petition(by, n, START), from(1), true, START);
+    let mut admits = |by: u16, n| inbox.admit_with_ownership(petition(by, n, START), from(1), true, START);
     assert_eq!((0..70).filter(|n| admits(8000, *n).is_ok()).count(), PETITIONS_PER_OWNER_MAX);
     assert!((5000..5100).all(|by| admits(by, 0) == Ok(vec![])));
 }
@@ -198,13 +198,13 @@ fn owners_get_through_a_flood_of_keys() {
 #[test]
 fn the_parts_of_a_request_count_once_for_a_key() {
     use crate::governance::petition::{edit::Edit, request};
-    let wanted = |n: u8| request::Wanted {
+    let wanted = |n: u8| request::RequestedEntry {
         owner: Owner::parse(&format!("n{n}"), &Name::parse("ff.ct").unwrap()).unwrap(),
         sets: sets(n),
-        edit: Edit::between(&[], &sets(n), false),
+        edit: Edit::from_diff(&[], &sets(n), false),
     };
     let wanted: Vec<_> = (0..6).map(wanted).collect();
-    let parts = |created| request::sign(&page(), &key(1), created, "", &wanted).unwrap();
+    let parts = |created| request::sign_petitions(&page(), &key(1), created, "", &wanted).unwrap();
     let mut inbox = Inbox::default();
     for part in (START..START + 4).flat_map(parts) {
         assert_eq!(inbox.admit(part, from(1), START), Ok(vec![]));

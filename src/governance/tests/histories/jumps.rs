@@ -246,7 +246,7 @@ fn a_snapshot_of_another_history_is_a_fork() {
 #[test]
 fn a_compact_passage_keeps_the_proofs() {
     let snapshot = eventful().snapshot(0);
-    let passage = snapshot.compact_passage();
+    let passage = snapshot.encode_compact_passage();
     let read =
         |bytes| Snapshot::from_passage(snapshot.genesis.clone(), bytes, snapshot.state.clone());
 

@@ -11,13 +11,13 @@ use crate::{
     api::request::Failure,
     governance::{
         Governance, Proposal,
-        corrections::REPLACED,
+        corrections::REPLACED_REASON,
         operation::Register,
         petition::{
             Petition, Refusal,
-            citation::Citation,
+            citation::RequestCitation,
             inbox::{Fate, Inbox, Row, Verdict},
-            request::is_zone_file,
+            request::is_zone_file_message,
         },
     },
     id::Id,
@@ -40,7 +40,7 @@ pub(crate) fn all(node: &Node, page: &Governance, now: Timestamp) -> Vec<Objecti
         let petitions: Vec<Id> = rows.map(|row| row.petition.id()).collect();
         settle_authors(node, page, inbox, &petitions, now);
 
-        let open = inbox.objections().filter(|(.., operation)| page.proposal(operation).is_some());
+        let open = inbox.overruled_refusals().filter(|(.., operation)| page.proposal(operation).is_some());
         let objections = open.map(|(refusal, row, operation)| Objection {
             petition: row.petition.clone(),
             refusal: refusal.clone(),
@@ -55,7 +55,7 @@ pub(crate) fn all(node: &Node, page: &Governance, now: Timestamp) -> Vec<Objecti
 
 /// Whether an operation takes up only requests that their authors have replaced by later changes.
 pub(crate) fn is_outdated_grant(node: &Node, proposal: &Proposal) -> bool {
-    let Some((own, _)) = proposal.own_citation() else { return false };
+    let Some((own, _)) = proposal.author_citation() else { return false };
     let page = proposal.statement().page();
     if !is_replaced(node, &page, &own) {
         return false;
@@ -67,15 +67,15 @@ pub(crate) fn is_outdated_grant(node: &Node, proposal: &Proposal) -> bool {
         && proposal.cast().all(|(voter, _)| *voter == author || !proposal.is_proposed_by(voter))
 }
 
-fn is_replaced(node: &Node, page: &Id, citation: &Citation) -> bool {
+fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
     let found = with_inbox(node, page, |inbox| {
-        let refusal = inbox.objection(&citation.request);
+        let refusal = inbox.overruled_refusal(&citation.request);
         let refusal = refusal.or_else(|| inbox.row(&citation.request)?.refusal());
 
         // A job of version 0.6 replaces its request by an ordinary withdrawal.
         Ok(refusal.is_some_and(|refusal| {
             refusal.author() == citation.requester
-                && (refusal.words() == REPLACED || is_zone_file(&citation.words))
+                && (refusal.words() == REPLACED_REASON || is_zone_file_message(&citation.words))
         }))
     });
     found.unwrap_or(false)
@@ -83,7 +83,7 @@ fn is_replaced(node: &Node, page: &Id, citation: &Citation) -> bool {
 
 /// The objection to one petition.
 pub(crate) fn find(node: &Node, petition: &Petition) -> Result<Option<Refusal>, Failure> {
-    with_inbox(node, &petition.page(), |inbox| Ok(inbox.objection(&petition.id()).cloned()))
+    with_inbox(node, &petition.page(), |inbox| Ok(inbox.overruled_refusal(&petition.id()).cloned()))
 }
 
 /// Takes in a withdrawal, or a refusal that was made on another host. The first of them stays.
@@ -106,12 +106,12 @@ pub(crate) fn receive(node: &Node, refusal: &Refusal, now: Timestamp) -> Result<
                 inbox.restore(after);
             }
             Fate::TakenUp(operation)
-                if page.proposal(&operation).is_some() && inbox.objection(&id).is_none() =>
+                if page.proposal(&operation).is_some() && inbox.overruled_refusal(&id).is_none() =>
             {
                 if is_shown_by_page(&page, &after.petition, &operation) {
                     write(node, &after)?;
                 }
-                inbox.overrule(refusal.clone(), operation);
+                inbox.overrule_refusal(refusal.clone(), operation);
                 node.outboxes.undecided.notify_one();
             }
             _ => return Ok(()),
@@ -166,11 +166,11 @@ pub(super) fn overrule(
     petition: &Id,
     operation: Id,
 ) -> bool {
-    let refusal = inbox.row(petition).and_then(Row::refusal).or(inbox.objection(petition));
+    let refusal = inbox.row(petition).and_then(Row::refusal).or(inbox.overruled_refusal(petition));
     let Some(refusal) = refusal.cloned() else { return false };
 
     if !taken_up::has_lost(page, &operation) {
-        inbox.overrule(refusal, operation);
+        inbox.overrule_refusal(refusal, operation);
         node.change_counter.raise();
         // The other hosts have to learn of the refusal.
         node.outboxes.undecided.notify_one();
@@ -180,7 +180,7 @@ pub(super) fn overrule(
 
 /// Stores the lasting verdict of each petition with an objection whose operation is final or has lost.
 pub(super) fn end_decided(node: &Node, page: &Governance, inbox: &mut Inbox) {
-    let decided = inbox.objections().filter_map(|(refusal, row, operation)| {
+    let decided = inbox.overruled_refusals().filter_map(|(refusal, row, operation)| {
         if taken_up::has_lost(page, &operation) {
             return Some(Row { verdict: Some(Verdict::Refused(refusal.clone())), ..row.clone() });
         }
@@ -190,7 +190,7 @@ pub(super) fn end_decided(node: &Node, page: &Governance, inbox: &mut Inbox) {
     for row in decided.collect::<Vec<Row>>() {
         // After a failure the objection stays, and the next call tries again.
         if write(node, &row).is_ok() {
-            inbox.end_objection(row);
+            inbox.resolve_overruled_refusal(row);
             node.change_counter.raise();
         }
     }

@@ -12,7 +12,7 @@ use crate::{
     },
     governance::{
         ballot::Batch,
-        covered::{Cover, is_covered, without_signature},
+        covered::{BatchCoverage, is_covered, without_signature},
         operation::SetLink,
         seal::Contents,
     },
@@ -226,8 +226,8 @@ fn a_batch_covers_sealed_entries_of_its_author() {
     let contents =
         Contents { operations: [0, 1, 3].map(|n| all[n].id()).into(), ..Contents::default() };
     let proved = |page: &Id, author: u8| {
-        let cover = Cover::new(&contents, [&batch(page, id, author, &all[..3])]);
-        all.each_ref().map(|operation| cover.proves(operation))
+        let cover = BatchCoverage::new(&contents, [&batch(page, id, author, &all[..3])]);
+        all.each_ref().map(|operation| cover.covers_operation(operation))
     };
     assert_eq!(proved(&id, 2), [true, false, false, false]);
     assert_eq!(proved(&id, 3), [false; 4]);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::{
     api::increment::{Silence, VisitReport},
-    governance::increment::Increment,
+    governance::increment::IncrementalBundle,
     key::RawKey,
     node::visit,
     store::files,
@@ -62,7 +62,7 @@ impl Club {
         self.restart(n);
         let (file, report) = visit::export(&self.homes[n].node, self.id, since).unwrap();
 
-        let messages = Increment::read(&file).unwrap().messages;
+        let messages = IncrementalBundle::decode(&file).unwrap().messages;
         let votes = messages.votes.iter().map(|vote| (vote.node, vote.round, vote.step, vote.seal));
         let proposals = messages.proposals.iter().map(|proposal| (proposal.node, proposal.round, 0, proposal.seal));
         for (node, round, step, seal) in votes.chain(proposals) {
@@ -245,7 +245,7 @@ fn no_file_makes_a_restored_node_sign() {
         let report = club.import(proposer, &file).unwrap();
         assert!(matches!(report.silence, Some(Silence::Restored)));
 
-        let written = Increment::read(&club.export(proposer, 1).0).unwrap();
+        let written = IncrementalBundle::decode(&club.export(proposer, 1).0).unwrap();
         assert!(written.messages.votes.is_empty() && written.messages.proposals.is_empty());
     }
 }
@@ -262,10 +262,10 @@ fn a_bad_file_changes_nothing() {
     club.import(proposer, &file).unwrap();
     let (file, _) = club.export(proposer, 0);
 
-    let mut check = |change: fn(&mut Increment), expect: &str| {
-        let mut forged = Increment::read(&file).unwrap();
+    let mut check = |change: fn(&mut IncrementalBundle), expect: &str| {
+        let mut forged = IncrementalBundle::decode(&file).unwrap();
         change(&mut forged);
-        let message = club.import(reader, &forged.write().unwrap()).unwrap_err();
+        let message = club.import(reader, &forged.encode().unwrap()).unwrap_err();
         assert!(message.contains(expect), "{message}");
         assert!(club.homes[reader].page(&club.id).said().is_empty());
     };
@@ -315,6 +315,6 @@ fn a_file_brings_a_withdrawal_before_the_prevote() {
     club.homes[proposer].node.submit(&[ballot]).unwrap();
 
     let (file, _) = club.export(proposer, 1);
-    assert_eq!(Increment::read(&file).unwrap().listed.len(), 1);
+    assert_eq!(IncrementalBundle::decode(&file).unwrap().listed.len(), 1);
     assert_eq!(club.import(reader, &file).unwrap().signed, None);
 }

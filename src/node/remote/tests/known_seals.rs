@@ -8,8 +8,8 @@ use super::{
 use crate::{
     governance::{
         chain::{Known, compact::CompactProof},
-        known_seal::{Agreement, has_former_quorum},
-        light_seal::LightSeal,
+        known_seal::{KnownSealAgreement, has_former_quorum},
+        light_seal::LightSealState,
         operation::{RosterChange, SetRoster},
     },
     node::{
@@ -162,22 +162,22 @@ fn later_seals_are_proved_from_the_known_seal() {
     let club = Club::new();
     let chain = club.members.node.ladder(&club.id).unwrap();
     let above =
-        |height| Vec::from_iter(chain.for_peer(height, &[]).iter().map(CompactProof::plain));
+        |height| Vec::from_iter(chain.build_ladder_for_peer(height, &[]).iter().map(CompactProof::to_signers_only_proof));
     let mut ladder = above(0);
     assert!(club.known.proves(&ladder));
 
     ladder.truncate(club.known.position_in(&ladder).unwrap() + 1);
-    let start = LightSeal::genesis(club.members.page(&club.id).page().genesis());
+    let start = LightSealState::genesis(club.members.page(&club.id).page().genesis());
     let light = start.follow(&ladder).unwrap().unwrap();
     let false_rungs = snapshot(&club.founder, &club.id).proofs;
     let now = club.members.node.timestamp();
-    assert!(light.follow_from(Some(club.known), &false_rungs, now).is_err());
+    assert!(light.verify_ladder_from_known_seal(Some(club.known), &false_rungs, now).is_err());
 
     ladder.extend(false_rungs);
     assert!(!club.known.proves(&ladder));
 
     let true_rungs = above(club.known.height);
-    let followed = light.follow_from(Some(club.known), &true_rungs, now).unwrap().unwrap();
+    let followed = light.verify_ladder_from_known_seal(Some(club.known), &true_rungs, now).unwrap().unwrap();
     assert_eq!(followed.newest.id, club.members.page(&club.id).page().seal());
 }
 
@@ -207,8 +207,8 @@ fn a_stored_copy_is_compared_with_the_known_seal() {
     club.seal_names(2);
 
     for (copy, peer, expected) in [
-        (&behind, &club.members, Some(Agreement::Agrees)),
-        (&club.founder, &club.members, Some(Agreement::Contradicts)),
+        (&behind, &club.members, Some(KnownSealAgreement::Agrees)),
+        (&club.founder, &club.members, Some(KnownSealAgreement::Contradicts)),
         (&behind, &club.founder, None),
     ] {
         let whole = Replica::held(&*copy.node, &club.id).unwrap();
@@ -226,7 +226,7 @@ fn the_genesis_has_a_former_quorum() {
     assert!(has_former_quorum(&Roll::of_genesis(page.page().genesis()), &page));
 
     let ladder = club.members.node.ladder(&club.id).unwrap();
-    let (seal, seats) = ladder.milestone(club.known.height).unwrap();
+    let (seal, seats) = ladder.milestone_at(club.known.height).unwrap();
     assert!(!has_former_quorum(&Roll::read(seats, &seal.state_root).unwrap(), &page));
 }
 

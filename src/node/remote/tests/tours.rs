@@ -6,7 +6,7 @@ use crate::{
         attest::Attestation,
         history::Outcome,
         operation::{NewParticipant, RosterChange, SetRoster, accept},
-        rounds::progress::Awaited,
+        rounds::progress::AwaitedEvent,
     },
     limits::ROUND_LONG_TIME,
     page::codec,
@@ -225,7 +225,7 @@ fn a_lost_proposer_costs_a_week() {
     let awaited = friends.homes[left[0]].again().node.seal_progress(&friends.id).unwrap().awaited;
     let node = Some(friends.homes[lost].node.key().raw());
     assert!(
-        matches!(awaited, Awaited::Proposal { node: awaited, .. } if awaited == node),
+        matches!(awaited, AwaitedEvent::Proposal { node: awaited, .. } if awaited == node),
         "{awaited:?}"
     );
     friends.wait(3600);

@@ -7,7 +7,7 @@ use crate::{
     api::report::effect::fingerprint,
     daemon::handlers::{entry_version::at_version, superseded::last_choices},
     governance::{
-        Hindrance, Proposal, State,
+        BlockingOperation, Proposal, State,
         ballot::Choice,
         history::Outcome,
         operation::{Change, Operation, Register, RosterChange},
@@ -151,7 +151,7 @@ impl History<'_> {
     fn is_pending(&self, open: &Proposal) -> bool {
         matches!(self.page.state(open), State::Open | State::Passed | State::Ratified)
             && !self.page.is_abandoned(open)
-            && matches!(self.page.hindrance(open), None | Some(Hindrance::OpenParent(_)))
+            && matches!(self.page.find_blocking_operation(open), None | Some(BlockingOperation::OpenParent(_)))
     }
 
     /// The other operations on the entry of a failed operation that are on their way, or were sealed since it ended.

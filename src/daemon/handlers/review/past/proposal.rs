@@ -103,7 +103,7 @@ pub(in crate::daemon::handlers) fn card(
         }
         None => {
             let open = Vec::from_iter(ids.iter().filter_map(|id| page.proposal(id)));
-            members_except(page, |key| open.iter().any(|proposal| proposal.cast_of(key).is_some()))
+            members_except(page, |key| open.iter().any(|proposal| proposal.vote_by(key).is_some()))
         }
     };
     // No member is asked to vote on a proposal that its author has given up.

@@ -8,7 +8,7 @@ use crate::{
         timeline::{Seen, Unseen},
     },
     daemon::handlers::{Api, absences, news::decisions::owner_of, review::pages_of},
-    governance::{Governance, ballot::Choice, petition::citation::Citation},
+    governance::{Governance, ballot::Choice, petition::citation::RequestCitation},
     id::Id,
     key::PublicKey,
     limits::{REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
@@ -140,7 +140,7 @@ impl Member<'_> {
         let is_update = |operation: &Id| {
             let approvals = tail.approvals(std::slice::from_ref(operation), &author);
             let mut reasons = approvals.iter().filter_map(|ballot| ballot.as_ballot());
-            let Some((citation, _)) = reasons.find_map(|ballot| Citation::read(&ballot.reason))
+            let Some((citation, _)) = reasons.find_map(|ballot| RequestCitation::parse_ballot_reason(&ballot.reason))
             else {
                 return false;
             };
