@@ -87,24 +87,24 @@ mod want_list;
 #[expect(deprecated, reason = "the name in version 0.2")]
 pub use book::Heard;
 pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, Source};
-pub(crate) use book::{Group, WebEntries, WebSource};
-pub(crate) use dialling::{Call, NetworkFacts, Report};
+pub(crate) use book::{NetworkGroup, WebAddressBook, WebAddressSource};
+pub(crate) use dialling::{DialAction, NetworkFacts, SourceReport};
 pub use engine::SyncEngine;
 pub(crate) use failure_log::FLOW_TARGET;
 pub(crate) use ladder::{
-    Begun, HeadsRequest, LadderFetch, LadderRequest, PARTS_BYTES, decode_proofs,
-    respond as respond_to_ladder, seats_of,
+    HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, PARTS_BYTES, decode_proofs,
+    respond as respond_to_ladder, local_seat_excerpts,
 };
-pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
-pub(crate) use page_lookup::Terms;
-pub(crate) use peer_state::is_due;
+pub(crate) use link_hosts::{LinkedPageHosts, HostlessPage, SealSigners};
+pub(crate) use page_lookup::LookupTerms;
+pub(crate) use peer_state::is_seal_due;
 pub use reconcile::{open_set, open_set_with};
 pub(crate) use response_meter::ResponseProgress;
 pub use serve::{Handed, answer};
 #[cfg(test)]
 pub(crate) use small_page::SmallPage;
 pub(crate) use small_page::{
-    RESPONSE_BYTES_MAX as SMALL_PAGE_RESPONSE_BYTES_MAX, request as small_page_request,
+    RESPONSE_BYTES_MAX as SMALL_PAGE_RESPONSE_BYTES_MAX, encode_request as small_page_request,
     respond as small_page_response,
 };
 pub(crate) use stall::Stall;

@@ -21,7 +21,7 @@ use crate::{
     control::calls,
     id::Id,
     key::PublicKey,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     text::people::People,
     util::pasted,
 };
@@ -182,5 +182,5 @@ fn peer(report: &report::Peer, connections: Option<&Connections>) -> Result<Peer
 
 /// Without UDP a peer is reported with the address of its relay, web server or proxy.
 fn direct_address(text: &str) -> Option<SocketAddr> {
-    text.parse().ok().filter(|address: &SocketAddr| Way::of(*address) == Way::Udp)
+    text.parse().ok().filter(|address: &SocketAddr| ConnectionPath::from_address(*address) == ConnectionPath::Udp)
 }

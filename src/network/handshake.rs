@@ -26,7 +26,7 @@ use crate::{
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
     runtime,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
 };
 
 /// Accepts inbound connections on a socket until it is closed. `only`: the socket is for this one address.
@@ -34,7 +34,7 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint, only: Optio
     while let Some(incoming) = endpoint.accept().await {
         let from = canonical(incoming.remote_address());
         // Two ports mark the other ways.
-        if Way::of(from) != Way::Udp || only.is_some_and(|only| only != from) {
+        if ConnectionPath::from_address(from) != ConnectionPath::Udp || only.is_some_and(|only| only != from) {
             incoming.ignore();
             continue;
         }
@@ -159,7 +159,7 @@ pub(super) async fn connect(
         return Err(ConnectError::Oneself(first));
     }
     if let Some(live) = expected.and_then(|key| shared.table.get(&key))
-        && Way::of(live.peer.address) == Way::Udp
+        && ConnectionPath::from_address(live.peer.address) == ConnectionPath::Udp
     {
         return Ok(live.peer.clone());
     }

@@ -10,7 +10,7 @@ use crate::{
     beacon::scope::is_global,
     limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESSES_MAX, REFUSED_REMEMBERED},
     os::refused_sends::{Refusal, is_on_link},
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     time::Tick,
 };
 
@@ -77,7 +77,7 @@ impl Network {
             let is_suspect = |ip: IpAddr| suspects.iter().any(|suspect| suspect.address.ip() == ip);
             let is_link_open = || {
                 let mut direct =
-                    self.peers().into_iter().filter(|peer| Way::of(peer.address) == Way::Udp);
+                    self.peers().into_iter().filter(|peer| ConnectionPath::from_address(peer.address) == ConnectionPath::Udp);
                 direct.any(|peer| !is_suspect(peer.address.ip()) && is_on_link(peer.address.ip()))
             };
             suspects.iter().filter(|suspect| is_meant(suspect.address)).find_map(|suspect| {

@@ -17,7 +17,7 @@ use super::{
     fault::{CloseReason, Code, DIRECT, REPLACED},
     news::News,
 };
-use crate::{key::PublicKey, runtime, sync::introduction::Way, time::Tick, util::mutex::lock};
+use crate::{key::PublicKey, runtime, sync::introduction::ConnectionPath, time::Tick, util::mutex::lock};
 
 pub(crate) struct Table {
     me: PublicKey,
@@ -80,7 +80,7 @@ impl Table {
                 let mut rows = self.rows();
                 let live = rows.live.get(&key);
                 if let Some(live) =
-                    live.filter(|live| Way::of(peer.address) <= Way::of(live.peer.address))
+                    live.filter(|live| ConnectionPath::from_address(peer.address) <= ConnectionPath::from_address(live.peer.address))
                 {
                     return Err(live.clone());
                 }
@@ -107,7 +107,7 @@ impl Table {
             // A peer accepts an outbound connection before this node does, and completes no connection of its own while it
             // has one. So if its handshake began after that, it has lost the old connection, however young that is.
             let aged = begun > old.since;
-            let way = Way::of(new.peer.address).cmp(&Way::of(old.peer.address));
+            let way = ConnectionPath::from_address(new.peer.address).cmp(&ConnectionPath::from_address(old.peer.address));
             let stays = match way {
                 Ordering::Greater => Stays::New,
                 // Only a peer that has lost its connection opens a worse connection afterwards.

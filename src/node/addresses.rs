@@ -25,7 +25,7 @@ use crate::{
     limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
     page::{entry::RecordSets, name::Owner, record::RecordType},
     store::files,
-    sync::Group,
+    sync::NetworkGroup,
     time::Timestamp,
     util::{collect::CollectTree as _, mutex::lock, octets},
 };
@@ -112,12 +112,12 @@ impl Evidence {
     /// The IPv4 address that peers in at least two networks report, if no other address has as many networks. One
     /// machine can run many nodes, so peers count by network (N7).
     fn reported(&self) -> Option<IpAddr> {
-        let mut networks: BTreeMap<IpAddr, BTreeSet<Group>> = BTreeMap::new();
+        let mut networks: BTreeMap<IpAddr, BTreeSet<NetworkGroup>> = BTreeMap::new();
         for (peer, seen) in &self.peers {
             let from = peer.ip().to_canonical();
             let seen = seen.to_canonical();
             if is_global(from) && seen.is_ipv4() && is_global(seen) {
-                networks.entry(seen).or_default().insert(Group::of(peer));
+                networks.entry(seen).or_default().insert(NetworkGroup::from_address(peer));
             }
         }
         let most = networks.values().map(BTreeSet::len).max().filter(|most| *most >= 2)?;

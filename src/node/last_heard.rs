@@ -7,13 +7,13 @@ use crate::{
     key::PublicKey,
     limits::{HEARD_CONNECTED_MIN, HEARD_LISTENED_MIN},
     store::page_files::PageFile,
-    sync::last_heard::{LastHeard, Request, read_response},
+    sync::last_heard::{LastSeenTable, LastSeenRequest, read_response},
     time::Timestamp,
 };
 
 impl Node {
     /// When the nodes of a page were last online. None if the page is not here.
-    pub(crate) fn last_heard(&self, id: &Id) -> Option<LastHeard> {
+    pub(crate) fn last_heard(&self, id: &Id) -> Option<LastSeenTable> {
         self.heard_of(&mut self.state(), id).cloned()
     }
 
@@ -27,7 +27,7 @@ impl Node {
     }
 
     /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.
-    pub(crate) fn heard_request(&self, id: &Id, peer: &PublicKey) -> Option<Request> {
+    pub(crate) fn heard_request(&self, id: &Id, peer: &PublicKey) -> Option<LastSeenRequest> {
         let page = self.page(id)?;
         let own = self.key();
         let nodes = page.speakers().map(|speaker| speaker.node);
@@ -35,15 +35,15 @@ impl Node {
         if nodes.is_empty() {
             return None;
         }
-        self.heard_of(&mut self.state(), id)?.request(*id, &nodes, self.timestamp())
+        self.heard_of(&mut self.state(), id)?.build_request(*id, &nodes, self.timestamp())
     }
 
     /// Responds to the request of a peer. None if it is malformed.
     pub(crate) fn serve_heard(&self, request: &[u8]) -> Option<Vec<u8>> {
-        let request = Request::decode(request)?;
+        let request = LastSeenRequest::decode(request)?;
         let mut state = self.state();
-        let nothing = LastHeard::new(Timestamp::EPOCH);
-        Some(self.heard_of(&mut state, &request.page).map_or(&nothing, |table| table).response(&request))
+        let nothing = LastSeenTable::new(Timestamp::EPOCH);
+        Some(self.heard_of(&mut state, &request.page).map_or(&nothing, |table| table).build_response(&request))
     }
 
     /// Takes the response of a peer.
@@ -61,7 +61,7 @@ impl Node {
         let Some(held) = state.pages.get_mut(id) else { return };
         let (Some(page), Some(heard)) = (&held.governance, &mut held.heard) else { return };
         for attestation in attestations {
-            held.is_heard_unsaved |= heard.take(page, attestation, self.timestamp());
+            held.is_heard_unsaved |= heard.record_attestation(page, attestation, self.timestamp());
         }
     }
 
@@ -69,7 +69,7 @@ impl Node {
     pub(super) fn store_all_heard(&self, state: &mut State) {
         for (id, held) in state.pages.iter_mut().filter(|(_, held)| held.is_heard_unsaved) {
             held.is_heard_unsaved = false;
-            let content = held.heard.as_ref().map(LastHeard::encode);
+            let content = held.heard.as_ref().map(LastSeenTable::encode);
             if let Err(error) = self.store.set_page_file(id, PageFile::Heard, content.as_deref()) {
                 let why = sentence(error).message;
                 tracing::info!(page = %id, "the signed records of when the page's nodes \
@@ -79,14 +79,14 @@ impl Node {
     }
 
     /// The record of a page, which is read from disk on first use.
-    fn heard_of<'s>(&self, state: &'s mut State, id: &Id) -> Option<&'s LastHeard> {
+    fn heard_of<'s>(&self, state: &'s mut State, id: &Id) -> Option<&'s LastSeenTable> {
         let held = state.pages.get_mut(id).filter(|held| held.governance.is_some())?;
         if held.heard.is_none() {
             let stored = self.store.page_file(id, PageFile::Heard);
-            held.heard = stored.and_then(|stored| LastHeard::decode(&stored));
+            held.heard = stored.and_then(|stored| LastSeenTable::decode(&stored));
             // The time of the first use has to survive a restart.
             held.is_heard_unsaved = held.heard.is_none();
         }
-        Some(held.heard.get_or_insert_with(|| LastHeard::new(self.timestamp())))
+        Some(held.heard.get_or_insert_with(|| LastSeenTable::new(self.timestamp())))
     }
 }

@@ -43,7 +43,7 @@ use crate::{
         trie::{Trie, partial::Prefix},
     },
     store::{StoreError, files},
-    sync::light_copy::{CopyPolicy, LightCopy, LightSeats, LightStore, WILDCARD},
+    sync::light_copy::{CopyPolicy, LightCopy, LightSeats, LightStore, APEX_WILDCARD},
     time::Timestamp,
     util::{collect::CollectTree as _, mutex::lock},
 };
@@ -467,7 +467,7 @@ impl LightStore for Node {
         self.put_light_copy(copy, false);
     }
 
-    fn show_light_freshness(&self) {
+    fn update_light_freshness(&self) {
         self.show_light_freshness(&self.state(), self.timestamp());
     }
 }
@@ -518,7 +518,7 @@ fn needed_owners(state: &State, name: &Name) -> Vec<Owner> {
     let whole = state.held().map(|(_, page)| page.page().name());
     let stored = whole.chain(state.light.copies.values().map(|copy| &copy.name));
     let links = stored.filter_map(|below| first_label(name, below));
-    links.chain(Owner::from_wire(WILDCARD)).collect()
+    links.chain(Owner::from_wire(APEX_WILDCARD)).collect()
 }
 
 /// The least recently used bucket with its copy, if the copies are over a limit.

@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{Page, name::Name, trie::Trie},
-    sync::last_heard::LastHeard,
+    sync::last_heard::LastSeenTable,
     time::Timestamp,
 };
 
@@ -64,7 +64,7 @@ pub(crate) struct PageState {
     /// This node's part in its next seal (S3, S5).
     pub sealing: Sealing,
     /// When its nodes were last online (S8). None until it is needed.
-    pub heard: Option<LastHeard>,
+    pub heard: Option<LastSeenTable>,
     pub is_heard_unsaved: bool,
     /// Operations that arrived after they had ended, oldest first (G10).
     pub late: std::collections::VecDeque<Statement>,

@@ -18,7 +18,7 @@ use crate::{
     page::reverse_name,
     peers::{call_pauses::CallPauses, lock, reachability::is_global},
     random,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
 };
 
 /// An address that only the default route leads to (RFC 5737). Nothing is sent there.
@@ -76,7 +76,7 @@ impl Shared {
     ) -> Result<Peer, ConnectError> {
         let address = SocketAddr::V4(to);
         let is_meant = |peer: &PeerLook| key.map_or(peer.address == address, |key| key == peer.key);
-        let is_direct = |peer: &PeerLook| is_meant(peer) && Way::of(peer.address) == Way::Udp;
+        let is_direct = |peer: &PeerLook| is_meant(peer) && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp;
         let is_open = key.is_some() && network.peers().iter().any(is_direct)
             || self.take_call(&network, address)
                 && (!self.is_behind_router(to) || network.probe(address, random::bytes()).await);
@@ -95,7 +95,7 @@ impl Shared {
     ) -> Result<Peer, ConnectError> {
         let is_meant = |peer: &PeerLook| {
             key.map_or(peer.address == address, |key| key == peer.key)
-                && Way::of(peer.address) == Way::Udp
+                && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp
         };
         let time = NETWORK_HANDSHAKE_TIME;
         self.wait_for_peer(is_meant, time).await.ok_or(ConnectError::TimedOut { address, time })
@@ -126,10 +126,10 @@ impl Shared {
 
         let Some(shared) = self.me.upgrade() else { return };
         self.queue.run(move |engine| {
-            engine.retry_now();
-            engine.web_entries().retry_now();
+            engine.redial_known_nodes();
+            engine.web_addresses_mut().reset_backoffs();
             let Some(network) = shared.network().filter(|_| shared.dht.is_usable()) else { return };
-            engine.ring_members(&|key| network.is_own_node(key));
+            engine.signal_absent_members(&|key| network.is_own_node(key));
         });
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     key::PublicKey,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
     page::{codec, name::Name},
-    sync::{Call, How, Input, NetworkFacts, Report, SyncEngine},
+    sync::{DialAction, How, Input, NetworkFacts, SourceReport, SyncEngine},
     time::Tick,
     util::collect::CollectTree as _,
 };
@@ -61,24 +61,24 @@ impl Observer {
             }
             facts.relays.extend(network.relay_of(&peer.key).map(|relay| (peer.key, relay)));
         }
-        engine.observe(facts);
+        engine.set_network_facts(facts);
 
-        network.set_relaxed(&engine.relaxed_peers());
-        shared.dht.set_settled(engine.is_settled() && !peers.is_empty());
+        network.set_relaxed(&engine.slow_keepalive_peers());
+        shared.dht.set_settled(engine.is_passive_reader() && !peers.is_empty());
     }
 }
 
-pub(super) fn carry_out(shared: &Arc<Shared>, call: Call) {
+pub(super) fn carry_out(shared: &Arc<Shared>, call: DialAction) {
     let runtime = &shared.runtime;
     let shared = shared.clone();
     match call {
-        Call::Ring(node) => shared.meet(Callee { addresses: node.addresses, key: node.key }, false),
-        Call::Stream(address, source, ip) => {
+        DialAction::Ring(node) => shared.meet(Callee { addresses: node.addresses, key: node.key }, false),
+        DialAction::Stream(address, source, ip) => {
             drop(runtime.spawn(async move { web::dial(&shared, address, source, ip).await }));
         }
-        Call::Upgrade(key, addresses) => drop(runtime.spawn(shared.try_udp(key, addresses))),
-        Call::Resolve(name, port) => drop(runtime.spawn(resolve(shared, name, port))),
-        Call::Report(peer, report) => drop(runtime.spawn(send_report(shared, peer, report))),
+        DialAction::Upgrade(key, addresses) => drop(runtime.spawn(shared.try_udp(key, addresses))),
+        DialAction::Resolve(name, port) => drop(runtime.spawn(resolve(shared, name, port))),
+        DialAction::Report(peer, report) => drop(runtime.spawn(send_report(shared, peer, report))),
     }
 }
 
@@ -112,6 +112,6 @@ async fn send_report(shared: Arc<Shared>, peer: PublicKey, report: Vec<u8>) {
 
 /// Responds with whether the report was queued. `None` if it is malformed.
 pub(super) fn receive_report(shared: &Shared, peer: PublicKey, request: &[u8]) -> Option<Vec<u8>> {
-    let is_queued = shared.queue.report(peer, Report::decode(request)?, request.len());
+    let is_queued = shared.queue.report(peer, SourceReport::decode(request)?, request.len());
     Some(codec::encode(&is_queued))
 }

@@ -29,11 +29,11 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn prefers(&self, key: Option<&PublicKey>, address: SocketAddr) -> bool {
-        self.0.handed.load().named().named_by(key, &address).is_some()
+        self.0.handed.load().named_nodes().named_by(key, &address).is_some()
     }
 
     fn expects(&self, ip: IpAddr) -> bool {
-        self.0.handed.load().named().expects(ip)
+        self.0.handed.load().named_nodes().is_expected_ip(ip)
     }
 
     fn joined(&self, peer: &Peer) {

@@ -14,7 +14,7 @@ use crate::{
     limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_AWAITED, NETWORK_HANDSHAKE_TIME},
     network::{ConnectError, Peer},
     page::name::Name,
-    sync::{How, Input, introduction::Who},
+    sync::{How, Input, introduction::IntroductionTarget},
 };
 
 impl Peers {
@@ -54,7 +54,7 @@ impl Peers {
         let shared = &self.shared;
         let mut refusals = Vec::new();
         for target in targets {
-            shared.handed.load().named().add_user_node(target.key, &target.addresses);
+            shared.handed.load().named_nodes().add_user_node(target.key, &target.addresses);
             match shared.runtime.block_on(shared.reach_or_ring(&target)) {
                 Ok(peer) => {
                     let before = before.contains(&peer.key);
@@ -190,7 +190,7 @@ impl Shared {
         let far = match is_seen {
             true => Err(None),
             false => self.runtime.block_on(async {
-                let introduced = self.introduce(&Who::Id(short.id())).await;
+                let introduced = self.introduce(&IntroductionTarget::Id(short.id())).await;
                 match introduced.filter(|peer| short.matches(&peer.key)) {
                     Some(peer) => Ok(peer),
                     None => self.connect_by_dht(short).await,

@@ -21,7 +21,7 @@ fn verdict(shared: &Shared) -> Option<PeerProblem> {
     let has_resolver = matches!(shared.dht.silence()?, DhtState::Silent);
     let is_cut_off = shared.is_alone() && !shared.has_only_ipv6();
     let web_failure =
-        || shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.web_failure(None)).flatten();
+        || shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.describe_web_dial_failure(None)).flatten();
     is_cut_off.then(|| PeerProblem::CutOff { has_resolver, web_failure: web_failure() })
 }
 
@@ -53,7 +53,7 @@ pub(super) fn problems(shared: &Shared) -> Vec<PeerProblem> {
         engine
             .cut_off_pages()
             .into_iter()
-            .map(|id| (id, engine.web_failure(Some(&id))))
+            .map(|id| (id, engine.describe_web_dial_failure(Some(&id))))
             .collect::<Vec<_>>()
     });
     for (id, web_failure) in pages.unwrap_or_default() {

@@ -30,7 +30,7 @@ use crate::{
     limits::*,
     network::{Peer, PeerLook},
     runtime::spawn_blocking,
-    sync::introduction::{Limits, Way, Who},
+    sync::introduction::{IntroductionLimiter, ConnectionPath, IntroductionTarget},
     time::Tick,
 };
 
@@ -52,8 +52,8 @@ pub(super) struct Doorbell {
     eager_until: Mutex<Tick>,
     wake: Notify,
     /// The limits on calls back, and on calls to introducers (N9).
-    calls_back: Mutex<Limits>,
-    calls_to_introducers: Mutex<Limits>,
+    calls_back: Mutex<IntroductionLimiter>,
+    calls_to_introducers: Mutex<IntroductionLimiter>,
     /// The calls back of the last hour that have not led to a connection, with their ticks.
     unanswered: Mutex<VecDeque<(SocketAddrV4, Tick)>>,
     /// The callers whose ring was seen while they were connected, and when.
@@ -172,7 +172,7 @@ impl Doorbell {
             if earlier.len() < CALLS_BACK_QUICK { NETWORK_HANDSHAKE_TIME } else { DHT_SLOT };
         let kept = if earlier.is_empty() { 0 } else { INTRODUCTIONS_KEPT };
         let is_due = earlier.last().is_none_or(|at| now >= *at + pause);
-        (is_due && lock(&self.calls_back).take(own, kept, now)).then(|| {
+        (is_due && lock(&self.calls_back).try_acquire(own, kept, now)).then(|| {
             calls.push_back((caller, now));
             earlier.is_empty()
         })
@@ -253,7 +253,7 @@ impl Shared {
         let is_in_same_home = |peer: &PeerLook| {
             let ip = peer.address.ip();
             callee.key.is_none()
-                && Way::of(peer.address) == Way::Udp
+                && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp
                 && own != Some(ip)
                 && callee.addresses.iter().any(|at| at.ip() == ip)
         };
@@ -328,7 +328,7 @@ impl Shared {
     /// Connects to a reader through the peers that it has published. Two readers may have no peer in common (N19).
     pub(super) async fn meet_by_introducers(&self, key: PublicKey) -> Option<Peer> {
         let dht = self.dht.joined()?;
-        if !lock(&self.doorbell.calls_to_introducers).take(
+        if !lock(&self.doorbell.calls_to_introducers).try_acquire(
             &self.node.key(),
             INTRODUCTIONS_KEPT,
             clock::tick(),
@@ -342,7 +342,7 @@ impl Shared {
             &Callee { addresses: Vec::new(), key: Some(key) },
         )
         .await;
-        self.connected_any_way(&Who::Key(key))
+        self.connected_any_way(&IntroductionTarget::Key(key))
     }
 
     /// Connects to the reachable peers of a node, and asks them for an introduction.
@@ -352,14 +352,14 @@ impl Shared {
             let is_connected =
                 || self.wait_for_peer(|peer| peer.address == address, Duration::ZERO);
             let limits = &self.doorbell.calls_to_introducers;
-            let may_call = || lock(limits).take(&self.node.key(), 0, clock::tick());
+            let may_call = || lock(limits).try_acquire(&self.node.key(), 0, clock::tick());
             if is_callable && is_connected().await.is_none() && may_call() {
                 self.try_address(address);
                 let _ = self.dial(&[address], None, INTRODUCTIONS_PER_PEER).await;
             }
             if is_connected().await.is_some() && !self.has_met(callee) {
                 let who =
-                    callee.key.map(Who::Key).or(callee.addresses.first().copied().map(Who::At));
+                    callee.key.map(IntroductionTarget::Key).or(callee.addresses.first().copied().map(IntroductionTarget::At));
                 if let Some(who) = who {
                     self.introduce(&who).await;
                 }

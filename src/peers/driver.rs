@@ -31,7 +31,7 @@ use crate::{
         INTRODUCTIONS_KEPT, MACHINE_REST,
     },
     runtime::panic_message,
-    sync::{Book, Event, Input, Output, Pace, SyncEngine, Terms, Wish},
+    sync::{Book, Event, Input, Output, Pace, SyncEngine, LookupTerms, Wish},
     time::Tick,
 };
 
@@ -148,7 +148,7 @@ impl Driver {
             Some(Job::Progress { ask, progress, goes_on }) => {
                 self.engine.set_now(moment());
                 // The request may have ended meanwhile.
-                let _ = goes_on.send(self.engine.on_progress(ask, progress));
+                let _ = goes_on.send(self.engine.on_response_progress(ask, progress));
             }
             Some(Job::FindParents) => self.find_parents(),
             Some(Job::Bucket { page, key }) => {
@@ -173,7 +173,7 @@ impl Driver {
         {
             self.handle(Input::Wake);
         }
-        for call in self.engine.take_calls() {
+        for call in self.engine.take_dial_actions() {
             calls::carry_out(&self.shared, call);
         }
 
@@ -229,7 +229,7 @@ impl Driver {
         }
     }
 
-    fn want(&mut self, page: Id, mut terms: Terms) {
+    fn want(&mut self, page: Id, mut terms: LookupTerms) {
         let name = terms.name.clone();
         let beacons = page_beacons::beacons_towards(&self.shared.node, &name, &page);
 
@@ -238,7 +238,7 @@ impl Driver {
             terms.merge(&Reason::Chosen.demand(Lacking { page, name: name.clone() }).terms);
         }
         // The limit of a tree's page changes with each page that arrives.
-        let is_new = !self.engine.is_arriving(&page);
+        let is_new = !self.engine.is_page_arriving(&page);
         if terms.is_lasting && (is_new || terms.bytes_max.is_none()) {
             self.shared.dht.hurry(page);
         }
@@ -251,9 +251,9 @@ impl Driver {
 
         let parent = self.shared.node.parent_of(&name, &page);
         self.engine.set_now(moment());
-        self.engine.want(page, terms, beacons, &*self.shared.node);
-        self.engine.set_parent(&page, parent);
-        self.engine.search_hosts(page);
+        self.engine.start_page_lookup(page, terms, beacons, &*self.shared.node);
+        self.engine.set_parent_page(&page, parent);
+        self.engine.start_host_search(page);
         self.handle(Input::Wake);
     }
 
@@ -268,13 +268,13 @@ impl Driver {
     fn find_parent(&mut self, page: &Id) {
         let name = self.shared.node.state().name_of(page).cloned();
         if let Some(name) = name {
-            self.engine.set_parent(page, self.shared.node.parent_of(&name, page));
+            self.engine.set_parent_page(page, self.shared.node.parent_of(&name, page));
         }
     }
 
     /// Serves the pages that have their open statements now, and wakes the queries that wait for them.
     fn release_arrived(&mut self) {
-        for page in self.arriving.extract_if(.., |page| !self.engine.is_arriving(page)) {
+        for page in self.arriving.extract_if(.., |page| !self.engine.is_page_arriving(page)) {
             self.shared.node.set_arriving(&page, false);
             self.search_log.end(&page, self.shared.view.load().page(&page).is_some());
             self.shared.arrived.notify_waiters();
@@ -346,18 +346,18 @@ impl Shared {
                     bytes: request,
                     answer_bytes_max,
                     patience,
-                    small_page: engine.small_page_of(ask, &*self.node),
-                    with_proof: engine.proof_request_of(ask, &*self.node),
+                    small_page: engine.small_page_for_request(ask, &*self.node),
+                    with_proof: engine.proof_request_for(ask, &*self.node),
                 };
                 self.runtime.clone().spawn(async move { request.run(&self, &network).await });
             }
             Output::Connect { addresses, key } => {
-                let is_awaited = key.is_some_and(|key| engine.is_awaited(&key));
+                let is_awaited = key.is_some_and(|key| engine.is_dialled_for_missing_page(&key));
                 let kept = if is_awaited { 1 } else { INTRODUCTIONS_KEPT };
                 let direct_timeout =
                     if is_awaited { HOST_INTRODUCTION_AFTER } else { INTRODUCTION_AFTER };
 
-                let may_call_indirectly = engine.may_call_indirectly(key.as_ref(), &addresses);
+                let may_call_indirectly = engine.may_dial_indirectly(key.as_ref(), &addresses);
                 self.runtime.clone().spawn(async move {
                     let reached = if may_call_indirectly {
                         self.dial_within(&addresses, key, kept, direct_timeout).await

@@ -17,7 +17,7 @@ use crate::{
     key::PublicKey,
     limits::{ASK_PATIENCE, JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE},
     runtime::spawn_blocking,
-    sync::endorsements::{RESPONSE_BYTES_MAX, Request},
+    sync::endorsements::{RESPONSE_BYTES_MAX, EndorsementsRequest},
     time::Tick,
 };
 
@@ -69,7 +69,7 @@ impl Peers {
 
     /// Asks for all endorsements on a light copy, and waits a moment for the responses.
     pub(crate) fn fetch_endorsements(&self, page: Id) {
-        let ended = self.start_round(Request { page, is_unconditional: true }, PAUSE);
+        let ended = self.start_round(EndorsementsRequest { page, is_unconditional: true }, PAUSE);
         let _ = ended.recv_timeout(WAIT_MAX);
     }
 
@@ -82,7 +82,7 @@ impl Peers {
     }
 
     /// The channel closes when the last request ends.
-    fn start_round(&self, request: Request, pause: Duration) -> mpsc::Receiver<()> {
+    fn start_round(&self, request: EndorsementsRequest, pause: Duration) -> mpsc::Receiver<()> {
         let (running, ended) = mpsc::channel();
         for peer in self.peers_for_round((request.page, request.is_unconditional), pause) {
             let shared = self.shared.clone();
@@ -140,7 +140,7 @@ impl Shared {
         }
     }
 
-    fn endorsement_requests(&self, peer: PublicKey) -> Vec<Request> {
+    fn endorsement_requests(&self, peer: PublicKey) -> Vec<EndorsementsRequest> {
         let mut pages = self.node.anchored_light_copies();
         if pages.is_empty() {
             return Vec::new();
@@ -156,7 +156,7 @@ impl Shared {
     }
 
     /// Asks one peer. If it is the first to report an endorsement, the other peers are asked too.
-    async fn ask_endorsements(self: &Arc<Self>, peer: PublicKey, request: Request) {
+    async fn ask_endorsements(self: &Arc<Self>, peer: PublicKey, request: EndorsementsRequest) {
         self.request_endorsements(peer, request).await;
 
         let page = request.page;
@@ -176,7 +176,7 @@ impl Shared {
             return;
         }
 
-        let request = Request { page, is_unconditional: true };
+        let request = EndorsementsRequest { page, is_unconditional: true };
         let mut tasks = Vec::new();
         for peer in peers {
             let shared = self.clone();
@@ -204,7 +204,7 @@ impl Shared {
         peers
     }
 
-    async fn request_endorsements(&self, peer: PublicKey, request: Request) {
+    async fn request_endorsements(&self, peer: PublicKey, request: EndorsementsRequest) {
         let family = Family::Endorsements;
         let asked =
             self.ask_newer(&peer, family, request.encode(), RESPONSE_BYTES_MAX, ASK_PATIENCE);

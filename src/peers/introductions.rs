@@ -23,7 +23,7 @@ use crate::{
     network::{ConnectError, Peer, PeerLook},
     sync::{
         How,
-        introduction::{ANSWER_BYTES_MAX, Introduced, Limits, Request, Step, Way, Who},
+        introduction::{ANSWER_BYTES_MAX, IntroducedNode, IntroductionLimiter, IntroductionRequest, DialStep, ConnectionPath, IntroductionTarget},
     },
 };
 
@@ -34,11 +34,11 @@ const BEACONS_TIMEOUT: Duration = Duration::from_millis(100);
 #[derive(Default)]
 pub(crate) struct Introductions {
     /// Those that it asks for. It counts them for itself.
-    wanted: Mutex<Limits>,
+    wanted: Mutex<IntroductionLimiter>,
     /// Those that it makes, by the peer that asks.
-    made: Mutex<Limits>,
+    made: Mutex<IntroductionLimiter>,
     /// Those that peers make of it.
-    received: Mutex<Limits>,
+    received: Mutex<IntroductionLimiter>,
     /// Changes with each new connection.
     joined: watch::Sender<()>,
 }
@@ -76,7 +76,7 @@ impl Shared {
         direct_timeout: Duration,
     ) -> Result<Peer, ConnectError> {
         let shared = self.me.upgrade().ok_or(ConnectError::Closed)?;
-        if let Some(peer) = key.and_then(|key| self.connected_any_way(&Who::Key(key))) {
+        if let Some(peer) = key.and_then(|key| self.connected_any_way(&IntroductionTarget::Key(key))) {
             return Ok(peer);
         }
         if kept < INTRODUCTIONS_KEPT {
@@ -90,7 +90,7 @@ impl Shared {
             Some(Ok(Err(ConnectError::Oneself(_)))) => key.is_none(),
             _ => false,
         };
-        let who = key.map(Who::Key).or_else(|| addresses.first().copied().map(Who::At));
+        let who = key.map(IntroductionTarget::Key).or_else(|| addresses.first().copied().map(IntroductionTarget::At));
         if let Some(who) = who.filter(|_| !is_settled)
             && let Some(peer) = self.introduce_keeping(&who, kept).await
         {
@@ -104,11 +104,11 @@ impl Shared {
     }
 
     /// Asks the connected peers to introduce a node, and connects to it.
-    pub(super) async fn introduce(&self, who: &Who) -> Option<Peer> {
+    pub(super) async fn introduce(&self, who: &IntroductionTarget) -> Option<Peer> {
         self.introduce_keeping(who, 0).await
     }
 
-    async fn introduce_keeping(&self, who: &Who, kept: u64) -> Option<Peer> {
+    async fn introduce_keeping(&self, who: &IntroductionTarget, kept: u64) -> Option<Peer> {
         if let Some(peer) = self.connected_any_way(who) {
             return Some(peer);
         }
@@ -119,7 +119,7 @@ impl Shared {
             return self.meet_by_neighbours(who, true).await;
         }
         // Calls to strangers may have used up the introductions. A relay needs none.
-        let (Who::Key(key), network) = (who, self.network()?) else { return None };
+        let (IntroductionTarget::Key(key), network) = (who, self.network()?) else { return None };
         network.is_own_node(key).then_some(())?;
         network.connect_relayed(*key).await
     }
@@ -130,7 +130,7 @@ impl Shared {
             return;
         }
 
-        let who = Who::Key(key);
+        let who = IntroductionTarget::Key(key);
         let is_relayed = || self.connected_any_way(&who).is_some_and(|peer| peer.is_relayed());
         while is_relayed() && !self.may_ask_to_meet(INTRODUCTIONS_KEPT) {
             sleep(INTRODUCTIONS_PER_PEER_EVERY).await;
@@ -147,7 +147,7 @@ impl Shared {
 
     /// Counts an introduction that this node asks for.
     fn may_ask_to_meet(&self, kept: u64) -> bool {
-        lock(&self.introductions.wanted).take(&self.node.key(), kept, clock::tick())
+        lock(&self.introductions.wanted).try_acquire(&self.node.key(), kept, clock::tick())
     }
 
     /// The peers that may make introductions. A relayed peer does not see the address of this node.
@@ -159,9 +159,9 @@ impl Shared {
     }
 
     /// Asks the neighbours for a node, and calls it. `may_relay`: a relay is tried after the first failure.
-    async fn meet_by_neighbours(&self, who: &Who, mut may_relay: bool) -> Option<Peer> {
+    async fn meet_by_neighbours(&self, who: &IntroductionTarget, mut may_relay: bool) -> Option<Peer> {
         let mut neighbours = self.neighbours().into_iter();
-        let request = Request::Meet(*who).encode();
+        let request = IntroductionRequest::Meet(*who).encode();
         let mut asking = JoinSet::new();
         let mut called = Vec::new();
         while called.len() < INTRODUCTION_ADDRESSES {
@@ -178,7 +178,7 @@ impl Shared {
             }
             let Ok(Ok(Some((neighbour, found)))) = asking.join_next().await? else { continue };
             let key = found.key;
-            let is_meant = who.is(&key, found.address) || who.shares_router(found.address);
+            let is_meant = who.matches(&key, found.address) || who.shares_router(found.address);
             if !is_meant || !self.may_connect(&key) {
                 continue;
             }
@@ -202,20 +202,20 @@ impl Shared {
         &self,
         neighbour: &PublicKey,
         request: Vec<u8>,
-    ) -> Option<(PeerLook, Introduced)> {
+    ) -> Option<(PeerLook, IntroducedNode)> {
         let family = Family::Meeting;
         let patience = INTRODUCTION_PATIENCE;
         let answer = self.ask_newer(neighbour, family, request, ANSWER_BYTES_MAX, patience).await?;
-        let found = Introduced::read_answer(&answer)?;
+        let found = IntroducedNode::decode_response(&answer)?;
         Some((self.look(|look| look.key == *neighbour)?, found))
     }
 
     /// Calls an introduced node until it is connected, by a call of this side or of the other.
-    async fn call(&self, neighbour: &PublicKey, node: Introduced) -> Option<Peer> {
-        let Introduced { key, beacon, address } = node;
+    async fn call(&self, neighbour: &PublicKey, node: IntroducedNode) -> Option<Peer> {
+        let IntroducedNode { key, beacon, address } = node;
         if let Some(beacon) = beacon {
             let introducer = Some(*neighbour);
-            self.queue.run(move |engine| engine.hear(&beacon, How::Exchange, introducer));
+            self.queue.run(move |engine| engine.add_beacon_to_book(&beacon, How::Exchange, introducer));
         }
         // Both sides open their routers before an ordinary packet of the other side arrives (D8).
         if let Some(public) = public_v4(address)
@@ -225,16 +225,16 @@ impl Shared {
         }
         let mut joined = self.introductions.joined.subscribe();
         let mut has_called = false;
-        let mut calls = lock(&self.introductions.wanted).begin(&key, clock::tick());
+        let mut calls = lock(&self.introductions.wanted).start_dialling(&key, clock::tick());
         loop {
             joined.borrow_and_update();
-            if let Some(peer) = self.connected(&Who::Key(key)) {
+            if let Some(peer) = self.connected(&IntroductionTarget::Key(key)) {
                 return Some(peer);
             }
-            match calls.next(clock::tick()) {
+            match calls.next_step(clock::tick()) {
                 // A relayed peer is in no hurry, and QUIC repeats the first call's packets.
-                Step::Call if has_called && self.connected_any_way(&Who::Key(key)).is_some() => {}
-                Step::Call => {
+                DialStep::Call if has_called && self.connected_any_way(&IntroductionTarget::Key(key)).is_some() => {}
+                DialStep::Call => {
                     has_called = true;
                     let network = self.network()?.clone();
                     self.runtime.spawn(async move {
@@ -243,19 +243,19 @@ impl Shared {
                         }
                     });
                 }
-                Step::Wait(wait) => {
+                DialStep::Wait(wait) => {
                     let _ = timeout(wait, joined.changed()).await;
                 }
-                Step::GiveUp => return None,
+                DialStep::GiveUp => return None,
             }
         }
     }
 
     /// Whether this node calls one that a neighbour has introduced.
-    fn may_call(&self, neighbour: &PeerLook, node: &Introduced) -> bool {
-        Way::of(neighbour.address) == Way::Udp
+    fn may_call(&self, neighbour: &PeerLook, node: &IntroducedNode) -> bool {
+        ConnectionPath::from_address(neighbour.address) == ConnectionPath::Udp
             && self.may_connect(&node.key)
-            && node.is_callable(neighbour.address)
+            && node.may_be_dialled(neighbour.address)
     }
 
     fn may_connect(&self, key: &PublicKey) -> bool {
@@ -264,23 +264,23 @@ impl Shared {
 
     /// Answers a request for an introduction. `None` if it is malformed.
     pub(super) fn serve_introduction(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
-        let introduced = match Request::decode(request)? {
-            Request::Meet(who) => self.make_introduction(peer, &who),
-            Request::Call(node) => {
+        let introduced = match IntroductionRequest::decode(request)? {
+            IntroductionRequest::Meet(who) => self.make_introduction(peer, &who),
+            IntroductionRequest::Call(node) => {
                 self.receive_introduction(peer, node);
                 None
             }
         };
-        Some(Introduced::write_answer(introduced.as_ref()))
+        Some(IntroducedNode::encode_response(introduced.as_ref()))
     }
 
     /// Introduces two connected peers to each other.
-    fn make_introduction(&self, asking: &PublicKey, who: &Who) -> Option<Introduced> {
-        if !lock(&self.introductions.made).take(asking, 0, clock::tick()) {
+    fn make_introduction(&self, asking: &PublicKey, who: &IntroductionTarget) -> Option<IntroducedNode> {
+        if !lock(&self.introductions.made).try_acquire(asking, 0, clock::tick()) {
             return None;
         }
         let able = self.able_peers(Family::Meeting);
-        let exact = self.look(|look| who.is(&look.key, look.address) && look.key != *asking);
+        let exact = self.look(|look| who.matches(&look.key, look.address) && look.key != *asking);
         let wanted = exact.or_else(|| self.only_peer_behind(who));
         let wanted = wanted.filter(|look| look.key != *asking && able.contains(&look.key))?;
         let asking = self.look(|look| look.key == *asking)?;
@@ -291,7 +291,7 @@ impl Shared {
         let [wanted, asking] = self.with_beacons([wanted, asking]);
         let shared = self.me.upgrade()?;
         let to = wanted.key;
-        let call = Request::Call(asking).encode();
+        let call = IntroductionRequest::Call(asking).encode();
         self.runtime.spawn(async move {
             let family = Family::Meeting;
             let patience = INTRODUCTION_PATIENCE;
@@ -301,16 +301,16 @@ impl Shared {
     }
 
     /// The directly connected peer at the public IP address of `who`, unless there are several.
-    fn only_peer_behind(&self, who: &Who) -> Option<PeerLook> {
+    fn only_peer_behind(&self, who: &IntroductionTarget) -> Option<PeerLook> {
         let mut peers = self.network()?.peers();
         peers.retain(|look| !look.is_relayed() && who.shares_router(look.address));
         peers.pop().filter(|_| peers.is_empty())
     }
 
     /// Calls a node that a neighbour has introduced, at the same time as that node calls this one.
-    fn receive_introduction(&self, neighbour: &PublicKey, node: Introduced) {
+    fn receive_introduction(&self, neighbour: &PublicKey, node: IntroducedNode) {
         let Some(neighbour) = self.look(|look| look.key == *neighbour) else { return };
-        let may_take = || lock(&self.introductions.received).take(&neighbour.key, 0, clock::tick());
+        let may_take = || lock(&self.introductions.received).try_acquire(&neighbour.key, 0, clock::tick());
         if let Some(shared) = self.me.upgrade()
             && self.may_call(&neighbour, &node)
             && may_take()
@@ -320,7 +320,7 @@ impl Shared {
     }
 
     /// Adds the beacons of peers, unless the sync engine is busy.
-    fn with_beacons(&self, peers: [PeerLook; 2]) -> [Introduced; 2] {
+    fn with_beacons(&self, peers: [PeerLook; 2]) -> [IntroducedNode; 2] {
         let keys = peers.each_ref().map(|peer| peer.key);
         let known = self.query_engine(BEACONS_TIMEOUT, move |engine| {
             keys.map(|key| engine.book().get(&key)?.beacon.clone())
@@ -328,7 +328,7 @@ impl Shared {
         let beacon_of = |key: &PublicKey| -> Option<Beacon> {
             known.iter().flatten().flatten().find(|beacon| beacon.key() == *key).cloned()
         };
-        peers.map(|look| Introduced {
+        peers.map(|look| IntroducedNode {
             key: look.key,
             beacon: beacon_of(&look.key),
             address: look.address,
@@ -352,13 +352,13 @@ impl Shared {
     }
 
     /// A directly connected node.
-    fn connected(&self, who: &Who) -> Option<Peer> {
+    fn connected(&self, who: &IntroductionTarget) -> Option<Peer> {
         self.connected_any_way(who).filter(|peer| !peer.is_relayed())
     }
 
-    pub(super) fn connected_any_way(&self, who: &Who) -> Option<Peer> {
+    pub(super) fn connected_any_way(&self, who: &IntroductionTarget) -> Option<Peer> {
         let look =
-            self.network()?.peers().into_iter().find(|look| who.is(&look.key, look.address))?;
+            self.network()?.peers().into_iter().find(|look| who.matches(&look.key, look.address))?;
         Some(Peer { key: look.key, address: look.address, outbound: look.outbound })
     }
 

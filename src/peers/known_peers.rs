@@ -6,7 +6,7 @@ use crate::{
     node::Node,
     random,
     store::files,
-    sync::{Book, LinkHosts, SyncEngine, WebEntries, WebSource},
+    sync::{Book, LinkedPageHosts, SyncEngine, WebAddressBook, WebAddressSource},
 };
 
 /// Loads the address book. It is empty if it cannot be read.
@@ -29,15 +29,15 @@ impl Shared {
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
         engine.enable_light_copies();
         engine.enable_ladder_parts();
-        engine.enable_calls();
-        engine.set_places(self.settings.places());
+        engine.enable_dial_actions();
+        engine.set_inbound_capacity(self.settings.places());
 
-        *engine.web_entries() = WebEntries::decode(&self.node.store.load(files::WEB_ADDRESSES));
+        *engine.web_addresses_mut() = WebAddressBook::decode(&self.node.store.load(files::WEB_ADDRESSES));
         for address in self.web.contacts() {
-            engine.web_entries().add(address, WebSource::User);
+            engine.web_addresses_mut().add(address, WebAddressSource::User);
         }
 
-        *engine.handed().link_hosts() = LinkHosts::decode(&self.node.store.load(files::LINK_HOSTS));
+        *engine.handed().link_hosts() = LinkedPageHosts::decode(&self.node.store.load(files::LINK_HOSTS));
         engine
     }
 

@@ -9,7 +9,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     runtime::spawn_blocking,
-    sync::last_heard::{RESPONSE_BYTES_MAX, Request},
+    sync::last_heard::{RESPONSE_BYTES_MAX, LastSeenRequest},
 };
 
 /// Asks the connected peers at long intervals. New peers are asked when they connect.
@@ -47,7 +47,7 @@ impl Shared {
         }
     }
 
-    fn heard_requests(&self, peer: PublicKey) -> Vec<Request> {
+    fn heard_requests(&self, peer: PublicKey) -> Vec<LastSeenRequest> {
         let pages = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             engine.peers().into_iter().find(|report| report.key == peer).map(|report| report.pages)
         });

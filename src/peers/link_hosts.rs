@@ -1,6 +1,6 @@
 //! Checks the peers that claim to hold a linked page, searches for lost pages, and stores the results (D11).
 //!
-//! [`crate::sync::LinkHosts`] decides what is checked, remembered and searched for.
+//! [`crate::sync::LinkedPageHosts`] decides what is checked, remembered and searched for.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::{
     runtime::spawn_blocking,
     store::files,
     sync::{
-        Begun, HeadsRequest, LadderFetch, LadderRequest, LostPage, PARTS_BYTES, SealSigners,
+        HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, HostlessPage, PARTS_BYTES, SealSigners,
         decode_proofs,
         message::{CertificatesRequest, Request},
     },
@@ -28,12 +28,12 @@ impl Shared {
     pub(super) fn run_link_tasks(self: &Arc<Self>) {
         let handed = self.handed.load();
 
-        let unchecked = handed.link_hosts().take_unchecked();
+        let unchecked = handed.link_hosts().take_unchecked_peers();
         for peer in unchecked {
             self.runtime.spawn(self.clone().check_claims(peer));
         }
 
-        let lost = handed.link_hosts().take_lost();
+        let lost = handed.link_hosts().take_hostless_pages();
         for page in lost {
             self.search_lost(page);
         }
@@ -41,8 +41,8 @@ impl Shared {
 
     /// Searches for a linked page if a peer requests its hosts, and none is connected.
     pub(super) fn note_request(self: &Arc<Self>, request: &[u8]) {
-        if let Some(page) = Request::page_of_peers(request) {
-            self.handed.load().link_hosts().on_wanted(&page, clock::tick());
+        if let Some(page) = Request::peek_peers_request_page(request) {
+            self.handed.load().link_hosts().on_page_wanted(&page, clock::tick());
             self.run_link_tasks();
         }
     }
@@ -99,15 +99,15 @@ impl Shared {
 
         let begun = spawn_blocking(move || LadderFetch::begin(page, &response, Vec::new()));
         let mut fetch = match begun.await.ok()?.ok()? {
-            Begun::Whole(proofs) => return Some(proofs),
-            Begun::Parts(fetch) => fetch,
+            HeadsOutcome::Whole(proofs) => return Some(proofs),
+            HeadsOutcome::Parts(fetch) => fetch,
         };
 
         for _ in 0..CLAIM_CHECK_BYTES_MAX / PARTS_BYTES {
-            let Some(request) = fetch.request() else { break };
+            let Some(request) = fetch.next_request() else { break };
             let response = ask(request).await?;
             fetch =
-                spawn_blocking(move || fetch.take(&response).map(|()| fetch)).await.ok()?.ok()?;
+                spawn_blocking(move || fetch.on_response(&response).map(|()| fetch)).await.ok()?.ok()?;
         }
         if !fetch.is_complete() {
             return Some(Vec::new());
@@ -122,7 +122,7 @@ impl Shared {
     }
 
     /// Connects to the hosts of a page, so that readers get their new addresses and can be introduced to them (N9).
-    fn search_lost(self: &Arc<Self>, LostPage { page, beacons }: LostPage) {
+    fn search_lost(self: &Arc<Self>, HostlessPage { page, beacons }: HostlessPage) {
         tracing::debug!(page = %page.short(), remembered = beacons.len(), "searching for the hosts of a linked page");
         self.find_in_dht(page, &beacons);
 

@@ -17,17 +17,17 @@ use crate::{
     page::name::Name,
     random,
     sync::{
-        membership::{self, Membership, Question},
-        peer_rates::PeerRates,
+        membership::{self, Membership, MembershipQuery},
+        peer_rates::PeerRateLimiter,
     },
 };
 
 /// Counts the questions of peers.
-pub(crate) struct Memberships(Mutex<PeerRates>);
+pub(crate) struct Memberships(Mutex<PeerRateLimiter>);
 
 impl Default for Memberships {
     fn default() -> Memberships {
-        Memberships(Mutex::new(membership::rates()))
+        Memberships(Mutex::new(membership::new_rate_limiter()))
     }
 }
 
@@ -73,7 +73,7 @@ impl Shared {
     async fn ask_for_memberships(&self, keys: &[PublicKey]) -> Vec<ReportedMembership> {
         let mut asking = JoinSet::new();
         for keys in keys.chunks(MEMBERSHIP_KEYS_MAX) {
-            let question = Question::new(keys, random::bytes());
+            let question = MembershipQuery::new(keys, random::bytes());
             for peer in self.able_peers(Family::Membership) {
                 let Some(shared) = self.me.upgrade() else { return Vec::new() };
                 let question = question.clone();
@@ -99,14 +99,14 @@ impl Shared {
     async fn ask_peer(
         &self,
         peer: &PublicKey,
-        question: &Question,
+        question: &MembershipQuery,
         keys: &[PublicKey],
     ) -> Vec<ReportedMembership> {
         let family = Family::Membership;
         let patience = MEMBERSHIP_ANSWER_PATIENCE;
         let bytes = question.encode();
         let answer = self.ask_newer(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
-        let found = answer.await.and_then(|answer| question.read_answer(&answer));
+        let found = answer.await.and_then(|answer| question.decode_response(&answer));
         let named = |membership: Membership| Some((*keys.get(usize::from(membership.key))?, membership.page, membership.name));
         let mut found: Vec<ReportedMembership> =
             found.into_iter().flatten().filter_map(named).collect();
@@ -118,13 +118,13 @@ impl Shared {
 
     /// Answers a question. `None` if it is malformed.
     pub(super) fn serve_membership(&self, peer: &PublicKey, question: &[u8]) -> Option<Vec<u8>> {
-        let question = Question::decode(question)?;
-        if !lock(&self.memberships.0).take(peer, 0, clock::tick()) {
-            return Some(membership::write_answer(&[]));
+        let question = MembershipQuery::decode(question)?;
+        if !lock(&self.memberships.0).try_acquire(peer, 0, clock::tick()) {
+            return Some(membership::encode_response(&[]));
         }
         let pages = self.node.pages();
         let shared = pages.iter().map(Governance::page).filter(|page| !page.is_demonstration());
-        Some(membership::write_answer(&question.find(shared)))
+        Some(membership::encode_response(&question.find_memberships(shared)))
     }
 }
 

@@ -25,7 +25,7 @@ use crate::{
     sync::{
         message::{self, PetitionAnswer, PetitionStateRequest},
         outbox::Errand,
-        petition_stages::{IDS_MAX, RESPONSE_BYTES_MAX, Request, Response, Stage},
+        petition_stages::{IDS_MAX, RESPONSE_BYTES_MAX, StagesRequest, StagesResponse, PetitionStage},
     },
 };
 
@@ -152,9 +152,9 @@ impl Shared {
         marks: &Marks,
     ) -> Option<()> {
         let page = poll.page.id();
-        let Response { mark, stages } = self.ask_stages(host, page, &poll.sent).await?;
+        let StagesResponse { mark, stages } = self.ask_stages(host, page, &poll.sent).await?;
         let node = self.node.clone();
-        let stages: Vec<(Id, Stage)> = poll.sent.iter().copied().zip(stages).collect();
+        let stages: Vec<(Id, PetitionStage)> = poll.sent.iter().copied().zip(stages).collect();
         let changed = spawn_blocking(move || outbox::staged(&node, &page, &host, &stages)).await;
         self.ask_fates(host, page, changed.unwrap_or_default()).await;
 
@@ -166,7 +166,7 @@ impl Shared {
         }
         let stages = self.ask_stages(host, page, &poll.received).await?.stages;
         let decided = poll.received.iter().zip(stages);
-        let decided = decided.filter(|(_, stage)| *stage == Stage::Refused || stage.is_taken_up());
+        let decided = decided.filter(|(_, stage)| *stage == PetitionStage::Refused || stage.is_proposed());
         let decided: Vec<Id> = decided.map(|(id, _)| *id).collect();
         if self.ask_fates(host, page, decided).await {
             lock(marks).insert((host, page), digest);
@@ -175,15 +175,15 @@ impl Shared {
     }
 
     /// Sends one request even without petitions, for the host's mark.
-    async fn ask_stages(&self, host: PublicKey, page: Id, petitions: &[Id]) -> Option<Response> {
-        let mut all = Response { mark: Id::ZERO, stages: Vec::new() };
+    async fn ask_stages(&self, host: PublicKey, page: Id, petitions: &[Id]) -> Option<StagesResponse> {
+        let mut all = StagesResponse { mark: Id::ZERO, stages: Vec::new() };
         for first in (0..petitions.len().max(1)).step_by(IDS_MAX) {
             let some = petitions.iter().skip(first).take(IDS_MAX).copied().collect();
-            let request = Request { page, petitions: some };
+            let request = StagesRequest { page, petitions: some };
             let bytes = request.encode();
             let patience = PETITION_ANSWER_PATIENCE;
             let asked = self.ask_newer(&host, Family::Stages, bytes, RESPONSE_BYTES_MAX, patience);
-            let response = request.read(&asked.await?)?;
+            let response = request.decode_response(&asked.await?)?;
             all.mark = response.mark;
             all.stages.extend(response.stages);
         }

@@ -16,7 +16,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX},
-    sync::{AskId, Input, Report, ResponseProgress, SyncEngine},
+    sync::{AskId, Input, SourceReport, ResponseProgress, SyncEngine},
     util::mutex::lock,
 };
 
@@ -36,7 +36,7 @@ pub(crate) enum Job {
         goes_on: oneshot::Sender<bool>,
     },
     /// The report of a peer, with its length (N19).
-    Report(PublicKey, Report, usize),
+    Report(PublicKey, SourceReport, usize),
     /// The engine is new, and does not know which page links to each page.
     FindParents,
     /// A light copy needs the bucket of this key.
@@ -118,7 +118,7 @@ impl Queue {
     }
 
     /// Adds a report, which counts as a notice. Returns false if too many notices are waiting.
-    pub(crate) fn report(&self, peer: PublicKey, report: Report, bytes: usize) -> bool {
+    pub(crate) fn report(&self, peer: PublicKey, report: SourceReport, bytes: usize) -> bool {
         let mut state = self.state();
         if state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
             return false;

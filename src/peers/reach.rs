@@ -12,7 +12,7 @@ use crate::{
     limits::{INTRODUCERS_ASKED_AFTER, INTRODUCTIONS_KEPT, PEERS_LOOK_PATIENCE},
     network::Peer,
     runtime::spawn_blocking,
-    sync::{Known, introduction::Who},
+    sync::{Known, introduction::IntroductionTarget},
 };
 
 impl Shared {
@@ -23,8 +23,8 @@ impl Shared {
         beacon: Option<Beacon>,
         kept: u64,
     ) -> Option<Peer> {
-        if let Some(peer) = self.connected_any_way(&Who::Key(key)) {
-            self.queue.run(move |engine| engine.note_used(&key));
+        if let Some(peer) = self.connected_any_way(&IntroductionTarget::Key(key)) {
+            self.queue.run(move |engine| engine.mark_connection_used(&key));
             return Some(peer);
         }
 

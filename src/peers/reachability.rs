@@ -32,8 +32,8 @@ use crate::{
     random,
     runtime::spawn_blocking,
     sync::{
-        Group,
-        introduction::{Limits, Way},
+        NetworkGroup,
+        introduction::{IntroductionLimiter, ConnectionPath},
     },
     time::Tick,
 };
@@ -50,7 +50,7 @@ tagged! {
 pub(super) struct Outside {
     state: Mutex<State>,
     /// The probes that this node sends for peers.
-    probes: Mutex<Limits>,
+    probes: Mutex<IntroductionLimiter>,
     /// Notified when peers or addresses change.
     changed: Notify,
 }
@@ -316,9 +316,9 @@ impl Shared {
             }
             let probes = some.iter().map(|peer| network.probe(peer.address, random::bytes()));
             for (peer, has_answered) in some.iter().zip(join_all(probes).await) {
-                let groups: Vec<Group> = self.introducers().iter().map(Group::of).collect();
+                let groups: Vec<NetworkGroup> = self.introducers().iter().map(NetworkGroup::from_address).collect();
                 let is_wanted = groups.len() < INTRODUCERS_WANTED
-                    && !groups.contains(&Group::of(&peer.address));
+                    && !groups.contains(&NetworkGroup::from_address(&peer.address));
                 // A reachable peer that is not needed now is probed again later.
                 if is_wanted || !has_answered {
                     let address = has_answered.then_some(peer.address);
@@ -364,7 +364,7 @@ impl Shared {
     fn public_peers(&self) -> Vec<Peer> {
         let looks = self.connected_peers().into_iter();
         let public =
-            looks.filter(|look| is_global(&look.address) && Way::of(look.address) == Way::Udp);
+            looks.filter(|look| is_global(&look.address) && ConnectionPath::from_address(look.address) == ConnectionPath::Udp);
         public
             .map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
             .collect()
@@ -375,7 +375,7 @@ impl Shared {
         let Request::Probe(port) = codec::decode(request, request.len()).ok()?;
         let asking = self.public_peers().into_iter().find(|known| known.key == *peer);
         let may_probe = port >= INTRODUCTION_PORT_MIN
-            && lock(&self.outside.probes).take(peer, 0, clock::tick());
+            && lock(&self.outside.probes).try_acquire(peer, 0, clock::tick());
         let probe = |(network, asking): (&Network, Peer)| {
             let address = SocketAddr::new(asking.address.ip(), port);
             u8::from(self.runtime.block_on(network.probe(address, random::bytes())))

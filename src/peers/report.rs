@@ -208,7 +208,7 @@ impl Peers {
 
     /// The pages that do not catch up with a node that has a seat.
     pub(crate) fn stalls(&self) -> Vec<(Id, Stall)> {
-        self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.stalls()).unwrap_or_default()
+        self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.stalled_pages()).unwrap_or_default()
     }
 
     /// Whether the clocks of the connected peers are more than a day ahead of this machine's clock. `None` without peers.

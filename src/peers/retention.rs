@@ -49,7 +49,7 @@ impl Shared {
             let view = self.view.load();
             let is_stale = |id: &Id| view.page(id).is_some_and(|page| !page.meta().fresh);
             let queried = queried.iter().map(|id| (*id, is_stale(id))).collect_tree();
-            self.queue.run(move |engine| engine.on_queried(queried));
+            self.queue.run(move |engine| engine.on_pages_queried(queried));
         }
     }
 }

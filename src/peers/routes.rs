@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
 use crate::{
-    api::report::connections::Route, key::PublicKey, network::Network, sync::introduction::Way,
+    api::report::connections::Route, key::PublicKey, network::Network, sync::introduction::ConnectionPath,
     util::collect::CollectTree as _,
 };
 
@@ -21,7 +21,7 @@ impl Peers {
         let stream = |key: &PublicKey| {
             let peer = peers
                 .iter()
-                .find(|peer| peer.key == *key && Way::of(peer.address) == Way::Stream)?;
+                .find(|peer| peer.key == *key && ConnectionPath::from_address(peer.address) == ConnectionPath::Stream)?;
             let address = self.shared.web.address_of(key).filter(|_| peer.outbound);
             Some(address.map_or_else(|| "https".to_owned(), String::from))
         };

@@ -13,7 +13,7 @@ mod tests;
 use std::collections::HashMap;
 
 pub(super) use self::reason::{Demand, Reason};
-use crate::{id::Id, limits::*, page::name::Name, sync::Terms, time::Tick, util::sort::Order as _};
+use crate::{id::Id, limits::*, page::name::Name, sync::LookupTerms, time::Tick, util::sort::Order as _};
 
 #[derive(Default)]
 pub(super) struct WantedPages {
@@ -31,7 +31,7 @@ struct Entry {
     /// One row for each reason and name. A link under a wrong name delays no other link to the page (P6).
     rows: Vec<Row>,
     /// The terms of the running lookup.
-    terms: Option<Terms>,
+    terms: Option<LookupTerms>,
     /// Whether a person has asked again, so that the lookup gets its terms again.
     is_urged: bool,
     /// The most bytes that the lookup has received.
@@ -40,7 +40,7 @@ struct Entry {
 
 struct Row {
     reason: Reason,
-    terms: Terms,
+    terms: LookupTerms,
     state: State,
     /// When the lookup was last requested, and when it began or received more bytes.
     requested_at: Tick,
@@ -192,7 +192,7 @@ impl WantedPages {
         &mut self,
         fetched: &dyn Fn(&Id) -> Option<u64>,
         now: Tick,
-    ) -> Vec<(Id, Option<Terms>)> {
+    ) -> Vec<(Id, Option<LookupTerms>)> {
         if self.step_at.is_none_or(|at| at > now) {
             return Vec::new();
         }

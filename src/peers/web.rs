@@ -23,7 +23,7 @@ use crate::{
     limits::PEERS_LOOK_PATIENCE,
     network::{Network, Peer, stream::dial::Dial},
     peers::lock,
-    sync::WebSource,
+    sync::WebAddressSource,
 };
 
 #[derive(Default)]
@@ -71,15 +71,15 @@ impl Peers {
         let before = old.contacts();
         let contacts = new.contacts();
         shared.queue.complete(move |engine| {
-            let entries = engine.web_entries();
+            let entries = engine.web_addresses_mut();
             // An address from `djdns connect` stays the user's choice.
             for entry in entries.all.iter_mut().filter(|entry| before.contains(&entry.address)) {
-                entry.source = WebSource::Club;
+                entry.source = WebAddressSource::Club;
             }
             for address in contacts {
-                entries.add(address, WebSource::User);
+                entries.add(address, WebAddressSource::User);
             }
-            entries.retry_now();
+            entries.reset_backoffs();
         });
 
         if (new.listener() != old.listener() || shared.web.problem().is_some())
@@ -114,7 +114,7 @@ impl Peers {
     pub(crate) fn connect_web(&self, address: WebAddress) -> Result<Connected, Failure> {
         let shared = &self.shared;
         let before = self.connected_keys();
-        let dialled = shared.runtime.block_on(dial(shared, address.clone(), WebSource::User, None));
+        let dialled = shared.runtime.block_on(dial(shared, address.clone(), WebAddressSource::User, None));
         let peer = dialled
             .map_err(|why| Failure::unreachable(format!("cannot connect to {address}: {why}")))?;
 
@@ -127,8 +127,8 @@ impl Peers {
 
     pub(crate) fn add_invited_address(&self, address: WebAddress) {
         self.shared.queue.complete(move |engine| {
-            engine.web_entries().add(address, WebSource::Club);
-            engine.web_entries().retry_now();
+            engine.web_addresses_mut().add(address, WebAddressSource::Club);
+            engine.web_addresses_mut().reset_backoffs();
         });
     }
 
@@ -157,7 +157,7 @@ pub(super) fn own_address(shared: &Shared) -> Option<WebAddress> {
 /// The addresses that this node passes on. It asks the sync engine, so it may block.
 fn vouched(shared: &Shared) -> Vec<(WebAddress, PublicKey)> {
     shared
-        .query_engine(PEERS_LOOK_PATIENCE, |engine| engine.book().web.vouched())
+        .query_engine(PEERS_LOOK_PATIENCE, |engine| engine.book().web.first_hand_addresses())
         .unwrap_or_default()
 }
 
@@ -165,13 +165,13 @@ fn vouched(shared: &Shared) -> Vec<(WebAddress, PublicKey)> {
 pub(super) async fn dial(
     shared: &Shared,
     address: WebAddress,
-    source: WebSource,
+    source: WebAddressSource,
     verified_ip: Option<IpAddr>,
 ) -> Result<Peer, String> {
     let network = shared.network().ok_or("the node has not started")?;
     let dial = Dial {
         address: address.clone(),
-        is_of_stranger: source < WebSource::Club,
+        is_of_stranger: source < WebAddressSource::Club,
         verified_ip,
         proxy: lock(&shared.web.settings).proxy.clone(),
     };
@@ -191,9 +191,9 @@ pub(super) async fn dial(
     let key = result.clone().map(|peer| peer.key);
     shared.queue.complete(move |engine| {
         if key.is_ok() {
-            engine.web_entries().add(address.clone(), source);
+            engine.web_addresses_mut().add(address.clone(), source);
         }
-        engine.on_stream(&address, key);
+        engine.on_stream_result(&address, key);
     });
     result
 }

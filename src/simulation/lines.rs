@@ -163,7 +163,7 @@ impl World<'_> {
         let member = &mut self.members[asker];
         let Some(node) = &member.node else { return };
         member.machine.set_now(Moment { unix: node.now(), ticks: now.0 });
-        if member.machine.on_progress(ask, progress) {
+        if member.machine.on_response_progress(ask, progress) {
             self.wake_later(asker);
         } else {
             self.fail_transfer(asker, ask, AskFailed::Unreachable);

@@ -13,7 +13,7 @@ use super::{
     context::PageContext,
     message::{News, Notice},
     peer_manager::PeerManager,
-    peer_state::Waiting,
+    peer_state::DelayedAnnouncement,
 };
 use crate::{
     id::Id,
@@ -25,23 +25,23 @@ use crate::{
 
 /// Announces this node's new standing. Before, it had this seal and open set. `source` has the news already, so it gets
 /// only the standing.
-pub(crate) fn announce(
+pub(crate) fn announce_new_standing(
     (seal, open): (Id, &Arc<Trie>),
     local: &LocalPage,
     source: Option<&PublicKey>,
     page: &mut PageContext,
     manager: &mut PeerManager,
 ) {
-    let Some(standing) = page.standing() else { return };
+    let Some(standing) = page.local_standing() else { return };
 
     let followers = page.peers.iter().filter(|(_, state)| state.live);
     let mut followers: Vec<PublicKey> = followers.map(|(peer, _)| *peer).collect();
-    let turn = manager.pick(followers.len());
+    let turn = manager.random_index(followers.len());
     followers.rotate_left(turn);
     let is_inbound = |peer: &PublicKey| manager.peers.get(peer).is_none_or(|peer| !peer.outbound);
     followers.order_by_key(is_inbound);
 
-    let waits_until = manager.after(NEWS_PAUSE);
+    let waits_until = manager.jittered_deadline(NEWS_PAUSE);
     let has_sealed = seal != standing.seal && local.governance.is_named(&manager.me);
     let mut new: Option<Vec<Id>> = None;
     for (n, peer) in followers.iter().enumerate() {
@@ -57,24 +57,24 @@ pub(crate) fn announce(
         let can_wait =
             (n >= NEWS_AT_ONCE && source != Some(peer)) || manager.has_sent_many_notices(peer);
         if can_wait && !needs_seal {
-            let waiting = Waiting { at: waits_until, seal, open: open.clone() };
+            let waiting = DelayedAnnouncement { at: waits_until, seal, open: open.clone() };
             let at = state.news.get_or_insert(waiting).at;
-            page.wake(at);
+            page.schedule_wakeup(at);
             continue;
         }
 
         let ids = match state.news.take() {
             _ if source == Some(peer) => Vec::new(),
-            Some(before) => new_ids(before.seal, &before.open, local),
-            None => new.get_or_insert_with(|| new_ids(seal, open, local)).clone(),
+            Some(before) => newly_open_ids(before.seal, &before.open, local),
+            None => new.get_or_insert_with(|| newly_open_ids(seal, open, local)).clone(),
         };
-        manager.notify(peer, &Notice::News(News { standing, ids }));
+        manager.send_notice(peer, &Notice::News(News { standing, ids }));
     }
 }
 
 /// Sends the announcements whose time has come.
-pub(crate) fn run(local: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
-    let Some(standing) = page.standing() else { return };
+pub(crate) fn send_due_announcements(local: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
+    let Some(standing) = page.local_standing() else { return };
     let now = manager.now.tick();
 
     let mut next = None;
@@ -84,22 +84,22 @@ pub(crate) fn run(local: &LocalPage, page: &mut PageContext, manager: &mut PeerM
                 let ids = if manager.has_sent_many_notices(peer) {
                     Vec::new()
                 } else {
-                    new_ids(before.seal, &before.open, local)
+                    newly_open_ids(before.seal, &before.open, local)
                 };
-                manager.notify(peer, &Notice::News(News { standing, ids }));
+                manager.send_notice(peer, &Notice::News(News { standing, ids }));
             }
             _ => next = next.into_iter().chain(state.news.as_ref().map(|news| news.at)).min(),
         }
     }
 
     if let Some(at) = next {
-        page.wake(at);
+        page.schedule_wakeup(at);
     }
 }
 
 /// The statements that are open now and were not before. None if there are many, or after a new seal: then set
 /// reconciliation is cheaper.
-fn new_ids(seal: Id, before: &Trie, local: &LocalPage) -> Vec<Id> {
+fn newly_open_ids(seal: Id, before: &Trie, local: &LocalPage) -> Vec<Id> {
     let mut new = Vec::new();
     if local.governance.page().seal() != seal {
         return new;

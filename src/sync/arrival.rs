@@ -8,11 +8,11 @@ use crate::id::Id;
 
 impl SyncEngine {
     /// Whether a page is being fetched, or has just arrived and lacks its open statements.
-    pub(crate) fn is_arriving(&self, id: &Id) -> bool {
+    pub(crate) fn is_page_arriving(&self, id: &Id) -> bool {
         self.pages.get(id).is_some_and(|page| page.is_arriving(&self.manager))
     }
 
-    pub(super) fn lookup(&self, id: &Id) -> Option<&PageLookup> {
+    pub(super) fn page_lookup(&self, id: &Id) -> Option<&PageLookup> {
         self.pages.get(id)?.context.lookup.as_ref()
     }
 
@@ -28,16 +28,16 @@ impl SyncEngine {
     }
 
     /// The page of a request for a genesis, if the driver may request the whole page in its place (N16).
-    pub(crate) fn small_page_of(&self, ask: AskId, replica: &dyn Replica) -> Option<Id> {
-        let Request::Genesis(id) = self.manager.request(ask)? else { return None };
-        Some(*id).filter(|id| self.takes_small_page(id, replica))
+    pub(crate) fn small_page_for_request(&self, ask: AskId, replica: &dyn Replica) -> Option<Id> {
+        let Request::Genesis(id) = self.manager.plain_request(ask)? else { return None };
+        Some(*id).filter(|id| self.accepts_small_page(id, replica))
     }
 
     /// The request that the driver sends first, so that the ladder in the response passes through the known seal (T9).
     ///
-    /// Its response has the format of the original request, or of [`SyncEngine::small_page_of`].
-    pub(crate) fn proof_request_of(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
-        let request = self.manager.request(ask)?;
+    /// Its response has the format of the original request, or of [`SyncEngine::small_page_for_request`].
+    pub(crate) fn proof_request_for(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
+        let request = self.manager.plain_request(ask)?;
         let page = &self.pages.get(&request.page()?)?.context;
         let height = page.known_seal.filter(|_| page.local.is_none())?.height;
 
@@ -45,38 +45,38 @@ impl SyncEngine {
             Request::Chain(above) if above.height == 0 => {
                 ProofRequest::Ladder((page.id, vec![height]))
             }
-            _ => ProofRequest::SmallPage((self.small_page_of(ask, replica)?, height)),
+            _ => ProofRequest::SmallPage((self.small_page_for_request(ask, replica)?, height)),
         };
         Some(request.encode())
     }
 
     /// Light copies and the user's limits decide between the steps of a download.
-    fn takes_small_page(&self, id: &Id, replica: &dyn Replica) -> bool {
+    fn accepts_small_page(&self, id: &Id, replica: &dyn Replica) -> bool {
         let Some(page) = self.pages.get(id) else { return false };
         let policy = replica.light_store().map(|store| store.copy_policy(id));
         page.context.lookup.is_some()
-            && !page.has_policy()
-            && !page.light.is_held()
+            && !page.has_follow_policy()
+            && !page.light.has_light_copy()
             && policy != Some(CopyPolicy::Light)
     }
 
-    /// Takes the response to the request of [`SyncEngine::small_page_of`]. The next input continues the sync.
+    /// Takes the response to the request of [`SyncEngine::small_page_for_request`]. The next input continues the sync.
     pub(crate) fn on_small_page(&mut self, ask: AskId, response: &[u8], replica: &dyn Replica) {
-        let Some(asked) = self.manager.answered(ask) else { return };
+        let Some(asked) = self.manager.remove_request(ask) else { return };
         let Request::Genesis(id) = asked.request else { return };
-        self.manager.spoke(&asked.peer);
+        self.manager.record_response(&asked.peer);
         self.dirty.insert(id);
 
         match SmallPage::decode(&id, response) {
-            Some(small) if self.takes_small_page(&id, replica) => {
+            Some(small) if self.accepts_small_page(&id, replica) => {
                 let Some(page) = self.pages.get_mut(&id) else { return };
-                page.context.on_answer(&asked, response.len());
+                page.context.on_response(&asked, response.len());
                 page.on_small_page(&asked.peer, small, &mut self.manager, replica);
             }
-            Some(_) => self.dispatch(&asked, None, replica),
+            Some(_) => self.dispatch_response(&asked, None, replica),
             None => {
-                self.manager.lied(&asked.peer, "invalid response with a page");
-                self.dispatch(&asked, None, replica);
+                self.manager.ban_for_false_data(&asked.peer, "invalid response with a page");
+                self.dispatch_response(&asked, None, replica);
             }
         }
     }

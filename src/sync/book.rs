@@ -26,14 +26,14 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     time::{Tick, millis},
     util::{backoff::Backoff, collect::CollectTree as _, sort::Order as _},
 };
 
 pub use file::BookRefusal;
-pub(crate) use group::Group;
-pub(crate) use web::{WebEntries, WebEntry, WebSource};
+pub(crate) use group::NetworkGroup;
+pub(crate) use web::{WebAddressBook, WebAddressEntry, WebAddressSource};
 
 /// The known nodes.
 #[derive(Clone, Debug)]
@@ -50,11 +50,11 @@ pub struct Book {
     liars: BTreeMap<PublicKey, Lie>,
     /// The addresses and failures of unverified nodes that were forgotten, at most [`BOOK_GIVEN_UP_MAX`]. Peers go on naming
     /// such nodes, and they are to be tried ever more seldom.
-    given_up: BTreeMap<PublicKey, (Vec<SocketAddr>, Tries)>,
+    given_up: BTreeMap<PublicKey, (Vec<SocketAddr>, DialAttempts)>,
     /// The number of choices so far, which makes the random order different each time.
     turns: u64,
     /// The web addresses of nodes (N17).
-    pub(crate) web: WebEntries,
+    pub(crate) web: WebAddressBook,
 }
 
 /// A known node.
@@ -70,7 +70,7 @@ pub struct Known {
     /// When it was found first, and when it was reached last, in seconds since 1970; 0: never.
     pub found: u64,
     pub met: u64,
-    tries: Tries,
+    tries: DialAttempts,
 }
 
 /// How a node was found.
@@ -83,7 +83,7 @@ pub struct Source {
 
 /// Failed connection attempts since the last success.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-struct Tries {
+struct DialAttempts {
     failures: u32,
     /// The earliest time for the next attempt.
     next: Tick,
@@ -104,7 +104,7 @@ struct UnkeyedAddress {
     how: How,
     /// The node that answered there.
     key: Option<PublicKey>,
-    tries: Tries,
+    tries: DialAttempts,
 }
 
 /// False data that a peer sent.
@@ -157,7 +157,7 @@ impl Book {
         let places = Default::default();
         let liars = Default::default();
         let given_up = Default::default();
-        Book { me, seed, met, heard, places, liars, given_up, turns: 0, web: WebEntries::default() }
+        Book { me, seed, met, heard, places, liars, given_up, turns: 0, web: WebAddressBook::default() }
     }
 
     /// The number of known nodes.
@@ -198,9 +198,9 @@ impl Book {
         }
         if let Some(known) = self.met.get_mut(&key).or_else(|| self.heard.get_mut(&key)) {
             known.hows.insert(source.how);
-            return known.renew(beacon, now.unix);
+            return known.update_beacon(beacon, now.unix);
         }
-        if !self.has_capacity(&source) {
+        if !self.source_has_quota(&source) {
             return BeaconOutcome::Ignored;
         }
         let mut known = Known::new(Some(beacon.clone()), source, now);
@@ -210,7 +210,7 @@ impl Book {
             known.tries = tries;
         }
         self.heard.insert(key, known);
-        self.thin_heard(source.how);
+        self.evict_excess_unverified(source.how);
         if self.heard.contains_key(&key) { BeaconOutcome::New } else { BeaconOutcome::Ignored }
     }
 
@@ -235,7 +235,7 @@ impl Book {
             worst.and_then(|worst| self.places.remove(&worst));
         }
         if self.places.len() < BOOK_PLACES_MAX {
-            self.places.insert(address, UnkeyedAddress { how, key: None, tries: Tries::default() });
+            self.places.insert(address, UnkeyedAddress { how, key: None, tries: DialAttempts::default() });
         }
     }
 
@@ -258,12 +258,12 @@ impl Book {
         });
         let known = self.met.remove(&key).or_else(|| self.heard.remove(&key));
         let mut known = known.unwrap_or_else(|| Known::new(None, Source { how, ..source }, now));
-        if Way::of(address) == Way::Udp {
-            known.note(address);
+        if ConnectionPath::from_address(address) == ConnectionPath::Udp {
+            known.record_address(address);
         }
         (known.met, known.tries.next) = (now.unix, Tick::START);
         self.met.insert(key, known);
-        self.thin_met(&key);
+        self.evict_excess_reached(&key);
     }
 
     /// Records the end of an outbound connection after `lasted` milliseconds. A short one counts as a failed attempt,
@@ -271,9 +271,9 @@ impl Book {
     pub fn parted(&mut self, key: &PublicKey, lasted: u64, now: Moment) {
         let seed = self.seed;
         let has_lasted = Duration::from_millis(lasted) >= BOOK_LASTED;
-        let settle = |tries: &mut Tries, salt: &[u8]| match has_lasted {
+        let settle = |tries: &mut DialAttempts, salt: &[u8]| match has_lasted {
             true => tries.reset(),
-            false => tries.fail(seed, salt, now),
+            false => tries.record_failure(seed, salt, now),
         };
         if let Some(known) = self.met.get_mut(key) {
             settle(&mut known.tries, key.as_bytes());
@@ -284,22 +284,22 @@ impl Book {
     }
 
     /// Records the end of an inbound connection. A needed node was just there, whatever failed before.
-    pub(crate) fn parted_inbound(&mut self, key: &PublicKey) {
+    pub(crate) fn on_inbound_closed(&mut self, key: &PublicKey) {
         let known = self.met.get_mut(key).filter(|known| known.tries.is_needed);
         known.into_iter().for_each(|known| known.tries.reset());
     }
 
-    /// Whether [`Book::need`] would change anything. Only an address that once worked is retried that often.
-    pub(crate) fn may_need(&self, key: &PublicKey) -> bool {
+    /// Whether [`Book::mark_needed`] would change anything. Only an address that once worked is retried that often.
+    pub(crate) fn can_mark_needed(&self, key: &PublicKey) -> bool {
         self.met.get(key).is_some_and(|known| !known.tries.is_needed)
     }
 
     /// Notes that seals may wait for a node.
-    pub(crate) fn need(&mut self, key: &PublicKey) {
+    pub(crate) fn mark_needed(&mut self, key: &PublicKey) {
         self.met.get_mut(key).into_iter().for_each(|known| known.tries.is_needed = true);
     }
 
-    pub(crate) fn note_status(&mut self, key: &PublicKey, is_reachable: bool, is_crowded: bool) {
+    pub(crate) fn record_peer_status(&mut self, key: &PublicKey, is_reachable: bool, is_crowded: bool) {
         if let Some(known) = self.met.get_mut(key).or_else(|| self.heard.get_mut(key)) {
             known.tries.is_unreachable = !is_reachable;
             known.tries.is_crowded = is_crowded;
@@ -307,19 +307,19 @@ impl Book {
     }
 
     /// Notes that this node has left a peer because it has enough other peers.
-    pub(crate) fn leave_alone(&mut self, key: &PublicKey, until: Tick) {
+    pub(crate) fn mark_spare_until(&mut self, key: &PublicKey, until: Tick) {
         if let Some(known) = self.met.get_mut(key).or_else(|| self.heard.get_mut(key)) {
             known.tries.spare_until = until;
         }
     }
 
     /// A random number that stays the same for a node.
-    pub(crate) fn lot(&self, key: &PublicKey) -> u64 {
-        chance(self.seed, key.as_bytes())
+    pub(crate) fn stable_random_for(&self, key: &PublicKey) -> u64 {
+        seeded_random(self.seed, key.as_bytes())
     }
 
     /// Ends all pauses. Only the nodes that were reached before begin again with short pauses.
-    pub(crate) fn retry_now(&mut self) {
+    pub(crate) fn reset_backoffs(&mut self) {
         for known in self.met.values_mut() {
             known.tries.reset();
         }
@@ -337,19 +337,19 @@ impl Book {
         if let Some(key) = key {
             let salt = key.as_bytes();
             if let Some(known) = self.met.get_mut(key) {
-                known.tries.fail(seed, salt, now);
-                known.tries.align(&self.me, key, now);
+                known.tries.record_failure(seed, salt, now);
+                known.tries.align_retry_with_peer(&self.me, key, now);
             } else if let Some(known) = self.heard.get_mut(key) {
-                known.tries.fail(seed, salt, now);
+                known.tries.record_failure(seed, salt, now);
                 if known.tries.failures >= BOOK_FAILURES_MAX && known.source.how != How::Told {
-                    self.give_up(key);
+                    self.forget_unverified_node(key);
                 }
             }
             return;
         }
         for address in addresses {
             if let Some(place) = self.places.get_mut(address) {
-                place.tries.fail(seed, address.to_string().as_bytes(), now);
+                place.tries.record_failure(seed, address.to_string().as_bytes(), now);
                 // The DHT names an address again as long as it is announced.
                 if place.how == How::Dht && place.tries.failures >= BOOK_FAILURES_MAX {
                     self.places.remove(address);
@@ -359,7 +359,7 @@ impl Book {
     }
 
     /// Forgets an unverified node, but for its failures.
-    fn give_up(&mut self, key: &PublicKey) {
+    fn forget_unverified_node(&mut self, key: &PublicKey) {
         let Some(known) = self.heard.remove(key) else { return };
         let addresses = known.beacon.map(|beacon| beacon.addresses().to_vec()).unwrap_or_default();
         self.given_up.insert(*key, (addresses, known.tries));
@@ -393,11 +393,11 @@ impl Book {
     /// Chooses up to `count` nodes to connect to. Together with `links` they are spread over discovery methods and
     /// networks.
     pub fn candidates(&mut self, links: &[Link], count: usize, now: Moment) -> Vec<Candidate> {
-        self.candidates_among(links, count, now, |_, _| true)
+        self.candidates_matching(links, count, now, |_, _| true)
     }
 
     /// [`Book::candidates`] among the nodes that are wanted, by their key and an address.
-    pub(crate) fn candidates_among(
+    pub(crate) fn candidates_matching(
         &mut self,
         links: &[Link],
         count: usize,
@@ -406,14 +406,14 @@ impl Book {
     ) -> Vec<Candidate> {
         self.turns += 1;
         let outbound: Vec<&Link> = links.iter().filter(|link| link.outbound).collect();
-        let mut spread = Spread::default();
-        outbound.iter().for_each(|link| self.count_link(link, &mut spread));
+        let mut spread = ConnectionDiversity::default();
+        outbound.iter().for_each(|link| self.count_connection(link, &mut spread));
         let mut chosen = Vec::new();
-        let mut rows = self.rows(links, now, is_wanted);
+        let mut rows = self.dialable_nodes(links, now, is_wanted);
         while chosen.len() < count && !rows.is_empty() {
-            let best = (0..rows.len()).min_by_key(|at| spread.rank(&rows[*at]));
+            let best = (0..rows.len()).min_by_key(|at| spread.rank_candidate(&rows[*at]));
             let Some(row) = best.map(|best| rows.swap_remove(best)) else { break };
-            spread.count(row.how, row.group, row.introducer);
+            spread.add_connection(row.how, row.group, row.introducer);
             chosen.push(Candidate { key: row.key, addresses: row.addresses });
         }
         chosen
@@ -421,11 +421,11 @@ impl Book {
 
     /// When the next node may be tried again, in ticks; `None`: no node has to wait.
     pub fn next_try(&self, links: &[Link], now: Moment) -> Option<u64> {
-        self.next_try_among(links, now, |_, _| true).map(|at| at.0)
+        self.next_retry_matching(links, now, |_, _| true).map(|at| at.0)
     }
 
     /// [`Book::next_try`] among the nodes that are wanted, by their key and an address.
-    pub(crate) fn next_try_among(
+    pub(crate) fn next_retry_matching(
         &self,
         links: &[Link],
         now: Moment,
@@ -454,20 +454,20 @@ impl Book {
         met.into_iter().take(count).map(|(_, beacon)| beacon.clone()).collect()
     }
 
-    fn count_link(&self, link: &Link, spread: &mut Spread) {
-        let group = Some(Group::of(&link.address));
+    fn count_connection(&self, link: &Link, spread: &mut ConnectionDiversity) {
+        let group = Some(NetworkGroup::from_address(&link.address));
         let known = link.key.and_then(|key| self.get(&key));
         let how = known.map_or(How::Told, Known::how);
-        spread.count(how, group, known.and_then(|known| known.source.teller));
+        spread.add_connection(how, group, known.and_then(|known| known.source.teller));
     }
 
     /// The nodes that can be tried now.
-    fn rows(
+    fn dialable_nodes(
         &self,
         links: &[Link],
         now: Moment,
         is_wanted: impl Fn(Option<&PublicKey>, &SocketAddr) -> bool,
-    ) -> Vec<Row> {
+    ) -> Vec<DialCandidate> {
         let linked: BTreeSet<PublicKey> = links.iter().filter_map(|link| link.key).collect_tree();
         let mut rows = Vec::new();
         for (key, known) in self.nodes() {
@@ -477,16 +477,16 @@ impl Book {
             {
                 let expired = known.beacon.as_ref().is_none_or(|beacon| beacon.is_expired(now.unix));
                 let addresses = known.addresses_to_try();
-                rows.push(Row {
+                rows.push(DialCandidate {
                     key: Some(*key),
                     how: known.how(),
-                    group: addresses.first().map(Group::of),
+                    group: addresses.first().map(NetworkGroup::from_address),
                     introducer: known.source.teller,
                     expired,
                     // Choices alternate between nodes that were reached before and new ones.
                     later: (known.met > 0) == (self.turns.is_multiple_of(2)),
                     failures: known.tries.failures,
-                    chance: chance(self.seed ^ self.turns, key.as_bytes()),
+                    chance: seeded_random(self.seed ^ self.turns, key.as_bytes()),
                     addresses,
                 });
             }
@@ -496,10 +496,10 @@ impl Book {
             let is_linked =
                 place.key.is_some_and(is_shut) || links.iter().any(|link| link.address == *address);
             (!is_linked && place.tries.next <= now.tick() && is_wanted(place.key.as_ref(), address))
-                .then(|| Row {
+                .then(|| DialCandidate {
                     key: None,
                     how: place.how,
-                    group: Some(Group::of(address)),
+                    group: Some(NetworkGroup::from_address(address)),
                     introducer: None,
                     expired: false,
                     later: false,
@@ -512,7 +512,7 @@ impl Book {
     }
 
     /// Whether the peer that passed on a beacon has quota for another beacon.
-    fn has_capacity(&self, source: &Source) -> bool {
+    fn source_has_quota(&self, source: &Source) -> bool {
         let Some(introducer) = source.teller else { return true };
         let introduced =
             self.heard.values().filter(|known| known.source.teller == Some(introducer));
@@ -522,17 +522,17 @@ impl Book {
     /// Evicts an unverified node of this discovery method if there are too many. Candidates are those found by the
     /// fewest methods, then those in the largest network, then those with the most failures. A random choice among
     /// these keeps attackers from predicting it.
-    fn thin_heard(&mut self, how: How) {
+    fn evict_excess_unverified(&mut self, how: How) {
         let of_this: Vec<(&PublicKey, &Known)> =
             self.heard.iter().filter(|(_, known)| known.source.how == how).collect();
         if of_this.len() <= BOOK_HEARD_MAX {
             return;
         }
-        let sizes = sizes(of_this.iter().map(|(_, known)| known.group()));
+        let sizes = count_by_network(of_this.iter().map(|(_, known)| known.network_group()));
         let worst = of_this.iter().max_by_key(|(key, known)| {
-            let chance = chance(self.seed, key.as_bytes());
+            let chance = seeded_random(self.seed, key.as_bytes());
             let one = std::cmp::Reverse(known.hows.len());
-            (one, sizes.get(&known.group()), known.tries.failures, chance)
+            (one, sizes.get(&known.network_group()), known.tries.failures, chance)
         });
         let worst = worst.map(|(key, _)| **key);
         worst.and_then(|worst| self.heard.remove(&worst));
@@ -540,14 +540,14 @@ impl Book {
 
     /// Evicts a node that was reached if there are too many: the one of the largest network that was reached longest
     /// ago.
-    fn thin_met(&mut self, newest: &PublicKey) {
+    fn evict_excess_reached(&mut self, newest: &PublicKey) {
         if self.met.len() <= BOOK_MET_MAX {
             return;
         }
-        let sizes = sizes(self.met.values().map(Known::group));
+        let sizes = count_by_network(self.met.values().map(Known::network_group));
         let others = self.met.iter().filter(|(key, _)| *key != newest);
         let worst = others
-            .max_by_key(|(_, known)| (sizes.get(&known.group()), std::cmp::Reverse(known.met)));
+            .max_by_key(|(_, known)| (sizes.get(&known.network_group()), std::cmp::Reverse(known.met)));
         let worst = worst.map(|(key, _)| *key);
         worst.and_then(|worst| self.met.remove(&worst));
     }
@@ -615,14 +615,14 @@ impl Known {
         self.hints.first().or_else(|| self.beacon.as_ref()?.addresses().first())
     }
 
-    fn group(&self) -> Option<Group> {
+    fn network_group(&self) -> Option<NetworkGroup> {
         let seen = self.hints.first();
         let signed = self.beacon.as_ref().and_then(|beacon| beacon.addresses().first());
         let first = if self.met > 0 { seen.or(signed) } else { signed.or(seen) };
-        first.map(Group::of)
+        first.map(NetworkGroup::from_address)
     }
 
-    fn note(&mut self, address: SocketAddr) {
+    fn record_address(&mut self, address: SocketAddr) {
         self.hints.retain(|hint| *hint != address);
         self.hints.insert(0, address);
         self.hints.truncate(BOOK_HINTS_MAX);
@@ -630,7 +630,7 @@ impl Known {
 
     /// Replaces the beacon by a newer one. New addresses reset the failures. A beacon dated too far ahead, by a clock
     /// that was wrong once, does not outrank a valid one.
-    fn renew(&mut self, beacon: &Beacon, now: u64) -> BeaconOutcome {
+    fn update_beacon(&mut self, beacon: &Beacon, now: u64) -> BeaconOutcome {
         let rank = |beacon: &Beacon| (beacon.check_time(now).is_ok(), beacon.expires());
         match &self.beacon {
             Some(held) if rank(held) >= rank(beacon) => BeaconOutcome::Known,
@@ -646,14 +646,14 @@ impl Known {
     }
 }
 
-impl Tries {
+impl DialAttempts {
     fn reset(&mut self) {
-        *self = Tries { failures: 0, next: Tick::START, since: Tick::START, ..*self };
+        *self = DialAttempts { failures: 0, next: Tick::START, since: Tick::START, ..*self };
     }
 
     /// Doubles the pause after each failure, with a random jitter. For a needed node the pause stays a small share of the
     /// outage.
-    fn fail(&mut self, seed: u64, salt: &[u8], now: Moment) {
+    fn record_failure(&mut self, seed: u64, salt: &[u8], now: Moment) {
         if self.failures == 0 {
             self.since = now.tick();
         }
@@ -664,28 +664,28 @@ impl Tries {
             let share = now.tick().since(self.since) / NEEDED_RETRY_SHARE;
             pause = pause.min(share.max(NEEDED_RETRY_MIN));
         }
-        let jitter = chance(seed ^ u64::from(self.failures), salt) % millis(pause / 2);
+        let jitter = seeded_random(seed ^ u64::from(self.failures), salt) % millis(pause / 2);
         self.next = now.tick() + pause - pause / 4 + Duration::from_millis(jitter);
     }
 
     /// Moves the end of a long pause to a moment that follows from the clock and both keys. Two nodes behind routers meet
     /// only if they call at the same time (N9). The periods are powers of two, so a longer period's moments are shared.
-    fn align(&mut self, me: &PublicKey, peer: &PublicKey, now: Moment) {
+    fn align_retry_with_peer(&mut self, me: &PublicKey, peer: &PublicKey, now: Moment) {
         let pause = self.next.since(now.tick()).as_secs();
         if pause >= SHARED_MOMENTS_FROM.as_secs() {
             let period = 1 << pause.ilog2();
             let pair = [me.min(peer).as_bytes().as_slice(), me.max(peer).as_bytes()].concat();
-            let passed = now.unix.wrapping_add(chance(0, &pair)) % period;
+            let passed = now.unix.wrapping_add(seeded_random(0, &pair)) % period;
             self.next = now.tick() + Duration::from_secs(period - passed);
         }
     }
 }
 
 /// A node that can be tried.
-struct Row {
+struct DialCandidate {
     key: Option<PublicKey>,
     how: How,
-    group: Option<Group>,
+    group: Option<NetworkGroup>,
     introducer: Option<PublicKey>,
     expired: bool,
     later: bool,
@@ -696,14 +696,14 @@ struct Row {
 
 /// Counts connections by discovery method, network and source.
 #[derive(Default)]
-struct Spread {
+struct ConnectionDiversity {
     hows: BTreeMap<How, usize>,
-    groups: BTreeMap<Option<Group>, usize>,
+    groups: BTreeMap<Option<NetworkGroup>, usize>,
     introducers: BTreeMap<Option<PublicKey>, usize>,
 }
 
-impl Spread {
-    fn count(&mut self, how: How, group: Option<Group>, introducer: Option<PublicKey>) {
+impl ConnectionDiversity {
+    fn add_connection(&mut self, how: How, group: Option<NetworkGroup>, introducer: Option<PublicKey>) {
         *self.hows.entry(how).or_default() += 1;
         *self.groups.entry(group).or_default() += 1;
         if introducer.is_some() {
@@ -712,7 +712,7 @@ impl Spread {
     }
 
     /// The rank of a node, best first.
-    fn rank(&self, row: &Row) -> impl Ord + use<> {
+    fn rank_candidate(&self, row: &DialCandidate) -> impl Ord + use<> {
         let hows = self.hows.get(&row.how).copied().unwrap_or(0);
         let groups = self.groups.get(&row.group).copied().unwrap_or(0);
         let introducers = self.introducers.get(&row.introducer).copied().unwrap_or(0);
@@ -720,14 +720,14 @@ impl Spread {
     }
 }
 
-fn sizes(groups: impl Iterator<Item = Option<Group>>) -> BTreeMap<Option<Group>, usize> {
+fn count_by_network(groups: impl Iterator<Item = Option<NetworkGroup>>) -> BTreeMap<Option<NetworkGroup>, usize> {
     let mut sizes = BTreeMap::new();
     groups.for_each(|group| *sizes.entry(group).or_default() += 1);
     sizes
 }
 
 /// A pseudorandom number that cannot be predicted without the seed.
-fn chance(seed: u64, salt: &[u8]) -> u64 {
+fn seeded_random(seed: u64, salt: &[u8]) -> u64 {
     let digest = Id::hash(&[b"djdns/book/", &seed.to_be_bytes(), salt]);
     let (first, _) = digest.as_bytes().split_first_chunk::<8>().unwrap_or((&[0; 8], &[]));
     u64::from_be_bytes(*first)

@@ -14,12 +14,12 @@ use super::{
     delta_codec::statement_id,
     error::SyncError,
     fork_search,
-    future_seals::hold,
+    future_seals::hold_back_seals,
     message::{CertificatesRequest, Request, StatementsRequest},
     peer_manager::PeerManager,
-    peer_state::{PeerState, is_due},
+    peer_state::{PeerState, is_seal_due},
     seal_delta,
-    seals::{check, kind_of, listed, read_seals},
+    seals::{check_next_seal, statement_kind, listed_statement_ids, read_seals},
     want_list::WantList,
 };
 use crate::{
@@ -35,13 +35,13 @@ use crate::{
 /// The catch-up of one page.
 #[derive(Default)]
 pub(crate) struct CatchUp {
-    batch: Option<Batch>,
+    batch: Option<SealBatch>,
     /// Peers that still owe the seals above a height, and were so late that another peer was asked.
     overtaken: BTreeMap<PublicKey, u64>,
 }
 
 /// The result of [`CatchUp::step`].
-pub(crate) enum Step {
+pub(crate) enum CatchUpStep {
     /// It waits for an answer, or there is nothing to fetch.
     Wait,
     /// It applied a seal that this peer gave.
@@ -51,7 +51,7 @@ pub(crate) enum Step {
 }
 
 /// Consecutive seals from one peer, requested or being applied.
-struct Batch {
+struct SealBatch {
     peer: PublicKey,
     /// The height above which they were requested.
     above: u64,
@@ -72,9 +72,9 @@ struct Batch {
     peers_without: BTreeSet<PublicKey>,
 }
 
-impl Batch {
-    fn new(peer: PublicKey, above: u64, late_at: Tick) -> Batch {
-        Batch {
+impl SealBatch {
+    fn new(peer: PublicKey, above: u64, late_at: Tick) -> SealBatch {
+        SealBatch {
             peer,
             above,
             is_asked: true,
@@ -89,7 +89,7 @@ impl Batch {
     }
 
     /// Whether it waits for the answer of this peer.
-    fn awaits(&self, peer: &PublicKey, above: CertificatesRequest) -> bool {
+    fn awaits_response(&self, peer: &PublicKey, above: CertificatesRequest) -> bool {
         self.is_asked && self.peer == *peer && self.above == above.height
     }
 
@@ -104,7 +104,7 @@ impl Batch {
     }
 
     /// Adds the missing statements that came with the seals.
-    fn add_attached(&mut self) -> Result<(), String> {
+    fn add_attached_statements(&mut self) -> Result<(), String> {
         let lacking: Vec<Id> = self.lacking.keys().copied().collect();
         for id in lacking {
             let Some(bytes) = self.attached.remove(&id) else { continue };
@@ -118,7 +118,7 @@ impl Batch {
     ///
     /// # Errors
     /// The sender of the seal itself sent such an operation.
-    fn check_covered(&mut self, record: &SealRecord, replica: &dyn Replica) -> Result<(), String> {
+    fn check_unsigned_operations(&mut self, record: &SealRecord, replica: &dyn Replica) -> Result<(), String> {
         let has_covered = || self.received.values().any(|(statement, _)| statement.is_covered());
         if !self.lacking.is_empty() || !has_covered() {
             return Ok(());
@@ -155,14 +155,14 @@ impl Batch {
         replica: &dyn Replica,
     ) -> Result<(), String> {
         self.checked = Some(record.seal.id());
-        self.lacking = listed(&record.contents)
+        self.lacking = listed_statement_ids(&record.contents)
             .filter(|id| replica.stored(page, id).is_none())
             .map(|id| (*id, None))
             .collect_tree();
         self.received.clear();
         self.peers_without.clear();
 
-        self.add_attached()
+        self.add_attached_statements()
     }
 }
 
@@ -172,7 +172,7 @@ impl CatchUp {
     }
 
     /// The number of statements that have arrived for the next seal.
-    pub(crate) fn received_statements(&self) -> usize {
+    pub(crate) fn received_statement_count(&self) -> usize {
         self.batch.as_ref().map_or(0, |batch| batch.received.len())
     }
 
@@ -181,7 +181,7 @@ impl CatchUp {
         self.batch = None;
     }
 
-    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_peer_left(&mut self, peer: &PublicKey) {
         self.overtaken.remove(peer);
     }
 
@@ -193,40 +193,40 @@ impl CatchUp {
         want_list: &mut WantList,
         manager: &mut PeerManager,
         replica: &dyn Replica,
-    ) -> Step {
+    ) -> CatchUpStep {
         if let Some(batch) = &self.batch {
             if !batch.is_asked {
-                return self.apply_next(held, page, want_list, manager, replica);
+                return self.apply_next_seal(held, page, want_list, manager, replica);
             }
             if batch.late_at > manager.now.tick() {
-                page.wake(batch.late_at);
-                return Step::Wait;
+                page.schedule_wakeup(batch.late_at);
+                return CatchUpStep::Wait;
             }
         }
 
         let is_late = self.batch.is_some();
-        self.ask_seals(held, is_late, page, manager)
+        self.request_seals(held, is_late, page, manager)
     }
 
     /// Asks a peer for the next seals. `is_late` means that another peer was asked before, and its response is late.
-    fn ask_seals(
+    fn request_seals(
         &mut self,
         held: &LocalPage,
         is_late: bool,
         page: &mut PageContext,
         manager: &mut PeerManager,
-    ) -> Step {
-        let Some(ours) = page.standing() else { return Step::Wait };
+    ) -> CatchUpStep {
+        let Some(ours) = page.local_standing() else { return CatchUpStep::Wait };
         let now = manager.now.tick();
         let unix = manager.now.unix;
         let is_ahead = |state: &PeerState| {
             state.standing.height > ours.height
-                && !state.is_early(unix)
+                && !state.has_future_seal(unix)
                 && state.avoided_until <= now
         };
-        let mut peers = page.available(now, is_ahead);
+        let mut peers = page.available_peers(now, is_ahead);
         if is_late {
-            let late = manager.late();
+            let late = manager.late_peers();
             peers.retain(|peer| !late.contains_key(peer) && !self.overtaken.contains_key(peer));
         }
 
@@ -237,23 +237,23 @@ impl CatchUp {
         if peers.iter().any(may_have_seals) {
             peers.retain(may_have_seals);
         }
-        let Some(peer) = manager.best(peers) else { return Step::Wait };
-        let Some(state) = page.peers.get(&peer) else { return Step::Wait };
+        let Some(peer) = manager.choose_best_peer(peers) else { return CatchUpStep::Wait };
+        let Some(state) = page.peers.get(&peer) else { return CatchUpStep::Wait };
 
         let behind = state.standing.height - ours.height;
         let has_no_seals = state.no_seals == Some(ours.height);
         if !is_late && (behind > SEALS_REPLAYED_MAX as u64 || has_no_seals) {
-            return Step::TooFar;
+            return CatchUpStep::TooFar;
         }
 
-        let next = seal_delta::request(&held.governance);
+        let next = seal_delta::build_request(&held.governance);
         let late_at = manager.late_at(&peer);
-        if page.ask(&peer, Request::Seals(next), manager) {
-            let before = self.batch.replace(Batch::new(peer, ours.height, late_at));
+        if page.send_request(&peer, Request::Seals(next), manager) {
+            let before = self.batch.replace(SealBatch::new(peer, ours.height, late_at));
             self.overtaken.extend(before.map(|batch| (batch.peer, batch.above)));
-            page.wake(late_at);
+            page.schedule_wakeup(late_at);
         }
-        Step::Wait
+        CatchUpStep::Wait
     }
 
     /// Handles a response with the next seals. Returns them if they were requested as evidence of a fork instead (T4).
@@ -268,25 +268,25 @@ impl CatchUp {
     ) -> Option<Vec<Rdata>> {
         // The first response counts. Every response with a very large seal is late, so waiting for the newest request never ends.
         if items.as_ref().is_some_and(|items| !items.is_empty())
-            && let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits(&batch.peer, above))
+            && let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits_response(&batch.peer, above))
             && self.overtaken.remove(peer).is_some()
         {
             self.overtaken.insert(std::mem::replace(&mut batch.peer, *peer), batch.above);
         }
 
-        let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits(peer, above)) else {
+        let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits_response(peer, above)) else {
             let is_overtaken = self.overtaken.remove(peer).is_some();
-            let is_evidence = page.standing().is_some_and(|ours| above.height < ours.height);
+            let is_evidence = page.local_standing().is_some_and(|ours| above.height < ours.height);
             if items.is_none() && (is_overtaken || is_evidence) {
-                page.timed_out(peer, manager);
+                page.on_peer_timeout(peer, manager);
             }
             return if is_evidence && !is_overtaken { items } else { None };
         };
         let Some(items) = items else {
             // The response of an overtaken peer may still be arriving.
             let owing = self.overtaken.extract_if(.., |_, height| *height == above.height).next();
-            self.batch = owing.map(|(owing, height)| Batch::new(owing, height, manager.now.tick()));
-            page.timed_out(peer, manager);
+            self.batch = owing.map(|(owing, height)| SealBatch::new(owing, height, manager.now.tick()));
+            page.on_peer_timeout(peer, manager);
             return None;
         };
 
@@ -300,7 +300,7 @@ impl CatchUp {
         }
 
         let (attached, records): (Vec<Rdata>, Vec<Rdata>) =
-            items.into_iter().partition(|item| kind_of(&item.0).is_some());
+            items.into_iter().partition(|item| statement_kind(&item.0).is_some());
         match read_seals(&page.id, above.height, &records) {
             Ok(records) => {
                 batch.is_asked = false;
@@ -310,28 +310,28 @@ impl CatchUp {
             }
             Err(what) => {
                 self.batch = None;
-                manager.lied(peer, what);
+                manager.ban_for_false_data(peer, what);
             }
         }
         None
     }
 
     /// Ends a request whose response is no longer needed, because the page has moved on since.
-    pub(crate) fn on_outdated(&mut self, peer: &PublicKey, above: CertificatesRequest) {
-        self.batch.take_if(|batch| batch.awaits(peer, above));
+    pub(crate) fn on_outdated_response(&mut self, peer: &PublicKey, above: CertificatesRequest) {
+        self.batch.take_if(|batch| batch.awaits_response(peer, above));
         self.overtaken.remove(peer);
     }
 
     /// Checks and applies the next seal, once all statements that it lists are here.
-    fn apply_next(
+    fn apply_next_seal(
         &mut self,
         held: &LocalPage,
         page: &mut PageContext,
         want_list: &mut WantList,
         manager: &mut PeerManager,
         replica: &dyn Replica,
-    ) -> Step {
-        let Some(batch) = &mut self.batch else { return Step::Wait };
+    ) -> CatchUpStep {
+        let Some(batch) = &mut self.batch else { return CatchUpStep::Wait };
         let height = held.governance.page().height();
         let newest = held.governance.page().seal();
         while batch.records.front().is_some_and(|record| record.seal.height <= height) {
@@ -339,8 +339,8 @@ impl CatchUp {
         }
         let Some(record) = batch.records.front().cloned() else {
             self.batch = None;
-            page.wake(manager.now.tick());
-            return Step::Wait;
+            page.schedule_wakeup(manager.now.tick());
+            return CatchUpStep::Wait;
         };
         let peer = batch.peer;
         let seal = record.seal.id();
@@ -349,48 +349,48 @@ impl CatchUp {
         if record.seal.height != height + 1 || record.seal.previous != newest {
             self.batch = None;
             if record.seal.height == height + 1 {
-                fork_search::ask_evidence(&peer, height, seal, page, manager);
+                fork_search::request_evidence(&peer, height, seal, page, manager);
             }
-            page.back_off(&peer, manager);
-            return Step::Wait;
+            page.back_off_peer(&peer, manager);
+            return CatchUpStep::Wait;
         }
         if !held.forks.allow(record.seal.height, &seal) {
             self.batch = None;
             let why = SyncError::DecidedAgainst { height: record.seal.height }.to_string();
-            fork_search::avoid(&peer, &why, page, manager);
+            fork_search::back_off_forked_peer(&peer, &why, page, manager);
             // Another peer may have the seal that was chosen.
-            page.wake(manager.now.tick());
-            return Step::Wait;
+            page.schedule_wakeup(manager.now.tick());
+            return CatchUpStep::Wait;
         }
 
         // Its certificate is checked once, before any statement is requested.
         if batch.checked != Some(seal) {
-            if let Err(why) = check(&record, &held.governance) {
+            if let Err(why) = check_next_seal(&record, &held.governance) {
                 self.batch = None;
-                manager.lied(&peer, format!("the seal at height {}: {why}", height + 1));
-                return Step::Wait;
+                manager.ban_for_false_data(&peer, format!("the seal at height {}: {why}", height + 1));
+                return CatchUpStep::Wait;
             }
-            if !is_due(record.seal.time, manager.now.unix) {
+            if !is_seal_due(record.seal.time, manager.now.unix) {
                 let records = std::mem::take(&mut batch.records);
                 self.batch = None;
-                hold(&peer, &records, page, want_list, manager, replica);
-                return Step::Wait;
+                hold_back_seals(&peer, &records, page, want_list, manager, replica);
+                return CatchUpStep::Wait;
             }
             if let Err(why) = batch.begin_seal(&record, &page.id, replica) {
                 self.batch = None;
-                manager.lied(&peer, why);
-                return Step::Wait;
+                manager.ban_for_false_data(&peer, why);
+                return CatchUpStep::Wait;
             }
         }
 
-        if let Err(why) = batch.check_covered(&record, replica) {
+        if let Err(why) = batch.check_unsigned_operations(&record, replica) {
             self.batch = None;
-            manager.lied(&peer, why);
-            return Step::Wait;
+            manager.ban_for_false_data(&peer, why);
+            return CatchUpStep::Wait;
         }
         if !batch.lacking.is_empty() {
-            self.ask_lacking(&record, page, manager);
-            return Step::Wait;
+            self.request_missing_statements(&record, page, manager);
+            return CatchUpStep::Wait;
         }
 
         let received = std::mem::take(&mut batch.received).into_values();
@@ -400,21 +400,21 @@ impl CatchUp {
 
         match replica.follow(&page.id, &peer, vec![sealed]) {
             Ok(_) => {
-                want_list.remove(listed(&record.contents));
-                page.reward(&peer, manager);
-                manager.gave_news(&peer);
-                Step::Applied(peer)
+                want_list.remove(listed_statement_ids(&record.contents));
+                page.reward_peer(&peer, manager);
+                manager.record_news_from(&peer);
+                CatchUpStep::Applied(peer)
             }
             Err(refused) => {
                 self.batch = None;
-                page.refused(&peer, refused, manager);
-                Step::Wait
+                page.on_peer_data_refused(&peer, refused, manager);
+                CatchUpStep::Wait
             }
         }
     }
 
     /// Requests the statements that the seal lists and that are missing, in parts from all peers that have the seal.
-    fn ask_lacking(
+    fn request_missing_statements(
         &mut self,
         record: &SealRecord,
         page: &mut PageContext,
@@ -426,8 +426,8 @@ impl CatchUp {
 
         loop {
             let now = manager.now.tick();
-            if let Some(at) = page.blocked_until(now) {
-                return page.wake(at);
+            if let Some(at) = page.rate_limited_until(now) {
+                return page.schedule_wakeup(at);
             }
 
             let ids_max =
@@ -443,7 +443,7 @@ impl CatchUp {
             if ids.is_empty() {
                 let late_at = batch.lacking.values().flatten().map(|(_, late_at)| *late_at).min();
                 if let Some(at) = late_at {
-                    page.wake(at);
+                    page.schedule_wakeup(at);
                 }
                 return;
             }
@@ -451,34 +451,34 @@ impl CatchUp {
             let mut excluded = batch.peers_without.clone();
             let is_retry = ids.iter().any(|id| batch.lacking.get(id).is_some_and(Option::is_some));
             if is_retry {
-                excluded.extend(manager.late().into_keys());
+                excluded.extend(manager.late_peers().into_keys());
             }
-            let mut peers = page.available(now, |state| state.standing.height >= height);
+            let mut peers = page.available_peers(now, |state| state.standing.height >= height);
             peers.retain(|peer| !excluded.contains(peer));
 
-            let Some(peer) = manager.best(peers.iter().copied()) else {
+            let Some(peer) = manager.choose_best_peer(peers.iter().copied()) else {
                 let is_waiting = batch.lacking.values().any(Option::is_some)
                     || page.peers.values().any(|state| state.wait.is_some());
                 // No peer has them. Nodes that have the state do not need them, so the state is fetched instead.
                 if peers.is_empty() && !is_waiting {
                     let source = batch.peer;
                     self.batch = None;
-                    if let Some(ours) = page.standing()
+                    if let Some(ours) = page.local_standing()
                         && let Some(state) = page.peers.get_mut(&source)
                     {
                         state.no_seals = Some(ours.height);
                     }
-                    page.back_off(&source, manager);
+                    page.back_off_peer(&source, manager);
                 }
-                return page.wake(now + Duration::from_secs(1));
+                return page.schedule_wakeup(now + Duration::from_secs(1));
             };
 
             let request = Request::Statements(StatementsRequest {
                 page: page.id,
                 ids: [for_seal, &ids].concat(),
             });
-            if !page.ask(&peer, request, manager) {
-                return page.wake(now + Duration::from_secs(1));
+            if !page.send_request(&peer, request, manager) {
+                return page.schedule_wakeup(now + Duration::from_secs(1));
             }
 
             let late_at = manager.late_at(&peer);
@@ -509,7 +509,7 @@ impl CatchUp {
 
         for (id, bytes) in sealed {
             if let Err(why) = batch.add_statement(id, &bytes, *peer) {
-                manager.lied(peer, why);
+                manager.ban_for_false_data(peer, why);
                 break;
             }
         }

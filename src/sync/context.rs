@@ -11,9 +11,9 @@ use super::{
     ladder::{HeadsRequest, LadderRequest},
     message::{CertificatesRequest, Request, Standing},
     page_lookup::PageLookup,
-    page_rate::PageRate,
-    peer_manager::{Asked, Form, PeerManager},
-    peer_state::{FutureSeal, LocalState, PeerState, is_due},
+    page_rate::PageRateLimiter,
+    peer_manager::{OpenRequest, RequestEncoding, PeerManager},
+    peer_state::{FutureSeal, LocalPageState, PeerState, is_seal_due},
 };
 use crate::{
     governance::known_seal::KnownSeal, id::Id, key::PublicKey, limits::*, time::Tick,
@@ -27,12 +27,12 @@ pub(crate) struct PageContext {
     /// Whether the page names this node, so that the person's size limit does not stop it (N8).
     pub is_sealed_here: bool,
     /// None while the page is not held.
-    pub local: Option<LocalState>,
+    pub local: Option<LocalPageState>,
     /// Why the page is wanted, while it is not held.
     pub lookup: Option<PageLookup>,
     /// The seal from which the page has to be proved, while it is not held whole (T9).
     pub known_seal: Option<KnownSeal>,
-    pub ladder: LadderTerms,
+    pub ladder: LadderRequestParams,
     /// Connected peers that hold the page.
     pub peers: BTreeMap<PublicKey, PeerState>,
     /// When the page is looked at again without any event.
@@ -44,14 +44,14 @@ pub(crate) struct PageContext {
     /// Until when a peer may have to wait for one response after another (N6).
     pub wait_series_until: Option<Tick>,
     /// None: the rate is not limited (N8).
-    rate_limiter: Option<PageRate>,
+    rate_limiter: Option<PageRateLimiter>,
     /// Whether requests to all peers are paused because of a problem on this machine, such as a full disk.
     is_paused_here: bool,
 }
 
 /// What a request for the page's ladder depends on (N20).
 #[derive(Default)]
-pub(crate) struct LadderTerms {
+pub(crate) struct LadderRequestParams {
     /// Whether this node has seats that the ladder may repeat.
     pub has_seats: bool,
     /// The height from which the seal of the light copy is proved.
@@ -69,7 +69,7 @@ impl PageContext {
             local: None,
             lookup: None,
             known_seal: None,
-            ladder: LadderTerms::default(),
+            ladder: LadderRequestParams::default(),
             peers: BTreeMap::new(),
             look_at: Tick::START,
             rounds_opened: None,
@@ -81,12 +81,12 @@ impl PageContext {
     }
 
     /// This node's standing; none while the page is not held.
-    pub(crate) fn standing(&self) -> Option<Standing> {
+    pub(crate) fn local_standing(&self) -> Option<Standing> {
         self.local.as_ref().map(|local| local.standing)
     }
 
     /// Looks at the page again at this time at the latest.
-    pub(crate) fn wake(&mut self, at: Tick) {
+    pub(crate) fn schedule_wakeup(&mut self, at: Tick) {
         self.look_at = self.look_at.min(at);
     }
 
@@ -108,23 +108,23 @@ impl PageContext {
     }
 
     /// Asks a few peers for their standing, first the peers that are known to hold the page.
-    pub(crate) fn ask_standings(&mut self, manager: &mut PeerManager) {
+    pub(crate) fn request_standings(&mut self, manager: &mut PeerManager) {
         let mut known: Vec<PublicKey> = manager.peers.keys().copied().collect();
         known.order_by_key(|key| !self.peers.contains_key(key));
         for peer in known.into_iter().take(STANDINGS_ASKED_MAX) {
-            self.ask(&peer, Request::Standings(vec![self.id]), manager);
+            self.send_request(&peer, Request::Standings(vec![self.id]), manager);
         }
     }
 
     /// Sends a request, if the peer and the page's rate have capacity for it. Returns whether it was sent.
-    pub(crate) fn ask(&mut self, peer: &PublicKey, request: Request, manager: &mut PeerManager) -> bool {
-        let Request::Chain(above) = request else { return self.send(peer, request, None, manager) };
+    pub(crate) fn send_request(&mut self, peer: &PublicKey, request: Request, manager: &mut PeerManager) -> bool {
+        let Request::Chain(above) = request else { return self.send_rate_limited(peer, request, None, manager) };
 
         if self.ladder.is_busy {
             return false;
         }
         if !manager.serves_ladder_parts(peer) {
-            return self.send(peer, request, None, manager);
+            return self.send_rate_limited(peer, request, None, manager);
         }
 
         let through = match above.height {
@@ -137,123 +137,123 @@ impl PageContext {
             through: through.into_iter().collect(),
             has_seats: self.ladder.has_seats,
         });
-        self.send(peer, request, Some((Form::Heads, heads.encode())), manager)
+        self.send_rate_limited(peer, request, Some((RequestEncoding::Heads, heads.encode())), manager)
     }
 
-    /// [`PageContext::ask`] for the next parts of a ladder.
-    pub(crate) fn ask_parts(
+    /// [`PageContext::send_request`] for the next parts of a ladder.
+    pub(crate) fn request_ladder_parts(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,
-        form: Form,
+        form: RequestEncoding,
         bytes: Vec<u8>,
         manager: &mut PeerManager,
     ) -> bool {
-        self.send(peer, Request::Chain(above), Some((form, bytes)), manager)
+        self.send_rate_limited(peer, Request::Chain(above), Some((form, bytes)), manager)
     }
 
     /// `instead` is sent in place of the request's own encoding.
-    fn send(
+    fn send_rate_limited(
         &mut self,
         peer: &PublicKey,
         request: Request,
-        instead: Option<(Form, Vec<u8>)>,
+        instead: Option<(RequestEncoding, Vec<u8>)>,
         manager: &mut PeerManager,
     ) -> bool {
-        let (form, bytes) = instead.unwrap_or_else(|| (Form::Plain, request.encode()));
+        let (form, bytes) = instead.unwrap_or_else(|| (RequestEncoding::Plain, request.encode()));
         let limit = self.bytes_max().map_or(usize::MAX, |max| max.try_into().unwrap_or(usize::MAX));
         let bytes_max = match form {
-            Form::Parts(_) => ANSWER_BYTES_MAX,
+            RequestEncoding::Parts(_) => ANSWER_BYTES_MAX,
             _ => request.answer_bytes_max().min(limit.max(ANSWER_BYTES_MAX)),
         };
-        if let Some(at) = self.blocked_until(manager.now.tick()) {
-            self.wake(at);
+        if let Some(at) = self.rate_limited_until(manager.now.tick()) {
+            self.schedule_wakeup(at);
             return false;
         }
 
-        let likely = self.rate_limiter.map_or(0, |limiter| limiter.likely(&request));
-        let Some(ask) = manager.ask_in_form(peer, request, form, bytes, bytes_max) else {
+        let likely = self.rate_limiter.map_or(0, |limiter| limiter.estimate_wire_bytes(&request));
+        let Some(ask) = manager.send_encoded_request(peer, request, form, bytes, bytes_max) else {
             return false;
         };
-        manager.count(ask, likely);
-        self.rate_limiter.iter_mut().for_each(|limiter| limiter.take(likely));
+        manager.record_expected_bytes(ask, likely);
+        self.rate_limiter.iter_mut().for_each(|limiter| limiter.reserve_bytes(likely));
         true
     }
 
     /// When the rate limit allows the next request; none: now.
-    pub(crate) fn blocked_until(&mut self, now: Tick) -> Option<Tick> {
+    pub(crate) fn rate_limited_until(&mut self, now: Tick) -> Option<Tick> {
         let rate = self.policy.bytes_per_second_max;
         if self.rate_limiter.map(|limiter| limiter.rate()) != rate.map(|rate| rate.max(1)) {
-            self.rate_limiter = rate.map(|rate| PageRate::new(rate, now));
+            self.rate_limiter = rate.map(|rate| PageRateLimiter::new(rate, now));
         }
-        self.rate_limiter.as_mut()?.opens_at(now)
+        self.rate_limiter.as_mut()?.next_allowed_at(now)
     }
 
     /// [`PageContext::rows_max`] for parts of the state that show this many bytes each.
     pub(crate) fn parts_max(&self, bytes: u32) -> usize {
-        let bytes = self.rate_limiter.map_or(1, |limiter| limiter.travelling(bytes.into()));
+        let bytes = self.rate_limiter.map_or(1, |limiter| limiter.estimate_compressed_bytes(bytes.into()));
         self.rows_max(bytes, PARTS_ASKED_MAX)
     }
 
     /// Rows of this many bytes that one request may ask for: at least one, at most `most`.
     pub(crate) fn rows_max(&self, bytes: u64, most: usize) -> usize {
-        let rows = self.rate_limiter.map(|limiter| limiter.rows(bytes));
+        let rows = self.rate_limiter.map(|limiter| limiter.rows_per_request(bytes));
         rows.map_or(most, |rows| rows.clamp(1, most as u64) as usize)
     }
 
     /// Bytes that one part of the state may have. With a limited rate they are limited to one step, so that
     /// answers leave bandwidth for other traffic on the line.
     pub(crate) fn part_bytes_max(&self) -> u32 {
-        let bytes = self.rate_limiter.map(|limiter| u32::try_from(limiter.shown_in_a_step()));
+        let bytes = self.rate_limiter.map(|limiter| u32::try_from(limiter.uncompressed_bytes_per_step()));
         let bytes = bytes.map(|bytes| bytes.unwrap_or(u32::MAX));
         bytes.map_or(PIECE_BYTES_MAX, |bytes| bytes.clamp(PART_BYTES_SLOW_MIN, PIECE_BYTES_MAX))
     }
 
     /// Corrects the rate limit by the bytes that an answer really had, and ends the peer's series of timeouts.
-    pub(crate) fn on_answer(&mut self, asked: &Asked, bytes: usize) {
-        self.peers.get_mut(&asked.peer).into_iter().for_each(PeerState::answered);
+    pub(crate) fn on_response(&mut self, asked: &OpenRequest, bytes: usize) {
+        self.peers.get_mut(&asked.peer).into_iter().for_each(PeerState::on_response);
         if let Some(limiter) = &mut self.rate_limiter {
-            limiter.settle(&asked.request, asked.counted, bytes as u64);
+            limiter.record_actual_bytes(&asked.request, asked.counted, bytes as u64);
         }
     }
 
     /// Leaves a peer alone after a useless answer, for longer each time.
-    pub(crate) fn back_off(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
+    pub(crate) fn back_off_peer(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
         let until = self.peers.get_mut(peer).map(|state| state.back_off(manager));
-        until.into_iter().for_each(|at| self.wake(at));
+        until.into_iter().for_each(|at| self.schedule_wakeup(at));
     }
 
     /// Leaves a peer alone for this long.
     pub(crate) fn pause_peer(&mut self, peer: &PublicKey, pause: Duration, manager: &mut PeerManager) {
-        let until = manager.after(pause);
+        let until = manager.jittered_deadline(pause);
         self.peers.get_mut(peer).into_iter().for_each(|state| state.not_before = until);
-        self.wake(until);
+        self.schedule_wakeup(until);
     }
 
     /// Leaves a peer alone after a timeout, for longer each time.
-    pub(crate) fn timed_out(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
-        let until = self.peers.get_mut(peer).map(|state| state.timed_out(manager));
-        until.into_iter().for_each(|at| self.wake(at));
+    pub(crate) fn on_peer_timeout(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
+        let until = self.peers.get_mut(peer).map(|state| state.on_timeout(manager));
+        until.into_iter().for_each(|at| self.schedule_wakeup(at));
     }
 
     /// Credits a peer with a useful answer.
-    pub(crate) fn reward(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
+    pub(crate) fn reward_peer(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
         manager.reward(peer);
-        self.peers.get_mut(peer).into_iter().for_each(PeerState::rewarded);
+        self.peers.get_mut(peer).into_iter().for_each(PeerState::on_useful_response);
 
         // The waits for this response have served their purpose (N6).
         for state in self.peers.values_mut() {
-            state.wait.take_if(|wait| manager.asked(wait.ask).is_none());
+            state.wait.take_if(|wait| manager.open_request(wait.ask).is_none());
         }
 
         // The answer was stored, so that problem is over.
         if std::mem::take(&mut self.is_paused_here) {
-            self.peers.values_mut().for_each(PeerState::rewarded);
+            self.peers.values_mut().for_each(PeerState::on_useful_response);
         }
     }
 
     /// Peers that fit and can be asked now. Peers that fit and are left alone wake the page when that ends.
-    pub(crate) fn available(&mut self, now: Tick, fits: impl Fn(&PeerState) -> bool) -> Vec<PublicKey> {
+    pub(crate) fn available_peers(&mut self, now: Tick, fits: impl Fn(&PeerState) -> bool) -> Vec<PublicKey> {
         let mut available = Vec::new();
         let mut next = Tick::NEVER;
         for (peer, state) in self.peers.iter().filter(|(_, state)| fits(state)) {
@@ -262,17 +262,17 @@ impl PageContext {
                 false => available.push(*peer),
             }
         }
-        self.wake(next);
+        self.schedule_wakeup(next);
         available
     }
 
     /// Whether a peer gets no requests until a long response has ended (N6).
-    pub(crate) fn is_waiting(&self, peer: &PublicKey) -> bool {
+    pub(crate) fn is_peer_awaiting_response(&self, peer: &PublicKey) -> bool {
         self.peers.get(peer).is_some_and(|state| state.wait.is_some())
     }
 
     /// Leaves a peer alone that has not proved the known seal. It may be behind or lack the proof, so that is no fault (T9).
-    pub(crate) fn on_unproved(
+    pub(crate) fn on_known_seal_unproved(
         &mut self,
         peer: &PublicKey,
         manager: &mut PeerManager,
@@ -284,66 +284,66 @@ impl PageContext {
         if let Some(state) = self.peers.get_mut(peer) {
             state.lacks_proof = true;
         }
-        self.back_off(peer, manager);
-        self.wake(manager.now.tick());
+        self.back_off_peer(peer, manager);
+        self.schedule_wakeup(manager.now.tick());
     }
 
     /// The peers from which the page can come. Peers with another history must not end the search for more peers.
-    pub(crate) fn sources(&self) -> impl Iterator<Item = PublicKey> {
+    pub(crate) fn source_peers(&self) -> impl Iterator<Item = PublicKey> {
         let useful =
             self.peers.iter().filter(|(_, state)| !state.lacks_proof || self.lookup.is_none());
         useful.map(|(peer, _)| *peer)
     }
 
     /// Handles the refusal of something that a peer gave.
-    pub(crate) fn refused(&mut self, peer: &PublicKey, refused: Refused, manager: &mut PeerManager) {
+    pub(crate) fn on_peer_data_refused(&mut self, peer: &PublicKey, refused: Refused, manager: &mut PeerManager) {
         match refused {
-            Refused::Fault(what) => manager.lied(peer, what),
+            Refused::Fault(what) => manager.ban_for_false_data(peer, what),
             Refused::NotNow(_) => {
-                self.back_off(peer, manager);
-                self.wake(manager.now.tick());
+                self.back_off_peer(peer, manager);
+                self.schedule_wakeup(manager.now.tick());
             }
-            Refused::Here(why) => self.stall(why, manager),
+            Refused::Here(why) => self.report_problem_and_pause(why, manager),
         }
     }
 
     /// Reports a problem that a person can solve, and sends no requests for a while.
-    fn stall(&mut self, why: String, manager: &mut PeerManager) {
-        manager.event(Event::Stuck { page: self.id, why });
+    fn report_problem_and_pause(&mut self, why: String, manager: &mut PeerManager) {
+        manager.emit_event(Event::Stuck { page: self.id, why });
         self.is_paused_here = true;
-        let until = manager.after(PAUSE_MAX);
+        let until = manager.jittered_deadline(PAUSE_MAX);
         self.peers.values_mut().for_each(|state| state.not_before = until);
-        self.wake(until);
+        self.schedule_wakeup(until);
     }
 
     /// Ends the lookup: the page is not available.
-    pub(crate) fn give_up(&mut self, why: String, manager: &mut PeerManager) {
+    pub(crate) fn abandon_lookup(&mut self, why: String, manager: &mut PeerManager) {
         self.lookup = None;
-        manager.event(Event::GaveUp { page: self.id, why });
+        manager.emit_event(Event::GaveUp { page: self.id, why });
     }
 
     /// Ends the download of a state that is no use: a page that is held stays at its seal, a lookup ends.
-    pub(crate) fn fail(&mut self, why: String, manager: &mut PeerManager) {
+    pub(crate) fn abort_download(&mut self, why: String, manager: &mut PeerManager) {
         match self.local {
-            None => self.give_up(why, manager),
-            Some(_) => self.stall(why, manager),
+            None => self.abandon_lookup(why, manager),
+            Some(_) => self.report_problem_and_pause(why, manager),
         }
     }
 
     /// Ends a download that this node cannot store. A page that a person wants is fetched again later, with
     /// longer pauses each time, unless it is too large for this machine.
-    pub(crate) fn not_stored(&mut self, why: String, manager: &mut PeerManager, replica: &dyn Replica) {
+    pub(crate) fn on_store_failure(&mut self, why: String, manager: &mut PeerManager, replica: &dyn Replica) {
         let may_fit = !replica.exceeds_memory(&self.id);
         let lookup = self.lookup.as_mut().filter(|lookup| may_fit && lookup.terms.is_lasting);
-        let Some(lookup) = lookup else { return self.fail(why, manager) };
-        let until = lookup.rest(manager);
-        self.wake(until);
-        manager.event(Event::Stuck { page: self.id, why });
+        let Some(lookup) = lookup else { return self.abort_download(why, manager) };
+        let until = lookup.pause_downloads(manager);
+        self.schedule_wakeup(until);
+        manager.emit_event(Event::Stuck { page: self.id, why });
     }
 
     /// Whether statements pass between this node and a peer (N3, N4): at the same seal, if either side holds
     /// back the other's seal until it is due, or if the peer is behind for long.
-    pub(crate) fn exchanges(&self, state: &PeerState, now: Moment) -> bool {
+    pub(crate) fn exchanges_statements_with(&self, state: &PeerState, now: Moment) -> bool {
         let Some(local) = &self.local else { return false };
         if state.standing.seal == local.standing.seal {
             return true;
@@ -352,28 +352,28 @@ impl PageContext {
             return false;
         }
         if state.standing.height > local.standing.height {
-            return state.is_early(now.unix);
+            return state.has_future_seal(now.unix);
         }
-        let is_held = !is_due(local.time, now.unix);
-        state.is_below(local, &self.id) && (is_held || now.tick() >= state.behind_at())
+        let is_held = !is_seal_due(local.time, now.unix);
+        state.is_at_ancestor_seal(local, &self.id) && (is_held || now.tick() >= state.counts_as_behind_at())
     }
 
     /// When statements begin to pass with the next peer that is behind, if it stays there.
-    pub(crate) fn next_exchange(&self, now: Moment) -> Option<Tick> {
+    pub(crate) fn next_exchange_at(&self, now: Moment) -> Option<Tick> {
         let local = self.local.as_ref().filter(|local| !local.is_forked)?;
-        let below = self.peers.values().filter(|state| state.is_below(local, &self.id));
-        below.map(PeerState::behind_at).filter(|at| *at > now.tick()).min()
+        let below = self.peers.values().filter(|state| state.is_at_ancestor_seal(local, &self.id));
+        below.map(PeerState::counts_as_behind_at).filter(|at| *at > now.tick()).min()
     }
 
     /// The seal that keeps the page out of sync, because it is not due (T7): a peer's next seal, or the newest
     /// one here while peers hold it back.
-    pub(crate) fn postponed(&self, unix: u64) -> Option<Postponed> {
-        let early = self.peers.values().filter(|state| state.is_early(unix));
+    pub(crate) fn postponed_seal(&self, unix: u64) -> Option<Postponed> {
+        let early = self.peers.values().filter(|state| state.has_future_seal(unix));
         let early = early.filter_map(|state| state.future_seal).min_by_key(|seal| seal.height);
         let theirs =
             early.map(|FutureSeal { height, time, .. }| Postponed { height, time, is_here: false });
         theirs.or_else(|| {
-            let local = self.local.as_ref().filter(|local| !is_due(local.time, unix))?;
+            let local = self.local.as_ref().filter(|local| !is_seal_due(local.time, unix))?;
             let height = local.standing.height;
             let is_held = self.peers.values().any(|state| state.standing.height < height);
             is_held.then_some(Postponed { height, time: local.time, is_here: true })
@@ -381,20 +381,20 @@ impl PageContext {
     }
 
     /// Whether a peer has nothing that is to be fetched.
-    pub(crate) fn is_matched(&self, state: &PeerState, unix: u64) -> bool {
+    pub(crate) fn has_nothing_to_fetch_from(&self, state: &PeerState, unix: u64) -> bool {
         let Some(local) = &self.local else { return false };
         let theirs = &state.standing;
         let ours = &local.standing;
         // A peer that is behind comes here by itself, but not before the seal is due (T7).
-        (theirs.height < ours.height && is_due(local.time, unix)) || state.has_nothing_beyond(ours)
+        (theirs.height < ours.height && is_seal_due(local.time, unix)) || state.has_nothing_beyond(ours)
     }
 
     /// Whether a peer's seal is no higher than the newest here, and known to be of another history.
-    pub(crate) fn is_elsewhere(&self, state: &PeerState) -> bool {
+    pub(crate) fn is_on_other_history(&self, state: &PeerState) -> bool {
         let theirs = state.standing.height;
         let seal = Some(state.standing.seal);
         let is_asked = state.evidence == seal && state.below != seal;
-        let ours = self.standing();
+        let ours = self.local_standing();
         is_asked && ours.is_some_and(|ours| theirs <= ours.height && Some(ours.seal) != seal)
     }
 }

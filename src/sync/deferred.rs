@@ -14,7 +14,7 @@ use crate::{id::Id, limits::*, time::Tick};
 
 /// The deferred statements of one page.
 #[derive(Default)]
-pub(crate) struct Deferred {
+pub(crate) struct DeferredStatements {
     /// At most [`LATER_MAX`].
     ids: BTreeSet<Id>,
     /// The timeout after which they are requested again; none: there are none.
@@ -27,7 +27,7 @@ pub(crate) struct Deferred {
     soons: u32,
 }
 
-impl Deferred {
+impl DeferredStatements {
     pub(crate) fn is_empty(&self) -> bool {
         self.ids.is_empty()
     }
@@ -42,27 +42,27 @@ impl Deferred {
             self.ids.insert(id);
         }
         if self.at.is_none() {
-            self.at = Some(manager.after(doubled(LATER_FIRST, self.pauses, LATER_RETRY_MAX)));
+            self.at = Some(manager.jittered_deadline(exponential_backoff(LATER_FIRST, self.pauses, LATER_RETRY_MAX)));
             self.pauses += 1;
         }
     }
 
     /// Notes that a new statement was admitted.
-    pub(crate) fn changed(&mut self) {
+    pub(crate) fn on_statement_admitted(&mut self) {
         self.is_changed |= !self.ids.is_empty();
     }
 
     /// Returns when to request the statements again, and forgets them if that is now. None: there are none.
     /// `is_settled`: all announced statements have arrived.
-    pub(crate) fn take(&mut self, is_settled: bool, manager: &mut PeerManager) -> Option<Tick> {
+    pub(crate) fn poll_retry_time(&mut self, is_settled: bool, manager: &mut PeerManager) -> Option<Tick> {
         let now = manager.now.tick();
         let at = self.at?;
         let soon_at = self.soon_at.max(now);
         if self.is_changed && is_settled && soon_at < at {
             if soon_at == now {
                 // The timeout stays as it is.
-                self.forget();
-                self.soon_at = manager.after(doubled(SETTLE_TIME, self.soons, LATER_FIRST));
+                self.clear();
+                self.soon_at = manager.jittered_deadline(exponential_backoff(SETTLE_TIME, self.soons, LATER_FIRST));
                 self.soons += 1;
             }
             return Some(soon_at);
@@ -70,19 +70,19 @@ impl Deferred {
         if at <= now {
             self.at = None;
             let is_empty = self.ids.is_empty();
-            self.forget();
+            self.clear();
             return (!is_empty).then_some(at);
         }
         Some(at)
     }
 
-    fn forget(&mut self) {
+    fn clear(&mut self) {
         self.ids.clear();
         self.is_changed = false;
     }
 }
 
 /// A span that doubles each time, up to the last.
-fn doubled(first: Duration, times: u32, last: Duration) -> Duration {
+fn exponential_backoff(first: Duration, times: u32, last: Duration) -> Duration {
     first.saturating_mul(1 << times.min(16)).min(last)
 }

@@ -22,11 +22,11 @@ mod upgrades;
 #[cfg(test)]
 pub(super) use self::report::Referral;
 pub(super) use self::{
-    policy::Supply,
-    seat_schedule::SeatCalls,
-    state::{Dialler, PeerTies},
+    policy::SourceSummary,
+    seat_schedule::SeatDialSchedule,
+    state::{DiallerState, PeerLinkState},
 };
 pub(crate) use self::{
-    report::Report,
-    state::{Call, NetworkFacts},
+    report::SourceReport,
+    state::{DialAction, NetworkFacts},
 };

@@ -45,7 +45,7 @@ pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
 const GENESIS_BYTES_MAX: usize = 256 * 1024;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Request {
+pub(crate) struct EndorsementsRequest {
     pub page: Id,
     /// Whether the response is wanted even if no successor has enough support to tell a reader.
     pub is_unconditional: bool,
@@ -53,17 +53,17 @@ pub(crate) struct Request {
 
 tagged! {
     pub enum RawRequest {
-        34 => Endorsements(Request),
+        34 => Endorsements(EndorsementsRequest),
     }
 }
 
-impl Request {
+impl EndorsementsRequest {
     pub(crate) fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Endorsements(self))
     }
 
     /// `None` if the bytes are another request, or malformed.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<EndorsementsRequest> {
         let RawRequest::Endorsements(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         Some(request)
     }
@@ -71,7 +71,7 @@ impl Request {
 
 /// The response is a list with at most one of these.
 #[derive(Serialize, Deserialize)]
-struct Response {
+struct EndorsementsResponse {
     /// Seats and parameters under the newest seal.
     roll: Excerpt,
     /// The presences of these seats that are not sealed.
@@ -84,11 +84,11 @@ struct Response {
 
 /// The response if there is nothing to report.
 pub(crate) fn empty_response() -> Vec<u8> {
-    codec::encode(&Vec::<Response>::new())
+    codec::encode(&Vec::<EndorsementsResponse>::new())
 }
 
 /// The response for a whole page. It has the endorsers' seats first, then the seats that they have borrowed, and then the strongest seats.
-pub(crate) fn response(
+pub(crate) fn build_response(
     page: &Governance,
     attestations: &BTreeMap<PublicKey, Attestation>,
     successors: &[&Genesis],
@@ -117,7 +117,7 @@ pub(crate) fn response(
         }
         let attested = nodes.iter().filter_map(|node| attestations.get(node));
 
-        let bytes = codec::encode(&vec![Response {
+        let bytes = codec::encode(&vec![EndorsementsResponse {
             roll: page.page().roll(keys.iter().copied()),
             presences,
             attestations: attested.map(|attestation| Rdata(attestation.bytes().into())).collect(),
@@ -132,7 +132,7 @@ pub(crate) fn response(
 
 /// A participant of a light copy's page.
 #[derive(Clone)]
-struct Member {
+struct ReportedMember {
     power: u32,
     joined_by: Option<Id>,
     sealed: Option<Presence>,
@@ -140,18 +140,18 @@ struct Member {
     newer: Option<Presence>,
 }
 
-impl Member {
+impl ReportedMember {
     fn presences(&self) -> impl Iterator<Item = &Presence> {
         self.sealed.iter().chain(&self.newer)
     }
 
-    fn newest(&self) -> Option<&Presence> {
+    fn newest_presence(&self) -> Option<&Presence> {
         self.newer.as_ref().or(self.sealed.as_ref())
     }
 
     /// Keeps a presence if it counts (G6).
-    fn admit(&mut self, presence: &Presence) {
-        let is_newer = self.newest().is_none_or(|known| known.sequence < presence.sequence);
+    fn admit_presence(&mut self, presence: &Presence) {
+        let is_newer = self.newest_presence().is_none_or(|known| known.sequence < presence.sequence);
         if is_newer && presence.joined_by.first().copied() == self.joined_by {
             self.newer = Some(presence.clone());
         }
@@ -162,11 +162,11 @@ impl Member {
 ///
 /// Reports add up, so a peer that withholds a signature cannot undo the report of another peer.
 #[derive(Clone)]
-pub(crate) struct Report {
+pub(crate) struct EndorsementReport {
     /// Its seats are in `members`.
     roll: Roll,
     state_root: Id,
-    members: BTreeMap<PublicKey, Member>,
+    members: BTreeMap<PublicKey, ReportedMember>,
     /// The time of each node's last attestation.
     attested: BTreeMap<PublicKey, Timestamp>,
     successors: BTreeMap<Id, Genesis>,
@@ -176,10 +176,10 @@ pub(crate) struct Report {
     pub searched: Option<Timestamp>,
 }
 
-impl Report {
+impl EndorsementReport {
     /// Verifies a response. `None` if it is empty, malformed, or for another seal.
-    pub(crate) fn read(bytes: &[u8], seal: &LightSealState, now: Timestamp) -> Option<Report> {
-        let mut responses: Vec<Response> = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
+    pub(crate) fn from_response(bytes: &[u8], seal: &LightSealState, now: Timestamp) -> Option<EndorsementReport> {
+        let mut responses: Vec<EndorsementsResponse> = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let response = responses.pop()?;
         let state_root = seal.newest.state_root;
         let mut roll = Roll::read(&response.roll, &state_root).ok()?;
@@ -188,14 +188,14 @@ impl Report {
         let members = seats.map(|(key, seat)| {
             let statement = seat.presence.and_then(|bytes| Statement::reopen(&bytes).ok());
             let sealed = statement.as_ref().and_then(Statement::as_presence).cloned();
-            (key, Member { power: seat.power, joined_by: seat.joined_by, sealed, newer: None })
+            (key, ReportedMember { power: seat.power, joined_by: seat.joined_by, sealed, newer: None })
         });
-        let mut members: BTreeMap<PublicKey, Member> = members.collect_tree();
+        let mut members: BTreeMap<PublicKey, ReportedMember> = members.collect_tree();
 
         for bytes in response.presences.iter().take(SEATS_MAX) {
             let statement =
                 Statement::admit(&bytes.0).ok().filter(|statement| statement.page() == seal.page())?;
-            members.get_mut(&statement.author())?.admit(statement.as_presence()?);
+            members.get_mut(&statement.author())?.admit_presence(statement.as_presence()?);
         }
 
         let mut attested = BTreeMap::new();
@@ -211,7 +211,7 @@ impl Report {
         let successors = successors.filter(|genesis| !genesis.raw().demonstration);
         let successors = successors.map(|genesis| (genesis.id(), genesis)).collect_tree();
 
-        Some(Report {
+        Some(EndorsementReport {
             roll,
             state_root,
             members,
@@ -223,12 +223,12 @@ impl Report {
     }
 
     /// Adds what an earlier report has, and drops what concerns no seat or none of the strongest successors.
-    pub(crate) fn merge(&mut self, earlier: Option<&Report>, page: &Id, successors_max: usize) {
+    pub(crate) fn merge(&mut self, earlier: Option<&EndorsementReport>, page: &Id, successors_max: usize) {
         if let Some(earlier) = earlier {
             for (key, known) in &earlier.members {
                 let has_room = self.members.len() < 2 * SEATS_MAX;
                 match self.members.get_mut(key) {
-                    Some(member) => known.newer.iter().for_each(|newer| member.admit(newer)),
+                    Some(member) => known.newer.iter().for_each(|newer| member.admit_presence(newer)),
                     None if has_room && earlier.state_root == self.state_root => {
                         self.members.insert(*key, known.clone());
                     }
@@ -243,25 +243,25 @@ impl Report {
             self.searched = earlier.searched;
         }
 
-        let presences = self.members.values().flat_map(Member::presences);
+        let presences = self.members.values().flat_map(ReportedMember::presences);
         let nodes: BTreeSet<PublicKey> = presences.filter_map(Presence::node).collect_tree();
         self.attested.retain(|node, _| nodes.contains(node));
 
-        let mut endorsed = self.endorsed(page);
+        let mut endorsed = self.endorsed_successors(page);
         endorsed.truncate(successors_max);
         self.successors.retain(|id, _| endorsed.iter().any(|successor| successor.page == *id));
     }
 
     /// Whether a search has ended less than `age` before the last response.
-    pub(crate) fn is_searched(&self, age: Duration) -> bool {
+    pub(crate) fn was_searched_within(&self, age: Duration) -> bool {
         self.searched.is_some_and(|ended| self.received.since(ended) < age)
     }
 
     /// The endorsed successors of the page, the most power first.
-    pub(crate) fn endorsed(&self, page: &Id) -> Vec<EndorsedPage> {
+    pub(crate) fn endorsed_successors(&self, page: &Id) -> Vec<EndorsedPage> {
         let mut by_page: BTreeMap<Id, EndorsedPage> = BTreeMap::new();
         for (key, member) in &self.members {
-            let successor = member.newest().and_then(Presence::successor);
+            let successor = member.newest_presence().and_then(Presence::successor);
             let Some(successor) = successor.filter(|id| id != page) else { continue };
 
             let empty = EndorsedPage { page: successor, endorsers: Vec::new(), power: 0 };
@@ -276,14 +276,14 @@ impl Report {
     }
 
     /// The last signatures on the page, whose newest seal is `seal`.
-    pub(crate) fn signatures(&self, seal: &LightSealState) -> LastPageSignatures {
+    pub(crate) fn last_signatures(&self, seal: &LightSealState) -> LastPageSignatures {
         let sealed = Timestamp(seal.newest.time);
         let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect_tree();
         let last_signed = |node: &PublicKey| {
             let commit = Some(sealed).filter(|_| signers.contains(node));
             self.attested.get(node).copied().max(commit).unwrap_or_default()
         };
-        let presence_of = |key: &PublicKey| self.members.get(key)?.newest();
+        let presence_of = |key: &PublicKey| self.members.get(key)?.newest_presence();
         let seats = self.members.values().map(|member| {
             SeatSignatures::new(member.power, member.presences(), last_signed, presence_of)
         });
@@ -319,7 +319,7 @@ impl Report {
     }
 
     /// The genesis of an endorsed page, if a peer has sent it.
-    pub(crate) fn genesis(&self, successor: &Id) -> Option<&Genesis> {
+    pub(crate) fn successor_genesis(&self, successor: &Id) -> Option<&Genesis> {
         self.successors.get(successor)
     }
 }
@@ -353,13 +353,13 @@ mod tests {
     }
 
     /// Reads a response with the seats of `shown`, on a light copy of `held`.
-    fn read(held: &Page, shown: &Page, presences: Vec<Rdata>) -> Option<Report> {
+    fn read(held: &Page, shown: &Page, presences: Vec<Rdata>) -> Option<EndorsementReport> {
         let roll = shown.roll(shown.roster().iter().map(|(key, _)| key));
         let response =
-            Response { roll, presences, attestations: Vec::new(), successors: Vec::new() };
+            EndorsementsResponse { roll, presences, attestations: Vec::new(), successors: Vec::new() };
 
         let seal = LightSealState::genesis(held.genesis());
-        Report::read(&codec::encode(&vec![response]), &seal, Timestamp(9))
+        EndorsementReport::from_response(&codec::encode(&vec![response]), &seal, Timestamp(9))
     }
 
     /// G17 refuses: a stranger's endorsement, an endorsement on another page, and a forged endorsement.
@@ -372,7 +372,7 @@ mod tests {
         *forged.last_mut().unwrap() ^= 1;
 
         let report = read(&old, &old, vec![valid]).unwrap();
-        assert_eq!(report.endorsed(&old.id())[0].power, 1);
+        assert_eq!(report.endorsed_successors(&old.id())[0].power, 1);
 
         assert!(read(&old, &old, vec![endorsement(&old, 4, 5, successor)]).is_none());
         assert!(read(&old, &old, vec![endorsement(&other, 1, 5, successor)]).is_none());
@@ -387,12 +387,12 @@ mod tests {
         let mut replayed = read(&old, &old, vec![endorsement(&old, 1, 5, Some(Id::ZERO))]).unwrap();
 
         replayed.merge(withdrawn.as_ref(), &old.id(), 4);
-        assert_eq!(replayed.endorsed(&old.id()), []);
+        assert_eq!(replayed.endorsed_successors(&old.id()), []);
     }
 
     #[test]
     fn an_empty_response_is_no_report() {
         let seal = LightSealState::genesis(page(1).genesis());
-        assert!(Report::read(&empty_response(), &seal, Timestamp(9)).is_none());
+        assert!(EndorsementReport::from_response(&empty_response(), &seal, Timestamp(9)).is_none());
     }
 }

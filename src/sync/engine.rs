@@ -11,7 +11,7 @@ use super::{
     Wish,
     book::Book,
     context::PageContext,
-    dialling::Dialler,
+    dialling::DiallerState,
     error::SyncError,
     failure_log::FailureLog,
     host_search::HostSearches,
@@ -19,11 +19,11 @@ use super::{
     light_copy::{CopyPolicy, LightStore},
     long_responses,
     message::{Follow, Hello, News, Notice, Request, Standing},
-    page::Page,
-    page_lookup::{PageLookup, Terms},
-    peer_manager::{Charge, PeerManager},
+    page::PageSync,
+    page_lookup::{PageLookup, LookupTerms},
+    peer_manager::{Penalty, PeerManager},
     serve::Handed,
-    timers::Timers,
+    timers::PageTimers,
 };
 use crate::{
     beacon::Beacon,
@@ -41,14 +41,14 @@ mod responses;
 pub struct SyncEngine {
     pub(super) manager: PeerManager,
     pub(super) beacon: Option<Beacon>,
-    pub(super) pages: BTreeMap<Id, Page>,
+    pub(super) pages: BTreeMap<Id, PageSync>,
     /// Pages to be updated.
     pub(super) dirty: BTreeSet<Id>,
     /// The next timer of each page. Outdated only for the pages in `dirty`.
-    pub(super) timers: Timers,
+    pub(super) timers: PageTimers,
     pub(super) handed: Handed,
     pub(super) host_searches: HostSearches,
-    pub(super) dialler: Dialler,
+    pub(super) dialler: DiallerState,
     /// Limits the requests for more peers, so that they do not grow with the number of pages.
     pub(super) peer_requests: RateLimiter,
     /// The last reported clock offset of most peers, and that of most trusted ones; none: no offset.
@@ -71,21 +71,21 @@ impl SyncEngine {
     pub fn with_book(me: PublicKey, seed: u64, beacon: Option<Beacon>, book: Book) -> SyncEngine {
         let handed = Handed::default();
         for (key, known) in book.nodes().filter(|(_, known)| known.hows.contains(&How::Told)) {
-            handed.named().add_user_node(Some(*key), &known.addresses());
+            handed.named_nodes().add_user_node(Some(*key), &known.addresses());
         }
 
         let mut manager = PeerManager::new(me, seed, book);
-        manager.named = handed.named().clone();
+        manager.named = handed.named_nodes().clone();
 
         SyncEngine {
             manager,
             beacon,
             pages: BTreeMap::new(),
             dirty: BTreeSet::new(),
-            timers: Timers::default(),
+            timers: PageTimers::default(),
             handed,
             host_searches: HostSearches::default(),
-            dialler: Dialler::new(),
+            dialler: DiallerState::new(),
             peer_requests: RateLimiter::new(
                 Rate::one_per(PEER_REQUESTS_BURST, PEER_REQUESTS_EVERY),
                 Tick::START,
@@ -103,11 +103,11 @@ impl SyncEngine {
         self.set_now(now);
         if !self.has_begun {
             self.has_begun = true;
-            self.add_held_pages(replica);
+            self.add_stored_pages(replica);
         }
 
         self.handle_input(input, replica);
-        self.run_due(replica);
+        self.run_due_timers(replica);
         self.update_dirty_pages(replica);
         self.run_host_searches(replica);
 
@@ -122,7 +122,7 @@ impl SyncEngine {
 
     /// When the driver is to send [`Input::Wake`].
     pub fn wake_at(&self) -> Option<u64> {
-        let pages = self.timers.next().into_iter();
+        let pages = self.timers.next_deadline().into_iter();
         let peers =
             self.manager.peers.values().map(|peer| peer.standings_again.min(peer.greet_again));
         let clock = (!self.manager.peers.is_empty()).then_some(self.clock_at);
@@ -130,7 +130,7 @@ impl SyncEngine {
             .chain(peers)
             .chain(clock)
             .chain([self.dialler.connect_at, self.dialler.review_at]);
-        let next = next.chain(self.manager.next_deadline()).chain(self.host_searches.wake_at());
+        let next = next.chain(self.manager.next_deadline()).chain(self.host_searches.next_wakeup());
         next.min().filter(|at| *at != Tick::NEVER).map(|at| at.0)
     }
 
@@ -140,8 +140,8 @@ impl SyncEngine {
             self.beacon.as_ref().is_none_or(|old| old.addresses() != beacon.addresses());
         self.beacon = Some(beacon);
         if has_moved {
-            self.greet_relayed();
-            self.review_soon();
+            self.greet_relayed_peers();
+            self.schedule_peer_review();
         }
     }
 
@@ -162,14 +162,14 @@ impl SyncEngine {
 
     /// Why a node may not connect; none: it may.
     pub fn refuses(&self, key: &PublicKey) -> Option<String> {
-        self.manager.refuses(key)
+        self.manager.connection_refusal_reason(key)
     }
 
     /// Adds all held pages.
-    fn add_held_pages(&mut self, replica: &dyn Replica) {
+    fn add_stored_pages(&mut self, replica: &dyn Replica) {
         let light = light_store(&self.manager, replica).map(LightStore::light_pages);
         for id in replica.pages().into_iter().chain(light.into_iter().flatten()) {
-            self.pages.entry(id).or_insert_with(|| Page::new(id)).seat_calls.is_chosen =
+            self.pages.entry(id).or_insert_with(|| PageSync::new(id)).seat_calls.is_chosen =
                 replica.is_chosen(&id);
             self.dirty.insert(id);
         }
@@ -178,40 +178,40 @@ impl SyncEngine {
     fn handle_input(&mut self, input: Input, replica: &dyn Replica) {
         match input {
             Input::Joined { peer, address, outbound } => {
-                self.on_joined(peer, address, outbound);
+                self.on_peer_connected(peer, address, outbound);
                 self.limit_hosts(&peer, replica);
             }
             Input::Left { peer } => {
-                self.note_need(&peer, replica);
-                self.parted(&peer);
+                self.mark_needed_for_sealing(&peer, replica);
+                self.on_peer_disconnected(&peer);
             }
             Input::Told { peer, notice } => self.receive_notice(&peer, &notice, replica),
             Input::Untold { peer } => self.manager.send_standings_soon(&peer),
             Input::Unheard { peer } => self.request_standings(&peer),
             Input::Answered { ask, answer } => self.on_response(ask, answer, replica),
-            Input::Misbehaved { peer, .. } => self.manager.charge(&peer, Charge::Misbehaved),
-            Input::Changed { page } => self.on_changed(page, replica),
+            Input::Misbehaved { peer, .. } => self.manager.penalize(&peer, Penalty::Misbehaved),
+            Input::Changed { page } => self.on_page_changed(page, replica),
             Input::Want { page, name, beacons, why } => {
-                let mut terms = Terms::of(name, why);
-                if let Some(lookup) = self.lookup(&page) {
+                let mut terms = LookupTerms::from_want(name, why);
+                if let Some(lookup) = self.page_lookup(&page) {
                     terms.merge(&lookup.terms);
                 }
-                self.want(page, terms, beacons, replica);
+                self.start_page_lookup(page, terms, beacons, replica);
             }
-            Input::Unwant { page } => self.unwant(page),
-            Input::Wish { page, wish } => self.set_policy(page, wish, replica),
-            Input::Found { beacon, how } => self.on_found(&beacon, how),
+            Input::Unwant { page } => self.cancel_page_lookup(page),
+            Input::Wish { page, wish } => self.set_follow_policy(page, wish, replica),
+            Input::Found { beacon, how } => self.on_beacon_discovered(&beacon, how),
             Input::HeardAt { key, addresses } => {
                 for address in addresses {
                     self.manager.book.hint(&key, address);
                 }
             }
-            Input::FoundAt { address, how } => self.on_found_at(address, how),
+            Input::FoundAt { address, how } => self.on_address_discovered(address, how),
             Input::ConnectFailed { key, addresses, .. } => {
                 self.dialler.connecting.retain(|address, _| !addresses.contains(address));
                 if let Some(key) = &key {
-                    self.note_need(key, replica);
-                    self.wake_seat_calls(key);
+                    self.mark_needed_for_sealing(key, replica);
+                    self.wake_seat_dialling(key);
                 }
                 let now = self.manager.now;
                 self.manager.book.failed(key.as_ref(), &addresses, now);
@@ -221,12 +221,12 @@ impl SyncEngine {
         }
     }
 
-    fn on_joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) {
-        if !self.take_peer(key, address, outbound) {
+    fn on_peer_connected(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) {
+        if !self.add_connected_peer(key, address, outbound) {
             return;
         }
 
-        self.greet(&key, address, true);
+        self.send_greeting(&key, address, true);
         self.send_standings(&key);
 
         let wanted = self.pages.iter().filter(|(_, page)| page.context.local.is_none());
@@ -234,50 +234,50 @@ impl SyncEngine {
         if !wanted.is_empty() {
             let request = Request::Standings(wanted);
             let bytes_max = request.answer_bytes_max();
-            self.manager.ask(&key, request, bytes_max);
+            self.manager.send_request(&key, request, bytes_max);
         }
     }
 
     /// Notifies the address book if this node may need another node to seal a page: that node has a seat there, or carries
     /// votes as a peer.
-    fn note_need(&mut self, key: &PublicKey, replica: &dyn Replica) {
-        let is_needed = |(id, page): (&Id, &Page)| {
+    fn mark_needed_for_sealing(&mut self, key: &PublicKey, replica: &dyn Replica) {
+        let is_needed = |(id, page): (&Id, &PageSync)| {
             let Some(held) = replica.held(id) else { return false };
             held.governance.is_named(&self.manager.me)
                 && (held.governance.is_named(key) || page.context.peers.contains_key(key))
         };
-        if self.manager.book.may_need(key) && self.pages.iter().any(is_needed) {
-            self.manager.book.need(key);
+        if self.manager.book.can_mark_needed(key) && self.pages.iter().any(is_needed) {
+            self.manager.book.mark_needed(key);
         }
     }
 
     /// Handles the end of a connection.
-    pub(super) fn parted(&mut self, key: &PublicKey) {
+    pub(super) fn on_peer_disconnected(&mut self, key: &PublicKey) {
         let now = self.manager.now;
         if let Some(peer) = self.manager.peers.get(key) {
             let lasted = now.tick().since(peer.since.tick());
             match peer.outbound {
-                true if self.backs_off(key, lasted) => self.manager.book.parted(key, 0, now),
+                true if self.counts_as_failed_attempt(key, lasted) => self.manager.book.parted(key, 0, now),
                 true => self.manager.book.parted(key, millis(lasted), now),
-                false => self.manager.book.parted_inbound(key),
+                false => self.manager.book.on_inbound_closed(key),
             }
         }
-        self.manager.left(key);
+        self.manager.remove_peer(key);
     }
 
     /// The pages that a connected peer holds.
-    pub(super) fn pages_of<'a>(&'a self, key: &'a PublicKey) -> impl Iterator<Item = Id> + 'a {
+    pub(super) fn pages_of_peer<'a>(&'a self, key: &'a PublicKey) -> impl Iterator<Item = Id> + 'a {
         let pages = self.pages.iter().filter(|(_, page)| page.context.peers.contains_key(key));
         pages.map(|(id, _)| *id)
     }
 
     /// Asks a peer for its standings on all pages that it holds.
     fn request_standings(&mut self, key: &PublicKey) {
-        let followed: Vec<Id> = self.pages_of(key).take(PAGES_TOLD_MAX).collect();
+        let followed: Vec<Id> = self.pages_of_peer(key).take(PAGES_TOLD_MAX).collect();
         for pages in followed.chunks(FOLLOW_ROWS_MAX) {
             let request = Request::Standings(pages.to_vec());
             let bytes_max = request.answer_bytes_max();
-            self.manager.ask(key, request, bytes_max);
+            self.manager.send_request(key, request, bytes_max);
         }
     }
 
@@ -286,35 +286,35 @@ impl SyncEngine {
         for live in [true, false] {
             let pages = self.pages.values().map(|page| &page.context);
             let pages = pages.filter(|page| (page.policy.pace == Pace::Live) == live);
-            let pages = pages.filter(|page| !self.handed.withheld().contains(&page.id));
+            let pages = pages.filter(|page| !self.handed.withheld_pages().contains(&page.id));
             let rows: Vec<Standing> =
-                pages.filter_map(PageContext::standing).take(PAGES_TOLD_MAX).collect();
+                pages.filter_map(PageContext::local_standing).take(PAGES_TOLD_MAX).collect();
             for standings in rows.chunks(FOLLOW_ROWS_MAX) {
                 let follow = Follow { live, standings: standings.to_vec() };
-                self.manager.notify(key, &Notice::Follow(follow));
+                self.manager.send_notice(key, &Notice::Follow(follow));
             }
         }
     }
 
     fn receive_notice(&mut self, peer: &PublicKey, bytes: &[u8], replica: &dyn Replica) {
-        if !self.manager.listens(peer, bytes.len()) {
+        if !self.manager.accept_notice_within_rate(peer, bytes.len()) {
             return;
         }
 
         match Notice::decode(bytes) {
-            Ok(Notice::Hello(hello)) => self.greeted(peer, &hello, replica),
+            Ok(Notice::Hello(hello)) => self.on_greeting(peer, &hello, replica),
             Ok(Notice::Follow(follow)) => self.on_follow(peer, &follow),
             Ok(Notice::Leave(pages)) => {
-                self.review_soon();
+                self.schedule_peer_review();
                 for id in pages {
                     if let Some(page) = self.pages.get_mut(&id) {
-                        page.on_left(peer);
+                        page.on_peer_left(peer);
                         self.dirty.insert(id);
                     }
                 }
             }
             Ok(Notice::News(news)) => self.on_news(peer, &news, replica),
-            Err(why) => self.manager.lied(peer, format!("invalid notice: {why}")),
+            Err(why) => self.manager.ban_for_false_data(peer, format!("invalid notice: {why}")),
         }
     }
 
@@ -337,16 +337,16 @@ impl SyncEngine {
             let page = &mut page.context;
             let state = page.peers.get_mut(peer);
             let is_new = state.is_some_and(|state| !replace(&mut state.follows, true));
-            if let Some(ours) = page.standing().filter(|_| is_new) {
+            if let Some(ours) = page.local_standing().filter(|_| is_new) {
                 answers.entry(page.policy.pace == Pace::Live).or_default().push(ours);
             }
             if is_new {
-                self.review_soon();
+                self.schedule_peer_review();
             }
         }
 
         for (live, standings) in answers {
-            self.manager.notify(peer, &Notice::Follow(Follow { live, standings }));
+            self.manager.send_notice(peer, &Notice::Follow(Follow { live, standings }));
         }
     }
 
@@ -356,18 +356,18 @@ impl SyncEngine {
         self.dirty.insert(news.standing.page);
     }
 
-    fn on_changed(&mut self, id: Id, replica: &dyn Replica) {
+    fn on_page_changed(&mut self, id: Id, replica: &dyn Replica) {
         if !self.pages.contains_key(&id)
             && (replica.held(&id).is_some() || self.has_light_copy(&id, replica))
         {
-            let mut page = Page::new(id);
-            page.context.ask_standings(&mut self.manager);
+            let mut page = PageSync::new(id);
+            page.context.request_standings(&mut self.manager);
             self.pages.insert(id, page);
         }
         if let Some(page) = self.pages.get_mut(&id) {
             page.seat_calls.is_chosen = replica.is_chosen(&id);
         }
-        self.review_soon();
+        self.schedule_peer_review();
         self.dirty.insert(id);
     }
 
@@ -378,9 +378,9 @@ impl SyncEngine {
     /// Requests the bucket of a key in a light copy (N12). The next [`Input::Wake`] sends the requests.
     pub(crate) fn want_bucket(&mut self, id: Id, key: Id) {
         if let Some(page) = self.pages.get_mut(&id) {
-            page.light.want(key, self.manager.now.tick());
+            page.light.want_bucket(key, self.manager.now.tick());
             self.dirty.insert(id);
-            self.search_hosts(id);
+            self.start_host_search(id);
         }
     }
 
@@ -389,7 +389,7 @@ impl SyncEngine {
         copies.retain(|id| {
             self.pages
                 .get(id)
-                .is_some_and(|page| page.light.is_held() && !page.context.peers.is_empty())
+                .is_some_and(|page| page.light.has_light_copy() && !page.context.peers.is_empty())
         });
         copies
     }
@@ -405,23 +405,23 @@ impl SyncEngine {
     }
 
     /// Begins the lookup of a page, or replaces its terms. The next input sends the requests.
-    pub(crate) fn want(
+    pub(crate) fn start_page_lookup(
         &mut self,
         id: Id,
-        terms: Terms,
+        terms: LookupTerms,
         beacons: Vec<Beacon>,
         replica: &dyn Replica,
     ) {
         for beacon in &beacons {
-            self.hear(beacon, How::Page, None);
+            self.add_beacon_to_book(beacon, How::Page, None);
         }
 
         let is_light = |store: &dyn LightStore| store.copy_policy(&id) == CopyPolicy::Light;
         let is_light_enough = self.has_light_copy(&id, replica)
             && (!terms.needs_whole || replica.light_store().is_some_and(is_light));
         if replica.held(&id).is_some() || is_light_enough {
-            self.on_changed(id, replica);
-            return self.manager.event(Event::Ready { page: id });
+            self.on_page_changed(id, replica);
+            return self.manager.emit_event(Event::Ready { page: id });
         }
 
         let lookup = self.pages.get_mut(&id).and_then(|page| page.context.lookup.as_mut());
@@ -431,74 +431,74 @@ impl SyncEngine {
             let wanted = self.pages.values().filter(|page| page.context.lookup.is_some()).count();
             if wanted >= WANTS_MAX {
                 let why = SyncError::TooManyLookups.to_string();
-                return self.manager.event(Event::GaveUp { page: id, why });
+                return self.manager.emit_event(Event::GaveUp { page: id, why });
             }
 
             self.manager.named.set_beacons(id, &beacons);
-            self.manager.update_names(&id);
+            self.manager.update_named_peers(&id);
             let lookup = PageLookup::new(terms, beacons, self.manager.now.tick());
-            self.pages.entry(id).or_insert_with(|| Page::new(id)).context.lookup = Some(lookup);
-            self.review_soon();
+            self.pages.entry(id).or_insert_with(|| PageSync::new(id)).context.lookup = Some(lookup);
+            self.schedule_peer_review();
         }
         self.dirty.insert(id);
     }
 
     /// Ends the lookup of a page, and forgets the page unless it is held, whole or as a light copy.
-    fn unwant(&mut self, id: Id) {
-        self.review_soon();
+    fn cancel_page_lookup(&mut self, id: Id) {
+        self.schedule_peer_review();
         let Some(page) = self.pages.get_mut(&id) else { return };
-        if page.light.is_held() {
+        if page.light.has_light_copy() {
             page.end_lookup();
         } else if page.context.local.is_none() {
             self.pages.remove(&id);
-            self.handed.withheld().remove(&id);
-            self.manager.forget_names(&id);
+            self.handed.withheld_pages().remove(&id);
+            self.manager.forget_page_nodes(&id);
             self.dirty.remove(&id);
-            self.schedule(id);
+            self.update_page_timer(id);
         }
     }
 
-    fn set_policy(&mut self, id: Id, policy: Wish, replica: &dyn Replica) {
-        self.on_changed(id, replica);
-        let page = &mut self.pages.entry(id).or_insert_with(|| Page::new(id)).context;
+    fn set_follow_policy(&mut self, id: Id, policy: Wish, replica: &dyn Replica) {
+        self.on_page_changed(id, replica);
+        let page = &mut self.pages.entry(id).or_insert_with(|| PageSync::new(id)).context;
         let was_live = page.policy.pace == Pace::Live;
         page.policy = policy;
         let live = policy.pace == Pace::Live;
-        if let Some(ours) = page.standing().filter(|_| live != was_live) {
-            self.manager.notify_all(&Notice::Follow(Follow { live, standings: vec![ours] }));
+        if let Some(ours) = page.local_standing().filter(|_| live != was_live) {
+            self.manager.broadcast_notice(&Notice::Follow(Follow { live, standings: vec![ours] }));
         }
     }
 
-    fn run_due(&mut self, replica: &dyn Replica) {
+    fn run_due_timers(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.tick();
-        for ask in self.manager.overdue() {
+        for ask in self.manager.overdue_requests() {
             self.on_response(ask, Err(AskFailed::TimedOut), replica);
         }
 
         for id in self.dirty.clone() {
-            self.schedule(id);
+            self.update_page_timer(id);
         }
         let is_due = |id: &Id| self.pages.get(id).is_some_and(|page| page.context.look_at <= now);
-        self.dirty.extend(self.timers.due(now).into_iter().filter(is_due));
+        self.dirty.extend(self.timers.due_pages(now).into_iter().filter(is_due));
 
         let again = self.manager.peers.iter().filter(|(_, peer)| peer.standings_again <= now);
         let again: Vec<PublicKey> = again.map(|(key, _)| *key).collect();
         for key in again {
-            let at = self.manager.after(TELL_AGAIN);
+            let at = self.manager.jittered_deadline(TELL_AGAIN);
             if let Some(peer) = self.manager.peers.get_mut(&key) {
                 peer.standings_again = at;
             }
             self.send_standings(&key);
         }
 
-        self.greet_again();
-        self.check_clock(replica);
+        self.resend_greetings();
+        self.detect_clock_change(replica);
         if self.dialler.review_at <= now {
-            self.review();
+            self.review_peers();
         }
-        self.meet(replica);
+        self.find_more_page_peers(replica);
         if self.dialler.connect_at <= now {
-            self.connect();
+            self.fill_outbound_slots();
         }
     }
 
@@ -506,23 +506,23 @@ impl SyncEngine {
     fn update_dirty_pages(&mut self, replica: &dyn Replica) {
         for _ in 0..SETTLE_ROUNDS_MAX {
             for gone in std::mem::take(&mut self.manager.gone) {
-                for id in self.pages_of(&gone).collect::<Vec<Id>>() {
+                for id in self.pages_of_peer(&gone).collect::<Vec<Id>>() {
                     if let Some(page) = self.pages.get_mut(&id) {
-                        page.on_left(&gone);
+                        page.on_peer_left(&gone);
                     }
                     self.dirty.insert(id);
                 }
                 self.dialler.connect_at =
                     self.dialler.connect_at.min(self.manager.now.tick().next());
-                self.wake_seat_calls(&gone);
-                self.review_soon();
-                self.handed.link_hosts().on_left(&gone);
+                self.wake_seat_dialling(&gone);
+                self.schedule_peer_review();
+                self.handed.link_hosts().on_peer_left(&gone);
                 self.compare_clocks();
             }
 
             for asked in std::mem::take(&mut self.manager.orphaned) {
                 self.failure_log.record(&asked, AskFailed::Unreachable, self.manager.now.tick());
-                self.dispatch(&asked, None, replica);
+                self.dispatch_response(&asked, None, replica);
             }
 
             let dirty = std::mem::take(&mut self.dirty);
@@ -531,8 +531,8 @@ impl SyncEngine {
             }
             for id in dirty {
                 self.update_page(&id, replica);
-                self.note_seats(&id, replica);
-                self.schedule(id);
+                self.update_seat_nodes(&id, replica);
+                self.update_page_timer(id);
             }
         }
 
@@ -542,73 +542,73 @@ impl SyncEngine {
             if let Some(page) = self.pages.get_mut(&id) {
                 page.context.look_at = now.next();
             }
-            self.schedule(id);
+            self.update_page_timer(id);
         }
     }
 
     /// Updates the timer of a page that has changed or was removed.
-    fn schedule(&mut self, id: Id) {
-        self.timers.set(id, self.pages.get(&id).map(Page::wake_at));
+    fn update_page_timer(&mut self, id: Id) {
+        self.timers.set(id, self.pages.get(&id).map(PageSync::next_wakeup));
     }
 
     fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
-        long_responses::end_waits(&mut page.context, &self.manager);
-        page.look(&mut self.manager, replica);
-        page.watch_progress(&self.manager);
+        long_responses::end_expired_waits(&mut page.context, &self.manager);
+        page.advance(&mut self.manager, replica);
+        page.update_stall_watches(&self.manager);
         page.offer_when_complete(&self.handed, &mut self.manager);
 
-        let is_kept = page.has_policy() || page.light.is_held();
+        let is_kept = page.has_follow_policy() || page.light.has_light_copy();
         let page = &page.context;
 
         // The list starts at a random peer, so that peers with small keys are not handed out more often.
         let count = page.peers.len();
-        let keys = page.peers.keys().cycle().skip(self.manager.pick(count)).take(count);
+        let keys = page.peers.keys().cycle().skip(self.manager.random_index(count)).take(count);
         let beacons = keys
             .filter_map(|key| self.manager.peers.get(key)?.beacon.as_ref())
             .filter(|beacon| !beacon.is_expired(self.manager.now.unix))
             .take(PEERS_ANSWER_MAX)
             .cloned()
             .collect();
-        self.handed.set(*id, beacons);
+        self.handed.set_page_beacons(*id, beacons);
 
         if page.look_at <= self.manager.now.tick() {
             self.dirty.insert(*id);
         }
         if page.local.is_none() && page.lookup.is_none() && !is_kept {
             self.pages.remove(id);
-            self.handed.withheld().remove(id);
-            self.manager.forget_names(id);
-            self.handed.set(*id, Vec::new());
+            self.handed.withheld_pages().remove(id);
+            self.manager.forget_page_nodes(id);
+            self.handed.set_page_beacons(*id, Vec::new());
         }
     }
 
     /// Repeats the greeting to long-lived connections, for the comparison of clocks.
-    fn greet_again(&mut self) {
+    fn resend_greetings(&mut self) {
         let now = self.manager.now.tick();
         let due = self.manager.peers.iter().filter(|(_, peer)| peer.greet_again <= now);
         let due: Vec<(PublicKey, SocketAddr)> =
             due.map(|(key, peer)| (*key, peer.address)).collect();
         for (key, address) in due {
-            let at = self.manager.after(GREET_AGAIN);
+            let at = self.manager.jittered_deadline(GREET_AGAIN);
             if let Some(peer) = self.manager.peers.get_mut(&key) {
                 peer.greet_again = at;
             }
-            self.greet(&key, address, false);
+            self.send_greeting(&key, address, false);
         }
     }
 
     /// Sends this node's beacon to the relayed peers, which then try its new addresses (N11).
-    fn greet_relayed(&mut self) {
+    fn greet_relayed_peers(&mut self) {
         let peers = self.manager.peers.iter().map(|(key, peer)| (*key, peer.address));
         let relayed: Vec<_> =
             peers.filter(|(_, at)| super::introduction::is_relayed(*at)).collect();
         for (key, address) in relayed {
-            self.greet(&key, address, true);
+            self.send_greeting(&key, address, true);
         }
     }
 
-    fn greet(&mut self, key: &PublicKey, seen_as: SocketAddr, is_first: bool) {
+    fn send_greeting(&mut self, key: &PublicKey, seen_as: SocketAddr, is_first: bool) {
         let beacon = self.beacon.iter().filter(|_| is_first);
         let hello = Hello {
             version: super::message::VERSION,
@@ -617,18 +617,18 @@ impl SyncEngine {
             beacon: beacon.map(|beacon| Rdata(beacon.bytes().into())).collect(),
             seen_as: super::message::Address::of(seen_as),
         };
-        self.manager.notify(key, &Notice::Hello(hello));
+        self.manager.send_notice(key, &Notice::Hello(hello));
     }
 
     /// The connected peers, ordered by key.
     pub fn peers(&self) -> Vec<PeerReport> {
-        let owing = self.manager.owing();
+        let owing = self.manager.late_peers_without_progress();
         let owes = |key| owing.get(key).map(|at| millis(self.manager.now.tick().since(*at)));
         let peers = self.manager.peers.iter();
-        peers.map(|(key, peer)| PeerReport { owes: owes(key), ..self.report(key, peer) }).collect()
+        peers.map(|(key, peer)| PeerReport { owes: owes(key), ..self.build_peer_report(key, peer) }).collect()
     }
 
-    fn report(&self, key: &PublicKey, peer: &super::peer_manager::Peer) -> PeerReport {
+    fn build_peer_report(&self, key: &PublicKey, peer: &super::peer_manager::ConnectedPeer) -> PeerReport {
         PeerReport {
             key: *key,
             address: peer.address,
@@ -638,10 +638,10 @@ impl SyncEngine {
             program: peer.program.clone(),
             beacon: peer.beacon.clone(),
             seen_as: peer.seen_as,
-            pages: self.pages_of(key).collect(),
+            pages: self.pages_of_peer(key).collect(),
             credit: peer.credit,
             faults: peer.faults.iter().map(|(what, count)| ((*what).to_owned(), *count)).collect(),
-            clock_off: peer.clock.map(|clock| clock - self.manager.clock()),
+            clock_off: peer.clock.map(|clock| clock - self.manager.wall_clock_at_start()),
             asked: peer.in_flight,
             owes: None,
         }
@@ -650,14 +650,14 @@ impl SyncEngine {
     /// Every page that is held or wanted, with why it is wanted if it is not held, and how many connected peers have it.
     pub fn sources(&self) -> Vec<(Id, Option<Want>, usize)> {
         let pages = self.pages.iter().map(|(id, page)| (id, &page.context));
-        let why = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.terms.why());
-        pages.map(|(id, page)| (*id, why(page), page.sources().count())).collect()
+        let why = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.terms.to_want());
+        pages.map(|(id, page)| (*id, why(page), page.source_peers().count())).collect()
     }
 
     /// The pages that have not caught up with a node that has a seat for long.
-    pub(crate) fn stalls(&self) -> Vec<(Id, Stall)> {
+    pub(crate) fn stalled_pages(&self) -> Vec<(Id, Stall)> {
         let now = self.manager.now.tick();
-        self.pages.iter().filter_map(|(id, page)| Some((*id, page.stall(now)?))).collect()
+        self.pages.iter().filter_map(|(id, page)| Some((*id, page.find_stall(now)?))).collect()
     }
 
     /// The sync state of a page.

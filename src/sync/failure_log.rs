@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{AskFailed, message::Request, peer_manager::Asked};
+use super::{AskFailed, message::Request, peer_manager::OpenRequest};
 use crate::{
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
@@ -12,7 +12,7 @@ use crate::{
 pub(crate) const FLOW_TARGET: &str = "djdns::flow";
 
 /// The rate of lines (choice: all failures of a club, and a line a second in a crowd).
-const RATE: Rate = Rate::one_per(60, Duration::from_secs(1));
+const LINE_RATE: Rate = Rate::one_per(60, Duration::from_secs(1));
 
 pub(super) struct FailureLog {
     limiter: RateLimiter,
@@ -22,10 +22,10 @@ pub(super) struct FailureLog {
 
 impl FailureLog {
     pub(super) fn new() -> FailureLog {
-        FailureLog { limiter: RateLimiter::new(RATE, Tick::START), skipped: 0 }
+        FailureLog { limiter: RateLimiter::new(LINE_RATE, Tick::START), skipped: 0 }
     }
 
-    pub(super) fn record(&mut self, asked: &Asked, failure: AskFailed, now: Tick) {
+    pub(super) fn record(&mut self, asked: &OpenRequest, failure: AskFailed, now: Tick) {
         if !self.limiter.take(now) {
             self.skipped += 1;
             return;
@@ -36,14 +36,14 @@ impl FailureLog {
             target: FLOW_TARGET,
             page = asked.request.page().map(|page| tracing::field::display(page.short())),
             peer = %asked.peer.stub(),
-            request = subject(&asked.request),
+            request = describe_request(&asked.request),
             skipped,
             "a request failed: {failure}"
         );
     }
 }
 
-fn subject(request: &Request) -> &'static str {
+fn describe_request(request: &Request) -> &'static str {
     match request {
         Request::Standings(_) => "standings",
         Request::Genesis(_) => "genesis",

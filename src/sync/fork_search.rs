@@ -16,13 +16,13 @@ use super::{
 use crate::{governance::seal::SealRecord, id::Id, key::PublicKey, limits::*, page::entry::Rdata};
 
 /// Asks each peer with an unknown seal at or below the local height for evidence.
-pub(crate) fn search(
+pub(crate) fn search_for_forks(
     held: &LocalPage,
     page: &mut PageContext,
     manager: &mut PeerManager,
     replica: &dyn Replica,
 ) {
-    let Some(ours) = page.standing() else { return };
+    let Some(ours) = page.local_standing() else { return };
     // Deeper seals are not remembered, so an unknown one there may still be an ancestor.
     let is_remembered = |height: u64| {
         ours.height - height < SEALS_REPLAYED_MAX as u64
@@ -44,13 +44,13 @@ pub(crate) fn search(
         .map(|(peer, state)| (*peer, state.standing.height, state.standing.seal))
         .collect();
     for (peer, height, seal) in peers {
-        if height < ours.height && is_behind(held, height, &seal, replica) {
+        if height < ours.height && is_peer_merely_behind(held, height, &seal, replica) {
             if let Some(state) = page.peers.get_mut(&peer) {
                 (state.evidence, state.below) = (Some(seal), Some(seal));
             }
             continue;
         }
-        ask_evidence(&peer, height, seal, page, manager);
+        request_evidence(&peer, height, seal, page, manager);
     }
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn search(
 ///
 /// A node that began with a snapshot knows few of the seals below it (N5), so an unknown seal alone shows no other
 /// history. If the peer has one, it finds that out when it tries to catch up.
-fn is_behind(held: &LocalPage, height: u64, seal: &Id, replica: &dyn Replica) -> bool {
+fn is_peer_merely_behind(held: &LocalPage, height: u64, seal: &Id, replica: &dyn Replica) -> bool {
     if is_ancestor(held, seal, replica) {
         return true;
     }
@@ -82,7 +82,7 @@ fn own_seal_at(held: &LocalPage, height: u64, replica: &dyn Replica) -> Option<I
 }
 
 /// Asks a peer for its seals from the first height on at which both sides have one. Once for each of its seals.
-pub(crate) fn ask_evidence(
+pub(crate) fn request_evidence(
     peer: &PublicKey,
     height: u64,
     seal: Id,
@@ -95,19 +95,19 @@ pub(crate) fn ask_evidence(
     }
     state.evidence = Some(seal);
     let above = CertificatesRequest { page: page.id, height: height - 1 };
-    page.ask(peer, Request::Seals(above.into()), manager);
+    page.send_request(peer, Request::Seals(above.into()), manager);
 }
 
 /// Stops asking a peer for the way to its seal for a while, because it leads to another history. The pause grows
 /// each time; for all else the peer stays of use.
-pub(crate) fn avoid(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut PeerManager) {
-    let height = page.standing().map_or(0, |ours| ours.height);
+pub(crate) fn back_off_forked_peer(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut PeerManager) {
+    let height = page.local_standing().map_or(0, |ours| ours.height);
     let Some(state) = page.peers.get_mut(peer) else { return };
-    let until = state.avoid(manager);
+    let until = state.back_off_for_fork(manager);
     let seal = state.standing.seal;
-    ask_evidence(peer, height, seal, page, manager);
-    report(why, page, manager);
-    page.wake(until);
+    request_evidence(peer, height, seal, page, manager);
+    report_unproved_history(why, page, manager);
+    page.schedule_wakeup(until);
 }
 
 /// Checks the seals that a peer showed as evidence. Returns whether they prove a fork that was not known; else the
@@ -120,13 +120,13 @@ pub(crate) fn on_evidence(
     manager: &mut PeerManager,
     replica: &dyn Replica,
 ) -> bool {
-    let Some(ours) = page.standing() else { return false };
+    let Some(ours) = page.local_standing() else { return false };
     let mut records = Vec::new();
     for item in items {
         match SealRecord::decode(&item.0) {
             Ok(record) if record.seal.page == page.id => records.push(record),
             _ => {
-                manager.lied(peer, "it sent a seal of another page");
+                manager.ban_for_false_data(peer, "it sent a seal of another page");
                 return false;
             }
         }
@@ -141,9 +141,9 @@ pub(crate) fn on_evidence(
             format!("the peer cannot supply its own seal at height {}", theirs.height)
         });
         if theirs.seal != ours.seal {
-            report(&why, page, manager);
+            report_unproved_history(&why, page, manager);
         }
-        page.back_off(peer, manager);
+        page.back_off_peer(peer, manager);
         return false;
     }
     let held = replica.held(&page.id);
@@ -156,8 +156,8 @@ pub(crate) fn on_evidence(
         let why = format!(
             "this node does not know the predecessor of the peer's seal at height {height}"
         );
-        ask_deeper(peer, above, why, page, manager);
-        page.back_off(peer, manager);
+        request_earlier_seal(peer, above, why, page, manager);
+        page.back_off_peer(peer, manager);
         return false;
     }
     let forks = held.as_ref().map(|held| &held.forks);
@@ -174,22 +174,22 @@ pub(crate) fn on_evidence(
     let verdict = judged.into_iter().find(|verdict| *verdict != Verdict::Known);
     match verdict {
         Some(Verdict::Fault(what)) => {
-            manager.lied(peer, what);
+            manager.ban_for_false_data(peer, what);
             return false;
         }
         Some(Verdict::New) => return true,
-        Some(Verdict::NotNow(why)) => report(&why, page, manager),
+        Some(Verdict::NotNow(why)) => report_unproved_history(&why, page, manager),
         _ => decided.into_iter().for_each(|height| {
-            report(&SyncError::DecidedAgainst { height }.to_string(), page, manager);
+            report_unproved_history(&SyncError::DecidedAgainst { height }.to_string(), page, manager);
         }),
     }
-    page.back_off(peer, manager);
+    page.back_off_peer(peer, manager);
     false
 }
 
 /// Asks for one seal further down, because the received seals cannot be judged. Where no more are to be expected, the
 /// operator is notified.
-fn ask_deeper(
+fn request_earlier_seal(
     peer: &PublicKey,
     above: CertificatesRequest,
     why: String,
@@ -197,19 +197,19 @@ fn ask_deeper(
     manager: &mut PeerManager,
 ) {
     let theirs = page.peers.get(peer).map_or(0, |state| state.standing.height);
-    let ours = page.standing().map_or(0, |ours| ours.height);
+    let ours = page.local_standing().map_or(0, |ours| ours.height);
     let deepest = theirs.min(ours).saturating_sub(SEALS_REPLAYED_MAX as u64);
     let lower = above.height.saturating_sub(1);
     let further = Request::Seals(CertificatesRequest { page: page.id, height: lower }.into());
-    if (deepest..above.height).contains(&lower) && page.ask(peer, further, manager) {
+    if (deepest..above.height).contains(&lower) && page.send_request(peer, further, manager) {
         page.peers.get_mut(peer).into_iter().for_each(|state| state.unproved = Some(why.clone()));
         return;
     }
-    report(&why, page, manager);
+    report_unproved_history(&why, page, manager);
 }
 
 /// Reports a history that is neither followed nor proved to be a fork.
-fn report(why: &str, page: &PageContext, manager: &mut PeerManager) {
+fn report_unproved_history(why: &str, page: &PageContext, manager: &mut PeerManager) {
     let why = SyncError::OtherHistory { cause: why }.to_string();
-    manager.event(Event::Stuck { page: page.id, why });
+    manager.emit_event(Event::Stuck { page: page.id, why });
 }

@@ -8,7 +8,7 @@ mod searches;
 use std::collections::BTreeSet;
 
 pub(super) use self::searches::HostSearches;
-use self::searches::Search;
+use self::searches::HostSearchState;
 use super::{
     How, Pace, Replica, Want, book::Known, engine::SyncEngine, message::Request,
     named_nodes::NamedBy,
@@ -24,34 +24,34 @@ use crate::{
 
 impl SyncEngine {
     /// Sets the page that links to a page. Only such pages have searches.
-    pub(crate) fn set_parent(&mut self, id: &Id, parent: Option<Id>) {
+    pub(crate) fn set_parent_page(&mut self, id: &Id, parent: Option<Id>) {
         if let Some(page) = self.pages.get_mut(id).filter(|page| page.parent != parent) {
             page.parent = parent;
             self.host_searches.pages.remove(id);
-            self.review_soon();
+            self.schedule_peer_review();
         }
     }
 
     /// Begins a search for the hosts of a page, if it needs one.
-    pub(crate) fn search_hosts(&mut self, id: Id) {
+    pub(crate) fn start_host_search(&mut self, id: Id) {
         let Some(page) = self.pages.get(&id).filter(|page| page.parent.is_some()) else { return };
         let is_for_lookup = page.context.lookup.is_some();
         let has_capacity = is_for_lookup || self.host_searches.pages.len() < HOST_REFRESHES_MAX;
 
         if has_capacity && page.context.policy.pace != Pace::Paused && self.lacks_host(&id) {
-            let search = Search { is_for_lookup, ..Search::default() };
+            let search = HostSearchState { is_for_lookup, ..HostSearchState::default() };
             self.host_searches.pages.entry(id).or_insert(search);
         }
     }
 
     /// Whether a node is called for a missing page, so that a query or a person may be waiting.
-    pub(crate) fn is_awaited(&self, key: &PublicKey) -> bool {
+    pub(crate) fn is_dialled_for_missing_page(&self, key: &PublicKey) -> bool {
         let mut searches = self.host_searches.pages.values();
         searches.any(|search| search.is_for_lookup && search.called.contains(key))
     }
 
     /// Whether a node is called as a possible host of a page.
-    pub(super) fn is_searched(&self, key: &PublicKey) -> bool {
+    pub(super) fn is_dialled_as_host(&self, key: &PublicKey) -> bool {
         self.host_searches.pages.values().any(|search| search.called.contains(key))
             || self.pages.values().any(|page| page.seat_calls.check.has_called(key))
     }
@@ -60,7 +60,7 @@ impl SyncEngine {
     pub(super) fn lacks_host(&self, id: &Id) -> bool {
         let Some(page) = self.pages.get(id) else { return false };
         let has_seat =
-            |key: &PublicKey| page.light.is_held() || self.manager.named.has_seat(id, key);
+            |key: &PublicKey| page.light.has_light_copy() || self.manager.named.has_seat(id, key);
         page.context.lookup.is_some()
             || page.seat_calls.check.lacks_host()
             || !page.context.peers.keys().any(has_seat)
@@ -69,7 +69,7 @@ impl SyncEngine {
     /// Begins the rounds that are due, and asks new peers.
     pub(super) fn run_host_searches(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.tick();
-        let is_due = self.host_searches.wake_at().is_some_and(|at| at <= now);
+        let is_due = self.host_searches.next_wakeup().is_some_and(|at| at <= now);
         if !std::mem::take(&mut self.host_searches.has_news) && !is_due {
             return;
         }
@@ -91,14 +91,14 @@ impl SyncEngine {
             if is_due {
                 self.begin_round(&id, parent, &mut search, replica);
             }
-            self.ask_for_hosts(&id, &parent, &mut search);
+            self.request_hosts(&id, &parent, &mut search);
             self.host_searches.pages.insert(id, search);
         }
     }
 
-    fn begin_round(&mut self, id: &Id, parent: Id, search: &mut Search, replica: &dyn Replica) {
+    fn begin_round(&mut self, id: &Id, parent: Id, search: &mut HostSearchState, replica: &dyn Replica) {
         let pause = Backoff::new(HOST_SEARCH_PAUSE, HOST_SEARCH_PAUSE_MAX).pause(search.rounds);
-        search.next_round = self.manager.after(pause);
+        search.next_round = self.manager.jittered_deadline(pause);
         search.rounds += 1;
         search.asked.clear();
         search.called.clear();
@@ -109,22 +109,22 @@ impl SyncEngine {
             .get_mut(id)
             .filter(|page| search.rounds == 2 && page.context.peers.is_empty())
         {
-            page.context.ask_standings(&mut self.manager);
+            page.context.request_standings(&mut self.manager);
         }
 
         // This node may host the parent itself. Its kept subpages have a search of their own in the DHT (U1).
-        if self.lookup(id).is_some_and(|lookup| lookup.terms.why() != Want::Link) {
-            self.handed.link_hosts().on_wanted(id, self.manager.now.tick());
+        if self.page_lookup(id).is_some_and(|lookup| lookup.terms.to_want() != Want::Link) {
+            self.handed.link_hosts().on_page_wanted(id, self.manager.now.tick());
         }
-        let remembered = self.handed.link_hosts().beacons(id);
+        let remembered = self.handed.link_hosts().host_beacons(id);
         let remembered = remembered.iter().filter_map(|(_, bytes)| Beacon::admit(bytes).ok());
-        self.call_hosts(id, remembered.collect(), search);
+        self.dial_hosts(id, remembered.collect(), search);
 
-        self.search_hosts(parent);
+        self.start_host_search(parent);
         let is_light_without_host = self
             .pages
             .get(&parent)
-            .is_some_and(|page| page.light.is_held() && !page.supply.has_host);
+            .is_some_and(|page| page.light.has_light_copy() && !page.supply.has_host);
         let is_orphan = self.pages.get(id).is_some_and(|page| {
             page.context.peers.is_empty() || page.seat_calls.check.lacks_host()
         });
@@ -134,20 +134,20 @@ impl SyncEngine {
             || search.is_for_lookup && search.rounds > 1;
         let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_PATIENT_ROUNDS;
         if lacks_guide && (is_orphan || is_stalled) {
-            self.call_parent_hosts(&parent, search, replica);
+            self.dial_parent_hosts(&parent, search, replica);
         }
     }
 
     /// Only the parent's hosts know the way to its subpages, and even a full host admits a visit.
-    fn call_parent_hosts(&mut self, parent: &Id, search: &mut Search, replica: &dyn Replica) {
+    fn dial_parent_hosts(&mut self, parent: &Id, search: &mut HostSearchState, replica: &dyn Replica) {
         let mut hosts = self.known_hosts(parent);
         hosts.retain(|host| !self.manager.peers.contains_key(&host.key()));
-        let first = self.manager.pick(hosts.len());
+        let first = self.manager.random_index(hosts.len());
         hosts.rotate_left(first);
 
         if search.is_for_lookup && search.rounds == 1 {
             let now = self.manager.now.tick();
-            self.web_entries().hurry(parent, now);
+            self.web_addresses_mut().reset_backoffs_for_page(parent, now);
         }
 
         // No query waits for a refresh, so one host is enough, and a reader's visit serves many pages.
@@ -167,25 +167,25 @@ impl SyncEngine {
         if search.rounds <= 2 && hosts.first().is_some_and(is_crowded) {
             hosts.truncate(1);
         }
-        self.call_hosts(parent, hosts, search);
+        self.dial_hosts(parent, hosts, search);
     }
 
     /// Asks the parent's peers. Strangers cannot use up the requests for the nodes with seats.
-    fn ask_for_hosts(&mut self, id: &Id, parent: &Id, search: &mut Search) {
+    fn request_hosts(&mut self, id: &Id, parent: &Id, search: &mut HostSearchState) {
         let Some(page) = self.pages.get(parent) else { return };
         let mut peers: Vec<PublicKey> = page.context.peers.keys().copied().collect();
-        let first = self.manager.pick(peers.len());
+        let first = self.manager.random_index(peers.len());
         peers.rotate_left(first);
 
         let named = self.manager.named.clone();
         let (hosts, followers): (Vec<_>, Vec<_>) =
-            peers.into_iter().partition(|key| named.page_names(parent, key));
+            peers.into_iter().partition(|key| named.is_named_by_page(parent, key));
         for mut group in [hosts, followers] {
             let asked = group.extract_if(.., |key| search.asked.contains(key)).count();
             for peer in group.into_iter().take(HOST_SEARCH_PEERS.saturating_sub(asked)) {
                 let request = Request::Peers(*id);
                 let bytes_max = request.answer_bytes_max();
-                if self.manager.ask(&peer, request, bytes_max).is_none() {
+                if self.manager.send_request(&peer, request, bytes_max).is_none() {
                     // The peer has capacity again after one of its responses.
                     self.host_searches.has_news = true;
                     continue;
@@ -203,24 +203,24 @@ impl SyncEngine {
         let Some(mut search) = self.host_searches.pages.remove(id) else { return };
 
         // A stranger can name any address, so its response counts as a trial (N7).
-        let is_host = self.manager.named.page_names(&parent, peer);
-        let beacons = self.worth_calling(id, beacons, is_host, &search);
+        let is_host = self.manager.named.is_named_by_page(&parent, peer);
+        let beacons = self.select_hosts_to_dial(id, beacons, is_host, &search);
         if !beacons.is_empty() && (is_host || self.dialler.trials.take(self.manager.now.tick())) {
-            self.call_hosts(id, beacons, &mut search);
+            self.dial_hosts(id, beacons, &mut search);
         }
         self.host_searches.pages.insert(*id, search);
     }
 
     /// The nodes of a response that this node needs. Most are other readers, and a crowd must not call them all.
-    fn worth_calling(
+    fn select_hosts_to_dial(
         &self,
         id: &Id,
         beacons: &[Beacon],
         is_from_host: bool,
-        search: &Search,
+        search: &HostSearchState,
     ) -> Vec<Beacon> {
         let has_source = self.pages.get(id).is_some_and(|page| {
-            page.context.sources().next().is_some() && !page.seat_calls.check.lacks_host()
+            page.context.source_peers().next().is_some() && !page.seat_calls.check.lacks_host()
         });
         let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_PATIENT_ROUNDS;
         if is_stalled || !has_source && (is_from_host || search.called.len() < HOST_SEARCH_CALLS) {
@@ -235,8 +235,8 @@ impl SyncEngine {
     }
 
     /// Calls a few of these nodes: the first node, and other nodes in each round.
-    fn call_hosts(&mut self, id: &Id, mut beacons: Vec<Beacon>, search: &mut Search) {
-        beacons.retain(|beacon| self.manager.refuses(&beacon.key()).is_none());
+    fn dial_hosts(&mut self, id: &Id, mut beacons: Vec<Beacon>, search: &mut HostSearchState) {
+        beacons.retain(|beacon| self.manager.connection_refusal_reason(&beacon.key()).is_none());
         if let Some(others) = beacons.get_mut(1..).filter(|others| !others.is_empty()) {
             let turn = search.rounds.saturating_sub(1) as usize * (HOST_SEARCH_CALLS - 1);
             others.rotate_left(turn % others.len());
@@ -249,11 +249,11 @@ impl SyncEngine {
                 continue;
             }
             if self.manager.peers.contains_key(&key) {
-                page.context.ask(&key, Request::Standings(vec![*id]), &mut self.manager);
+                page.context.send_request(&key, Request::Standings(vec![*id]), &mut self.manager);
                 continue;
             }
 
-            self.hear(beacon, How::Exchange, None);
+            self.add_beacon_to_book(beacon, How::Exchange, None);
             let newest = self.manager.book.get(&key).and_then(|known| known.beacon.as_ref());
             self.try_new_address(key, newest.unwrap_or(beacon).addresses().to_vec());
         }
@@ -261,7 +261,7 @@ impl SyncEngine {
 
     /// Disconnects a host if there are too many outbound peers, so that a reader can reach the hosts of any number of pages.
     pub(super) fn limit_hosts(&mut self, newest: &PublicKey, replica: &dyn Replica) {
-        if self.manager.outbound() <= OUTBOUND_WITH_HOSTS_MAX {
+        if self.manager.outbound_count() <= OUTBOUND_WITH_HOSTS_MAX {
             return;
         }
 
@@ -278,14 +278,14 @@ impl SyncEngine {
         let parents: BTreeSet<Id> =
             self.pages.values().filter_map(|page| page.parent).collect_tree();
         let is_needed = |key: &PublicKey| {
-            self.pages_of(key).any(|id| {
-                let is_named = self.manager.named.page_names(&id, key);
-                self.is_arriving(&id)
+            self.pages_of_peer(key).any(|id| {
+                let is_named = self.manager.named.is_named_by_page(&id, key);
+                self.is_page_arriving(&id)
                     || is_named && (parents.contains(&id) || replica.is_chosen(&id))
             })
         };
         if let Some((oldest, _)) = hosts.into_iter().find(|(key, _)| !is_needed(key)) {
-            self.close(oldest, "this node has enough other peers");
+            self.disconnect_peer(oldest, "this node has enough other peers");
         }
     }
 }

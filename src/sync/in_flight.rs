@@ -15,8 +15,8 @@ use crate::{
 
 /// Requests for parts that are under way.
 #[derive(Default)]
-pub(crate) struct InFlight {
-    rows: Vec<Pending>,
+pub(crate) struct InFlightRequests {
+    rows: Vec<PendingPartsRequest>,
     /// Moving averages of the milliseconds per answer, and of the parts in it, in sixteenths. An answer with many parts
     /// takes longer than one with a single part.
     took: u64,
@@ -24,7 +24,7 @@ pub(crate) struct InFlight {
 }
 
 /// A request to one peer.
-struct Pending {
+struct PendingPartsRequest {
     peer: PublicKey,
     parts: Parts,
     /// When an answer of its peer is late at the earliest.
@@ -36,7 +36,7 @@ struct Pending {
     is_hedged: bool,
 }
 
-impl InFlight {
+impl InFlightRequests {
     /// The number of requests, without hedges.
     pub(crate) fn count(&self) -> usize {
         self.rows.iter().filter(|row| !row.is_hedge).count()
@@ -46,7 +46,7 @@ impl InFlight {
     /// its parts.
     pub(crate) fn is_full(&self, fetch: &Fetch) -> bool {
         let is_needed =
-            |row: &Pending| row.parts.parts.iter().any(|part| fetch.lacks(&part.path, &part.hash));
+            |row: &PendingPartsRequest| row.parts.parts.iter().any(|part| fetch.lacks(&part.path, &part.hash));
         self.rows.iter().filter(|row| !row.is_hedge && is_needed(row)).count() >= FAR_ASKS_MAX
     }
 
@@ -58,7 +58,7 @@ impl InFlight {
 
     /// When a request is late: after twice the expected time for its parts, and not before any answer of its peer would
     /// be. The expected time follows the newest averages.
-    fn late_at(&self, row: &Pending) -> Tick {
+    fn late_at(&self, row: &PendingPartsRequest) -> Tick {
         let most = millis(LATE_MAX);
         let parts = row.parts.parts.len() as u64;
         let span = (2 * 16 * parts * self.took).checked_div(self.given).unwrap_or(most).min(most);
@@ -66,15 +66,15 @@ impl InFlight {
     }
 
     /// Adds a request. An answer of the peer is late at `peer_late_at` at the earliest.
-    pub(crate) fn sent(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: Tick, now: Tick) {
+    pub(crate) fn record_request(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: Tick, now: Tick) {
         let is_hedge = false;
         let is_hedged = false;
         let peer = *peer;
-        self.rows.push(Pending { peer, parts, peer_late_at, since: now, is_hedge, is_hedged });
+        self.rows.push(PendingPartsRequest { peer, parts, peer_late_at, since: now, is_hedge, is_hedged });
     }
 
     /// Adds a request to a second peer for late parts of `owing`.
-    pub(crate) fn hedge(
+    pub(crate) fn record_hedge_request(
         &mut self,
         owing: &PublicKey,
         peer: &PublicKey,
@@ -82,22 +82,22 @@ impl InFlight {
         peer_late_at: Tick,
         now: Tick,
     ) {
-        let covers = |row: &Pending| {
+        let covers = |row: &PendingPartsRequest| {
             let mut paths = row.parts.parts.iter().map(|part| &part.path);
             row.peer == *owing && paths.any(|path| parts.parts.iter().any(|p| p.path == *path))
         };
         self.rows.iter_mut().filter(|row| covers(row)).for_each(|row| row.is_hedged = true);
-        self.sent(peer, parts, peer_late_at, now);
+        self.record_request(peer, parts, peer_late_at, now);
         self.rows.last_mut().into_iter().for_each(|row| row.is_hedge = true);
     }
 
     /// The next late request whose parts are still lacking, with its peer. None while there are enough hedges.
-    pub(crate) fn late(&self, now: Tick, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
+    pub(crate) fn find_late_request(&self, now: Tick, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
         if self.hedges_overdue_at(now).count() >= FAR_HEDGES_MAX {
             return None;
         }
         let late = self.rows.iter().filter(|row| !row.is_hedged && self.late_at(row) <= now);
-        let lacking = |row: &Pending| {
+        let lacking = |row: &PendingPartsRequest| {
             let parts = row.parts.parts.iter();
             let parts: Vec<Part> =
                 parts.filter(|part| fetch.lacks(&part.path, &part.hash)).cloned().collect();
@@ -107,7 +107,7 @@ impl InFlight {
     }
 
     /// When the next request is late, or may be hedged.
-    pub(crate) fn next_late(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn next_late_at(&self, now: Tick) -> Option<Tick> {
         let open = self.rows.iter().filter(|row| !row.is_hedged);
         open.map(|row| self.late_at(row))
             .filter(|at| *at > now)
@@ -116,8 +116,8 @@ impl InFlight {
     }
 
     /// Removes a request that has ended, with an answer or without.
-    pub(crate) fn completed(&mut self, peer: &PublicKey, asked: &Parts, is_answer: bool, now: Tick) {
-        let is_it = |row: &Pending| row.peer == *peer && row.parts == *asked;
+    pub(crate) fn on_request_ended(&mut self, peer: &PublicKey, asked: &Parts, is_answer: bool, now: Tick) {
+        let is_it = |row: &PendingPartsRequest| row.peer == *peer && row.parts == *asked;
         let Some(at) = self.rows.iter().position(is_it) else { return };
         let row = self.rows.swap_remove(at);
         if !is_answer {
@@ -137,7 +137,7 @@ impl InFlight {
     }
 
     /// Whether any request contains this part.
-    pub(crate) fn asks(&self, path: &Path) -> bool {
+    pub(crate) fn is_part_requested(&self, path: &Path) -> bool {
         self.rows.iter().any(|row| row.parts.parts.iter().any(|part| part.path == *path))
     }
 }

@@ -11,7 +11,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{message::Address, peer_rates::PeerRates};
+use super::{message::Address, peer_rates::PeerRateLimiter};
 use crate::{
     beacon::{
         Beacon, Short,
@@ -29,7 +29,7 @@ use crate::{
 
 /// The node that a peer is asked to introduce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Who {
+pub(crate) enum IntroductionTarget {
     Key(PublicKey),
     /// The id of a short beacon (D1).
     Id([u8; 4]),
@@ -39,7 +39,7 @@ pub(crate) enum Who {
 
 /// An introduced node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Introduced {
+pub(crate) struct IntroducedNode {
     pub key: PublicKey,
     pub beacon: Option<Beacon>,
     /// The address that the neighbour sees.
@@ -48,20 +48,20 @@ pub(crate) struct Introduced {
 
 /// A request for an introduction, or a part of one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Request {
-    /// Asks a neighbour to introduce a node. The answer is none or one [`Introduced`].
-    Meet(Who),
+pub(crate) enum IntroductionRequest {
+    /// Asks a neighbour to introduce a node. The answer is none or one [`IntroducedNode`].
+    Meet(IntroductionTarget),
     /// Asks a node to call another one. The answer is empty.
-    Call(Introduced),
+    Call(IntroducedNode),
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct RawMeet {
+pub(crate) struct RawMeetRequest {
     who: Rdata,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct RawIntroduced {
+pub(crate) struct RawIntroducedNode {
     key: RawKey,
     /// None or one.
     beacon: Vec<Rdata>,
@@ -70,102 +70,102 @@ pub(crate) struct RawIntroduced {
 
 tagged! {
     pub enum RawRequest {
-        17 => Meet(RawMeet),
-        18 => Call(RawIntroduced),
+        17 => Meet(RawMeetRequest),
+        18 => Call(RawIntroducedNode),
     }
 }
 
 /// Bytes of an answer: a beacon, a key and an address.
 pub(crate) const ANSWER_BYTES_MAX: usize = BEACON_BYTES_MAX + 96;
 
-impl Who {
+impl IntroductionTarget {
     /// Whether a node with this key, which the neighbour sees at this address, is meant.
-    pub(crate) fn is(&self, key: &PublicKey, address: SocketAddr) -> bool {
+    pub(crate) fn matches(&self, key: &PublicKey, address: SocketAddr) -> bool {
         match self {
-            Who::Key(meant) => meant == key,
-            Who::Id(id) => *id == Short::of(key, 0).id(),
-            Who::At(meant) => *meant == address,
+            IntroductionTarget::Key(meant) => meant == key,
+            IntroductionTarget::Id(id) => *id == Short::of(key, 0).id(),
+            IntroductionTarget::At(meant) => *meant == address,
         }
     }
 
     /// Whether a node at this address may be meant, since its router gives it another port for each peer.
     pub(crate) fn shares_router(&self, address: SocketAddr) -> bool {
-        matches!(self, Who::At(meant) if meant.ip() == address.ip() && is_global(meant.ip()))
+        matches!(self, IntroductionTarget::At(meant) if meant.ip() == address.ip() && is_global(meant.ip()))
     }
 
-    fn write(&self) -> Rdata {
+    fn encode(&self) -> Rdata {
         match self {
-            Who::Key(key) => Rdata(Box::from(*key.as_bytes())),
-            Who::Id(id) => Rdata(Box::from(*id)),
-            Who::At(address) => {
+            IntroductionTarget::Key(key) => Rdata(Box::from(*key.as_bytes())),
+            IntroductionTarget::Id(id) => Rdata(Box::from(*id)),
+            IntroductionTarget::At(address) => {
                 let Address { ip, port } = Address::of(*address);
                 Rdata([&ip.0[..], &port.to_be_bytes()].concat().into())
             }
         }
     }
 
-    fn read(octets: &[u8]) -> Option<Who> {
+    fn decode(octets: &[u8]) -> Option<IntroductionTarget> {
         if let Ok(id) = octets.try_into() {
-            return Some(Who::Id(id));
+            return Some(IntroductionTarget::Id(id));
         }
         if let Ok(key) = octets.try_into() {
-            return PublicKey::admit(RawKey(key)).ok().map(Who::Key);
+            return PublicKey::admit(RawKey(key)).ok().map(IntroductionTarget::Key);
         }
         let (ip, port) = octets.split_last_chunk()?;
-        Address { ip: Rdata(ip.into()), port: u16::from_be_bytes(*port) }.read().map(Who::At)
+        Address { ip: Rdata(ip.into()), port: u16::from_be_bytes(*port) }.read().map(IntroductionTarget::At)
     }
 }
 
-impl Introduced {
-    fn write(&self) -> RawIntroduced {
+impl IntroducedNode {
+    fn to_raw(&self) -> RawIntroducedNode {
         let beacon = self.beacon.iter().map(|beacon| Rdata(beacon.bytes().into())).collect();
-        RawIntroduced { key: self.key.raw(), beacon, address: Address::of(self.address) }
+        RawIntroducedNode { key: self.key.raw(), beacon, address: Address::of(self.address) }
     }
 
-    fn read(raw: &RawIntroduced) -> Option<Introduced> {
+    fn from_raw(raw: &RawIntroducedNode) -> Option<IntroducedNode> {
         let key = PublicKey::admit(raw.key).ok()?;
         let beacon = match &raw.beacon[..] {
             [] => None,
             [beacon] => Some(Beacon::admit(&beacon.0).ok().filter(|beacon| beacon.key() == key)?),
             _ => return None,
         };
-        Some(Introduced { key, beacon, address: raw.address.read()? })
+        Some(IntroducedNode { key, beacon, address: raw.address.read()? })
     }
 
-    /// Encodes the answer to [`Request::Meet`].
-    pub(crate) fn write_answer(introduced: Option<&Introduced>) -> Vec<u8> {
-        codec::encode(&introduced.iter().map(|node| node.write()).collect::<Vec<_>>())
+    /// Encodes the answer to [`IntroductionRequest::Meet`].
+    pub(crate) fn encode_response(introduced: Option<&IntroducedNode>) -> Vec<u8> {
+        codec::encode(&introduced.iter().map(|node| node.to_raw()).collect::<Vec<_>>())
     }
 
-    /// Reads the answer to [`Request::Meet`]. `None` if it is empty or malformed.
-    pub(crate) fn read_answer(answer: &[u8]) -> Option<Introduced> {
-        let all: Vec<RawIntroduced> = codec::decode(answer, ANSWER_BYTES_MAX).ok()?;
+    /// Reads the answer to [`IntroductionRequest::Meet`]. `None` if it is empty or malformed.
+    pub(crate) fn decode_response(answer: &[u8]) -> Option<IntroducedNode> {
+        let all: Vec<RawIntroducedNode> = codec::decode(answer, ANSWER_BYTES_MAX).ok()?;
         let [one] = &all[..] else { return None };
-        Introduced::read(one)
+        IntroducedNode::from_raw(one)
     }
 
     /// Whether the node may be called, if the neighbour has this address. A neighbour on the internet cannot name
     /// addresses of a private network or of this machine, and none can name a port of another service.
-    pub(crate) fn is_callable(&self, neighbour: SocketAddr) -> bool {
+    pub(crate) fn may_be_dialled(&self, neighbour: SocketAddr) -> bool {
         self.address.port() >= INTRODUCTION_PORT_MIN
-            && reach(self.address.ip()).is_some_and(|own| Some(own) >= reach(neighbour.ip()))
+            && address_scope(self.address.ip()).is_some_and(|own| Some(own) >= address_scope(neighbour.ip()))
     }
 }
 
-impl Request {
+impl IntroductionRequest {
     /// Encodes the message.
     pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&match self {
-            Request::Meet(who) => RawRequest::Meet(RawMeet { who: who.write() }),
-            Request::Call(introduced) => RawRequest::Call(introduced.write()),
+            IntroductionRequest::Meet(who) => RawRequest::Meet(RawMeetRequest { who: who.encode() }),
+            IntroductionRequest::Call(introduced) => RawRequest::Call(introduced.to_raw()),
         })
     }
 
     /// Reads a request. `None` if it is malformed.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<IntroductionRequest> {
         Some(match codec::decode(bytes, ANSWER_BYTES_MAX).ok()? {
-            RawRequest::Meet(meet) => Request::Meet(Who::read(&meet.who.0)?),
-            RawRequest::Call(introduced) => Request::Call(Introduced::read(&introduced)?),
+            RawRequest::Meet(meet) => IntroductionRequest::Meet(IntroductionTarget::decode(&meet.who.0)?),
+            RawRequest::Call(introduced) => IntroductionRequest::Call(IntroducedNode::from_raw(&introduced)?),
         })
     }
 }
@@ -175,30 +175,30 @@ pub(crate) const STREAM_PORT: u16 = 4;
 
 /// How the packets of a connection travel. A connection replaces a connection of an earlier way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Way {
+pub(crate) enum ConnectionPath {
     Relay,
     Stream,
     /// Only such a peer can be called at its address, and sees the address of this node.
     Udp,
 }
 
-impl Way {
-    pub(crate) fn of(peer: SocketAddr) -> Way {
+impl ConnectionPath {
+    pub(crate) fn from_address(peer: SocketAddr) -> ConnectionPath {
         match peer.port() {
-            0 => Way::Relay,
-            STREAM_PORT => Way::Stream,
-            _ => Way::Udp,
+            0 => ConnectionPath::Relay,
+            STREAM_PORT => ConnectionPath::Stream,
+            _ => ConnectionPath::Udp,
         }
     }
 }
 
 /// Whether the address of a peer is that of its relay, which the port 0 marks (N11). No node can be called there.
 pub(crate) fn is_relayed(address: SocketAddr) -> bool {
-    Way::of(address) == Way::Relay
+    ConnectionPath::from_address(address) == ConnectionPath::Relay
 }
 
 /// From how far an address is reached: this machine, a private network, or the internet. `None`: no node has it.
-fn reach(ip: IpAddr) -> Option<u8> {
+fn address_scope(ip: IpAddr) -> Option<u8> {
     let ip = ip.to_canonical();
     let is_private = match ip {
         IpAddr::V4(ip) => ip.is_private() || ip.is_link_local() || is_shared(ip),
@@ -215,64 +215,64 @@ fn reach(ip: IpAddr) -> Option<u8> {
 
 /// Limits the introductions in which a node participates, and remembers whom it calls.
 #[derive(Debug)]
-pub(crate) struct Limits {
-    rates: PeerRates,
+pub(crate) struct IntroductionLimiter {
+    rates: PeerRateLimiter,
     /// Introduced nodes that are being called, and when that began.
     called: BTreeMap<PublicKey, Tick>,
 }
 
-impl Default for Limits {
-    fn default() -> Limits {
+impl Default for IntroductionLimiter {
+    fn default() -> IntroductionLimiter {
         let per_peer = Rate::one_per(INTRODUCTIONS_PER_PEER, INTRODUCTIONS_PER_PEER_EVERY);
         let all = Rate::one_per(INTRODUCTIONS_ALL, INTRODUCTIONS_ALL_EVERY);
-        Limits { rates: PeerRates::new(per_peer, all), called: BTreeMap::new() }
+        IntroductionLimiter { rates: PeerRateLimiter::new(per_peer, all), called: BTreeMap::new() }
     }
 }
 
-impl Limits {
+impl IntroductionLimiter {
     /// Counts an introduction for this peer. False: there were too many, or fewer than `kept` would be left for it.
-    pub(crate) fn take(&mut self, peer: &PublicKey, kept: u64, now: Tick) -> bool {
-        self.rates.take(peer, kept, now)
+    pub(crate) fn try_acquire(&mut self, peer: &PublicKey, kept: u64, now: Tick) -> bool {
+        self.rates.try_acquire(peer, kept, now)
     }
 
     /// The calls to an introduced node. There are none while it is called because of another introduction.
-    pub(crate) fn begin(&mut self, node: &PublicKey, now: Tick) -> Calls {
+    pub(crate) fn start_dialling(&mut self, node: &PublicKey, now: Tick) -> DialSequence {
         let [.., last] = INTRODUCTION_CALLS;
         self.called.retain(|_, since| now < *since + last);
         let is_called = self.called.contains_key(node);
         self.called.entry(*node).or_insert(now);
-        Calls { since: now, made: if is_called { INTRODUCTION_CALLS.len() } else { 0 } }
+        DialSequence { since: now, made: if is_called { INTRODUCTION_CALLS.len() } else { 0 } }
     }
 }
 
 /// The calls to an introduced node: now, and twice again after short pauses.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Calls {
+pub(crate) struct DialSequence {
     since: Tick,
     made: usize,
 }
 
 /// The next step with an introduced node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum DialStep {
     Call,
     /// Wait so long, or until it is connected.
     Wait(Duration),
     GiveUp,
 }
 
-impl Calls {
+impl DialSequence {
     /// The next step, while the node is not connected.
-    pub(crate) fn next(&mut self, now: Tick) -> Step {
+    pub(crate) fn next_step(&mut self, now: Tick) -> DialStep {
         let due = |after: Duration| (self.since + after).since(now);
         match INTRODUCTION_CALLS.get(self.made).map(|after| due(*after)) {
             Some(Duration::ZERO) => {
                 self.made += 1;
-                Step::Call
+                DialStep::Call
             }
-            Some(wait) => Step::Wait(wait),
-            None if due(INTRODUCTION_TIME).is_zero() => Step::GiveUp,
-            None => Step::Wait(due(INTRODUCTION_TIME)),
+            Some(wait) => DialStep::Wait(wait),
+            None if due(INTRODUCTION_TIME).is_zero() => DialStep::GiveUp,
+            None => DialStep::Wait(due(INTRODUCTION_TIME)),
         }
     }
 }
@@ -292,15 +292,15 @@ mod tests {
         text.parse().unwrap()
     }
 
-    fn introduced(at: &str) -> Introduced {
+    fn introduced(at: &str) -> IntroducedNode {
         let beacon = Beacon::sign(&secret(1), &[address("192.168.1.1:31415")], EXPIRES).ok();
-        Introduced { key: secret(1).public(), beacon, address: address(at) }
+        IntroducedNode { key: secret(1).public(), beacon, address: address(at) }
     }
 
     /// N9 accepts: another port of a public address, and of no other address.
     #[test]
     fn a_public_address_may_have_another_port() {
-        let check = |meant, seen| Who::At(address(meant)).shares_router(address(seen));
+        let check = |meant, seen| IntroductionTarget::At(address(meant)).shares_router(address(seen));
         assert!(check("192.0.2.1:7", "192.0.2.1:8"));
         assert!(!check("192.0.2.1:7", "192.0.2.2:7"));
         assert!(!check("127.0.0.1:7", "127.0.0.1:8") && !check("10.0.0.1:7", "10.0.0.1:8"));
@@ -312,22 +312,22 @@ mod tests {
         let key = secret(1).public();
         let at = address("192.0.2.1:7000");
         let id = Short::of(&key, 31415).id();
-        for who in [Who::Key(key), Who::Id(id), Who::At(at), Who::At(address("[2001:db8::1]:7000"))]
+        for who in [IntroductionTarget::Key(key), IntroductionTarget::Id(id), IntroductionTarget::At(at), IntroductionTarget::At(address("[2001:db8::1]:7000"))]
         {
-            let request = Request::Meet(who);
+            let request = IntroductionRequest::Meet(who);
             let bytes = request.encode();
             assert!(RequestKind::Introduction.matches(&bytes));
-            assert_eq!(Request::decode(&bytes), Some(request));
+            assert_eq!(IntroductionRequest::decode(&bytes), Some(request));
             assert!(crate::sync::message::Request::decode(&bytes).is_err());
-            assert!(!who.is(&secret(2).public(), address("192.0.2.1:7001")));
+            assert!(!who.matches(&secret(2).public(), address("192.0.2.1:7001")));
         }
-        assert!([Who::Key(key), Who::Id(id), Who::At(at)].iter().all(|who| who.is(&key, at)));
-        let call = Request::Call(introduced("192.0.2.1:7000"));
-        assert_eq!(Request::decode(&call.encode()), Some(call));
-        let answer = Introduced::write_answer(Some(&introduced("192.0.2.1:7000")));
+        assert!([IntroductionTarget::Key(key), IntroductionTarget::Id(id), IntroductionTarget::At(at)].iter().all(|who| who.matches(&key, at)));
+        let call = IntroductionRequest::Call(introduced("192.0.2.1:7000"));
+        assert_eq!(IntroductionRequest::decode(&call.encode()), Some(call));
+        let answer = IntroducedNode::encode_response(Some(&introduced("192.0.2.1:7000")));
         assert!(answer.len() <= ANSWER_BYTES_MAX);
-        assert_eq!(Introduced::read_answer(&answer), Some(introduced("192.0.2.1:7000")));
-        assert_eq!(Introduced::read_answer(&Introduced::write_answer(None)), None);
+        assert_eq!(IntroducedNode::decode_response(&answer), Some(introduced("192.0.2.1:7000")));
+        assert_eq!(IntroducedNode::decode_response(&IntroducedNode::encode_response(None)), None);
     }
 
     /// N9 refuses: the beacon of another node, and names of other lengths.
@@ -335,12 +335,12 @@ mod tests {
     fn a_malformed_introduction_is_refused() {
         let mut other = introduced("192.0.2.1:7000");
         other.key = secret(2).public();
-        assert_eq!(Introduced::read_answer(&Introduced::write_answer(Some(&other))), None);
-        assert_eq!(Request::decode(&Request::Call(other).encode()), None);
+        assert_eq!(IntroducedNode::decode_response(&IntroducedNode::encode_response(Some(&other))), None);
+        assert_eq!(IntroductionRequest::decode(&IntroductionRequest::Call(other).encode()), None);
         for length in [0, 2, 5, 7, 31, 33] {
             let who = Rdata(vec![1; length].into());
-            let request = codec::encode(&RawRequest::Meet(RawMeet { who }));
-            assert_eq!(Request::decode(&request), None, "{length} octets");
+            let request = codec::encode(&RawRequest::Meet(RawMeetRequest { who }));
+            assert_eq!(IntroductionRequest::decode(&request), None, "{length} octets");
         }
     }
 
@@ -348,7 +348,7 @@ mod tests {
     #[test]
     fn a_neighbour_cannot_name_any_address() {
         let check = |named: &str, neighbour: &str, expect: bool| {
-            let is_callable = introduced(named).is_callable(address(neighbour));
+            let is_callable = introduced(named).may_be_dialled(address(neighbour));
             assert_eq!(is_callable, expect, "{named} by {neighbour}");
         };
         check("192.0.2.1:7000", "198.51.100.1:31415", true);
@@ -368,16 +368,16 @@ mod tests {
     /// N9 refuses: more introductions than the limits, of one peer and of all.
     #[test]
     fn introductions_are_limited() {
-        let mut limits = Limits::default();
-        let taken = |limits: &mut Limits, n: u8, kept, now| {
-            (0..100).filter(|_| limits.take(&secret(n).public(), kept, now)).count() as u64
+        let mut limits = IntroductionLimiter::default();
+        let taken = |limits: &mut IntroductionLimiter, n: u8, kept, now| {
+            (0..100).filter(|_| limits.try_acquire(&secret(n).public(), kept, now)).count() as u64
         };
         assert_eq!(taken(&mut limits, 0, INTRODUCTIONS_KEPT, Tick(0)), INTRODUCTIONS_PER_PEER / 2);
         assert_eq!(taken(&mut limits, 0, 0, Tick(0)), INTRODUCTIONS_PER_PEER / 2);
         let every = INTRODUCTIONS_PER_PEER_EVERY.as_millis() as u64;
         assert_eq!(taken(&mut limits, 0, 0, Tick(every - 1)), 0);
         assert_eq!(taken(&mut limits, 0, 0, Tick(every)), 1);
-        let mut others = Limits::default();
+        let mut others = IntroductionLimiter::default();
         let all: u64 = (0..100).map(|n| taken(&mut others, n, 0, Tick(0))).sum();
         assert_eq!(all, INTRODUCTIONS_ALL);
         let later = 1000 * every;
@@ -386,24 +386,24 @@ mod tests {
 
     #[test]
     fn an_introduced_node_is_called_three_times() {
-        let mut limits = Limits::default();
+        let mut limits = IntroductionLimiter::default();
         let node = secret(1).public();
-        let mut calls = limits.begin(&node, Tick(1000));
+        let mut calls = limits.start_dialling(&node, Tick(1000));
         let mut now = 1000;
         let mut made = Vec::new();
         loop {
-            match calls.next(Tick(now)) {
-                Step::Call => made.push(now - 1000),
-                Step::Wait(wait) => now += wait.as_millis() as u64,
-                Step::GiveUp => break,
+            match calls.next_step(Tick(now)) {
+                DialStep::Call => made.push(now - 1000),
+                DialStep::Wait(wait) => now += wait.as_millis() as u64,
+                DialStep::GiveUp => break,
             }
         }
         assert_eq!(made, INTRODUCTION_CALLS.map(|after| after.as_millis() as u64));
         assert_eq!(now, 1000 + INTRODUCTION_TIME.as_millis() as u64);
         assert!(
-            matches!(limits.begin(&node, Tick(1001)).next(Tick(1001)), Step::Wait(_)),
+            matches!(limits.start_dialling(&node, Tick(1001)).next_step(Tick(1001)), DialStep::Wait(_)),
             "it is called already"
         );
-        assert_eq!(limits.begin(&node, Tick(now)).next(Tick(now)), Step::Call);
+        assert_eq!(limits.start_dialling(&node, Tick(now)).next_step(Tick(now)), DialStep::Call);
     }
 }

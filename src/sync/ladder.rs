@@ -11,19 +11,19 @@ use std::{collections::BTreeSet, time::Duration};
 
 use self::fetch::LadderFailure;
 pub(crate) use self::{
-    fetch::{Begun, LadderFetch, seats_of},
+    fetch::{HeadsOutcome, LadderFetch, local_seat_excerpts},
     message::{HeadsRequest, LadderRequest, decode_proofs},
     serve::{PARTS_BYTES, respond},
 };
 pub(super) use self::{
     message::HEIGHTS_MAX,
-    serve::{expanded_bytes, ladder_through, whole_ladder},
+    serve::{expanded_bytes, build_ladder_via_heights, full_ladder_response},
 };
 use super::{
     Event,
     context::PageContext,
     message::CertificatesRequest,
-    peer_manager::{Form, PeerManager},
+    peer_manager::{RequestEncoding, PeerManager},
 };
 use crate::{
     governance::chain::ChainProof,
@@ -40,10 +40,10 @@ const SLOW_PEER_PAUSE: Duration = Duration::from_secs(20);
 /// How long past its time a peer may take for one response (choice: the first parts at 64 kbit/s).
 const RESPONSE_GRACE: Duration = Duration::from_secs(40);
 /// The excerpts of earlier transfers that are kept (choice: each is searched for every part).
-const LEFTOVERS_MAX: usize = 256;
+const RETAINED_EXCERPTS_MAX: usize = 256;
 
 /// The result of a request for a ladder. Without proofs, the request has failed.
-pub(super) struct Outcome {
+pub(super) struct LadderOutcome {
     pub peer: PublicKey,
     pub above: CertificatesRequest,
     pub proofs: Option<Vec<ChainProof>>,
@@ -53,7 +53,7 @@ pub(super) struct Outcome {
 #[derive(Default)]
 pub(super) struct LadderSync {
     /// At most one transfer runs, so that no seat travels twice.
-    transfer: Option<Transfer>,
+    transfer: Option<LadderTransfer>,
     /// What earlier transfers have brought, and its memory.
     leftovers: Vec<Excerpt>,
     leftover_memory: usize,
@@ -62,10 +62,10 @@ pub(super) struct LadderSync {
     received_bytes: u64,
     /// The connected peers whose response was given up. Each loses only one, because this machine's own line may be the slow line.
     interrupted: BTreeSet<PublicKey>,
-    outcomes: Vec<Outcome>,
+    outcomes: Vec<LadderOutcome>,
 }
 
-struct Transfer {
+struct LadderTransfer {
     /// Tells the responses of transfers apart.
     number: u64,
     peer: PublicKey,
@@ -83,18 +83,18 @@ impl LadderSync {
     }
 
     /// Sets the seats of the stored copy, for the next request.
-    pub(crate) fn set_stored(&mut self, seats: Vec<Excerpt>, page: &mut PageContext) {
+    pub(crate) fn set_stored_seats(&mut self, seats: Vec<Excerpt>, page: &mut PageContext) {
         self.stored = seats;
-        self.update_terms(page);
+        self.update_request_params(page);
     }
 
-    fn update_terms(&self, page: &mut PageContext) {
+    fn update_request_params(&self, page: &mut PageContext) {
         page.ladder.has_seats = !(self.stored.is_empty() && self.leftovers.is_empty());
         page.ladder.is_busy = self.transfer.is_some();
     }
 
     /// Frees what was kept for a later transfer.
-    pub(crate) fn forget(&mut self) {
+    pub(crate) fn drop_retained_excerpts(&mut self) {
         if self.transfer.is_none() {
             self.leftovers = Vec::new();
             self.leftover_memory = 0;
@@ -103,27 +103,27 @@ impl LadderSync {
         }
     }
 
-    pub(crate) fn take_outcomes(&mut self) -> Vec<Outcome> {
+    pub(crate) fn take_outcomes(&mut self) -> Vec<LadderOutcome> {
         std::mem::take(&mut self.outcomes)
     }
 
     /// Requests the next parts.
-    pub(crate) fn run(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
-        self.interrupt_trickle(page, manager);
+    pub(crate) fn request_next_parts(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+        self.abort_slow_transfer(page, manager);
 
         let Some(transfer) = self.transfer.as_mut().filter(|transfer| !transfer.is_asked) else { return };
-        let request = transfer.fetch.request().filter(|_| page.peers.contains_key(&transfer.peer));
-        let Some(request) = request else { return self.end(None, page) };
+        let request = transfer.fetch.next_request().filter(|_| page.peers.contains_key(&transfer.peer));
+        let Some(request) = request else { return self.end_transfer(None, page) };
 
-        let form = Form::Parts(transfer.number);
-        transfer.is_asked = page.ask_parts(&transfer.peer, transfer.above, form, request, manager);
+        let form = RequestEncoding::Parts(transfer.number);
+        transfer.is_asked = page.request_ladder_parts(&transfer.peer, transfer.above, form, request, manager);
         if !transfer.is_asked {
-            page.wake(manager.now.tick() + LIGHT_RETRY);
+            page.schedule_wakeup(manager.now.tick() + LIGHT_RETRY);
         }
     }
 
     /// Ends a transfer whose response trickles, so that another peer gets its turn.
-    fn interrupt_trickle(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+    fn abort_slow_transfer(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         let Some(transfer) = self.transfer.as_ref().filter(|transfer| transfer.is_asked) else {
             return;
         };
@@ -135,19 +135,19 @@ impl LadderSync {
 
         let overdue_at = transfer.slow_at + RESPONSE_GRACE;
         if overdue_at > manager.now.tick() {
-            return page.wake(overdue_at);
+            return page.schedule_wakeup(overdue_at);
         }
 
         // The response would be dropped, and fill the line until then.
-        let form = Form::Parts(transfer.number);
-        let request = manager.asks_of(&page.id).find(|(_, asked)| asked.form == form);
+        let form = RequestEncoding::Parts(transfer.number);
+        let request = manager.open_requests_for_page(&page.id).find(|(_, asked)| asked.form == form);
         if let Some(ask) = request.map(|(ask, _)| ask) {
-            manager.cancel(ask);
+            manager.cancel_request(ask);
         }
 
         self.interrupted.insert(peer);
         page.pause_peer(&peer, SLOW_PEER_PAUSE, manager);
-        self.end(None, page);
+        self.end_transfer(None, page);
     }
 
     /// Takes the response to a request for heads. `None` if the request has failed.
@@ -163,23 +163,23 @@ impl LadderSync {
         let sources = [&self.stored[..], &self.leftovers].concat();
 
         let proofs = match response.map(|bytes| LadderFetch::begin(page.id, bytes, sources)) {
-            Some(Ok(Begun::Parts(fetch))) if self.transfer.is_none() => {
+            Some(Ok(HeadsOutcome::Parts(fetch))) if self.transfer.is_none() => {
                 manager.ladder_transfers += 1;
                 let number = manager.ladder_transfers;
                 let slow_at = now + ASK_PATIENCE;
                 self.transfer =
-                    Some(Transfer { number, peer, above, fetch, is_asked: false, slow_at });
-                return self.proceed(Ok(()), page, manager);
+                    Some(LadderTransfer { number, peer, above, fetch, is_asked: false, slow_at });
+                return self.end_transfer_if_done(Ok(()), page, manager);
             }
-            Some(Ok(Begun::Whole(proofs))) => Some(proofs),
+            Some(Ok(HeadsOutcome::Whole(proofs))) => Some(proofs),
             Some(Err(failure)) => {
-                report(&peer, &failure, page, manager);
+                report_failure(&peer, &failure, page, manager);
                 None
             }
             // The other peer of a hedged request was faster.
-            Some(Ok(Begun::Parts(_))) | None => None,
+            Some(Ok(HeadsOutcome::Parts(_))) | None => None,
         };
-        self.outcomes.push(Outcome { peer, above, proofs });
+        self.outcomes.push(LadderOutcome { peer, above, proofs });
     }
 
     /// Takes the response to a request for the parts of a transfer. `None` if the request has failed.
@@ -195,11 +195,11 @@ impl LadderSync {
         };
         transfer.is_asked = false;
 
-        let memory = transfer.fetch.memory();
-        let mut taken = response.map_or(Err(LadderFailure::Gone), |bytes| transfer.fetch.take(bytes));
+        let memory = transfer.fetch.memory_bytes();
+        let mut taken = response.map_or(Err(LadderFailure::Gone), |bytes| transfer.fetch.on_response(bytes));
 
         // Bytes that were not used earn nothing.
-        let bytes = response.map_or(0, <[u8]>::len).min(transfer.fetch.memory() - memory) as u64;
+        let bytes = response.map_or(0, <[u8]>::len).min(transfer.fetch.memory_bytes() - memory) as u64;
         let rate = page.policy.bytes_per_second_max.unwrap_or(u64::MAX);
         transfer.slow_at +=
             Duration::from_millis(bytes * 1000 / rate.clamp(1, BYTES_PER_SECOND_MIN));
@@ -215,46 +215,46 @@ impl LadderSync {
         }
 
         let bytes_max = page.bytes_max().unwrap_or(u64::MAX).max(ANSWER_BYTES_MAX as u64);
-        if transfer.fetch.memory() as u64 > bytes_max {
+        if transfer.fetch.memory_bytes() as u64 > bytes_max {
             taken = Err(LadderFailure::TooLarge);
         }
-        self.proceed(taken, page, manager);
+        self.end_transfer_if_done(taken, page, manager);
     }
 
     /// Ends the transfer if it is complete or has failed.
-    fn proceed(
+    fn end_transfer_if_done(
         &mut self,
         taken: Result<(), LadderFailure>,
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) {
-        let Some(Transfer { peer, fetch, .. }) = &self.transfer else { return };
+        let Some(LadderTransfer { peer, fetch, .. }) = &self.transfer else { return };
         if taken.is_ok() && !fetch.is_complete() {
-            return self.update_terms(page);
+            return self.update_request_params(page);
         }
 
         let proofs = taken.and_then(|()| fetch.proofs());
         if let Err(failure) = &proofs {
-            report(peer, failure, page, manager);
+            report_failure(peer, failure, page, manager);
         }
-        self.end(proofs.ok(), page);
+        self.end_transfer(proofs.ok(), page);
     }
 
-    fn end(&mut self, proofs: Option<Vec<ChainProof>>, page: &mut PageContext) {
-        let Some(Transfer { peer, above, fetch, .. }) = self.transfer.take() else { return };
-        self.outcomes.push(Outcome { peer, above, proofs });
+    fn end_transfer(&mut self, proofs: Option<Vec<ChainProof>>, page: &mut PageContext) {
+        let Some(LadderTransfer { peer, above, fetch, .. }) = self.transfer.take() else { return };
+        self.outcomes.push(LadderOutcome { peer, above, proofs });
 
-        self.leftover_memory += fetch.memory();
-        self.leftovers.extend(fetch.arrived());
-        self.leftovers.drain(..self.leftovers.len().saturating_sub(LEFTOVERS_MAX));
+        self.leftover_memory += fetch.memory_bytes();
+        self.leftovers.extend(fetch.received_excerpts());
+        self.leftovers.drain(..self.leftovers.len().saturating_sub(RETAINED_EXCERPTS_MAX));
         if self.leftover_memory > LADDER_MEMORY_MAX {
-            self.forget();
+            self.drop_retained_excerpts();
         }
-        self.update_terms(page);
+        self.update_request_params(page);
     }
 }
 
-fn report(
+fn report_failure(
     peer: &PublicKey,
     failure: &LadderFailure,
     page: &mut PageContext,
@@ -262,11 +262,11 @@ fn report(
 ) {
     match failure {
         LadderFailure::Encoding(_) | LadderFailure::Part(_) => {
-            manager.lied(peer, failure.to_string());
+            manager.ban_for_false_data(peer, failure.to_string());
         }
         LadderFailure::Gone => {}
         LadderFailure::TooLarge => {
-            manager.event(Event::Stuck { page: page.id, why: failure.to_string() });
+            manager.emit_event(Event::Stuck { page: page.id, why: failure.to_string() });
             page.pause_peer(peer, PAUSE_MAX, manager);
         }
     }

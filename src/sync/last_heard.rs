@@ -25,24 +25,24 @@ pub(crate) const RESPONSE_BYTES_MAX: usize = HEARD_ASKED_MAX * 320;
 
 /// A request for attestations of these nodes that are dated after these times.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Request {
+pub(crate) struct LastSeenRequest {
     pub page: Id,
     nodes: Vec<(RawKey, Timestamp)>,
 }
 
 tagged! {
     pub enum RawRequest {
-        31 => LastHeard(Request),
+        31 => LastHeard(LastSeenRequest),
     }
 }
 
-impl Request {
+impl LastSeenRequest {
     pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::LastHeard(self.clone()))
     }
 
     /// Reads a request. `None` if it is malformed or names too many nodes.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<LastSeenRequest> {
         let RawRequest::LastHeard(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         (request.nodes.len() <= HEARD_ASKED_MAX).then_some(request)
     }
@@ -50,34 +50,34 @@ impl Request {
 
 /// The last attestation of each node of a page. Times are in seconds since 1970 (UTC).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LastHeard {
+pub(crate) struct LastSeenTable {
     /// Since when this node has kept them.
     since: Timestamp,
     nodes: BTreeMap<RawKey, Attestation>,
 }
 
-impl LastHeard {
-    pub(crate) fn new(now: Timestamp) -> LastHeard {
-        LastHeard { since: now, nodes: BTreeMap::new() }
+impl LastSeenTable {
+    pub(crate) fn new(now: Timestamp) -> LastSeenTable {
+        LastSeenTable { since: now, nodes: BTreeMap::new() }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        codec::encode(&(self.since, envelopes(self.nodes.values())))
+        codec::encode(&(self.since, encode_attestations(self.nodes.values())))
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<LastHeard> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<LastSeenTable> {
         let (since, stored): (Timestamp, Vec<Rdata>) = codec::decode(bytes, bytes.len()).ok()?;
         let nodes = stored.iter().filter_map(|bytes| Attestation::admit(&bytes.0).ok());
-        Some(LastHeard { since, nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect_tree() })
+        Some(LastSeenTable { since, nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect_tree() })
     }
 
     /// Since when this node has listened for the nodes of the page.
-    pub(crate) fn since(&self) -> Timestamp {
+    pub(crate) fn listening_since(&self) -> Timestamp {
         self.since
     }
 
     /// The time of a node's last attestation.
-    pub(crate) fn time(&self, node: &PublicKey) -> Option<Timestamp> {
+    pub(crate) fn last_seen(&self, node: &PublicKey) -> Option<Timestamp> {
         self.nodes.get(&node.raw()).map(|attestation| Timestamp(attestation.time()))
     }
 
@@ -87,12 +87,12 @@ impl LastHeard {
     }
 
     /// Keeps an attestation of a node of the page, if it is due and clearly newer. Returns whether it was kept.
-    pub(crate) fn take(&mut self, page: &Governance, attestation: &Attestation, now: Timestamp) -> bool {
+    pub(crate) fn record_attestation(&mut self, page: &Governance, attestation: &Attestation, now: Timestamp) -> bool {
         let node = attestation.node();
         let time = Timestamp(attestation.time());
         // A time ahead was kept while this machine's clock was wrong.
         let is_newer = |known: Timestamp| known > now || known + HEARD_RENEWED_AFTER <= time;
-        let is_news = time <= now && self.time(&node).is_none_or(is_newer);
+        let is_news = time <= now && self.last_seen(&node).is_none_or(is_newer);
         if !is_news || attestation.page() != page.page().id() || !page.is_named(&node) {
             return false;
         }
@@ -107,22 +107,22 @@ impl LastHeard {
     }
 
     /// A request about the silent nodes among `nodes`, the longest silence first.
-    pub(crate) fn request(&self, page: Id, nodes: &[PublicKey], now: Timestamp) -> Option<Request> {
-        let known = nodes.iter().map(|node| (node.raw(), self.time(node).unwrap_or_default()));
+    pub(crate) fn build_request(&self, page: Id, nodes: &[PublicKey], now: Timestamp) -> Option<LastSeenRequest> {
+        let known = nodes.iter().map(|node| (node.raw(), self.last_seen(node).unwrap_or_default()));
         let mut nodes: Vec<_> =
             known.filter(|(_, time)| *time + 2 * HEARD_RENEWED_AFTER <= now).collect();
         nodes.order_by_key(|(node, time)| (*time, *node));
         nodes.dedup();
         nodes.truncate(HEARD_ASKED_MAX);
-        (!nodes.is_empty()).then_some(Request { page, nodes })
+        (!nodes.is_empty()).then_some(LastSeenRequest { page, nodes })
     }
 
     /// The response to a request.
-    pub(crate) fn response(&self, request: &Request) -> Vec<u8> {
+    pub(crate) fn build_response(&self, request: &LastSeenRequest) -> Vec<u8> {
         let newer = |(node, time): &(RawKey, Timestamp)| {
             self.nodes.get(node).filter(|attestation| Timestamp(attestation.time()) > *time)
         };
-        codec::encode(&envelopes(request.nodes.iter().filter_map(newer)))
+        codec::encode(&encode_attestations(request.nodes.iter().filter_map(newer)))
     }
 }
 
@@ -132,6 +132,6 @@ pub(crate) fn read_response(response: &[u8]) -> Vec<Attestation> {
     items.iter().take(HEARD_ASKED_MAX).filter_map(|item| Attestation::admit(&item.0).ok()).collect()
 }
 
-fn envelopes<'a>(attestations: impl Iterator<Item = &'a Attestation>) -> Vec<Rdata> {
+fn encode_attestations<'a>(attestations: impl Iterator<Item = &'a Attestation>) -> Vec<Rdata> {
     attestations.map(|attestation| Rdata(attestation.bytes().into())).collect()
 }

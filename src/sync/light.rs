@@ -2,7 +2,7 @@
 //!
 //! A node does not announce a light copy, so it gets no news of the page and no requests for it. It asks peers for
 //! their standing, for the proof of a newer seal, and for subtrees. The snapshot fetches the genesis and the first
-//! proof, and [`LightSync::decide`] then chooses between the whole page and a light copy.
+//! proof, and [`LightSync::choose_light_or_full`] then chooses between the whole page and a light copy.
 //!
 //! The root page is always whole, because queries for names outside the pages pass through it. A light copy does not request
 //! the window (N5), which lists the statements of up to 30 days. It looks for attestations only in the first piece of a
@@ -18,11 +18,11 @@ use super::{
     Event, Pace, Replica,
     context::PageContext,
     error::SyncError,
-    light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
+    light_copy::{CopyPolicy, LightCopy, LightStore, APEX_WILDCARD},
     message::{CertificatesRequest, OpenAnswer, Part, Parts, Request, StatementsRequest},
     page_lookup::PageLookup,
-    peer_manager::{Charge, PeerManager},
-    peer_state::is_due,
+    peer_manager::{Penalty, PeerManager},
+    peer_state::is_seal_due,
 };
 use crate::{
     governance::{
@@ -58,7 +58,7 @@ pub(crate) fn light_store<'r>(
 }
 
 /// The seal that a snapshot is about to fetch.
-pub(crate) struct Offer<'s> {
+pub(crate) struct SnapshotOffer<'s> {
     pub genesis: &'s Genesis,
     /// From the genesis. Empty for a page that was never sealed.
     pub proofs: &'s [ChainProof],
@@ -69,7 +69,7 @@ pub(crate) struct Offer<'s> {
 
 /// The next step of the snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NextStep {
+pub(crate) enum SnapshotNextStep {
     Continue,
     /// The page's size is being sampled.
     Wait,
@@ -89,8 +89,8 @@ pub(crate) struct LightSync {
     approved: Option<Id>,
     trie: Option<PartialTrie>,
     /// Keys whose buckets are wanted.
-    wanted: BTreeMap<Id, Wanted>,
-    pending: Vec<Pending>,
+    wanted: BTreeMap<Id, WantedBucket>,
+    pending: Vec<PendingLightRequest>,
     /// Peers that did not send a requested subtree. They are asked for a newer seal.
     missed: BTreeSet<PublicKey>,
     /// Peers whose proofs did not start at a known seal. They are asked for the proofs from the genesis.
@@ -109,7 +109,7 @@ pub(crate) struct LightSync {
     whole_at: Tick,
 }
 
-struct Wanted {
+struct WantedBucket {
     /// In ticks.
     until: Tick,
     /// Chosen once, so that a better estimate of the page's size does not restart the fetch.
@@ -117,7 +117,7 @@ struct Wanted {
 }
 
 /// A request without a response so far.
-struct Pending {
+struct PendingLightRequest {
     peer: PublicKey,
     request: Request,
     /// When another peer may be asked for the same data.
@@ -126,7 +126,7 @@ struct Pending {
 
 impl LightSync {
     /// Whether the page has a light copy.
-    pub(crate) fn is_held(&self) -> bool {
+    pub(crate) fn has_light_copy(&self) -> bool {
         self.is_held
     }
 
@@ -136,37 +136,37 @@ impl LightSync {
     }
 
     /// Requests the bucket of a key.
-    pub(crate) fn want(&mut self, key: Id, now: Tick) {
+    pub(crate) fn want_bucket(&mut self, key: Id, now: Tick) {
         if self.wanted.len() <= LIGHT_WANTED_MAX {
             let until = now + MISS_SOUGHT;
-            self.wanted.entry(key).or_insert(Wanted { until, prefix: None }).until = until;
+            self.wanted.entry(key).or_insert(WantedBucket { until, prefix: None }).until = until;
             self.checks_seal |= self.checked_until <= now;
         }
     }
 
-    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_peer_left(&mut self, peer: &PublicKey) {
         self.missed.remove(peer);
         self.from_genesis.remove(peer);
     }
 
     /// Chooses between the whole page and a light copy, before and while the snapshot fetches the state.
-    pub(crate) fn decide(
+    pub(crate) fn choose_light_or_full(
         &mut self,
-        offer: &Offer,
+        offer: &SnapshotOffer,
         page: &mut PageContext,
         manager: &mut PeerManager,
         store: &dyn LightStore,
-    ) -> NextStep {
+    ) -> SnapshotNextStep {
         let seal = offer.proofs.last().map_or(page.id, |proof| proof.seal.id());
         if let Some(copy) = store.light_copy(&page.id) {
             // The whole page must not take the names back to an older seal, or to another history (T3).
             let is_later = || matches!(copy.seal.follow(offer.proofs), Ok(Some(_)));
             if self.approved != Some(seal) && seal != copy.seal.newest.id && !is_later() {
-                page.back_off(&offer.giver, manager);
-                return NextStep::Stop;
+                page.back_off_peer(&offer.giver, manager);
+                return SnapshotNextStep::Stop;
             }
             self.approved = Some(seal);
-            return NextStep::Continue;
+            return SnapshotNextStep::Continue;
         }
         let is_on_demand = page.lookup.as_ref().is_some_and(PageLookup::is_on_demand);
         let is_light = match store.copy_policy(&page.id) {
@@ -183,53 +183,53 @@ impl LightSync {
         };
         if !is_light {
             (self.approved, self.trie) = (Some(seal), None);
-            return NextStep::Continue;
+            return SnapshotNextStep::Continue;
         }
         let now = manager.now;
-        match LightCopy::new(offer.genesis, offer.proofs, manager.chance(), now.timestamp()) {
-            Err(why) => manager.lied(&offer.giver, why.to_string()),
+        match LightCopy::new(offer.genesis, offer.proofs, manager.next_random(), now.timestamp()) {
+            Err(why) => manager.ban_for_false_data(&offer.giver, why.to_string()),
             Ok(copy) => {
                 if store.add_light_copy(copy) {
                     (page.lookup, self.approved, self.is_held) = (None, None, true);
                     self.checked_until = now.tick() + LIGHT_SEAL_RECENT;
-                    self.poll_at = manager.after(LIGHT_POLL);
-                    self.want(owner_key(WILDCARD), now.tick());
-                    manager.event(Event::Ready { page: page.id });
+                    self.poll_at = manager.jittered_deadline(LIGHT_POLL);
+                    self.want_bucket(owner_key(APEX_WILDCARD), now.tick());
+                    manager.emit_event(Event::Ready { page: page.id });
                 }
             }
         }
-        NextStep::Stop
+        SnapshotNextStep::Stop
     }
 
     /// Whether the page has too many names to be small. A page that was never sealed has no proof to show that, and
     /// is sampled.
     fn has_many_names(
         &mut self,
-        offer: &Offer,
+        offer: &SnapshotOffer,
         page: &mut PageContext,
         manager: &mut PeerManager,
-    ) -> Result<bool, NextStep> {
+    ) -> Result<bool, SnapshotNextStep> {
         if let Some(proof) = offer.proofs.last() {
             return Ok(deciding_excerpt(proof).sample().leaves() >= LIGHT_ABOVE_NAMES);
         }
         // Such a peer has probably sealed the page by now.
         if let Some(peer) = self.missed.pop_first() {
-            page.ask(&peer, Request::Standings(vec![page.id]), manager);
-            page.back_off(&peer, manager);
-            return Err(NextStep::Stop);
+            page.send_request(&peer, Request::Standings(vec![page.id]), manager);
+            page.back_off_peer(&peer, manager);
+            return Err(SnapshotNextStep::Stop);
         }
-        let trie = self.trie_of(offer.genesis.raw().state_root);
+        let trie = self.partial_trie_for_root(offer.genesis.raw().state_root);
         match trie.sample() {
             _ if trie.is_dense() => Ok(true),
             Ok(sample) => Ok(sample.leaves() >= LIGHT_ABOVE_NAMES),
             Err(want) => {
-                self.ask_parts(vec![want], 0, page, manager);
-                Err(NextStep::Wait)
+                self.request_subtrees(vec![want], 0, page, manager);
+                Err(SnapshotNextStep::Wait)
             }
         }
     }
 
-    fn trie_of(&mut self, root: Id) -> &mut PartialTrie {
+    fn partial_trie_for_root(&mut self, root: Id) -> &mut PartialTrie {
         if self.trie.take_if(|trie| trie.root() != root).is_some() {
             self.seats.iter_mut().for_each(BTreeMap::clear);
         }
@@ -237,7 +237,7 @@ impl LightSync {
     }
 
     /// Stores the buckets that are complete, and requests what is missing. `pulls`: changes may be fetched now (N8).
-    pub(crate) fn look(
+    pub(crate) fn advance(
         &mut self,
         pulls: bool,
         page: &mut PageContext,
@@ -254,7 +254,7 @@ impl LightSync {
         self.height = copy.seal.newest.height;
         let now = manager.now;
         if page.policy.pace != Pace::Paused {
-            self.poll(&copy, page, manager);
+            self.poll_standings(&copy, page, manager);
             let (mut wants, mut is_changed) =
                 self.update_buckets(&mut copy, pulls, now.tick(), now.timestamp());
             let follows = pulls && copy.forked.is_none();
@@ -264,54 +264,54 @@ impl LightSync {
                     Ok(has_seats) => is_changed |= has_seats,
                     Err(missing) => wants = missing,
                 }
-                self.look_for_user(&copy, page, manager, store);
+                self.check_user_membership(&copy, page, manager, store);
             }
             if is_changed {
                 store.replace_light_copy(copy.clone());
             }
             self.checks_seal &= !wants.is_empty();
-            self.ask_seal(&copy, follows, page, manager);
-            self.ask_parts(wants, copy.salt, page, manager);
+            self.request_newer_seal(&copy, follows, page, manager);
+            self.request_subtrees(wants, copy.salt, page, manager);
             if follows {
-                self.ask_attestations(&copy, page, manager);
+                self.request_attestations(&copy, page, manager);
             }
         }
         self.is_in_step = !page.peers.is_empty()
             && page.peers.values().all(|state| state.standing.height <= copy.seal.newest.height)
             && copy.buckets.outdated().next().is_none();
-        store.show_light_freshness();
+        store.update_light_freshness();
         let fresh_seconds = copy.stale_at().0.since(now.timestamp()).as_secs();
         if fresh_seconds > 0 {
-            page.wake(now.tick() + Duration::from_secs(fresh_seconds).min(ATTESTATION_LIFE));
+            page.schedule_wakeup(now.tick() + Duration::from_secs(fresh_seconds).min(ATTESTATION_LIFE));
         }
     }
 
     /// Asks some peers for their standing, on a page that is followed live.
-    fn poll(&mut self, copy: &LightCopy, page: &mut PageContext, manager: &mut PeerManager) {
+    fn poll_standings(&mut self, copy: &LightCopy, page: &mut PageContext, manager: &mut PeerManager) {
         let now = manager.now.tick();
         let is_live = page.policy.pace == Pace::Live;
         if self.poll_at <= now {
-            self.poll_at = manager.after(LIGHT_POLL);
+            self.poll_at = manager.jittered_deadline(LIGHT_POLL);
             self.own_keys_checked = 0;
             let age = manager.now.unix.saturating_sub(copy.seal.newest.time);
             if age >= LIGHT_SEATS_AFTER.as_secs() {
                 self.seats.get_or_insert_default();
             }
             self.wanted
-                .entry(owner_key(WILDCARD))
-                .or_insert(Wanted { until: self.poll_at, prefix: None });
+                .entry(owner_key(APEX_WILDCARD))
+                .or_insert(WantedBucket { until: self.poll_at, prefix: None });
             let count = page.peers.len();
-            let first = manager.pick(page.peers.len());
+            let first = manager.random_index(page.peers.len());
             let peers = page.peers.keys().cycle().skip(first).take(count.min(LIGHT_POLLED_PEERS));
             for peer in peers.copied().filter(|_| is_live).collect::<Vec<_>>() {
-                page.ask(&peer, Request::Standings(vec![page.id]), manager);
+                page.send_request(&peer, Request::Standings(vec![page.id]), manager);
             }
             if count == 0 && is_live {
-                page.ask_standings(manager);
+                page.request_standings(manager);
             }
         }
         if is_live {
-            page.wake(self.poll_at);
+            page.schedule_wakeup(self.poll_at);
         }
     }
 
@@ -323,7 +323,7 @@ impl LightSync {
         ticks: Tick,
         unix: Timestamp,
     ) -> (Vec<Want>, bool) {
-        self.trie_of(copy.seal.newest.state_root);
+        self.partial_trie_for_root(copy.seal.newest.state_root);
         let LightSync { trie: Some(trie), wanted, .. } = self else { return Default::default() };
         let mut is_changed = false;
         wanted.retain(|key, wanted| wanted.until > ticks && !copy.buckets.covers(key));
@@ -393,7 +393,7 @@ impl LightSync {
 
     /// Requests the proof of a newer seal: from a peer that reports one, or that may have one. Also requests the proof
     /// of each reported seal that contradicts this history (T4).
-    fn ask_seal(
+    fn request_newer_seal(
         &mut self,
         copy: &LightCopy,
         pulls: bool,
@@ -410,14 +410,14 @@ impl LightSync {
                 self.from_genesis.insert(*peer);
             }
         }
-        if self.in_time(now, page).any(|pending| matches!(pending.request, Request::Chain(_))) {
+        if self.requests_not_yet_late(now, page).any(|pending| matches!(pending.request, Request::Chain(_))) {
             return;
         }
         let is_asked = |peer: &PublicKey| {
             let mut pending = self.pending.iter();
             pending.any(|pending| pending.peer == *peer && matches!(pending.request, Request::Chain(_)))
         };
-        let mut available = page.available(now, |_| true);
+        let mut available = page.available_peers(now, |_| true);
         available.retain(|peer| !is_asked(peer));
         let is_ahead = |peer: &PublicKey| {
             self.missed.contains(peer)
@@ -426,15 +426,15 @@ impl LightSync {
         };
         let ahead: Vec<PublicKey> = available.iter().copied().filter(is_ahead).collect();
         let peers = if ahead.is_empty() && self.checks_seal { available } else { ahead };
-        let Some(peer) = manager.best(peers.iter().copied()) else {
+        let Some(peer) = manager.choose_best_peer(peers.iter().copied()) else {
             // Busy peers may become free by responses for other pages, which do not wake this page.
             if !peers.is_empty() {
-                page.wake(now + LIGHT_RETRY);
+                page.schedule_wakeup(now + LIGHT_RETRY);
             }
             return;
         };
         let height = if self.from_genesis.contains(&peer) { 0 } else { held };
-        if self.ask(
+        if self.send_request(
             peer,
             Request::Chain(CertificatesRequest { page: page.id, height }),
             page,
@@ -445,17 +445,17 @@ impl LightSync {
     }
 
     /// The requests that are not late. The page wakes when the next one is late.
-    fn in_time(
+    fn requests_not_yet_late(
         &self,
         now: Tick,
         page: &mut PageContext,
-    ) -> impl Iterator<Item = &Pending> + use<'_> {
+    ) -> impl Iterator<Item = &PendingLightRequest> + use<'_> {
         let in_time = self.pending.iter().filter(move |pending| pending.late_at > now);
-        in_time.clone().for_each(|pending| page.wake(pending.late_at));
+        in_time.clone().for_each(|pending| page.schedule_wakeup(pending.late_at));
         in_time
     }
 
-    fn ask(
+    fn send_request(
         &mut self,
         peer: PublicKey,
         request: Request,
@@ -463,17 +463,17 @@ impl LightSync {
         manager: &mut PeerManager,
     ) -> bool {
         let late_at = manager.late_at(&peer);
-        let is_sent = page.ask(&peer, request.clone(), manager);
+        let is_sent = page.send_request(&peer, request.clone(), manager);
         if is_sent {
-            self.pending.push(Pending { peer, request, late_at });
+            self.pending.push(PendingLightRequest { peer, request, late_at });
         }
-        page.wake(if is_sent { late_at } else { manager.now.tick() + LIGHT_RETRY });
+        page.schedule_wakeup(if is_sent { late_at } else { manager.now.tick() + LIGHT_RETRY });
         is_sent
     }
 
     /// Requests subtrees. Each sixteenth of the trie has its own order of peers, so that a peer sees only a share of
     /// the buckets, and always the same share.
-    fn ask_parts(
+    fn request_subtrees(
         &mut self,
         wants: Vec<Want>,
         salt: u64,
@@ -486,7 +486,7 @@ impl LightSync {
             let part = parts.entry(path.clone()).or_insert(Part { path, hash, bytes_max });
             part.bytes_max = part.bytes_max.max(bytes_max).min(page.part_bytes_max());
         }
-        for one in self.in_time(now, page) {
+        for one in self.requests_not_yet_late(now, page) {
             match &one.request {
                 // The seal is probably outdated. Other peers would only learn the prefixes.
                 Request::Chain(_) if self.missed.contains(&one.peer) => return,
@@ -500,12 +500,12 @@ impl LightSync {
             return;
         }
         let is_late = |peer: &PublicKey| {
-            let is_subtrees = |pending: &Pending| matches!(pending.request, Request::Subtrees(_));
+            let is_subtrees = |pending: &PendingLightRequest| matches!(pending.request, Request::Subtrees(_));
             self.pending
                 .iter()
                 .any(|pending| pending.peer == *peer && pending.late_at <= now && is_subtrees(pending))
         };
-        let mut peers = page.available(now, |_| true);
+        let mut peers = page.available_peers(now, |_| true);
         peers.retain(|peer| !self.missed.contains(peer) && !is_late(peer));
         let mut by_peer: BTreeMap<PublicKey, Vec<Part>> = BTreeMap::new();
         let mut chosen: BTreeMap<u8, Option<PublicKey>> = BTreeMap::new();
@@ -520,7 +520,7 @@ impl LightSync {
         for (peer, parts) in by_peer {
             for parts in parts.chunks(PARTS_ASKED_MAX) {
                 let request = Request::Subtrees(Parts { page: page.id, parts: parts.to_vec() });
-                if !self.ask(peer, request, page, manager) {
+                if !self.send_request(peer, request, page, manager) {
                     break;
                 }
             }
@@ -528,7 +528,7 @@ impl LightSync {
     }
 
     /// Requests the ids of a peer's open set, if the seal is about to become stale (T6).
-    fn ask_attestations(
+    fn request_attestations(
         &mut self,
         copy: &LightCopy,
         page: &mut PageContext,
@@ -539,24 +539,24 @@ impl LightSync {
         if !is_due || self.attest_at > now.tick() {
             return;
         }
-        let peers = page.available(now.tick(), |state| state.standing.seal == copy.seal.newest.id);
-        let Some(peer) = manager.best(peers) else { return };
+        let peers = page.available_peers(now.tick(), |state| state.standing.seal == copy.seal.newest.id);
+        let Some(peer) = manager.choose_best_peer(peers) else { return };
         let Some(hash) = page.peers.get(&peer).map(|state| state.standing.open) else { return };
         let root = Part { path: Path::ROOT, hash, bytes_max: OPEN_PIECE_BYTES as u32 };
-        if self.ask(peer, Request::Open(Parts { page: page.id, parts: vec![root] }), page, manager)
+        if self.send_request(peer, Request::Open(Parts { page: page.id, parts: vec![root] }), page, manager)
         {
-            self.attest_at = manager.after(LIGHT_POLL);
+            self.attest_at = manager.jittered_deadline(LIGHT_POLL);
         }
     }
 
     /// Whether a response is for the light copy. Its request has then ended.
-    pub(crate) fn claims(&mut self, peer: &PublicKey, request: &Request) -> bool {
+    pub(crate) fn take_pending_request(&mut self, peer: &PublicKey, request: &Request) -> bool {
         let at = self.pending.iter().position(|pending| pending.peer == *peer && pending.request == *request);
         at.map(|at| self.pending.swap_remove(at)).is_some()
     }
 
     /// Takes the upper part of an open set, and requests the statements in it. Attestations have no place of their own.
-    pub(crate) fn on_open(
+    pub(crate) fn on_open_set_response(
         &mut self,
         peer: &PublicKey,
         asked: &Parts,
@@ -564,13 +564,13 @@ impl LightSync {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) {
-        let Some(answer) = answer else { return page.timed_out(peer, manager) };
+        let Some(answer) = answer else { return page.on_peer_timeout(peer, manager) };
         let (Some(part), Some(Rdata(bytes))) = (asked.parts.first(), answer.parts.first()) else {
             return;
         };
         if bytes.is_empty() {
             // The open set has changed. The next attempt needs its root.
-            page.ask(peer, Request::Standings(vec![page.id]), manager);
+            page.send_request(peer, Request::Standings(vec![page.id]), manager);
             return;
         }
         let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|why| why.to_string());
@@ -578,17 +578,17 @@ impl LightSync {
             piece.and_then(|piece| piece.read(&part.path, &part.hash).map_err(|why| why.to_string()));
         let ids: Vec<Id> = match read {
             Ok(read) => read.leaves.iter().map(|(id, _)| *id).take(STATEMENTS_IDS_MAX).collect(),
-            Err(why) => return manager.lied(peer, format!("invalid part of the open set: {why}")),
+            Err(why) => return manager.ban_for_false_data(peer, format!("invalid part of the open set: {why}")),
         };
         if ids.is_empty()
-            || self.ask(
+            || self.send_request(
                 *peer,
                 Request::Statements(StatementsRequest { page: page.id, ids }),
                 page,
                 manager,
             )
         {
-            self.attest_at = manager.after(LIGHT_ATTEST_PAUSE);
+            self.attest_at = manager.jittered_deadline(LIGHT_ATTEST_PAUSE);
         }
     }
 
@@ -604,7 +604,7 @@ impl LightSync {
     ) {
         let Some(items) = items else {
             self.missed.remove(peer);
-            return page.timed_out(peer, manager);
+            return page.on_peer_timeout(peer, manager);
         };
         match request {
             Request::Subtrees(parts) => self.on_parts(peer, parts, &items, page, manager),
@@ -645,13 +645,13 @@ impl LightSync {
                 piece.and_then(|piece| trie.take(&part.path, &piece).map_err(|error| error.to_string()));
             if let Err(why) = taken {
                 return manager
-                    .lied(peer, format!("a part of the page's snapshot is invalid: {why}"));
+                    .ban_for_false_data(peer, format!("a part of the page's snapshot is invalid: {why}"));
             }
             has_come = true;
         }
         if has_come && !self.missed.contains(peer) {
-            page.reward(peer, manager);
-            manager.gave_news(peer);
+            page.reward_peer(peer, manager);
+            manager.record_news_from(peer);
         }
     }
 
@@ -667,7 +667,7 @@ impl LightSync {
     ) {
         let Some(proofs) = proofs else {
             self.missed.remove(peer);
-            return page.timed_out(peer, manager);
+            return page.on_peer_timeout(peer, manager);
         };
         let Some(mut copy) = store.light_copy(&page.id) else { return };
 
@@ -682,15 +682,15 @@ impl LightSync {
             Err(LightProofError::Forked(height)) => {
                 copy.forked = Some(height);
                 store.replace_light_copy(copy);
-                return manager.event(Event::Forked { page: page.id });
+                return manager.emit_event(Event::Forked { page: page.id });
             }
             Err(LightProofError::Chain(_)) if above.height > 0 => {
                 self.from_genesis.insert(*peer);
                 return;
             }
-            Err(why @ LightProofError::Chain(_)) => return manager.lied(peer, why.to_string()),
+            Err(why @ LightProofError::Chain(_)) => return manager.ban_for_false_data(peer, why.to_string()),
             Err(why) => Some(SyncError::LightCopyStuck(why).to_string()),
-            Ok(Some(seal)) if !is_due(seal.newest.time, now.unix) => {
+            Ok(Some(seal)) if !is_seal_due(seal.newest.time, now.unix) => {
                 Some(SyncError::SealAhead.to_string())
             }
             Ok(Some(seal)) => {
@@ -699,9 +699,9 @@ impl LightSync {
                 self.missed.clear();
                 (self.attest_at, self.seats) = (Tick::START, None);
                 self.checked_until = now.tick() + LIGHT_SEAL_RECENT;
-                page.reward(peer, manager);
-                manager.gave_news(peer);
-                return manager.event(Event::InStep { page: page.id });
+                page.reward_peer(peer, manager);
+                manager.record_news_from(peer);
+                return manager.emit_event(Event::InStep { page: page.id });
             }
             Ok(None) => None,
         };
@@ -710,14 +710,14 @@ impl LightSync {
         let has_withheld =
             trouble.is_none() && copy.forked.is_none() && reported > copy.seal.newest.height;
         if has_withheld {
-            manager.charge(peer, Charge::Withheld);
+            manager.penalize(peer, Penalty::Withheld);
         }
         match has_missed || has_withheld || trouble.is_some() {
-            true => page.back_off(peer, manager),
+            true => page.back_off_peer(peer, manager),
             false => self.checked_until = now.tick() + LIGHT_SEAL_RECENT,
         }
         if let Some(why) = trouble {
-            manager.event(Event::Stuck { page: page.id, why });
+            manager.emit_event(Event::Stuck { page: page.id, why });
         }
     }
 }

@@ -30,7 +30,7 @@ mod seats;
 pub(crate) use seats::LightSeats;
 
 /// The wildcard right below a page's apex, in wire form. Every absent name needs its bucket.
-pub(crate) const WILDCARD: &[u8] = b"\x01*";
+pub(crate) const APEX_WILDCARD: &[u8] = b"\x01*";
 
 /// A light copy of a page. Cheap to clone.
 #[derive(Clone)]
@@ -92,7 +92,7 @@ pub trait LightStore {
     fn replace_light_copy(&self, copy: LightCopy);
 
     /// Marks the answers of light copies as fresh or stale, by the present time.
-    fn show_light_freshness(&self);
+    fn update_light_freshness(&self);
 }
 
 /// A light copy without its leaves, as it is stored.

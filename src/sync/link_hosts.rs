@@ -31,9 +31,9 @@ use crate::{
 mod tests;
 
 /// The hosts of linked pages, and the claims of the connected peers.
-pub(crate) struct LinkHosts {
+pub(crate) struct LinkedPageHosts {
     links: BTreeMap<Id, LinkedPage>,
-    peers: BTreeMap<PublicKey, Claimant>,
+    peers: BTreeMap<PublicKey, ClaimingPeer>,
     /// The peers that have claims to check, and no running check.
     unchecked: BTreeSet<PublicKey>,
     /// The pages to search for.
@@ -53,12 +53,12 @@ struct LinkedPage {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct KnownHosts {
     seal: SealSigners,
-    hosts: Vec<Host>,
+    hosts: Vec<RememberedHost>,
 }
 
 /// A node that has served a page.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Host {
+struct RememberedHost {
     key: RawKey,
     beacon: Rdata,
     seen_at: Timestamp,
@@ -73,9 +73,9 @@ pub(crate) struct SealSigners {
 
 /// A connected peer.
 #[derive(Default)]
-struct Claimant {
+struct ClaimingPeer {
     beacon: Option<Beacon>,
-    claims: BTreeMap<Id, Claim>,
+    claims: BTreeMap<Id, HostingClaim>,
     /// The claimed pages that wait for a check.
     pending: BTreeSet<Id>,
     is_checking: bool,
@@ -83,14 +83,14 @@ struct Claimant {
 }
 
 #[derive(Clone, Copy, Default)]
-struct Claim {
+struct HostingClaim {
     height: u64,
     check_at: Tick,
     has_failed: bool,
 }
 
 /// A linked page that a reader wants, and that has no connected host.
-pub(crate) struct LostPage {
+pub(crate) struct HostlessPage {
     pub page: Id,
     /// The nodes that have served it.
     pub beacons: Vec<Beacon>,
@@ -131,7 +131,7 @@ impl KnownHosts {
     }
 
     /// The place that a node would take: its own, a free one, or that of a node with less right to it.
-    fn place_for(&self, key: RawKey, now: Timestamp) -> Option<usize> {
+    fn choose_slot_for(&self, key: RawKey, now: Timestamp) -> Option<usize> {
         if let Some(own) = self.position(key) {
             return Some(own);
         }
@@ -152,12 +152,12 @@ impl KnownHosts {
     }
 
     /// Adds or updates a node, if it gets a place. Returns whether anything has changed.
-    fn remember(&mut self, beacon: &Beacon, now: Timestamp) -> bool {
+    fn remember_host(&mut self, beacon: &Beacon, now: Timestamp) -> bool {
         let key = beacon.key().raw();
-        let Some(place) = self.place_for(key, now) else { return false };
+        let Some(place) = self.choose_slot_for(key, now) else { return false };
 
         let seen_at = Timestamp(now.0 - now.0 % LINK_HOST_TIME_STEP.as_secs());
-        let host = Host { key, beacon: Rdata(beacon.bytes().into()), seen_at };
+        let host = RememberedHost { key, beacon: Rdata(beacon.bytes().into()), seen_at };
         match self.hosts.get_mut(place) {
             Some(old) if *old == host => return false,
             Some(old) => *old = host,
@@ -167,17 +167,17 @@ impl KnownHosts {
     }
 }
 
-impl Claimant {
-    fn holds(&self, page: &Id) -> bool {
+impl ClaimingPeer {
+    fn claims_page(&self, page: &Id) -> bool {
         self.failures < CLAIM_FAILURES_MAX
             && self.claims.get(page).is_some_and(|claim| !claim.has_failed)
     }
 }
 
-impl Default for LinkHosts {
-    fn default() -> LinkHosts {
+impl Default for LinkedPageHosts {
+    fn default() -> LinkedPageHosts {
         let rate = Rate::one_per(LOST_SEARCHES_BURST, LOST_SEARCHES_PERIOD);
-        LinkHosts {
+        LinkedPageHosts {
             links: BTreeMap::new(),
             peers: BTreeMap::new(),
             unchecked: BTreeSet::new(),
@@ -188,14 +188,14 @@ impl Default for LinkHosts {
     }
 }
 
-impl LinkHosts {
-    /// Reads what [`LinkHosts::take_changes`] wrote. Anything else gives an empty table, which fills again.
-    pub(crate) fn decode(bytes: &[u8]) -> LinkHosts {
+impl LinkedPageHosts {
+    /// Reads what [`LinkedPageHosts::take_changes`] wrote. Anything else gives an empty table, which fills again.
+    pub(crate) fn decode(bytes: &[u8]) -> LinkedPageHosts {
         let rows: Vec<(Id, KnownHosts)> = codec::decode(bytes, bytes.len()).unwrap_or_default();
         let links = rows
             .into_iter()
             .map(|(page, known)| (page, LinkedPage { known, ..LinkedPage::default() }));
-        LinkHosts { links: links.collect_tree(), ..LinkHosts::default() }
+        LinkedPageHosts { links: links.collect_tree(), ..LinkedPageHosts::default() }
     }
 
     /// The bytes to store, if the remembered nodes have changed since the last call.
@@ -220,9 +220,9 @@ impl LinkHosts {
             pages.into_iter().filter(|page| !self.links.contains_key(page)).collect();
         for page in added {
             self.links.insert(page, LinkedPage::default());
-            let claimants: Vec<PublicKey> = self.claimants(&page).map(Beacon::key).collect();
+            let claimants: Vec<PublicKey> = self.claiming_peer_beacons(&page).map(Beacon::key).collect();
             for peer in &claimants {
-                self.consider(peer, page, now);
+                self.evaluate_claim(peer, page, now);
             }
         }
     }
@@ -234,7 +234,7 @@ impl LinkHosts {
 
         let pages: Vec<Id> = peer.claims.keys().copied().collect();
         for page in pages {
-            self.consider(&beacon.key(), page, now);
+            self.evaluate_claim(&beacon.key(), page, now);
         }
     }
 
@@ -243,18 +243,18 @@ impl LinkHosts {
         let claims = &mut self.peers.entry(*peer).or_default().claims;
         if claims.len() < PAGE_CLAIMS_MAX || claims.contains_key(&page) {
             claims.entry(page).or_default().height = height;
-            self.consider(peer, page, now);
+            self.evaluate_claim(peer, page, now);
         }
     }
 
     /// Forgets the claims of a peer that has disconnected.
-    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_peer_left(&mut self, peer: &PublicKey) {
         self.peers.remove(peer);
         self.unchecked.remove(peer);
     }
 
     /// Updates a remembered node, and schedules a check if its result could change what is remembered.
-    fn consider(&mut self, key: &PublicKey, page: Id, now: Moment) {
+    fn evaluate_claim(&mut self, key: &PublicKey, page: Id, now: Moment) {
         let Some(link) = self.links.get_mut(&page) else { return };
         let Some(peer) = self.peers.get_mut(key) else { return };
         let Some((beacon, claim)) = peer.beacon.as_ref().zip(peer.claims.get(&page)) else {
@@ -263,13 +263,13 @@ impl LinkHosts {
 
         let is_known = link.known.position(key.raw()).is_some();
         if is_known {
-            self.is_changed |= link.known.remember(beacon, now.timestamp());
+            self.is_changed |= link.known.remember_host(beacon, now.timestamp());
         }
         if link.known.is_signer(key.raw()) {
             link.searches = 0;
         }
 
-        let may_enter = !is_known && link.known.place_for(key.raw(), now.timestamp()).is_some();
+        let may_enter = !is_known && link.known.choose_slot_for(key.raw(), now.timestamp()).is_some();
         let has_news = may_enter || claim.height > link.known.seal.height;
         if has_news && claim.check_at <= now.tick() {
             peer.pending.insert(page);
@@ -279,8 +279,8 @@ impl LinkHosts {
         }
     }
 
-    /// The peers for which the driver has to call [`LinkHosts::next_check`] until it returns `None`.
-    pub(crate) fn take_unchecked(&mut self) -> BTreeSet<PublicKey> {
+    /// The peers for which the driver has to call [`LinkedPageHosts::next_check`] until it returns `None`.
+    pub(crate) fn take_unchecked_peers(&mut self) -> BTreeSet<PublicKey> {
         for key in &self.unchecked {
             self.peers.entry(*key).and_modify(|peer| peer.is_checking = true);
         }
@@ -319,19 +319,19 @@ impl LinkHosts {
             self.is_changed |= seal.nodes != link.known.seal.nodes;
             link.known.seal = seal;
         }
-        self.is_changed |= link.known.remember(beacon, now);
+        self.is_changed |= link.known.remember_host(beacon, now);
     }
 
-    fn claimants<'a>(&'a self, page: &'a Id) -> impl Iterator<Item = &'a Beacon> {
-        self.peers.values().filter(|peer| peer.holds(page)).filter_map(|peer| peer.beacon.as_ref())
+    fn claiming_peer_beacons<'a>(&'a self, page: &'a Id) -> impl Iterator<Item = &'a Beacon> {
+        self.peers.values().filter(|peer| peer.claims_page(page)).filter_map(|peer| peer.beacon.as_ref())
     }
 
     /// The signed beacons of the nodes that may have a linked page: signers, then other remembered nodes, then claims.
     /// Connected nodes come first in each group, because this node can introduce them.
-    pub(crate) fn beacons(&self, page: &Id) -> Vec<(RawKey, Vec<u8>)> {
+    pub(crate) fn host_beacons(&self, page: &Id) -> Vec<(RawKey, Vec<u8>)> {
         let Some(LinkedPage { known, .. }) = self.links.get(page) else { return Vec::new() };
 
-        let connected = self.claimants(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
+        let connected = self.claiming_peer_beacons(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
         let connected: BTreeMap<RawKey, &[u8]> = connected.collect_tree();
         let absent = known.hosts.iter().filter(|host| !connected.contains_key(&host.key));
         let absent = absent.map(|host| (host.key, &host.beacon.0[..]));
@@ -353,13 +353,13 @@ impl LinkHosts {
     }
 
     /// Notes that a reader wants a page. Without a connected host, a search for the page is scheduled.
-    pub(crate) fn on_wanted(&mut self, page: &Id, now: Tick) {
+    pub(crate) fn on_page_wanted(&mut self, page: &Id, now: Tick) {
         let Some(LinkedPage { known, search_at, .. }) = self.links.get(page) else { return };
         let is_host = |key: RawKey| match known.seal.nodes.is_empty() {
             true => known.position(key).is_some(),
             false => known.is_signer(key),
         };
-        let has_host = self.claimants(page).any(|beacon| is_host(beacon.key().raw()));
+        let has_host = self.claiming_peer_beacons(page).any(|beacon| is_host(beacon.key().raw()));
         if has_host || *search_at > now || !self.searches.take(now) {
             return;
         }
@@ -373,11 +373,11 @@ impl LinkHosts {
     }
 
     /// The scheduled searches.
-    pub(crate) fn take_lost(&mut self) -> Vec<LostPage> {
+    pub(crate) fn take_hostless_pages(&mut self) -> Vec<HostlessPage> {
         let with_beacons = |page: Id| {
             let hosts = self.links.get(&page)?.known.hosts.iter();
             let beacons = hosts.filter_map(|host| Beacon::admit(&host.beacon.0).ok()).collect();
-            Some(LostPage { page, beacons })
+            Some(HostlessPage { page, beacons })
         };
         self.lost.drain(..).filter_map(with_beacons).collect()
     }

@@ -13,7 +13,7 @@ use super::{
     AskId,
     context::PageContext,
     message::Request,
-    peer_manager::{Asked, PeerManager},
+    peer_manager::{OpenRequest, PeerManager},
     response_meter::ResponseWait,
 };
 use crate::{id::Id, limits::NEWS_IDS_MAX, time::Tick};
@@ -21,7 +21,7 @@ use crate::{id::Id, limits::NEWS_IDS_MAX, time::Tick};
 /// For how long a second response is measured (choice: the slow start of a distant peer).
 const TRIAL_TIME: Duration = Duration::from_secs(2);
 /// How many times faster than the first response it has to be (choice: connections share a line unevenly).
-const FASTER_TIMES: u64 = 3;
+const SPEEDUP_FACTOR_MIN: u64 = 3;
 /// The rate below which a page takes long responses from one peer at a time (choice: the queue of such a line holds so few
 /// packets that one connection starves the others).
 const CROWDED_BYTES_PER_SECOND: u64 = 8_000;
@@ -32,9 +32,9 @@ const CROWDED_LOSS_BYTES_MAX: u64 = 32_000;
 const AWAITED_TIME_MIN: Duration = Duration::from_secs(300);
 
 /// Judges a response of which more has arrived. Returns false if it is to be cancelled.
-pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -> bool {
+pub(super) fn should_continue_response(ask: AskId, page: &mut PageContext, manager: &PeerManager) -> bool {
     let now = manager.now.tick();
-    let Some(asked) = manager.asked(ask) else { return true };
+    let Some(asked) = manager.open_request(ask) else { return true };
 
     // A page asks for seals, a state or a ladder in another way only after its last request has ended.
     if page.peers.len() > 1 && asked.meter.has_timed_out(now) {
@@ -56,20 +56,20 @@ pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -
     let rate = asked.meter.rate(now);
     // The first peer may have announced far more than there is to send.
     let awaited_time =
-        AWAITED_TIME_MIN.max(asked.meter.remaining_time(now).saturating_mul(FASTER_TIMES as u32));
-    let crowds = |first: &Asked| {
+        AWAITED_TIME_MIN.max(asked.meter.remaining_time(now).saturating_mul(SPEEDUP_FACTOR_MIN as u32));
+    let crowds = |first: &OpenRequest| {
         first.peer != asked.peer
             && first.meter.rate(now) < CROWDED_BYTES_PER_SECOND
             && asked.meter.received_bytes() < CROWDED_LOSS_BYTES_MAX
     };
-    let is_as_good = |first: &Asked| {
+    let is_as_good = |first: &OpenRequest| {
         first.at >= page.awaitable_from
             && !first.is_cancelled
-            && rate < first.meter.rate(now) * FASTER_TIMES
+            && rate < first.meter.rate(now) * SPEEDUP_FACTOR_MIN
             && first.meter.remaining_time(now) <= awaited_time
-            && (may_repeat(&asked.request, &first.request) || crowds(first))
+            && (may_duplicate_response(&asked.request, &first.request) || crowds(first))
     };
-    let mut earlier = manager.asks_of(&page.id).take_while(|(first, _)| *first < ask);
+    let mut earlier = manager.open_requests_for_page(&page.id).take_while(|(first, _)| *first < ask);
     let Some((first, _)) = earlier.find(|(_, first)| is_as_good(first)) else { return true };
 
     // A series of waits begins after a pause as long as the series itself.
@@ -83,11 +83,11 @@ pub(super) fn judge(ask: AskId, page: &mut PageContext, manager: &PeerManager) -
 }
 
 /// Ends the waits for responses that have ended otherwise, have become much slower, or take too long. Returns whether there were any.
-pub(super) fn end_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
+pub(super) fn end_expired_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
     let now = manager.now.tick();
     let is_over = |wait: &mut ResponseWait| {
-        let Some(awaited) = manager.asked(wait.ask) else { return true };
-        wait.until <= now || wait.cancelled_rate > Some(awaited.meter.rate(now) * FASTER_TIMES * 2)
+        let Some(awaited) = manager.open_request(wait.ask) else { return true };
+        wait.until <= now || wait.cancelled_rate > Some(awaited.meter.rate(now) * SPEEDUP_FACTOR_MIN * 2)
     };
 
     let mut has_ended = false;
@@ -98,7 +98,7 @@ pub(super) fn end_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
         // A node that catches up needs several long responses, so a peer may wait for one after another. But they may be
         // useless, and must not keep it waiting for ever. So after a series, or a slow response, its next try runs to its end.
         let may_wait_again =
-            manager.asked(wait.ask).is_none() && Some(now) < page.wait_series_until;
+            manager.open_request(wait.ask).is_none() && Some(now) < page.wait_series_until;
         if wait.cancelled_rate.is_some() && !may_wait_again {
             page.awaitable_from = page.awaitable_from.max(now.max(state.not_before).next());
         }
@@ -116,7 +116,7 @@ fn brings_unnamed_statements(request: &Request) -> bool {
 }
 
 /// Whether the response to `first` may make the response to `second` needless. Both are about one page.
-fn may_repeat(second: &Request, first: &Request) -> bool {
+fn may_duplicate_response(second: &Request, first: &Request) -> bool {
     use Request::*;
 
     match (second, first) {
@@ -145,7 +145,7 @@ mod tests {
         key::{PublicKey, SecretKey},
         sync::{
             Book,
-            dialling::PeerTies,
+            dialling::PeerLinkState,
             message::{Standing, StatementsRequest},
             peer_state::PeerState,
             response_meter::ResponseProgress,
@@ -170,7 +170,7 @@ mod tests {
             let mut manager = PeerManager::new(key(0), 1, Book::new(key(0), 1));
             for number in 1..=3 {
                 let address = SocketAddr::from(([192, 0, 2, number], 1));
-                manager.joined(key(number), address, true, PeerTies::default());
+                manager.add_peer(key(number), address, true, PeerLinkState::default());
                 let state = PeerState::new(Standing::default(), true, Tick::START);
                 page.peers.insert(key(number), state);
             }
@@ -182,7 +182,7 @@ mod tests {
             let mut ids: Vec<Id> = numbers.map(|at| Id::hash(&[&at.to_be_bytes()])).collect();
             ids.sort_unstable();
             let request = Request::Statements(StatementsRequest { page: Id::ZERO, ids });
-            self.manager.ask(&key(peer), request, 4 << 20).unwrap()
+            self.manager.send_request(&key(peer), request, 4 << 20).unwrap()
         }
 
         /// Reports the progress of a response. Returns whether it continues.
@@ -191,12 +191,12 @@ mod tests {
             let progress =
                 ResponseProgress { received_bytes: received, announced_bytes: announced };
             self.manager.on_progress(ask, progress);
-            end_waits(&mut self.page, &self.manager);
-            judge(ask, &mut self.page, &self.manager)
+            end_expired_waits(&mut self.page, &self.manager);
+            should_continue_response(ask, &mut self.page, &self.manager)
         }
 
         fn waits(&self, peer: u8) -> bool {
-            self.page.is_waiting(&key(peer))
+            self.page.is_peer_awaiting_response(&key(peer))
         }
     }
 
@@ -288,10 +288,10 @@ mod tests {
             assert!(lab.report(2, first, 8_000, MEGABYTE));
             assert!(!lab.report(2, second, 8_000, MEGABYTE));
 
-            lab.manager.answered(second);
+            lab.manager.remove_request(second);
             lab.manager.now.ticks = (ended_at - 2) * 1000;
             let third = lab.ask(3, 0..1);
-            lab.manager.answered(first);
+            lab.manager.remove_request(first);
             assert!(lab.report(ended_at, third, 16_000, MEGABYTE));
             assert!(!lab.waits(2));
 

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, iter};
 
 use serde::{Deserialize, Serialize};
 
-use super::peer_rates::PeerRates;
+use super::peer_rates::PeerRateLimiter;
 use crate::{
     id::Id,
     key::PublicKey,
@@ -22,7 +22,7 @@ use crate::{
 
 /// A question about at most [`MEMBERSHIP_KEYS_MAX`] keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Question {
+pub(crate) struct MembershipQuery {
     salt: [u8; MEMBERSHIP_SALT_BYTES],
     /// A mark of each key.
     marks: Vec<Id>,
@@ -38,60 +38,60 @@ pub(crate) struct Membership {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct RawQuestion {
+pub(crate) struct RawMembershipQuery {
     salt: Rdata,
     marks: Vec<Id>,
 }
 
 tagged! {
     pub enum RawRequest {
-        20 => Membership(RawQuestion),
+        20 => Membership(RawMembershipQuery),
     }
 }
 
 /// Limits how often peers may ask.
-pub(crate) fn rates() -> PeerRates {
+pub(crate) fn new_rate_limiter() -> PeerRateLimiter {
     let per_peer =
         Rate::one_per(MEMBERSHIP_QUESTIONS_PER_PEER, MEMBERSHIP_QUESTIONS_PER_PEER_EVERY);
     let all = Rate::one_per(MEMBERSHIP_QUESTIONS_ALL, MEMBERSHIP_QUESTIONS_ALL_EVERY);
-    PeerRates::new(per_peer, all)
+    PeerRateLimiter::new(per_peer, all)
 }
 
-impl Question {
+impl MembershipQuery {
     /// Asks for these keys. Those beyond [`MEMBERSHIP_KEYS_MAX`] are left out.
-    pub(crate) fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> Question {
+    pub(crate) fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> MembershipQuery {
         let keys = keys.iter().take(MEMBERSHIP_KEYS_MAX);
-        Question { salt, marks: keys.map(|key| mark(&salt, key)).collect() }
+        MembershipQuery { salt, marks: keys.map(|key| salted_key_hash(&salt, key)).collect() }
     }
 
     /// Encodes the message.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let salt = Rdata(self.salt.into());
         let marks = self.marks.clone();
-        codec::encode(&RawRequest::Membership(RawQuestion { salt, marks }))
+        codec::encode(&RawRequest::Membership(RawMembershipQuery { salt, marks }))
     }
 
     /// Reads a question. `None` if it is malformed, or names no key or too many.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Question> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<MembershipQuery> {
         let RawRequest::Membership(raw) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let salt = (*raw.salt.0).try_into().ok()?;
         let is_valid = (1..=MEMBERSHIP_KEYS_MAX).contains(&raw.marks.len());
-        is_valid.then_some(Question { salt, marks: raw.marks })
+        is_valid.then_some(MembershipQuery { salt, marks: raw.marks })
     }
 
     /// The memberships on these pages, as far as [`MEMBERSHIP_COMPARED_MAX`] participants reach. Small pages come first.
-    pub(crate) fn find<'p>(&self, pages: impl IntoIterator<Item = &'p Page>) -> Vec<Membership> {
-        self.find_within(MEMBERSHIP_COMPARED_MAX, pages.into_iter().collect())
+    pub(crate) fn find_memberships<'p>(&self, pages: impl IntoIterator<Item = &'p Page>) -> Vec<Membership> {
+        self.find_within_budget(MEMBERSHIP_COMPARED_MAX, pages.into_iter().collect())
     }
 
-    fn find_within<'p>(&self, mut budget: usize, mut pages: Vec<&'p Page>) -> Vec<Membership> {
+    fn find_within_budget<'p>(&self, mut budget: usize, mut pages: Vec<&'p Page>) -> Vec<Membership> {
         pages.order_by_key(|page| (page.roster().len(), page.id()));
         let compared = pages.into_iter().map_while(|page| {
             budget = budget.checked_sub(page.roster().len())?;
             Some(page)
         });
         let of_page = |page: &'p Page| {
-            let marks = page.roster().iter().map(|(key, _)| mark(&self.salt, key));
+            let marks = page.roster().iter().map(|(key, _)| salted_key_hash(&self.salt, key));
             let places = marks.filter_map(|mark| self.marks.iter().position(|asked| *asked == mark));
             let places: BTreeSet<usize> = places.collect_tree();
             places.into_iter().zip(iter::repeat(page))
@@ -107,7 +107,7 @@ impl Question {
     }
 
     /// Reads an answer. `None` if it is malformed, too long, or about other keys.
-    pub(crate) fn read_answer(&self, answer: &[u8]) -> Option<Vec<Membership>> {
+    pub(crate) fn decode_response(&self, answer: &[u8]) -> Option<Vec<Membership>> {
         let found: Vec<Membership> = codec::decode(answer, MEMBERSHIP_ANSWER_BYTES_MAX).ok()?;
         let is_asked = |membership: &Membership| usize::from(membership.key) < self.marks.len();
         (found.len() <= MEMBERSHIPS_MAX && found.iter().all(is_asked)).then_some(found)
@@ -115,12 +115,12 @@ impl Question {
 }
 
 /// Encodes an answer.
-pub(crate) fn write_answer(found: &[Membership]) -> Vec<u8> {
+pub(crate) fn encode_response(found: &[Membership]) -> Vec<u8> {
     codec::encode(found)
 }
 
 /// `SHA-256("djdns/1/takes-part/" salt key)`.
-fn mark(salt: &[u8; MEMBERSHIP_SALT_BYTES], key: &PublicKey) -> Id {
+fn salted_key_hash(salt: &[u8; MEMBERSHIP_SALT_BYTES], key: &PublicKey) -> Id {
     Id::hash(&[b"djdns/1/takes-part/", salt, key.as_bytes()])
 }
 
@@ -151,26 +151,26 @@ mod tests {
         Page::found(raw, []).unwrap().0
     }
 
-    fn names(question: &Question, pages: &[Page]) -> Vec<(u8, String)> {
-        let answer = write_answer(&question.find(pages));
+    fn names(question: &MembershipQuery, pages: &[Page]) -> Vec<(u8, String)> {
+        let answer = encode_response(&question.find_memberships(pages));
         assert!(answer.len() <= MEMBERSHIP_ANSWER_BYTES_MAX);
-        let found = question.read_answer(&answer).unwrap();
+        let found = question.decode_response(&answer).unwrap();
         found.into_iter().map(|membership| (membership.key, membership.name.to_string())).collect()
     }
 
     /// N10 accepts: a question for two keys, which finds the pages of each.
     #[test]
     fn pages_are_found_by_the_marks_of_keys() {
-        let question = Question::new(&[key(1), key(2)], SALT);
+        let question = MembershipQuery::new(&[key(1), key(2)], SALT);
         let bytes = question.encode();
         assert!(RequestKind::Membership.matches(&bytes));
-        assert_eq!(Question::decode(&bytes), Some(question.clone()));
+        assert_eq!(MembershipQuery::decode(&bytes), Some(question.clone()));
         assert!(crate::sync::message::Request::decode(&bytes).is_err());
         assert!(!bytes.windows(32).any(|part| part == key(1).as_bytes()), "it tells no key");
         let pages = [page("both", [1, 2, 3]), page("ben", [2, 4]), page("others", [5])];
         let expect = [(1, "ben."), (0, "both."), (1, "both.")];
         assert_eq!(names(&question, &pages), expect.map(|(key, name)| (key, name.to_owned())));
-        assert_eq!(names(&Question::new(&[key(9)], SALT), &pages), []);
+        assert_eq!(names(&MembershipQuery::new(&[key(9)], SALT), &pages), []);
         assert_eq!(names(&question, &[]), []);
     }
 
@@ -180,35 +180,35 @@ mod tests {
         let question = |salt: usize, marks: usize| {
             let salt = Rdata(vec![7; salt].into());
             let marks = vec![Id::ZERO; marks];
-            let raw = RawRequest::Membership(RawQuestion { salt, marks });
-            Question::decode(&codec::encode(&raw))
+            let raw = RawRequest::Membership(RawMembershipQuery { salt, marks });
+            MembershipQuery::decode(&codec::encode(&raw))
         };
         assert!(question(MEMBERSHIP_SALT_BYTES, MEMBERSHIP_KEYS_MAX).is_some());
         for (salt, marks) in [(16, 0), (16, MEMBERSHIP_KEYS_MAX + 1), (15, 1), (0, 1)] {
             assert_eq!(question(salt, marks), None, "{salt} octets, {marks} marks");
         }
-        assert_eq!(Question::decode(b"\x92\x14nonsense"), None);
-        let asked = Question::new(&[key(1)], SALT);
+        assert_eq!(MembershipQuery::decode(b"\x92\x14nonsense"), None);
+        let asked = MembershipQuery::new(&[key(1)], SALT);
         let one = |key| Membership { key, page: Id::ZERO, name: Name::parse("a").unwrap() };
-        assert_eq!(asked.read_answer(&write_answer(&[one(0)])), Some(vec![one(0)]));
-        assert_eq!(asked.read_answer(&write_answer(&[one(1)])), None, "another key");
+        assert_eq!(asked.decode_response(&encode_response(&[one(0)])), Some(vec![one(0)]));
+        assert_eq!(asked.decode_response(&encode_response(&[one(1)])), None, "another key");
         let many = vec![one(0); MEMBERSHIPS_MAX + 1];
-        assert_eq!(asked.read_answer(&write_answer(&many)), None);
-        assert_eq!(asked.read_answer(b"nonsense"), None);
+        assert_eq!(asked.decode_response(&encode_response(&many)), None);
+        assert_eq!(asked.decode_response(b"nonsense"), None);
     }
 
     #[test]
     fn answers_have_bounds() {
         let keys: Vec<PublicKey> = (0..20).map(key).collect();
-        assert_eq!(Question::new(&keys, SALT).marks.len(), MEMBERSHIP_KEYS_MAX);
+        assert_eq!(MembershipQuery::new(&keys, SALT).marks.len(), MEMBERSHIP_KEYS_MAX);
         let long = [&*"a".repeat(63); 3].join(".");
         let pages: Vec<Page> = (0..40).map(|n| page(&format!("{n}.{long}"), [1])).collect();
-        let question = Question::new(&[key(1)], SALT);
+        let question = MembershipQuery::new(&[key(1)], SALT);
         assert_eq!(names(&question, &pages).len(), MEMBERSHIPS_MAX);
         let large = page("large", 0..9);
         let small = page("small", [1, 2]);
         for (budget, expect) in [(11, 2), (10, 1), (9, 1), (1, 0)] {
-            let found = question.find_within(budget, vec![&large, &small]);
+            let found = question.find_within_budget(budget, vec![&large, &small]);
             assert_eq!(found.len(), expect, "{budget} participants");
             assert!(found.iter().all(|membership| expect == 2 || membership.page == small.id()));
         }

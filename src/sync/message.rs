@@ -298,7 +298,7 @@ impl Notice {
 
 impl Request {
     /// The page of an encoded [`Request::Peers`]. Longer requests are not decoded.
-    pub(crate) fn page_of_peers(bytes: &[u8]) -> Option<Id> {
+    pub(crate) fn peek_peers_request_page(bytes: &[u8]) -> Option<Id> {
         if bytes.len() > 2 * size_of::<Id>() {
             return None;
         }
@@ -387,7 +387,7 @@ impl Request {
     /// The first [`MessageRefusal`] found.
     pub fn read_items(&self, answer: &[u8]) -> Result<Vec<Rdata>, MessageRefusal> {
         let items: Vec<Rdata> = codec::decode(answer, self.answer_bytes_max())?;
-        self.check_items(items.len())?;
+        self.check_item_count(items.len())?;
         Ok(items)
     }
 
@@ -417,7 +417,7 @@ impl Request {
     /// The first [`MessageRefusal`] found.
     pub fn read_standings(&self, answer: &[u8]) -> Result<Vec<Standing>, MessageRefusal> {
         let standings: Vec<Standing> = codec::decode(answer, self.answer_bytes_max())?;
-        self.check_items(standings.len())?;
+        self.check_item_count(standings.len())?;
         if !standings.is_empty() {
             check_standings(&standings, FOLLOW_ROWS_MAX)?;
         }
@@ -430,7 +430,7 @@ impl Request {
     /// The first [`MessageRefusal`] found.
     pub fn read_open(&self, answer: &[u8]) -> Result<OpenAnswer, MessageRefusal> {
         let open: OpenAnswer = codec::decode(answer, self.answer_bytes_max())?;
-        self.check_items(open.parts.len())?;
+        self.check_item_count(open.parts.len())?;
         Ok(open)
     }
 
@@ -448,11 +448,11 @@ impl Request {
     /// The first [`MessageRefusal`] found.
     pub fn read_rounds(&self, answer: &[u8]) -> Result<Option<RoundMessages>, MessageRefusal> {
         let mut messages: Vec<RoundMessages> = codec::decode(answer, self.answer_bytes_max())?;
-        self.check_items(messages.len())?;
+        self.check_item_count(messages.len())?;
         Ok(messages.pop())
     }
 
-    fn check_items(&self, found: usize) -> Result<(), MessageRefusal> {
+    fn check_item_count(&self, found: usize) -> Result<(), MessageRefusal> {
         match self.answer_items_max() {
             asked if found > asked => Err(MessageRefusal::TooManyItems { found, asked }),
             _ => Ok(()),
@@ -462,10 +462,10 @@ impl Request {
 
 /// An answer that is a list, of as many items as fit into `bytes_max`, but at least the first.
 pub fn write_items(items: impl IntoIterator<Item = Vec<u8>>, bytes_max: usize) -> Vec<u8> {
-    let mut free_bytes = bytes_max.saturating_sub(LIST_BYTES);
+    let mut free_bytes = bytes_max.saturating_sub(LIST_OVERHEAD_BYTES);
     let mut taken: Vec<Rdata> = Vec::new();
     for item in items {
-        let bytes = item.len() + ITEM_BYTES;
+        let bytes = item.len() + ITEM_OVERHEAD_BYTES;
         if bytes > free_bytes && !taken.is_empty() {
             break;
         }
@@ -476,8 +476,8 @@ pub fn write_items(items: impl IntoIterator<Item = Vec<u8>>, bytes_max: usize) -
 }
 
 /// The maximum overhead of an array, and of each `bin` in it.
-const LIST_BYTES: usize = 5;
-const ITEM_BYTES: usize = 5;
+const LIST_OVERHEAD_BYTES: usize = 5;
+const ITEM_OVERHEAD_BYTES: usize = 5;
 
 fn check_hello(hello: &Hello) -> Result<(), MessageRefusal> {
     if hello.program.len() > PROGRAM_BYTES_MAX {

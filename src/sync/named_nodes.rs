@@ -22,10 +22,10 @@ pub(crate) enum NamedBy {
 
 /// The named nodes. A clone shares them.
 #[derive(Clone, Default)]
-pub(crate) struct NamedNodes(Arc<RwLock<Names>>);
+pub(crate) struct NamedNodes(Arc<RwLock<NamedNodeTable>>);
 
 #[derive(Default)]
-struct Names {
+struct NamedNodeTable {
     pages: BTreeMap<Id, PageNodes>,
     /// The keys that the user named, oldest first.
     user_keys: VecDeque<PublicKey>,
@@ -43,7 +43,7 @@ struct PageNodes {
 }
 
 impl PageNodes {
-    fn names(&self, key: &PublicKey) -> bool {
+    fn includes_node(&self, key: &PublicKey) -> bool {
         self.seating.includes_node(key) || self.keys.contains(key)
     }
 }
@@ -56,7 +56,7 @@ impl NamedNodes {
         }
         let key = key?;
         let names = self.read();
-        names.pages.iter().find(|(_, page)| page.names(key)).map(|(id, _)| NamedBy::Page(*id))
+        names.pages.iter().find(|(_, page)| page.includes_node(key)).map(|(id, _)| NamedBy::Page(*id))
     }
 
     /// Whether the user named this key or this address.
@@ -73,8 +73,8 @@ impl NamedNodes {
     }
 
     /// Whether this page names a node.
-    pub(crate) fn page_names(&self, page: &Id, key: &PublicKey) -> bool {
-        self.read().pages.get(page).is_some_and(|page| page.names(key))
+    pub(crate) fn is_named_by_page(&self, page: &Id, key: &PublicKey) -> bool {
+        self.read().pages.get(page).is_some_and(|page| page.includes_node(key))
     }
 
     /// Whether a seat of this page names a node.
@@ -92,7 +92,7 @@ impl NamedNodes {
     }
 
     /// Whether a named node is likely to be at this IP address.
-    pub(crate) fn expects(&self, ip: IpAddr) -> bool {
+    pub(crate) fn is_expected_ip(&self, ip: IpAddr) -> bool {
         let names = self.read();
         names.seen.contains(&ip)
             || names.user_addresses.iter().any(|address| address.ip() == ip)
@@ -102,18 +102,18 @@ impl NamedNodes {
     /// Adds a node that the user named: by its key, or else by its addresses.
     pub(crate) fn add_user_node(&self, key: Option<PublicKey>, addresses: &[SocketAddr]) {
         let mut names = self.write();
-        key.into_iter().for_each(|key| remember(&mut names.user_keys, key));
+        key.into_iter().for_each(|key| push_most_recent(&mut names.user_keys, key));
         for address in addresses {
             match key {
-                Some(_) => remember(&mut names.seen, address.ip()),
-                None => remember(&mut names.user_addresses, *address),
+                Some(_) => push_most_recent(&mut names.seen, address.ip()),
+                None => push_most_recent(&mut names.user_addresses, *address),
             }
         }
     }
 
     /// Records the IP address of a named peer.
-    pub(crate) fn note_seen(&self, ip: IpAddr) {
-        remember(&mut self.write().seen, ip);
+    pub(crate) fn record_peer_ip(&self, ip: IpAddr) {
+        push_most_recent(&mut self.write().seen, ip);
     }
 
     /// Replaces the seats of a page.
@@ -134,17 +134,17 @@ impl NamedNodes {
         self.write().pages.remove(page);
     }
 
-    fn read(&self) -> RwLockReadGuard<'_, Names> {
+    fn read(&self) -> RwLockReadGuard<'_, NamedNodeTable> {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, Names> {
+    fn write(&self) -> RwLockWriteGuard<'_, NamedNodeTable> {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Makes an item the newest of a list, and drops the oldest item if the list is too long.
-fn remember<T: PartialEq>(list: &mut VecDeque<T>, item: T) {
+fn push_most_recent<T: PartialEq>(list: &mut VecDeque<T>, item: T) {
     list.retain(|other| *other != item);
     list.push_back(item);
     if list.len() > NAMED_REMEMBERED_MAX {

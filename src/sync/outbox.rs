@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     message::{PetitionAnswer, PetitionStateRequest, Request},
-    petition_stages::Stage,
+    petition_stages::PetitionStage,
 };
 use crate::{
     governance::petition::{Petition, PetitionRefusal, Refusal},
@@ -31,7 +31,7 @@ use crate::{
 };
 
 /// The pauses between questions to a host that does not answer.
-const PAUSES: Backoff = Backoff { first: PETITION_RETRY, max: PETITION_RETRY_MAX };
+const RETRY_PAUSES: Backoff = Backoff { first: PETITION_RETRY, max: PETITION_RETRY_MAX };
 
 /// The petitions that were sent to one page.
 #[derive(Clone, Debug, Default)]
@@ -49,7 +49,7 @@ pub struct Sent {
     /// When each host is asked next. Not stored: after a restart all are asked again.
     tries: Retries,
     /// How far its proposal is, as hosts claim. Not stored.
-    stage: Option<Stage>,
+    stage: Option<PetitionStage>,
     /// The host that has claimed `stage`. It can take its claim back, as when a rival displaces a ratified change.
     stage_host: Option<PublicKey>,
     withdrawal: Option<Withdrawal>,
@@ -140,7 +140,7 @@ impl Outbox {
         }
         let mut dropped = None;
         if self.rows.len() >= PETITIONS_SENT_MAX {
-            let over = self.rows.iter().filter(|(_, row)| row.is_over(Timestamp(now)));
+            let over = self.rows.iter().filter(|(_, row)| row.is_final(Timestamp(now)));
             let oldest = over.min_by_key(|(id, row)| (row.kept, **id)).map(|(id, _)| *id);
             dropped = Some(oldest.ok_or(OutboxRefusal::Full)?);
         }
@@ -200,7 +200,7 @@ impl Outbox {
         let mut errands = Vec::new();
         let mut counts = [0; PETITION_HOSTS_MAX];
         let mut rows: Vec<&mut Sent> =
-            self.rows.values_mut().filter(|row| row.is_delivered_on(now)).collect();
+            self.rows.values_mut().filter(|row| row.needs_delivery(now)).collect();
         rows.sort_by_key(|row| Reverse(row.kept));
         for row in rows {
             for (host, count) in hosts.iter().zip(&mut counts) {
@@ -210,9 +210,9 @@ impl Outbox {
                 {
                     continue;
                 }
-                let Some(request) = row.question(host) else { continue };
+                let Some(request) = row.next_request(host) else { continue };
                 *count += 1;
-                row.tries.asked(host, PAUSES, now);
+                row.tries.asked(host, RETRY_PAUSES, now);
                 let page = row.petition.page();
                 let petition = row.petition.id();
                 errands.push(Errand { page, petition, host: *host, request });
@@ -225,10 +225,10 @@ impl Outbox {
     /// When the next request to these hosts is due.
     pub fn next(&self, hosts: &[PublicKey], now: u64) -> Option<u64> {
         let now = Timestamp(now);
-        let rows = self.rows.values().filter(|row| row.is_delivered_on(now));
+        let rows = self.rows.values().filter(|row| row.needs_delivery(now));
         let open = |row: &Sent| {
             let hosts = hosts.iter().take(PETITION_HOSTS_MAX);
-            let hosts = hosts.filter(|host| row.question(host).is_some());
+            let hosts = hosts.filter(|host| row.next_request(host).is_some());
             hosts.map(|host| row.tries.next(host, now).0).min()
         };
         rows.filter_map(open).min()
@@ -261,32 +261,32 @@ impl Outbox {
     }
 
     /// Takes the stage that a host claims for a petition. Returns whether the host has a new answer to request 12.
-    pub(crate) fn staged(
+    pub(crate) fn record_host_stage(
         &mut self,
         petition: &Id,
         host: &PublicKey,
-        stage: Stage,
+        stage: PetitionStage,
         now: u64,
     ) -> bool {
         let Some(row) = self.rows.get_mut(petition) else { return false };
         let is_retracted = row.stage_host == Some(*host)
-            && row.stage == Some(Stage::Accepted)
-            && stage < Stage::Accepted;
-        let has_moved = stage.is_taken_up() && (row.stage < Some(stage) || is_retracted);
+            && row.stage == Some(PetitionStage::Accepted)
+            && stage < PetitionStage::Accepted;
+        let has_moved = stage.is_proposed() && (row.stage < Some(stage) || is_retracted);
         if has_moved {
             row.stage = Some(stage);
             row.stage_host = Some(*host);
         }
-        let Some(word) = row.words.get_mut(host) else { return stage != Stage::Unknown };
+        let Some(word) = row.words.get_mut(host) else { return stage != PetitionStage::Unknown };
         let is_same = match word.answer {
-            PetitionAnswer::Waiting(_) => stage == Stage::Waiting,
+            PetitionAnswer::Waiting(_) => stage == PetitionStage::Waiting,
             // Another operation may have taken the place of the first.
-            PetitionAnswer::TakenUp(_) => stage.is_taken_up() && !has_moved,
+            PetitionAnswer::TakenUp(_) => stage.is_proposed() && !has_moved,
             // A participant who had not seen the refusal may have proposed it.
-            PetitionAnswer::Refused(_) => !stage.is_taken_up(),
-            PetitionAnswer::Expired(_) => stage == Stage::Expired,
+            PetitionAnswer::Refused(_) => !stage.is_proposed(),
+            PetitionAnswer::Expired(_) => stage == PetitionStage::Expired,
             PetitionAnswer::Unknown(_) | PetitionAnswer::NotTaken(_) => {
-                return stage > Stage::Waiting;
+                return stage > PetitionStage::Waiting;
             }
         };
         if is_same {
@@ -342,11 +342,11 @@ impl Outbox {
         };
         // The response to a request from before the withdrawal must not delay the withdrawal.
         if is_withdrawal || row.withdrawal_for(&errand.host).is_none() {
-            row.tries.settle(&errand.host, pause, PAUSES, Timestamp(now));
+            row.tries.settle(&errand.host, pause, RETRY_PAUSES, Timestamp(now));
         }
         let is_refusal = matches!(answer, PetitionAnswer::Refused(_));
         row.words.insert(errand.host, Word { at: now, answer });
-        if is_refusal && !row.is_taken_up() {
+        if is_refusal && !row.is_proposed() {
             row.stage = None;
         }
         true
@@ -367,7 +367,7 @@ impl Sent {
         });
         let taken = taken.max().map(|(_, operation)| SentFate::TakenUp(operation));
         let waits = |answer: &PetitionAnswer| match answer {
-            PetitionAnswer::Waiting(received) => !is_past(*received, now),
+            PetitionAnswer::Waiting(received) => !has_expired(*received, now),
             _ => false,
         };
         let refused = || {
@@ -381,7 +381,7 @@ impl Sent {
             let by_host = answers().any(|answer| {
                 matches!(answer, PetitionAnswer::Expired(_) | PetitionAnswer::Waiting(_))
             });
-            (by_host || is_past(self.kept, now)).then_some(SentFate::Expired)
+            (by_host || has_expired(self.kept, now)).then_some(SentFate::Expired)
         };
         let not_taken = || {
             answers().find_map(|answer| match answer {
@@ -408,22 +408,22 @@ impl Sent {
     }
 
     /// Whether its state is final.
-    pub(crate) fn is_over(&self, now: Timestamp) -> bool {
+    pub(crate) fn is_final(&self, now: Timestamp) -> bool {
         self.has_answer(|answer| matches!(answer, PetitionAnswer::TakenUp(_) | PetitionAnswer::Refused(_)))
             || self.withdrawal.is_some()
             || self.fate(now.0) == SentFate::Expired
     }
 
     /// Whether hosts still get it. While the vote is open, a machine that approves by a rule needs the petition itself.
-    fn is_delivered_on(&self, now: Timestamp) -> bool {
-        let has_more = self.withdrawal.is_some() || self.stage == Some(Stage::Proposed);
-        !self.is_over(now) || has_more && now.0 < self.expires()
+    fn needs_delivery(&self, now: Timestamp) -> bool {
+        let has_more = self.withdrawal.is_some() || self.stage == Some(PetitionStage::Proposed);
+        !self.is_final(now) || has_more && now.0 < self.expires()
     }
 
     /// Whether the decision, or the result of the vote, is still to come.
-    pub(crate) fn awaits_news(&self, now: Timestamp) -> bool {
-        let is_open = if self.is_taken_up() {
-            !matches!(self.stage, Some(Stage::Rejected | Stage::Final))
+    pub(crate) fn awaits_outcome(&self, now: Timestamp) -> bool {
+        let is_open = if self.is_proposed() {
+            !matches!(self.stage, Some(PetitionStage::Rejected | PetitionStage::Final))
         } else {
             // Also after a refusal: a host that has not heard of it can still take the petition up.
             self.has_answer(|answer| matches!(answer, PetitionAnswer::Waiting(_)))
@@ -447,12 +447,12 @@ impl Sent {
         }
     }
 
-    fn is_taken_up(&self) -> bool {
+    fn is_proposed(&self) -> bool {
         self.has_answer(|answer| matches!(answer, PetitionAnswer::TakenUp(_)))
     }
 
     /// Whether a host has it, and so can report its state.
-    pub(crate) fn is_held_by(&self, host: &PublicKey) -> bool {
+    pub(crate) fn is_stored_at_host(&self, host: &PublicKey) -> bool {
         let answer = self.words.get(host).map(|word| &word.answer);
         matches!(
             answer,
@@ -465,7 +465,7 @@ impl Sent {
     }
 
     /// How far its proposal is, as hosts claim.
-    pub(crate) fn stage(&self) -> Option<Stage> {
+    pub(crate) fn stage(&self) -> Option<PetitionStage> {
         self.stage
     }
 
@@ -474,7 +474,7 @@ impl Sent {
     }
 
     /// The next request to a host; none once its answer is final.
-    fn question(&self, host: &PublicKey) -> Option<Request> {
+    fn next_request(&self, host: &PublicKey) -> Option<Request> {
         if self.withdrawal.is_some() {
             let signed = self.withdrawal_for(host)?;
             return Some(Request::Petition(Rdata(signed.bytes().into())));
@@ -495,22 +495,22 @@ impl Sent {
 
     /// Encodes the row for storage.
     pub fn encode(&self) -> Vec<u8> {
-        let words = self.words.iter().map(|(host, word)| RawWord {
+        let words = self.words.iter().map(|(host, word)| RawHostResponse {
             host: host.raw(),
             at: word.at,
             answer: word.answer.clone(),
         });
         // Released versions read a withdrawal as one more response. It may displace a response, which the host repeats.
-        let withdrawal = self.withdrawal.iter().map(|withdrawal| RawWord {
+        let withdrawal = self.withdrawal.iter().map(|withdrawal| RawHostResponse {
             host: self.petition.author().raw(),
             at: withdrawal.at,
             answer: PetitionAnswer::Refused(Rdata(withdrawal.signed.bytes().into())),
         });
-        let mut words: Vec<RawWord> = withdrawal.chain(words).take(PETITION_HOSTS_MAX).collect();
+        let mut words: Vec<RawHostResponse> = withdrawal.chain(words).take(PETITION_HOSTS_MAX).collect();
         words.sort_by_key(|word| word.host);
 
         let kept = self.kept;
-        codec::encode(&RawSent { kept, petition: Rdata(self.petition.bytes().into()), words })
+        codec::encode(&RawSentPetition { kept, petition: Rdata(self.petition.bytes().into()), words })
     }
 
     /// Decodes a stored row. The checksum of its file has been verified.
@@ -518,11 +518,11 @@ impl Sent {
     /// # Errors
     /// [`SentRefusal`].
     pub fn decode(bytes: &[u8]) -> Result<Sent, SentRefusal> {
-        let RawSent { kept, petition, words } = codec::decode(bytes, SENT_BYTES_MAX)?;
+        let RawSentPetition { kept, petition, words } = codec::decode(bytes, SENT_BYTES_MAX)?;
         if words.len() > PETITION_HOSTS_MAX {
             return Err(SentRefusal::ManyHosts(words.len()));
         }
-        let word = |raw: RawWord| {
+        let word = |raw: RawHostResponse| {
             Ok((PublicKey::admit(raw.host)?, Word { at: raw.at, answer: raw.answer }))
         };
         let mut words: BTreeMap<PublicKey, Word> =
@@ -551,7 +551,7 @@ impl Sent {
 }
 
 /// Whether a petition received at this time has expired.
-fn is_past(received: u64, now: u64) -> bool {
+fn has_expired(received: u64, now: u64) -> bool {
     now >= received.saturating_add(PETITION_LIFE.as_secs())
 }
 
@@ -563,15 +563,15 @@ const SENT_BYTES_MAX: usize = PETITION_BYTES_MAX
 
 /// A stored row.
 #[derive(Serialize, Deserialize)]
-struct RawSent {
+struct RawSentPetition {
     kept: u64,
     petition: Rdata,
     /// Sorted by host.
-    words: Vec<RawWord>,
+    words: Vec<RawHostResponse>,
 }
 
 #[derive(Serialize, Deserialize)]
-struct RawWord {
+struct RawHostResponse {
     host: RawKey,
     at: u64,
     answer: PetitionAnswer,

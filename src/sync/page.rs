@@ -10,20 +10,20 @@ mod watching;
 
 use super::{
     Beside, Event, LocalPage, Pace, Progress, Replica, Verdict, announce,
-    catch_up::{CatchUp, Step},
+    catch_up::{CatchUp, CatchUpStep},
     context::PageContext,
-    deferred::Deferred,
+    deferred::DeferredStatements,
     delta_codec::statement_id,
-    dialling::{SeatCalls, Supply},
+    dialling::{SeatDialSchedule, SourceSummary},
     error::SyncError,
     fork_search, future_seals,
     ladder::LadderSync,
-    light::{LightSync, NextStep, light_store},
+    light::{LightSync, SnapshotNextStep, light_store},
     message::{
         CertificatesRequest, News, Notice, OpenAnswer, Parts, Request, Standing, StatementsRequest,
     },
     peer_manager::PeerManager,
-    peer_state::{LocalState, PeerState},
+    peer_state::{LocalPageState, PeerState},
     reconcile::Reconciliation,
     rounds,
     small_page::SmallPage,
@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// One page.
-pub(crate) struct Page {
+pub(crate) struct PageSync {
     pub context: PageContext,
     pub light: LightSync,
     catch_up: CatchUp,
@@ -65,8 +65,8 @@ pub(crate) struct Page {
     /// When more peers that hold the page are looked for, in ticks, and how often that was done in a row.
     pub meet_at: Tick,
     pub meetings: u32,
-    pub seat_calls: SeatCalls,
-    pub supply: Supply,
+    pub seat_calls: SeatDialSchedule,
+    pub supply: SourceSummary,
     /// The page that links to this page (D11).
     pub parent: Option<Id>,
     /// Until when queries wait for the open statements, after the page has arrived.
@@ -77,9 +77,9 @@ pub(crate) struct Page {
     unconfirmed: Vec<PublicKey>,
 }
 
-impl Page {
-    pub(crate) fn new(id: Id) -> Page {
-        Page {
+impl PageSync {
+    pub(crate) fn new(id: Id) -> PageSync {
+        PageSync {
             context: PageContext::new(id),
             light: LightSync::default(),
             catch_up: CatchUp::default(),
@@ -97,8 +97,8 @@ impl Page {
             too_large: None,
             meet_at: Tick::START,
             meetings: 0,
-            seat_calls: SeatCalls::new(),
-            supply: Supply::default(),
+            seat_calls: SeatDialSchedule::new(),
+            supply: SourceSummary::default(),
             parent: None,
             arriving_until: Tick::START,
             awaits_host_until: Tick::START,
@@ -107,71 +107,71 @@ impl Page {
     }
 
     /// When the next timer of the page is due.
-    pub(crate) fn wake_at(&self) -> Tick {
+    pub(crate) fn next_wakeup(&self) -> Tick {
         self.context.look_at.min(self.meet_at).min(self.seat_calls.at)
     }
 
     /// Whether the peers of this node get the changes of the page without delay.
-    pub(crate) fn passes_news_on(&self) -> bool {
+    pub(crate) fn forwards_changes_at_once(&self) -> bool {
         self.context.local.is_some()
             && self.context.policy.pace == Pace::Live
             && self.too_large.is_none()
     }
 
     /// Whether the operator chose how the page is followed.
-    pub(crate) fn has_policy(&self) -> bool {
+    pub(crate) fn has_follow_policy(&self) -> bool {
         self.context.policy != PageContext::new(self.context.id).policy
     }
 
     /// Updates this node's standing, notifies peers of it, and requests what is missing.
-    pub(crate) fn look(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
+    pub(crate) fn advance(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         self.context.look_at = Tick::NEVER;
         for until in [self.arriving_until, self.awaits_host_until] {
             if until > manager.now.tick() {
-                self.context.wake(until);
+                self.context.schedule_wakeup(until);
             }
         }
 
-        rounds::run(&mut self.context, &mut self.want_list, manager, replica);
+        rounds::exchange_seal_votes(&mut self.context, &mut self.want_list, manager, replica);
         let held = replica.held(&self.context.id);
         self.run_ladder(held.as_ref(), manager, replica);
-        self.refresh(held.as_ref(), manager, None);
+        self.refresh_local_standing(held.as_ref(), manager, None);
         if let Some(held) = &held {
-            announce::run(held, &mut self.context, manager);
+            announce::send_due_announcements(held, &mut self.context, manager);
         }
 
-        let pulls = self.pulls(manager);
+        let pulls = self.should_fetch_now(manager);
         if held.is_none() {
             self.update_known_seal(replica);
         }
         if let Some(store) =
-            light_store(manager, replica).filter(|_| held.is_none() || self.light.is_held())
+            light_store(manager, replica).filter(|_| held.is_none() || self.light.has_light_copy())
         {
-            self.light.look(pulls, &mut self.context, manager, store);
+            self.light.advance(pulls, &mut self.context, manager, store);
         }
         if !pulls {
             return;
         }
 
-        future_seals::look(&mut self.context, manager);
+        future_seals::release_due_seals(&mut self.context, manager);
         match &held {
-            Some(held) if self.is_too_large(held, manager, replica) => return,
-            None => self.look_up(manager, replica),
+            Some(held) if self.check_size_limit_exceeded(held, manager, replica) => return,
+            None => self.run_lookup(manager, replica),
             Some(held) => {
                 self.catch_up(held, manager, replica);
                 let may_begin = !self.catch_up.is_active() && !self.snapshot.has_target();
                 let page = &mut self.context;
                 self.reconciliation.run(may_begin, page, &self.want_list, manager);
                 self.retry_deferred(manager);
-                self.want_missing(replica);
+                self.want_missing_log_statements(replica);
             }
         }
 
-        self.want_list.fetch(&mut self.context, manager);
-        self.note_step(manager, replica);
+        self.want_list.request_missing(&mut self.context, manager);
+        self.report_if_in_sync(manager, replica);
 
         let page = &mut self.context;
-        rounds::report_synced(page, &self.reconciliation, &self.want_list, manager, replica);
+        rounds::report_synced_peers(page, &self.reconciliation, &self.want_list, manager, replica);
     }
 
     fn update_known_seal(&mut self, replica: &dyn Replica) {
@@ -189,31 +189,31 @@ impl Page {
     }
 
     /// Whether changes are to be fetched now (N8).
-    fn pulls(&mut self, manager: &mut PeerManager) -> bool {
+    fn should_fetch_now(&mut self, manager: &mut PeerManager) -> bool {
         let now = manager.now.tick();
         match self.context.policy.pace {
             Pace::Paused => false,
             Pace::Live => true,
             Pace::Every(_) if now < self.pull_until => {
-                self.context.wake(self.pull_until);
+                self.context.schedule_wakeup(self.pull_until);
                 true
             }
             Pace::Every(span) if now >= self.pull_at => {
-                self.pull_at = manager.after(span);
+                self.pull_at = manager.jittered_deadline(span);
                 self.pull_until = now + PULL_TIME;
-                self.context.ask_standings(manager);
-                self.context.wake(self.pull_until.min(self.pull_at));
+                self.context.request_standings(manager);
+                self.context.schedule_wakeup(self.pull_until.min(self.pull_at));
                 true
             }
             Pace::Every(_) => {
-                self.context.wake(self.pull_at);
+                self.context.schedule_wakeup(self.pull_at);
                 false
             }
         }
     }
 
     /// Whether the page has grown beyond its limit. If so, no more of it is fetched, and that is reported once (N8).
-    fn is_too_large(
+    fn check_size_limit_exceeded(
         &mut self,
         held: &LocalPage,
         manager: &mut PeerManager,
@@ -226,7 +226,7 @@ impl Page {
         let page = held.governance.page();
         let seal = page.seal();
         let counted = self.size.filter(|(at, _)| *at == seal).map(|(_, bytes)| bytes);
-        let bytes = counted.unwrap_or_else(|| bytes_of(page.state()));
+        let bytes = counted.unwrap_or_else(|| total_leaf_bytes(page.state()));
         self.size = Some((seal, bytes));
         let bytes = bytes.max(replica.disk_bytes(&page.id()));
         if bytes <= max {
@@ -234,16 +234,16 @@ impl Page {
             return false;
         }
 
-        self.stop();
+        self.stop_fetching();
         if self.too_large.replace((seal, max)) != Some((seal, max)) {
             let why = SyncError::Outgrown { bytes, max }.to_string();
-            manager.event(Event::Stuck { page: self.context.id, why });
+            manager.emit_event(Event::Stuck { page: self.context.id, why });
         }
         true
     }
 
     /// Drops everything that is being fetched, except single statements.
-    fn stop(&mut self) {
+    fn stop_fetching(&mut self) {
         self.catch_up.stop();
         self.snapshot.stop();
         self.reconciliation.stop();
@@ -256,27 +256,27 @@ impl Page {
     }
 
     /// Looks for a page that is wanted and not held, and fetches it from the peers that have it.
-    fn look_up(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
+    fn run_lookup(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         let now = manager.now.tick();
         let page = &mut self.context;
-        let has_source = page.sources().next().is_some();
+        let has_source = page.source_peers().next().is_some();
         let Some(lookup) = &mut page.lookup else { return };
-        if lookup.is_over(now)
+        if lookup.has_timed_out(now)
             && !self.snapshot.has_genesis()
             && manager.arriving_bytes(&page.id) == 0
         {
             let why = if page.peers.is_empty() { SyncError::NoSource } else { SyncError::Withheld };
             self.snapshot.stop();
-            return page.give_up(why.to_string(), manager);
+            return page.abandon_lookup(why.to_string(), manager);
         }
 
-        let asks_now = !has_source && lookup.asks_now(manager);
-        let wake_at = lookup.wake_at(now);
-        let rests_until = lookup.rests_until(now);
+        let asks_now = !has_source && lookup.take_due_poll(manager);
+        let wake_at = lookup.next_wakeup(now);
+        let rests_until = lookup.download_paused_until(now);
         if asks_now {
-            page.ask_standings(manager);
+            page.request_standings(manager);
         }
-        wake_at.into_iter().chain(rests_until).for_each(|at| page.wake(at));
+        wake_at.into_iter().chain(rests_until).for_each(|at| page.schedule_wakeup(at));
         if rests_until.is_some() {
             return;
         }
@@ -284,13 +284,13 @@ impl Page {
         if !self.snapshot.is_active() && !page.peers.is_empty() {
             self.snapshot.begin(0, replica.stashed(&page.id));
         }
-        if let Some((offer, store)) = self.snapshot.offer().zip(light_store(manager, replica)) {
-            match self.light.decide(&offer, page, manager, store) {
-                NextStep::Continue => {}
-                NextStep::Wait => return,
-                NextStep::Stop => {
+        if let Some((offer, store)) = self.snapshot.target_offer().zip(light_store(manager, replica)) {
+            match self.light.choose_light_or_full(&offer, page, manager, store) {
+                SnapshotNextStep::Continue => {}
+                SnapshotNextStep::Wait => return,
+                SnapshotNextStep::Stop => {
                     self.snapshot.stop();
-                    return page.wake(now);
+                    return page.schedule_wakeup(now);
                 }
             }
         }
@@ -304,22 +304,22 @@ impl Page {
             self.catch_up.stop();
             return self.snapshot.stop();
         }
-        fork_search::search(held, &mut self.context, manager, replica);
+        fork_search::search_for_forks(held, &mut self.context, manager, replica);
 
         let mut held = held.clone();
         while !self.snapshot.is_active() {
             let page = &mut self.context;
             match self.catch_up.step(&held, page, &mut self.want_list, manager, replica) {
-                Step::Wait => return,
-                Step::Applied(peer) => {
+                CatchUpStep::Wait => return,
+                CatchUpStep::Applied(peer) => {
                     let Some(next) = replica.held(&page.id) else { return };
-                    self.refresh(Some(&next), manager, Some(&peer));
-                    if self.is_too_large(&next, manager, replica) {
+                    self.refresh_local_standing(Some(&next), manager, Some(&peer));
+                    if self.check_size_limit_exceeded(&next, manager, replica) {
                         return;
                     }
                     held = next;
                 }
-                Step::TooFar => {
+                CatchUpStep::TooFar => {
                     let height = held.governance.page().height();
                     self.snapshot.begin(height, replica.stashed(&page.id));
                 }
@@ -337,14 +337,14 @@ impl Page {
     ) {
         let installed = self.snapshot.run(held, &mut self.context, manager, replica);
         if let Some(source) = installed {
-            self.refresh(replica.held(&self.context.id).as_ref(), manager, Some(&source));
-            self.context.wake(manager.now.tick());
+            self.refresh_local_standing(replica.held(&self.context.id).as_ref(), manager, Some(&source));
+            self.context.schedule_wakeup(manager.now.tick());
         }
     }
 
     /// Updates this node's standing, and notifies the page's followers of the changes. `source` has the news already,
     /// so it gets only the standing.
-    fn refresh(
+    fn refresh_local_standing(
         &mut self,
         held: Option<&LocalPage>,
         manager: &mut PeerManager,
@@ -355,25 +355,25 @@ impl Page {
             if page.local.take().is_some() {
                 let leave = Notice::Leave(vec![page.id]);
                 for peer in page.peers.keys() {
-                    manager.notify(peer, &leave);
+                    manager.send_notice(peer, &leave);
                 }
             }
             return;
         };
 
         let standing = Standing::of(held);
-        let before = page.local.replace(LocalState::of(held));
+        let before = page.local.replace(LocalPageState::from_page(held));
         match before {
-            None => self.arrived(manager),
+            None => self.announce_arrival(manager),
             Some(before) if before.standing == standing => {}
-            Some(before) => self.changed(&before, held, manager, source),
+            Some(before) => self.announce_change(&before, held, manager, source),
         }
     }
 
     /// Notifies peers that follow the page of the new standing, with the ids of new statements.
-    fn changed(
+    fn announce_change(
         &mut self,
-        before: &LocalState,
+        before: &LocalPageState,
         held: &LocalPage,
         manager: &mut PeerManager,
         source: Option<&PublicKey>,
@@ -395,23 +395,23 @@ impl Page {
             }
         }
         if is_same_seal {
-            self.want_list.deferred.changed();
+            self.want_list.deferred.on_statement_admitted();
         } else {
-            self.want_list.deferred = Deferred::default();
+            self.want_list.deferred = DeferredStatements::default();
         }
 
         if local.is_forked && !before.is_forked {
-            manager.event(Event::Forked { page: page.id });
+            manager.emit_event(Event::Forked { page: page.id });
         }
         // After a decision of the operator, peers that were of no use may be of use (T4).
         if !local.forks.decisions().eq(before.forks.decisions()) {
             page.peers.values_mut().for_each(PeerState::reset);
         }
         if source.is_none() {
-            self.seat_calls.hurry(manager.now.tick());
+            self.seat_calls.allow_visit_now(manager.now.tick());
         }
 
-        announce::announce((previous.seal, &before.open), held, source, page, manager);
+        announce::announce_new_standing((previous.seal, &before.open), held, source, page, manager);
     }
 
     /// Records the standing of a peer.
@@ -430,12 +430,12 @@ impl Page {
             let state = PeerState::new(standing, live, manager.now.tick());
             self.context.peers.insert(*peer, state);
             self.meetings = 0;
-            self.meet_at = self.meet_at.min(manager.after(MEET_FIRST));
+            self.meet_at = self.meet_at.min(manager.jittered_deadline(MEET_FIRST));
             return;
         };
         state.live = live;
-        if state.moved(standing, manager) {
-            self.want_list.on_moved(peer);
+        if state.update_standing(standing, manager) {
+            self.want_list.on_peer_advanced(peer);
         }
     }
 
@@ -461,29 +461,29 @@ impl Page {
         self.on_new_standing(peer, news.standing, manager);
         let page = &self.context;
         // Statements may not count at another seal: that seal is fetched first, if it is due (N3).
-        let passes = page.peers.get(peer).is_some_and(|state| page.exchanges(state, manager.now));
+        let passes = page.peers.get(peer).is_some_and(|state| page.exchanges_statements_with(state, manager.now));
         if passes && page.policy.pace == Pace::Live {
             self.want_list.on_news(peer, &news.ids, page, replica);
         }
     }
 
     /// Removes a peer that is disconnected or holds the page no longer.
-    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_peer_left(&mut self, peer: &PublicKey) {
         if self.context.peers.remove(peer).is_some() {
             self.meetings = 0;
         }
         self.unconfirmed.retain(|other| other != peer);
-        self.light.on_left(peer);
-        self.reconciliation.on_left(peer);
-        self.catch_up.on_left(peer);
-        self.want_list.on_left(peer);
+        self.light.on_peer_left(peer);
+        self.reconciliation.on_peer_left(peer);
+        self.catch_up.on_peer_left(peer);
+        self.want_list.on_peer_left(peer);
     }
 
     /// Asks each peer once for the statements that are missing from the log (T3). No peer may have them any more.
-    fn want_missing(&mut self, replica: &dyn Replica) {
+    fn want_missing_log_statements(&mut self, replica: &dyn Replica) {
         let missing = replica.missing_statements(&self.context.id);
         // One peer after the other, since the want list remembers only a few for each statement.
-        if missing.first().is_none_or(|first| self.want_list.has(first)) {
+        if missing.first().is_none_or(|first| self.want_list.contains(first)) {
             return;
         }
 
@@ -493,25 +493,25 @@ impl Page {
         let Some((peer, state)) = unasked else { return };
         state.asked_for_missing = Some(hash);
         let peer = *peer;
-        self.want_list.on_named(&peer, missing.iter(), &self.context, replica);
+        self.want_list.add_referenced_ids(&peer, missing.iter(), &self.context, replica);
     }
 
     /// Requests deferred statements again, when their time has come: they may have waited for another statement.
     fn retry_deferred(&mut self, manager: &mut PeerManager) {
         let is_settled = self.want_list.is_empty() && !self.reconciliation.is_active();
-        let Some(at) = self.want_list.deferred.take(is_settled, manager) else { return };
+        let Some(at) = self.want_list.deferred.poll_retry_time(is_settled, manager) else { return };
         let page = &mut self.context;
         if at <= manager.now.tick() {
-            future_seals::look_again(page);
+            future_seals::recheck_listed_statements(page);
             page.peers.values_mut().for_each(|state| state.compared = None);
-            page.wake(manager.now.tick().next());
+            page.schedule_wakeup(manager.now.tick().next());
         } else {
-            page.wake(at);
+            page.schedule_wakeup(at);
         }
     }
 
     /// Hands statements of a peer to the replica. Seals among them are evidence of another history (T4).
-    fn admit(
+    fn admit_statements(
         &mut self,
         peer: &PublicKey,
         statements: Vec<(Id, Vec<u8>)>,
@@ -539,9 +539,9 @@ impl Page {
 
         if verdicts.iter().any(|(_, verdict)| *verdict == Verdict::New) {
             self.admitted += 1;
-            self.context.reward(peer, manager);
-            manager.gave_news(peer);
-            self.refresh(replica.held(&page).as_ref(), manager, Some(peer));
+            self.context.reward_peer(peer, manager);
+            manager.record_news_from(peer);
+            self.refresh_local_standing(replica.held(&page).as_ref(), manager, Some(peer));
         }
 
         // Deferred after the refresh, because they were judged with all that is new.
@@ -549,13 +549,13 @@ impl Page {
             match verdict {
                 Verdict::New | Verdict::Known => {}
                 Verdict::NotNow(_) => self.want_list.deferred.defer(id, manager),
-                Verdict::Fault(what) => manager.lied(peer, what),
+                Verdict::Fault(what) => manager.ban_for_false_data(peer, what),
             }
         }
     }
 
     /// Reports once that nothing is left to fetch.
-    fn note_step(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
+    fn report_if_in_sync(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         let page = &self.context;
         let is_idle = !self.catch_up.is_active()
             && !self.snapshot.is_active()
@@ -563,11 +563,11 @@ impl Page {
             && self.want_list.is_empty();
         let is_in_step = is_idle
             && !page.peers.is_empty()
-            && page.peers.values().all(|state| page.is_matched(state, manager.now.unix));
+            && page.peers.values().all(|state| page.has_nothing_to_fetch_from(state, manager.now.unix));
 
         if is_in_step && !self.is_in_step {
             replica.note_in_step(&page.id);
-            manager.event(Event::InStep { page: page.id });
+            manager.emit_event(Event::InStep { page: page.id });
         }
         if is_in_step && self.unconfirmed.is_empty() {
             self.arriving_until = Tick::START;
@@ -582,14 +582,14 @@ impl Page {
     }
 
     /// The standing of each peer that holds the page.
-    fn besides(&self, manager: &PeerManager) -> Vec<Beside> {
+    fn peer_standings(&self, manager: &PeerManager) -> Vec<Beside> {
         let page = &self.context;
-        let silent = manager.silent();
+        let silent = manager.unresponsive_peers();
         let beside = |(key, state): (&PublicKey, &PeerState)| Beside {
             key: *key,
             height: state.standing.height,
-            is_matched: page.is_matched(state, manager.now.unix) && !page.is_elsewhere(state),
-            is_elsewhere: page.is_elsewhere(state),
+            is_matched: page.has_nothing_to_fetch_from(state, manager.now.unix) && !page.is_on_other_history(state),
+            is_elsewhere: page.is_on_other_history(state),
             is_silent: silent.contains(key),
         };
         page.peers.iter().map(beside).collect()
@@ -604,21 +604,21 @@ impl Page {
     pub(crate) fn progress(&self, manager: &PeerManager) -> Progress {
         let (_, fetched_thousandths) = self.snapshot.progress();
         Progress {
-            height: self.context.standing().map(|ours| ours.height),
-            peers: self.besides(manager),
+            height: self.context.local_standing().map(|ours| ours.height),
+            peers: self.peer_standings(manager),
             is_in_step: self.is_in_step || self.light.is_in_step,
             is_snapshot: self.snapshot.is_active(),
             fetched_bytes: self.fetched_bytes(manager),
             fetched_thousandths,
             lacking: self.want_list.len(),
-            postponed: self.context.postponed(manager.now.unix),
+            postponed: self.context.postponed_seal(manager.now.unix),
         }
     }
 }
 
 /// Answers to requests. `None` in place of the items: the request failed.
-impl Page {
-    pub(crate) fn on_open(
+impl PageSync {
+    pub(crate) fn on_open_set_response(
         &mut self,
         peer: &PublicKey,
         asked: &Parts,
@@ -627,23 +627,23 @@ impl Page {
         replica: &dyn Replica,
     ) {
         let page = &mut self.context;
-        if self.light.claims(peer, &Request::Open(asked.clone())) {
-            return self.light.on_open(peer, asked, answer, page, manager);
+        if self.light.take_pending_request(peer, &Request::Open(asked.clone())) {
+            return self.light.on_open_set_response(peer, asked, answer, page, manager);
         }
 
         let open_set = |page: &PageContext| page.peers.get(peer).map(|state| state.standing.open);
         let before = open_set(page);
-        let found = self.reconciliation.on_open(peer, asked, answer, page, manager);
+        let found = self.reconciliation.on_open_set_response(peer, asked, answer, page, manager);
         if open_set(page) != before
             && self.arriving_until > manager.now.tick()
             && !self.unconfirmed.contains(peer)
-            && page.ask(peer, Request::Standings(vec![page.id]), manager)
+            && page.send_request(peer, Request::Standings(vec![page.id]), manager)
         {
             self.unconfirmed.push(*peer);
         }
 
-        if !self.want_list.on_found(peer, found, page, replica) {
-            self.reconciliation.on_full(peer);
+        if !self.want_list.add_reconciled_ids(peer, found, page, replica) {
+            self.reconciliation.on_want_list_full(peer);
         }
     }
 
@@ -660,18 +660,18 @@ impl Page {
         if self.snapshot.on_small_page(peer, small, &mut self.context, manager, replica).is_none() {
             return;
         }
-        self.refresh(replica.held(&self.context.id).as_ref(), manager, Some(peer));
+        self.refresh_local_standing(replica.held(&self.context.id).as_ref(), manager, Some(peer));
 
         let mut statements = Vec::new();
         for Rdata(bytes) in open {
             statements.extend(statement_id(&bytes).map(|id| (id, bytes.into_vec())));
         }
-        self.admit(peer, statements, manager, replica);
+        self.admit_statements(peer, statements, manager, replica);
 
         // A stranger's copy may be old, and has come faster than a connection to the hosts that the parent names.
         if self.parent.is_some_and(|parent| !manager.named.has_seat(&parent, peer)) {
             self.awaits_host_until = manager.now.tick()
-                + (manager.round_trip(peer) * 4).clamp(HOST_AWAITED_MIN, HOST_SEARCH_PAUSE);
+                + (manager.round_trip_time(peer) * 4).clamp(HOST_AWAITED_MIN, HOST_SEARCH_PAUSE);
         }
     }
 
@@ -685,7 +685,7 @@ impl Page {
         replica: &dyn Replica,
     ) {
         let page = &mut self.context;
-        if self.light.claims(peer, request)
+        if self.light.take_pending_request(peer, request)
             && let Some(store) = light_store(manager, replica)
         {
             return self.light.on_items(peer, request, items, page, manager, store);
@@ -708,7 +708,7 @@ impl Page {
 
     /// Ends a request for seals above one that is no longer the newest here.
     pub(crate) fn on_outdated_seals(&mut self, peer: &PublicKey, above: CertificatesRequest) {
-        self.catch_up.on_outdated(peer, above);
+        self.catch_up.on_outdated_response(peer, above);
     }
 
     fn on_seals(
@@ -729,8 +729,8 @@ impl Page {
         let evidence = self.catch_up.on_seals(peer, above, items, page, manager);
         let Some(evidence) = evidence else { return };
         if fork_search::on_evidence(peer, above, evidence, page, manager, replica) {
-            self.refresh(replica.held(&self.context.id).as_ref(), manager, Some(peer));
-            self.context.back_off(peer, manager);
+            self.refresh_local_standing(replica.held(&self.context.id).as_ref(), manager, Some(peer));
+            self.context.back_off_peer(peer, manager);
         }
     }
 
@@ -751,26 +751,26 @@ impl Page {
         rest.retain(|(_, bytes)| !(asked.is_for_seal() && is_covered(bytes)));
         if !rest.is_empty() {
             let targets = ballot_targets(&rest);
-            self.admit(peer, rest, manager, replica);
-            self.want_list.on_named(peer, targets.iter(), &self.context, replica);
+            self.admit_statements(peer, rest, manager, replica);
+            self.want_list.add_referenced_ids(peer, targets.iter(), &self.context, replica);
         }
         if !is_answer {
-            self.context.timed_out(peer, manager);
+            self.context.on_peer_timeout(peer, manager);
         }
     }
 }
 
 /// Bytes of all leaves of a state.
-fn bytes_of(state: &Trie) -> u64 {
+fn total_leaf_bytes(state: &Trie) -> u64 {
     state.iter().map(|(key, value)| (key.as_bytes().len() + value.len()) as u64).sum()
 }
 
 /// The order in which statements of one answer are admitted, so that each comes after the statements that it depends
 /// on: presences, then the rest by the number of their kind.
 fn admission_order(bytes: &[u8]) -> u8 {
-    const PRESENCE: u8 = Kind::Presence as u8;
+    const PRESENCE_TAG: u8 = Kind::Presence as u8;
     match bytes.get(1) {
-        Some(&PRESENCE) => 0,
+        Some(&PRESENCE_TAG) => 0,
         Some(kind) if *kind == Kind::Ballot as u8 => 10,
         Some(kind) => *kind,
         None => u8::MAX,

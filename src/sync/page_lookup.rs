@@ -12,7 +12,7 @@ use crate::{
 
 /// What a lookup accepts, for all reasons for which its page is wanted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Terms {
+pub(crate) struct LookupTerms {
     pub name: Name,
     /// Whether the page may have another name: links disagree (P6), or an endorsement has only its id (G16).
     pub takes_any_name: bool,
@@ -25,10 +25,10 @@ pub(crate) struct Terms {
     pub is_lasting: bool,
 }
 
-impl Terms {
+impl LookupTerms {
     /// The terms of [`Input::Want`](super::Input::Want).
-    pub(crate) fn of(name: Name, why: Want) -> Terms {
-        Terms {
+    pub(crate) fn from_want(name: Name, why: Want) -> LookupTerms {
+        LookupTerms {
             name,
             takes_any_name: false,
             bytes_max: (why == Want::Resolve).then_some(ASKED_PAGE_BYTES_MAX),
@@ -39,7 +39,7 @@ impl Terms {
     }
 
     /// Adds the terms of another reason. The wider terms hold.
-    pub(crate) fn merge(&mut self, other: &Terms) {
+    pub(crate) fn merge(&mut self, other: &LookupTerms) {
         self.takes_any_name |= other.takes_any_name || self.name != other.name;
         self.bytes_max = self.bytes_max.zip(other.bytes_max).map(|(a, b)| a.max(b));
         self.needs_whole |= other.needs_whole;
@@ -48,7 +48,7 @@ impl Terms {
     }
 
     /// The nearest released reason.
-    pub(crate) fn why(&self) -> Want {
+    pub(crate) fn to_want(&self) -> Want {
         match (self.needs_whole, self.is_lasting) {
             (true, _) => Want::Anchor,
             (false, true) => Want::Link,
@@ -57,14 +57,14 @@ impl Terms {
     }
 
     /// Whether a person wants the whole page, whatever its size.
-    fn is_chosen(&self) -> bool {
+    fn is_chosen_by_user(&self) -> bool {
         self.needs_whole && self.bytes_max.is_none()
     }
 }
 
 /// The search for one page.
 pub(crate) struct PageLookup {
-    pub terms: Terms,
+    pub terms: LookupTerms,
     /// Nodes that may have it, named by the pages that link to it.
     pub beacons: Vec<Beacon>,
     /// When the search ends; none: never.
@@ -78,7 +78,7 @@ pub(crate) struct PageLookup {
 }
 
 impl PageLookup {
-    pub(crate) fn new(terms: Terms, beacons: Vec<Beacon>, now: Tick) -> PageLookup {
+    pub(crate) fn new(terms: LookupTerms, beacons: Vec<Beacon>, now: Tick) -> PageLookup {
         let until = (!terms.is_lasting).then_some(now + WANT_RESOLVE_TIME);
         PageLookup {
             terms,
@@ -91,11 +91,11 @@ impl PageLookup {
         }
     }
 
-    pub(crate) fn set_terms(&mut self, terms: Terms, now: Tick) {
+    pub(crate) fn set_terms(&mut self, terms: LookupTerms, now: Tick) {
         self.until = (!terms.is_lasting).then_some(self.until.unwrap_or(now + WANT_RESOLVE_TIME));
 
         // A person wants it now, whether there was space for it or not.
-        if terms.is_chosen() && terms.is_queried == self.terms.is_queried {
+        if terms.is_chosen_by_user() && terms.is_queried == self.terms.is_queried {
             self.rests_until = Tick::START;
             self.rests = 0;
         }
@@ -104,47 +104,47 @@ impl PageLookup {
 
     /// Whether a query wants the page, and the user has not joined it.
     pub(crate) fn is_on_demand(&self) -> bool {
-        self.terms.is_queried && !self.terms.is_chosen()
+        self.terms.is_queried && !self.terms.is_chosen_by_user()
     }
 
     /// Whether the time for a search is over.
-    pub(crate) fn is_over(&self, now: Tick) -> bool {
+    pub(crate) fn has_timed_out(&self, now: Tick) -> bool {
         self.until.is_some_and(|until| until <= now)
     }
 
     /// Whether it is time to ask all peers for their standing. The next time is later each time.
-    pub(crate) fn asks_now(&mut self, manager: &mut PeerManager) -> bool {
+    pub(crate) fn take_due_poll(&mut self, manager: &mut PeerManager) -> bool {
         if self.ask_at > manager.now.tick() {
             return false;
         }
         let span = Backoff::new(WANT_ASK_FIRST, PAUSE_MAX).pause(self.rounds);
         self.rounds += 1;
-        self.ask_at = manager.after(span);
+        self.ask_at = manager.jittered_deadline(span);
         true
     }
 
     /// When the search continues without any event.
-    pub(crate) fn wake_at(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn next_wakeup(&self, now: Tick) -> Option<Tick> {
         let times = self.until.into_iter().chain([self.ask_at]);
         times.filter(|at| *at > now).min()
     }
 
     /// Until when no download may begin; none: one may begin now.
-    pub(crate) fn rests_until(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn download_paused_until(&self, now: Tick) -> Option<Tick> {
         Some(self.rests_until).filter(|until| *until > now)
     }
 
     /// Puts off the next download, for longer each time, because there was no space for the last one. Returns
     /// the end of the pause.
-    pub(crate) fn rest(&mut self, manager: &mut PeerManager) -> Tick {
+    pub(crate) fn pause_downloads(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(ROOM_WAIT, ROOM_WAIT_MAX).pause(self.rests);
         self.rests += 1;
-        self.rests_until = manager.after(span);
+        self.rests_until = manager.jittered_deadline(span);
         self.rests_until
     }
 
     /// Why a page with this genesis is not taken from any peer (P6).
-    pub(crate) fn refuses(&self, genesis: &Genesis) -> Option<String> {
+    pub(crate) fn genesis_refusal_reason(&self, genesis: &Genesis) -> Option<String> {
         let raw = genesis.raw();
         if raw.name != self.terms.name && !self.terms.takes_any_name {
             return Some(
@@ -176,7 +176,7 @@ mod tests {
         let check = |why, chosen, expect: Option<u64>| {
             let mut page = PageContext::new(Id::ZERO);
             page.lookup =
-                Some(PageLookup::new(Terms::of(Name::root(), why), Vec::new(), Tick::START));
+                Some(PageLookup::new(LookupTerms::from_want(Name::root(), why), Vec::new(), Tick::START));
             page.policy = Wish { pace: Pace::Live, bytes_max: chosen, bytes_per_second_max: None };
             assert_eq!(page.bytes_max(), expect);
         };

@@ -12,7 +12,7 @@ use crate::{
 
 /// Paces the requests for one page by the bytes of their responses.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PageRate {
+pub(crate) struct PageRateLimiter {
     /// Bytes per second.
     rate: u64,
     /// Holds half a step at most. Requests wait while it is in debt.
@@ -21,11 +21,11 @@ pub(crate) struct PageRate {
     compression: u64,
 }
 
-impl PageRate {
-    pub(crate) fn new(rate: u64, now: Tick) -> PageRate {
+impl PageRateLimiter {
+    pub(crate) fn new(rate: u64, now: Tick) -> PageRateLimiter {
         let rate = rate.max(1);
-        let bytes = RateLimiter::empty(Rate::per_second(step(rate) / 2, rate), now);
-        PageRate { rate, bytes, compression: WHOLE }
+        let bytes = RateLimiter::empty(Rate::per_second(bytes_per_step(rate) / 2, rate), now);
+        PageRateLimiter { rate, bytes, compression: UNCOMPRESSED_RATIO }
     }
 
     pub(crate) fn rate(&self) -> u64 {
@@ -33,66 +33,66 @@ impl PageRate {
     }
 
     /// When the next request may be sent; none: now.
-    pub(crate) fn opens_at(&mut self, now: Tick) -> Option<Tick> {
+    pub(crate) fn next_allowed_at(&mut self, now: Tick) -> Option<Tick> {
         let wait = self.bytes.wait(0, now);
         (!wait.is_zero()).then(|| now + wait)
     }
 
     /// The number of rows of this size in one request.
-    pub(crate) fn rows(&self, bytes: u64) -> u64 {
-        step(self.rate) / (bytes + ROW_NAMED_BYTES)
+    pub(crate) fn rows_per_request(&self, bytes: u64) -> u64 {
+        bytes_per_step(self.rate) / (bytes + ROW_NAMED_BYTES)
     }
 
     /// Takes the expected bytes of a request.
-    pub(crate) fn take(&mut self, bytes: u64) {
+    pub(crate) fn reserve_bytes(&mut self, bytes: u64) {
         self.bytes.spend(bytes);
     }
 
     /// Replaces the expected bytes of a request by the actual bytes.
-    pub(crate) fn settle(&mut self, request: &Request, counted: u64, came: u64) {
+    pub(crate) fn record_actual_bytes(&mut self, request: &Request, counted: u64, came: u64) {
         self.bytes.refund(counted);
-        self.bytes.spend(on_the_wire(request, came));
+        self.bytes.spend(wire_bytes_with_overhead(request, came));
         if matches!(request, Request::Subtrees(_)) {
-            let now = came.saturating_mul(WHOLE) / likely_bytes(request).max(1);
-            self.compression = ((self.compression * 3 + now) / 4).clamp(WHOLE / 16, WHOLE);
+            let now = came.saturating_mul(UNCOMPRESSED_RATIO) / estimate_response_bytes(request).max(1);
+            self.compression = ((self.compression * 3 + now) / 4).clamp(UNCOMPRESSED_RATIO / 16, UNCOMPRESSED_RATIO);
         }
     }
 
     /// Uncompressed bytes of state parts that fit a step.
-    pub(crate) fn shown_in_a_step(&self) -> u64 {
-        step(self.rate).saturating_mul(WHOLE) / self.compression
+    pub(crate) fn uncompressed_bytes_per_step(&self) -> u64 {
+        bytes_per_step(self.rate).saturating_mul(UNCOMPRESSED_RATIO) / self.compression
     }
 
     /// Expected compressed bytes of state parts.
-    pub(crate) fn travelling(&self, shown: u64) -> u64 {
-        shown * self.compression / WHOLE
+    pub(crate) fn estimate_compressed_bytes(&self, shown: u64) -> u64 {
+        shown * self.compression / UNCOMPRESSED_RATIO
     }
 
     /// Expected bytes of a request and its response on the wire.
-    pub(crate) fn likely(&self, request: &Request) -> u64 {
-        let shown = likely_bytes(request);
+    pub(crate) fn estimate_wire_bytes(&self, request: &Request) -> u64 {
+        let shown = estimate_response_bytes(request);
         let is_state = matches!(request, Request::Subtrees(_));
-        on_the_wire(request, if is_state { self.travelling(shown) } else { shown })
+        wire_bytes_with_overhead(request, if is_state { self.estimate_compressed_bytes(shown) } else { shown })
     }
 }
 
 /// Bytes that one request may ask for: a tenth of a second at this rate.
-fn step(rate: u64) -> u64 {
+fn bytes_per_step(rate: u64) -> u64 {
     (rate / RATE_STEPS).max(PACKET_BYTES)
 }
 
-/// A compression ratio of 1, in [`PageRate::compression`].
-const WHOLE: u64 = 1024;
+/// A compression ratio of 1, in [`PageRateLimiter::compression`].
+const UNCOMPRESSED_RATIO: u64 = 1024;
 
 /// Bytes of a request and its response on the wire, in both directions, with packet headers and acknowledgements.
-pub(crate) fn on_the_wire(request: &Request, answer: u64) -> u64 {
+pub(crate) fn wire_bytes_with_overhead(request: &Request, answer: u64) -> u64 {
     let packets = |bytes: u64| bytes.div_ceil(PACKET_BYTES).max(1);
     let asked = request.encode().len() as u64;
     asked + answer + (packets(asked) + packets(answer)) * PACKET_BESIDE_BYTES
 }
 
 /// Expected uncompressed bytes of a response.
-fn likely_bytes(request: &Request) -> u64 {
+fn estimate_response_bytes(request: &Request) -> u64 {
     let shown = |part: &Part| u64::from(part.bytes_max.max(PART_BYTES_LEAST));
     match request {
         Request::Subtrees(Parts { parts, .. }) => parts.iter().map(shown).sum(),
@@ -111,49 +111,49 @@ mod tests {
     #[test]
     fn expected_bytes_are_corrected_by_answers() {
         let other = Request::Genesis(Id::ZERO);
-        let mut pace = PageRate::new(20_000, Tick(5));
-        assert_eq!(pace.opens_at(Tick(5)), None);
-        pace.take(3000);
+        let mut pace = PageRateLimiter::new(20_000, Tick(5));
+        assert_eq!(pace.next_allowed_at(Tick(5)), None);
+        pace.reserve_bytes(3000);
         assert_eq!(
-            (pace.opens_at(Tick(5)), pace.opens_at(Tick(105))),
+            (pace.next_allowed_at(Tick(5)), pace.next_allowed_at(Tick(105))),
             (Some(Tick(155)), Some(Tick(155)))
         );
-        assert_eq!(on_the_wire(&other, 1500), 36 + 1500 + 3 * PACKET_BESIDE_BYTES);
-        pace.settle(&other, 3000, 1500);
-        assert_eq!(pace.opens_at(Tick(105)), None);
+        assert_eq!(wire_bytes_with_overhead(&other, 1500), 36 + 1500 + 3 * PACKET_BESIDE_BYTES);
+        pace.record_actual_bytes(&other, 3000, 1500);
+        assert_eq!(pace.next_allowed_at(Tick(105)), None);
         // The bucket holds half a step at most.
-        assert_eq!(pace.opens_at(Tick(1_000_000)), None);
-        pace.take(1000);
-        assert_eq!(pace.opens_at(Tick(1_000_000)), None);
-        pace.settle(&other, 0, 10_000);
-        let waits = on_the_wire(&other, 10_000).div_ceil(20);
-        assert_eq!(pace.opens_at(Tick(1_000_000)), Some(Tick(1_000_000 + waits)));
+        assert_eq!(pace.next_allowed_at(Tick(1_000_000)), None);
+        pace.reserve_bytes(1000);
+        assert_eq!(pace.next_allowed_at(Tick(1_000_000)), None);
+        pace.record_actual_bytes(&other, 0, 10_000);
+        let waits = wire_bytes_with_overhead(&other, 10_000).div_ceil(20);
+        assert_eq!(pace.next_allowed_at(Tick(1_000_000)), Some(Tick(1_000_000 + waits)));
         // Clocks that go back, and extreme numbers.
-        assert_eq!(pace.opens_at(Tick(0)), Some(Tick(waits)));
-        let mut pace = PageRate::new(0, Tick(0));
-        pace.take(u64::MAX);
-        assert_eq!((pace.rate(), pace.opens_at(Tick(u64::MAX))), (1, Some(Tick::NEVER)));
-        let mut pace = PageRate::new(u64::MAX, Tick(0));
-        pace.take(u64::MAX);
-        assert_eq!((pace.opens_at(Tick(1)), pace.opens_at(Tick(1000))), (Some(Tick(1000)), None));
+        assert_eq!(pace.next_allowed_at(Tick(0)), Some(Tick(waits)));
+        let mut pace = PageRateLimiter::new(0, Tick(0));
+        pace.reserve_bytes(u64::MAX);
+        assert_eq!((pace.rate(), pace.next_allowed_at(Tick(u64::MAX))), (1, Some(Tick::NEVER)));
+        let mut pace = PageRateLimiter::new(u64::MAX, Tick(0));
+        pace.reserve_bytes(u64::MAX);
+        assert_eq!((pace.next_allowed_at(Tick(1)), pace.next_allowed_at(Tick(1000))), (Some(Tick(1000)), None));
     }
 
     #[test]
     fn compression_ratio_is_measured() {
-        let mut pace = PageRate::new(100_000, Tick(0));
+        let mut pace = PageRateLimiter::new(100_000, Tick(0));
         let part = Part {
             path: crate::page::trie::Path::of(&Id::ZERO, 8),
             hash: Id::ZERO,
             bytes_max: 8000,
         };
         let parts = Request::Subtrees(Parts { page: Id::ZERO, parts: vec![part] });
-        assert_eq!((pace.travelling(8000), pace.shown_in_a_step()), (8000, 10_000));
-        assert_eq!(pace.rows(1000 - ROW_NAMED_BYTES), 10);
+        assert_eq!((pace.estimate_compressed_bytes(8000), pace.uncompressed_bytes_per_step()), (8000, 10_000));
+        assert_eq!(pace.rows_per_request(1000 - ROW_NAMED_BYTES), 10);
         for _ in 0..20 {
-            let counted = pace.likely(&parts);
-            pace.settle(&parts, counted, 1000);
+            let counted = pace.estimate_wire_bytes(&parts);
+            pace.record_actual_bytes(&parts, counted, 1000);
         }
-        assert!((1000..1100).contains(&pace.travelling(8000)), "{}", pace.travelling(8000));
-        assert!((70_000..81_000).contains(&pace.shown_in_a_step()));
+        assert!((1000..1100).contains(&pace.estimate_compressed_bytes(8000)), "{}", pace.estimate_compressed_bytes(8000));
+        assert!((70_000..81_000).contains(&pace.uncompressed_bytes_per_step()));
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     util::{backoff::Backoff, sort::Order as _},
 };
 
@@ -22,14 +22,14 @@ fn predates_ladder_parts(program: &str) -> bool {
 
 impl SyncEngine {
     /// Handles the greeting of a peer.
-    pub(super) fn greeted(&mut self, key: &PublicKey, hello: &Hello, replica: &dyn Replica) {
+    pub(super) fn on_greeting(&mut self, key: &PublicKey, hello: &Hello, replica: &dyn Replica) {
         let now = self.manager.now;
         let beacon = match hello.beacon.first().map(|bytes| Beacon::admit(&bytes.0)).transpose() {
             Ok(beacon) => beacon,
-            Err(why) => return self.manager.lied(key, format!("invalid beacon: {why}")),
+            Err(why) => return self.manager.ban_for_false_data(key, format!("invalid beacon: {why}")),
         };
         if beacon.as_ref().is_some_and(|beacon| beacon.key() != *key) {
-            return self.manager.lied(key, "its greeting contains the beacon of another node");
+            return self.manager.ban_for_false_data(key, "its greeting contains the beacon of another node");
         }
         let Some(peer) = self.manager.peers.get_mut(key) else { return };
         // Computed once for each connection, so that repeated greetings cost nothing.
@@ -41,15 +41,15 @@ impl SyncEngine {
         peer.greeted = true;
         peer.program = hello.program.clone();
         peer.is_without_ladder_parts |= predates_ladder_parts(&hello.program);
-        peer.seen_as = hello.seen_as.read().filter(|_| Way::of(peer.address) == Way::Udp);
+        peer.seen_as = hello.seen_as.read().filter(|_| ConnectionPath::from_address(peer.address) == ConnectionPath::Udp);
         let ticks = (now.ticks / 1000) as i64;
         peer.clock = Some(i64::try_from(hello.time).unwrap_or(i64::MAX) - ticks);
         if let Some(beacon) = beacon {
             peer.beacon = Some(beacon.clone());
             self.handed.link_hosts().on_beacon(&beacon, now);
-            self.hear(&beacon, How::Inbound, None);
+            self.add_beacon_to_book(&beacon, How::Inbound, None);
         }
-        let followed: Vec<Id> = self.pages_of(key).collect();
+        let followed: Vec<Id> = self.pages_of_peer(key).collect();
         self.dirty.extend(followed);
         self.compare_clocks();
         self.report_peer_time(replica);
@@ -58,12 +58,12 @@ impl SyncEngine {
     /// Detects that this machine's clock was set, and compares it with the peers' clocks, whose times are kept
     /// relative to ticks. After a suspend, in which ticks may stop, this clock seems to be ahead until the old
     /// connections have timed out.
-    pub(super) fn check_clock(&mut self, replica: &dyn Replica) {
+    pub(super) fn detect_clock_change(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.tick();
         if self.clock_at <= now {
             self.clock_at = now + CLOCK_LOOK;
         }
-        let clock = self.manager.clock();
+        let clock = self.manager.wall_clock_at_start();
         if clock.abs_diff(self.clock) >= CLOCK_STEP.as_secs() {
             self.clock = clock;
             // Seals that were held back may be due by the new time (T7).
@@ -94,7 +94,7 @@ impl SyncEngine {
     /// Reports when this clock differs from the clocks of most peers in the same direction, when the difference
     /// changes, and when it ends.
     pub(super) fn compare_clocks(&mut self) {
-        let found = [self.most_off(false), self.most_off(true)];
+        let found = [self.majority_clock_offset(false), self.majority_clock_offset(true)];
         let is_news = |(found, said): (&Option<i64>, &Option<i64>)| match (found, said) {
             (Some(found), Some(said)) => found.abs_diff(*said) >= CLOCK_STEP.as_secs(),
             (found, said) => found.is_some() != said.is_some(),
@@ -102,15 +102,15 @@ impl SyncEngine {
         if found.iter().zip(&self.clock_off).any(is_news) {
             self.clock_off = found;
             let [seconds, known] = found.map(|seconds| seconds.unwrap_or(0));
-            self.manager.event(Event::ClockOff { seconds, known });
+            self.manager.emit_event(Event::ClockOff { seconds, known });
         }
     }
 
     /// The median clock offset, if most peers are off in the same direction. With `only_known`, inbound peers count
     /// only if a seat of a held page names them. Keys cost nothing, so an attacker with many of them could stop the
     /// sealing.
-    fn most_off(&self, only_known: bool) -> Option<i64> {
-        let own = self.manager.clock();
+    fn majority_clock_offset(&self, only_known: bool) -> Option<i64> {
+        let own = self.manager.wall_clock_at_start();
         let peers = self.manager.peers.values();
         let asked =
             peers.filter(|peer| !only_known || peer.outbound || peer.is_named == Some(true));
@@ -127,18 +127,18 @@ impl SyncEngine {
 
     /// Looks for more peers that hold a page. If there are few, they are asked for more peers. If there are none, the
     /// nodes that the page itself names are tried (D6).
-    pub(super) fn meet(&mut self, replica: &dyn Replica) {
+    pub(super) fn find_more_page_peers(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.tick();
-        for id in self.timers.due(now) {
-            self.call_seats(&id, replica);
+        for id in self.timers.due_pages(now) {
+            self.dial_seat_nodes(&id, replica);
             let Some(page) = self.pages.get_mut(&id).filter(|page| page.meet_at <= now) else {
                 continue;
             };
             let span = Backoff::new(MEET_INTERVAL, MEET_INTERVAL_MAX).pause(page.meetings);
             page.meetings += 1;
-            page.meet_at = self.manager.after(span);
-            self.timers.set(id, Some(page.wake_at()));
-            let peers: Vec<PublicKey> = page.context.sources().collect();
+            page.meet_at = self.manager.jittered_deadline(span);
+            self.timers.set(id, Some(page.next_wakeup()));
+            let peers: Vec<PublicKey> = page.context.source_peers().collect();
             let is_linked = page.parent.is_some();
             let is_missing = page.context.lookup.is_some();
             let is_member = self.manager.named.is_member(&id, &self.manager.me);
@@ -147,40 +147,40 @@ impl SyncEngine {
                 if !is_missing && !replica.is_chosen(&id) && !self.peer_requests.take(now) {
                     continue;
                 }
-                self.search_hosts(id);
+                self.start_host_search(id);
             }
             if peers.is_empty() {
-                self.try_known(&id, replica);
+                self.dial_known_page_nodes(&id, replica);
                 continue;
             }
             if peers.len() < PAGE_SOURCES_WANTED
-                && (is_member || self.wants_helpers())
+                && (is_member || self.wants_relay_peers())
                 && self.peer_requests.take(now)
-                && let Some(peer) = self.manager.best(peers)
+                && let Some(peer) = self.manager.choose_best_peer(peers)
             {
                 let request = Request::Peers(id);
                 let bytes_max = request.answer_bytes_max();
-                self.manager.ask(&peer, request, bytes_max);
+                self.manager.send_request(&peer, request, bytes_max);
             }
         }
     }
 
     /// Connects to nodes that hold a page according to the page itself, or to a link to it.
-    fn try_known(&mut self, id: &Id, replica: &dyn Replica) {
+    fn dial_known_page_nodes(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get(id) else { return };
         let beacons = match &page.context.lookup {
             Some(lookup) => lookup.beacons.clone(),
             None => replica.beacons(id),
         };
-        if page.context.local.is_some() || page.context.lookup.is_some() || page.light.is_held() {
+        if page.context.local.is_some() || page.context.lookup.is_some() || page.light.has_light_copy() {
             self.manager.named.set_beacons(*id, &beacons);
         }
         let mut tried = 0;
         for beacon in beacons {
             let key = beacon.key();
-            self.hear(&beacon, How::Page, None);
+            self.add_beacon_to_book(&beacon, How::Page, None);
             let is_there = self.manager.peers.contains_key(&key);
-            let is_refused = self.manager.refuses(&key).is_some();
+            let is_refused = self.manager.connection_refusal_reason(&key).is_some();
             if !is_there && !is_refused && tried < KNOWN_TRIED_MAX {
                 tried += 1;
                 self.try_connect(Some(key), beacon.addresses().to_vec());
@@ -193,26 +193,26 @@ impl SyncEngine {
         let Some(answer) = answer else { return };
         let items = match request.read_items(answer) {
             Ok(items) => items,
-            Err(why) => return self.manager.lied(peer, format!("invalid response: {why}")),
+            Err(why) => return self.manager.ban_for_false_data(peer, format!("invalid response: {why}")),
         };
         let mut beacons = Vec::new();
         for item in items {
             match Beacon::admit(&item.0) {
                 Ok(beacon) if beacon.is_expired(self.manager.now.unix) => {}
                 Ok(beacon) => {
-                    self.hear(&beacon, How::Exchange, Some(*peer));
+                    self.add_beacon_to_book(&beacon, How::Exchange, Some(*peer));
                     beacons.push(beacon);
                 }
                 Err(why) => {
                     return self
                         .manager
-                        .lied(peer, format!("it forwarded an invalid beacon: {why}"));
+                        .ban_for_false_data(peer, format!("it forwarded an invalid beacon: {why}"));
                 }
             }
         }
         if let Request::Peers(page) = request {
             self.on_hosts(page, peer, &beacons);
-            self.note_recommended(page, peer, beacons);
+            self.record_recommended_peers(page, peer, beacons);
         }
     }
 }

@@ -12,7 +12,7 @@ use std::{
 use super::{
     AskFailed, AskId, Event, Moment, Output,
     book::Book,
-    dialling::PeerTies,
+    dialling::PeerLinkState,
     message::{Notice, Request},
     named_nodes::{NamedBy, NamedNodes},
     response_meter::{ResponseMeter, ResponseProgress},
@@ -34,7 +34,7 @@ use crate::{
 const NOTICE_RATE: Rate = Rate::per_second(NOTICE_BUDGET_BYTES, NOTICE_BYTES_PER_SECOND);
 
 /// A connected peer.
-pub(crate) struct Peer {
+pub(crate) struct ConnectedPeer {
     pub address: SocketAddr,
     pub outbound: bool,
     pub since: Moment,
@@ -76,12 +76,12 @@ pub(crate) struct Peer {
     /// When it gets the standings and the greeting of this node again.
     pub standings_again: Tick,
     pub greet_again: Tick,
-    pub ties: PeerTies,
+    pub ties: PeerLinkState,
 }
 
 /// The message by which a request is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Form {
+pub(crate) enum RequestEncoding {
     /// The request itself.
     Plain,
     /// In place of a request for a ladder: a request for its heads, or for the parts of the transfer with this number (N20).
@@ -90,10 +90,10 @@ pub(crate) enum Form {
 }
 
 /// A request under way.
-pub(crate) struct Asked {
+pub(crate) struct OpenRequest {
     pub peer: PublicKey,
     pub request: Request,
-    pub form: Form,
+    pub form: RequestEncoding,
     pub bytes_max: usize,
     /// Expected bytes of the answer, which the rate limit has counted (N8).
     pub counted: u64,
@@ -107,7 +107,7 @@ pub(crate) struct Asked {
 }
 
 /// The credit of a peer that broke a rule, kept so that reconnecting does not restore it.
-struct Record {
+struct RememberedCredit {
     credit: u32,
     /// Until when.
     until: Tick,
@@ -115,7 +115,7 @@ struct Record {
 
 /// A fault that costs credit. Honest peers commit some of them from time to time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Charge {
+pub(crate) enum Penalty {
     /// No answer in time.
     Silent,
     /// The connection failed under a request.
@@ -130,24 +130,24 @@ pub(crate) enum Charge {
 
 /// The order in which peers are asked: late answers, recent consecutive timeouts, credit in steps of ten, requests
 /// under way.
-type Rank = (bool, u32, Reverse<u32>, usize);
+type PeerRank = (bool, u32, Reverse<u32>, usize);
 
 /// The connected peers, and all that pages share.
 pub(crate) struct PeerManager {
     pub me: PublicKey,
     pub now: Moment,
-    pub peers: BTreeMap<PublicKey, Peer>,
+    pub peers: BTreeMap<PublicKey, ConnectedPeer>,
     pub book: Book,
     pub named: NamedNodes,
     chance: u64,
-    asks: BTreeMap<AskId, Asked>,
+    asks: BTreeMap<AskId, OpenRequest>,
     deadlines: BTreeSet<(Tick, AskId)>,
     next_ask: AskId,
     /// The credit of peers that broke a rule, for when they reconnect.
-    records: BTreeMap<PublicKey, Record>,
+    records: BTreeMap<PublicKey, RememberedCredit>,
     outputs: Vec<Output>,
     /// Requests that ended with their peers.
-    pub orphaned: Vec<Asked>,
+    pub orphaned: Vec<OpenRequest>,
     /// Disconnected peers that pages do not know of yet.
     pub gone: Vec<PublicKey>,
     /// The last page that has exceeded its size limit, with that limit.
@@ -160,56 +160,56 @@ pub(crate) struct PeerManager {
     pub ladder_transfers: u64,
 }
 
-impl Charge {
-    fn words(self) -> &'static str {
+impl Penalty {
+    fn description(self) -> &'static str {
         match self {
-            Charge::Silent => "no response in time",
-            Charge::Unreachable => "disconnected during a request",
-            Charge::Withheld => "does not send data that it announced",
-            Charge::Flood => "sends more notices than are accepted",
-            Charge::Misbehaved => "breaks the rules of the connection",
+            Penalty::Silent => "no response in time",
+            Penalty::Unreachable => "disconnected during a request",
+            Penalty::Withheld => "does not send data that it announced",
+            Penalty::Flood => "sends more notices than are accepted",
+            Penalty::Misbehaved => "breaks the rules of the connection",
         }
     }
 
     /// Whether no honest node does this, however bad its line.
-    fn is_rule(self) -> bool {
-        matches!(self, Charge::Flood | Charge::Misbehaved)
+    fn is_protocol_violation(self) -> bool {
+        matches!(self, Penalty::Flood | Penalty::Misbehaved)
     }
 
     /// Credit that it costs. Timeouts cost none, because packets get lost.
     fn cost(self) -> u32 {
         match self {
-            Charge::Unreachable | Charge::Silent => 0,
-            Charge::Withheld => 4,
-            Charge::Flood => 10,
-            Charge::Misbehaved => 25,
+            Penalty::Unreachable | Penalty::Silent => 0,
+            Penalty::Withheld => 4,
+            Penalty::Flood => 10,
+            Penalty::Misbehaved => 25,
         }
     }
 }
 
-impl Peer {
+impl ConnectedPeer {
     /// The time after which an answer of it is late.
-    fn late_after(&self) -> Duration {
+    fn late_response_threshold(&self) -> Duration {
         self.round_trip.map_or(LATE_FIRST, |round_trip| {
             (round_trip * LATE_USUAL_TIMES as u32).clamp(LATE_MIN, LATE_MAX)
         })
     }
 
     /// Records an answer.
-    fn spoke(&mut self) {
+    fn record_response(&mut self) {
         self.silences = 0;
         self.share = (self.share + 1).min(ASKS_PER_PEER_MAX);
     }
 
     /// Records a timeout (additive increase, multiplicative decrease: Chiu, Jain 1989).
-    fn fell_silent(&mut self, now: Tick) {
+    fn record_timeout(&mut self, now: Tick) {
         self.silent_at = now;
         self.silences = self.silences.saturating_add(1);
         self.share = (self.share / 2).max(ASKS_PER_PEER_MIN);
     }
 
     /// Consecutive timeouts, or 0 if the last one is long ago.
-    fn silent_of_late(&self, now: Tick) -> u32 {
+    fn recent_timeout_count(&self, now: Tick) -> u32 {
         let span = Backoff::new(ASK_PATIENCE, PAUSE_MAX).pause(self.silences);
         let is_past = now >= self.silent_at + span;
         if is_past { 0 } else { self.silences }
@@ -220,7 +220,7 @@ impl Peer {
     }
 
     /// Records the time until an answer or a timeout.
-    fn took(&mut self, span: Duration) {
+    fn record_response_time(&mut self, span: Duration) {
         let span = span.min(LATE_MAX);
         self.round_trip =
             Some(self.round_trip.map_or(span, |round_trip| (round_trip * 3 + span) / 4));
@@ -252,7 +252,7 @@ impl PeerManager {
     }
 
     /// The next pseudorandom number (splitmix64, Steele et al. 2014).
-    pub(crate) fn chance(&mut self) -> u64 {
+    pub(crate) fn next_random(&mut self) -> u64 {
         self.chance = self.chance.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.chance;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -261,27 +261,27 @@ impl PeerManager {
     }
 
     /// A pseudorandom index below `count`, or 0. It is the same on 32 and 64 bits.
-    pub(crate) fn pick(&mut self, count: usize) -> usize {
-        (self.chance() % count.max(1) as u64) as usize
+    pub(crate) fn random_index(&mut self, count: usize) -> usize {
+        (self.next_random() % count.max(1) as u64) as usize
     }
 
     /// A time after this span, with a random jitter of a quarter, so that nodes do not act at the same time.
-    pub(crate) fn after(&mut self, span: Duration) -> Tick {
-        let jitter = Duration::from_millis(self.chance() % (millis(span) / 2 + 1));
+    pub(crate) fn jittered_deadline(&mut self, span: Duration) -> Tick {
+        let jitter = Duration::from_millis(self.next_random() % (millis(span) / 2 + 1));
         self.now.tick() + span - span / 4 + jitter
     }
 
     /// This machine's clock at tick 0, in seconds since 1970. It changes when the clock is set.
-    pub(crate) fn clock(&self) -> i64 {
+    pub(crate) fn wall_clock_at_start(&self) -> i64 {
         self.now.unix as i64 - (self.now.ticks / 1000) as i64
     }
 
-    pub(crate) fn push(&mut self, output: Output) {
+    pub(crate) fn push_output(&mut self, output: Output) {
         self.outputs.push(output);
     }
 
-    pub(crate) fn event(&mut self, event: Event) {
-        self.push(Output::Event(event));
+    pub(crate) fn emit_event(&mut self, event: Event) {
+        self.push_output(Output::Event(event));
     }
 
     pub(crate) fn has_outputs(&self) -> bool {
@@ -292,13 +292,13 @@ impl PeerManager {
         std::mem::take(&mut self.outputs)
     }
 
-    pub(crate) fn notify(&mut self, peer: &PublicKey, notice: &Notice) {
+    pub(crate) fn send_notice(&mut self, peer: &PublicKey, notice: &Notice) {
         let Some(found) = self.peers.get_mut(peer) else { return };
         let notice = notice.encode();
         if found.sent_notice_bytes.has(notice.len() as u64, self.now.tick()) {
             found.sent_notice_bytes.spend(notice.len() as u64);
         }
-        self.push(Output::Tell { peer: *peer, notice });
+        self.push_output(Output::Tell { peer: *peer, notice });
     }
 
     /// Whether this node has used half of the bytes of notices that a peer accepts.
@@ -307,51 +307,51 @@ impl PeerManager {
         self.peers.get_mut(peer).is_some_and(|peer| !peer.sent_notice_bytes.is_over_half_full(now))
     }
 
-    pub(crate) fn notify_all(&mut self, notice: &Notice) {
+    pub(crate) fn broadcast_notice(&mut self, notice: &Notice) {
         let peers: Vec<PublicKey> = self.peers.keys().copied().collect();
-        peers.iter().for_each(|peer| self.notify(peer, notice));
+        peers.iter().for_each(|peer| self.send_notice(peer, notice));
     }
 
     /// Sends a peer the standings of this node soon.
     pub(crate) fn send_standings_soon(&mut self, peer: &PublicKey) {
-        let at = self.after(UNTOLD_AGAIN);
+        let at = self.jittered_deadline(UNTOLD_AGAIN);
         if let Some(peer) = self.peers.get_mut(peer) {
             peer.standings_again = peer.standings_again.min(at);
         }
     }
 
     /// Sends a request to a peer; none: it is not connected, or has too many requests already.
-    pub(crate) fn ask(
+    pub(crate) fn send_request(
         &mut self,
         peer: &PublicKey,
         request: Request,
         answer_bytes_max: usize,
     ) -> Option<AskId> {
         let bytes = request.encode();
-        self.ask_in_form(peer, request, Form::Plain, bytes, answer_bytes_max)
+        self.send_encoded_request(peer, request, RequestEncoding::Plain, bytes, answer_bytes_max)
     }
 
-    /// [`PeerManager::ask`] that sends these bytes.
-    pub(crate) fn ask_in_form(
+    /// [`PeerManager::send_request`] that sends these bytes.
+    pub(crate) fn send_encoded_request(
         &mut self,
         peer: &PublicKey,
         request: Request,
-        form: Form,
+        form: RequestEncoding,
         bytes: Vec<u8>,
         answer_bytes_max: usize,
     ) -> Option<AskId> {
         let found = self.peers.get_mut(peer).filter(|peer| peer.has_capacity())?;
         found.in_flight += 1;
         let at = self.now.tick();
-        let late_at = at + found.late_after();
+        let late_at = at + found.late_response_threshold();
         let ask = self.next_ask;
         self.next_ask += 1;
-        let patience = patience(answer_bytes_max);
+        let patience = idle_timeout(answer_bytes_max);
         // The driver enforces the timeout. This is a second line of defence.
         let deadline = self.now.tick() + (patience + ASK_GRACE);
         self.deadlines.insert((deadline, ask));
         let peer = *peer;
-        let asked = Asked {
+        let asked = OpenRequest {
             peer,
             request,
             form,
@@ -364,12 +364,12 @@ impl PeerManager {
             deadline,
         };
         self.asks.insert(ask, asked);
-        self.push(Output::Ask { ask, peer, request: bytes, answer_bytes_max, patience });
+        self.push_output(Output::Ask { ask, peer, request: bytes, answer_bytes_max, patience });
         Some(ask)
     }
 
     /// Records the expected bytes that the rate limit has counted for a request.
-    pub(crate) fn count(&mut self, ask: AskId, bytes: u64) {
+    pub(crate) fn record_expected_bytes(&mut self, ask: AskId, bytes: u64) {
         self.asks.get_mut(&ask).into_iter().for_each(|asked| asked.counted = bytes);
     }
 
@@ -378,7 +378,7 @@ impl PeerManager {
         let Some(asked) = self.asks.get_mut(&ask) else { return };
         let now = self.now.tick();
         let new_bytes = progress.received_bytes.saturating_sub(asked.meter.received_bytes());
-        asked.meter.record(progress, now);
+        asked.meter.record_progress(progress, now);
 
         self.deadlines.remove(&(asked.deadline, ask));
         asked.deadline = now + ASK_PROGRESS_GRACE;
@@ -391,19 +391,19 @@ impl PeerManager {
     }
 
     /// Marks a request that the driver is told to end.
-    pub(crate) fn cancel(&mut self, ask: AskId) {
+    pub(crate) fn cancel_request(&mut self, ask: AskId) {
         if let Some(asked) = self.asks.get_mut(&ask) {
             asked.is_cancelled = true;
         }
     }
 
     /// A request that is under way.
-    pub(crate) fn asked(&self, ask: AskId) -> Option<&Asked> {
+    pub(crate) fn open_request(&self, ask: AskId) -> Option<&OpenRequest> {
         self.asks.get(&ask)
     }
 
     /// The requests for a page that are under way, oldest first.
-    pub(crate) fn asks_of(&self, page: &Id) -> impl Iterator<Item = (AskId, &Asked)> {
+    pub(crate) fn open_requests_for_page(&self, page: &Id) -> impl Iterator<Item = (AskId, &OpenRequest)> {
         let page = Some(*page);
         let asks = self.asks.iter().map(|(ask, asked)| (*ask, asked));
         asks.filter(move |(_, asked)| asked.request.page() == page)
@@ -411,38 +411,38 @@ impl PeerManager {
 
     /// The received bytes of a page's responses that are still arriving.
     pub(crate) fn arriving_bytes(&self, page: &Id) -> u64 {
-        self.asks_of(page).map(|(_, asked)| asked.meter.received_bytes()).sum()
+        self.open_requests_for_page(page).map(|(_, asked)| asked.meter.received_bytes()).sum()
     }
 
     /// Removes a request that has ended.
-    pub(crate) fn answered(&mut self, ask: AskId) -> Option<Asked> {
+    pub(crate) fn remove_request(&mut self, ask: AskId) -> Option<OpenRequest> {
         let asked = self.asks.remove(&ask)?;
         self.deadlines.remove(&(asked.deadline, ask));
         if let Some(peer) = self.peers.get_mut(&asked.peer) {
             peer.in_flight -= 1;
-            peer.took(self.now.tick().since(asked.at));
+            peer.record_response_time(self.now.tick().since(asked.at));
         }
         Some(asked)
     }
 
     /// When the answer to a request sent now would be late.
     pub(crate) fn late_at(&self, peer: &PublicKey) -> Tick {
-        let after = self.peers.get(peer).map_or(Duration::ZERO, Peer::late_after);
+        let after = self.peers.get(peer).map_or(Duration::ZERO, ConnectedPeer::late_response_threshold);
         self.now.tick() + after
     }
 
     /// The usual time of a peer's responses.
-    pub(crate) fn round_trip(&self, peer: &PublicKey) -> Duration {
+    pub(crate) fn round_trip_time(&self, peer: &PublicKey) -> Duration {
         self.peers.get(peer).and_then(|peer| peer.round_trip).unwrap_or_default()
     }
 
     /// A request that is under way in its own encoding.
-    pub(crate) fn request(&self, ask: AskId) -> Option<&Request> {
-        Some(&self.asks.get(&ask).filter(|asked| asked.form == Form::Plain)?.request)
+    pub(crate) fn plain_request(&self, ask: AskId) -> Option<&Request> {
+        Some(&self.asks.get(&ask).filter(|asked| asked.form == RequestEncoding::Plain)?.request)
     }
 
     /// Peers with late answers, and when the oldest of these requests was sent.
-    pub(crate) fn late(&self) -> BTreeMap<PublicKey, Tick> {
+    pub(crate) fn late_peers(&self) -> BTreeMap<PublicKey, Tick> {
         let mut late: BTreeMap<PublicKey, Tick> = BTreeMap::new();
         for asked in self.asks.values().filter(|asked| asked.late_at <= self.now.tick()) {
             let since = late.entry(asked.peer).or_insert(asked.at);
@@ -451,11 +451,11 @@ impl PeerManager {
         late
     }
 
-    /// [`PeerManager::late`] without the peers from which a response is arriving.
-    pub(crate) fn owing(&self) -> BTreeMap<PublicKey, Tick> {
-        let mut owing = self.late();
+    /// [`PeerManager::late_peers`] without the peers from which a response is arriving.
+    pub(crate) fn late_peers_without_progress(&self) -> BTreeMap<PublicKey, Tick> {
+        let mut owing = self.late_peers();
         for asked in self.asks.values() {
-            if asked.meter.grew_at().is_some_and(|at| self.now.tick() < at + NETWORK_SILENT) {
+            if asked.meter.last_progress_at().is_some_and(|at| self.now.tick() < at + NETWORK_SILENT) {
                 owing.remove(&asked.peer);
             }
         }
@@ -463,17 +463,17 @@ impl PeerManager {
     }
 
     /// Peers that have owed an answer for long, or whose last request timed out.
-    pub(crate) fn silent(&self) -> BTreeSet<PublicKey> {
+    pub(crate) fn unresponsive_peers(&self) -> BTreeSet<PublicKey> {
         let owing = self
-            .owing()
+            .late_peers_without_progress()
             .into_iter()
             .filter(|(_, since)| self.now.tick().since(*since) >= NETWORK_SILENT);
-        let failed = self.peers.iter().filter(|(_, peer)| peer.silent_of_late(self.now.tick()) > 0);
+        let failed = self.peers.iter().filter(|(_, peer)| peer.recent_timeout_count(self.now.tick()) > 0);
         owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect_tree()
     }
 
     /// Requests whose timeout the driver has not reported.
-    pub(crate) fn overdue(&mut self) -> Vec<AskId> {
+    pub(crate) fn overdue_requests(&mut self) -> Vec<AskId> {
         let due = self.deadlines.iter().take_while(|(at, _)| *at <= self.now.tick());
         due.map(|(_, ask)| *ask).collect()
     }
@@ -484,13 +484,13 @@ impl PeerManager {
     }
 
     /// Adds a connected peer.
-    pub(crate) fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool, ties: PeerTies) {
+    pub(crate) fn add_peer(&mut self, key: PublicKey, address: SocketAddr, outbound: bool, ties: PeerLinkState) {
         let named_by = self.named.named_by(Some(&key), &address);
 
         let now = self.now;
-        let standings_again = self.after(TELL_AGAIN);
-        let greet_again = self.after(GREET_AGAIN);
-        let peer = Peer {
+        let standings_again = self.jittered_deadline(TELL_AGAIN);
+        let greet_again = self.jittered_deadline(GREET_AGAIN);
+        let peer = ConnectedPeer {
             address,
             outbound,
             since: now,
@@ -501,7 +501,7 @@ impl PeerManager {
             clock: None,
             is_named: None,
             named_by,
-            credit: self.credit_of(&key),
+            credit: self.initial_credit(&key),
             faults: BTreeMap::new(),
             in_flight: 0,
             gave_news_at: None,
@@ -520,43 +520,43 @@ impl PeerManager {
         self.peers.insert(key, peer);
         match named_by {
             Some(NamedBy::User) => self.named.add_user_node(Some(key), &[address]),
-            Some(NamedBy::Page(_)) => self.named.note_seen(address.ip()),
+            Some(NamedBy::Page(_)) => self.named.record_peer_ip(address.ip()),
             None => {}
         }
         self.book.joined(key, address, outbound, now);
     }
 
     /// Why a node may not connect; none: it may.
-    pub(crate) fn refuses(&self, key: &PublicKey) -> Option<String> {
+    pub(crate) fn connection_refusal_reason(&self, key: &PublicKey) -> Option<String> {
         if *key == self.me {
             return Some("this is the node itself".to_owned());
         }
         if let Some(lie) = self.book.lie(key) {
             return Some(format!("it sent false data before: {}", lie.what));
         }
-        (self.credit_of(key) == 0).then(|| "it made too many protocol errors recently".to_owned())
+        (self.initial_credit(key) == 0).then(|| "it made too many protocol errors recently".to_owned())
     }
 
     /// The initial credit of a peer.
-    fn credit_of(&self, key: &PublicKey) -> u32 {
+    fn initial_credit(&self, key: &PublicKey) -> u32 {
         let record = self.records.get(key).filter(|record| record.until > self.now.tick());
         record.map_or(CREDIT_FIRST, |record| record.credit)
     }
 
     /// Removes a peer, with its requests.
-    pub(crate) fn left(&mut self, key: &PublicKey) {
+    pub(crate) fn remove_peer(&mut self, key: &PublicKey) {
         if self.peers.remove(key).is_none() {
             return;
         }
         let asks: Vec<AskId> =
             self.asks.iter().filter(|(_, asked)| asked.peer == *key).map(|(ask, _)| *ask).collect();
-        let orphaned: Vec<Asked> = asks.into_iter().filter_map(|ask| self.answered(ask)).collect();
+        let orphaned: Vec<OpenRequest> = asks.into_iter().filter_map(|ask| self.remove_request(ask)).collect();
         self.orphaned.extend(orphaned);
         self.gone.push(*key);
     }
 
     /// Disconnects a peer that sent provably false data, reports it, and never connects to it again (T5).
-    pub(crate) fn lied(&mut self, key: &PublicKey, what: impl Into<String>) {
+    pub(crate) fn ban_for_false_data(&mut self, key: &PublicKey, what: impl Into<String>) {
         // One answer may contain several faults.
         if self.book.lie(key).is_some() && !self.peers.contains_key(key) {
             return;
@@ -565,35 +565,35 @@ impl PeerManager {
         let now = self.now;
         self.book.lied(*key, &what, now);
         if self.peers.contains_key(key) {
-            self.push(Output::Close { peer: *key, why: what.clone() });
-            self.left(key);
+            self.push_output(Output::Close { peer: *key, why: what.clone() });
+            self.remove_peer(key);
         }
-        self.event(Event::Lied { peer: *key, what });
+        self.emit_event(Event::Lied { peer: *key, what });
     }
 
     /// Takes credit from a peer. One without any is disconnected for a while.
-    pub(crate) fn charge(&mut self, key: &PublicKey, charge: Charge) {
-        let before = self.peers.get(key).map_or_else(|| self.credit_of(key), |peer| peer.credit);
+    pub(crate) fn penalize(&mut self, key: &PublicKey, charge: Penalty) {
+        let before = self.peers.get(key).map_or_else(|| self.initial_credit(key), |peer| peer.credit);
         let credit = before.saturating_sub(charge.cost());
-        if credit == 0 || charge.is_rule() {
-            self.remember(key, credit);
+        if credit == 0 || charge.is_protocol_violation() {
+            self.remember_credit(key, credit);
         }
         let Some(peer) = self.peers.get_mut(key) else { return };
-        *peer.faults.entry(charge.words()).or_default() += 1;
+        *peer.faults.entry(charge.description()).or_default() += 1;
         peer.credit = credit;
         if credit == 0 {
-            let why = charge.words().to_owned();
-            self.push(Output::Close { peer: *key, why: why.clone() });
-            self.left(key);
-            self.event(Event::LetGo { peer: *key, why });
+            let why = charge.description().to_owned();
+            self.push_output(Output::Close { peer: *key, why: why.clone() });
+            self.remove_peer(key);
+            self.emit_event(Event::LetGo { peer: *key, why });
         }
     }
 
     /// Remembers the credit of a peer. If there are too many, the record that expires first is dropped.
-    fn remember(&mut self, key: &PublicKey, credit: u32) {
+    fn remember_credit(&mut self, key: &PublicKey, credit: u32) {
         self.records.retain(|_, record| record.until > self.now.tick());
         let until = self.now.tick() + SHUNNED_TIME;
-        self.records.insert(*key, Record { credit, until });
+        self.records.insert(*key, RememberedCredit { credit, until });
         if self.records.len() > SHUNNED_MAX {
             let oldest = self.records.iter().min_by_key(|(_, record)| record.until);
             let oldest = oldest.map(|(key, _)| *key);
@@ -609,12 +609,12 @@ impl PeerManager {
     }
 
     /// Records an answer of any kind.
-    pub(crate) fn spoke(&mut self, key: &PublicKey) {
-        self.peers.get_mut(key).into_iter().for_each(Peer::spoke);
+    pub(crate) fn record_response(&mut self, key: &PublicKey) {
+        self.peers.get_mut(key).into_iter().for_each(ConnectedPeer::record_response);
     }
 
     /// Whether a peer participates in the exchange of votes on seals.
-    pub(crate) fn has_rounds(&self, key: &PublicKey) -> bool {
+    pub(crate) fn exchanges_seal_votes(&self, key: &PublicKey) -> bool {
         self.peers.get(key).is_some_and(|peer| !peer.is_without_rounds)
     }
 
@@ -625,23 +625,23 @@ impl PeerManager {
 
     /// Records a failed request. Requests that were under way together and timed out count once, because a short outage
     /// affects all of them.
-    pub(crate) fn failed(&mut self, asked: &Asked, failed: AskFailed) {
+    pub(crate) fn on_request_failed(&mut self, asked: &OpenRequest, failed: AskFailed) {
         match failed {
             AskFailed::TimedOut => {
                 let Some(peer) = self.peers.get_mut(&asked.peer) else { return };
                 if asked.at >= peer.silent_at {
-                    peer.fell_silent(self.now.tick());
-                    self.charge(&asked.peer, Charge::Silent);
-                    self.leave_silent(&asked.peer);
+                    peer.record_timeout(self.now.tick());
+                    self.penalize(&asked.peer, Penalty::Silent);
+                    self.disconnect_if_unresponsive(&asked.peer);
                 }
             }
-            AskFailed::Unreachable => self.charge(&asked.peer, Charge::Unreachable),
+            AskFailed::Unreachable => self.penalize(&asked.peer, Penalty::Unreachable),
             AskFailed::Oversize => {}
             AskFailed::NotUnderstood => {
                 let Some(peer) = self.peers.get_mut(&asked.peer) else { return };
                 match asked.form {
-                    Form::Plain => peer.is_without_rounds = true,
-                    Form::Heads | Form::Parts(_) => peer.is_without_ladder_parts = true,
+                    RequestEncoding::Plain => peer.is_without_rounds = true,
+                    RequestEncoding::Heads | RequestEncoding::Parts(_) => peer.is_without_ladder_parts = true,
                 }
             }
         }
@@ -649,39 +649,39 @@ impl PeerManager {
 
     /// Disconnects a peer after too many timeouts, if another peer answers. It may reconnect immediately, and is tried
     /// again later.
-    fn leave_silent(&mut self, key: &PublicKey) {
-        let is_silent = |peer: &Peer| peer.silences >= SILENCES_MAX;
-        let answers = |peer: &Peer| peer.silences == 0 && peer.round_trip.is_some();
+    fn disconnect_if_unresponsive(&mut self, key: &PublicKey) {
+        let is_silent = |peer: &ConnectedPeer| peer.silences >= SILENCES_MAX;
+        let answers = |peer: &ConnectedPeer| peer.silences == 0 && peer.round_trip.is_some();
         let is_alone = !self.peers.iter().any(|(other, peer)| other != key && answers(peer));
         if is_alone || !self.peers.get(key).is_some_and(is_silent) {
             return;
         }
-        self.push(Output::Close { peer: *key, why: Charge::Silent.words().to_owned() });
-        self.left(key);
+        self.push_output(Output::Close { peer: *key, why: Penalty::Silent.description().to_owned() });
+        self.remove_peer(key);
         let now = self.now;
         self.book.failed(Some(key), &[], now);
     }
 
     /// Whether a notice of this length is within the rate limit of the peer.
-    pub(crate) fn listens(&mut self, key: &PublicKey, bytes: usize) -> bool {
+    pub(crate) fn accept_notice_within_rate(&mut self, key: &PublicKey, bytes: usize) -> bool {
         let Some(peer) = self.peers.get_mut(key) else { return false };
         let is_allowed = peer.notice_bytes.has(bytes as u64, self.now.tick());
         if is_allowed {
             peer.notice_bytes.spend(bytes as u64);
         } else {
-            self.charge(key, Charge::Flood);
+            self.penalize(key, Penalty::Flood);
         }
         is_allowed
     }
 
-    /// The best peer to ask, by [`Rank`]. Equal ones are chosen at random.
-    pub(crate) fn best(&mut self, of: impl IntoIterator<Item = PublicKey>) -> Option<PublicKey> {
-        let late = self.late();
-        let mut rows: Vec<(PublicKey, Rank)> = Vec::new();
+    /// The best peer to ask, by [`PeerRank`]. Equal ones are chosen at random.
+    pub(crate) fn choose_best_peer(&mut self, of: impl IntoIterator<Item = PublicKey>) -> Option<PublicKey> {
+        let late = self.late_peers();
+        let mut rows: Vec<(PublicKey, PeerRank)> = Vec::new();
         for key in of {
             let Some(peer) = self.peers.get(&key) else { continue };
             if peer.has_capacity() {
-                let silences = peer.silent_of_late(self.now.tick());
+                let silences = peer.recent_timeout_count(self.now.tick());
                 let credit = Reverse(peer.credit / 10);
                 rows.push((key, (late.contains_key(&key), silences, credit, peer.in_flight)));
             }
@@ -689,12 +689,12 @@ impl PeerManager {
         let best = rows.iter().map(|(_, rank)| *rank).min()?;
         let equal = rows.iter().filter(|(_, rank)| *rank == best);
         let equal: Vec<PublicKey> = equal.map(|(key, _)| *key).collect();
-        Some(equal[self.pick(equal.len())])
+        Some(equal[self.random_index(equal.len())])
     }
 }
 
 /// The longest time in which nothing may arrive for a request. A long answer takes time to prepare.
-fn patience(answer_bytes_max: usize) -> Duration {
+fn idle_timeout(answer_bytes_max: usize) -> Duration {
     ASK_PATIENCE + Duration::from_secs((answer_bytes_max / ASK_BYTES_PER_SECOND_MIN) as u64)
 }
 
@@ -708,14 +708,14 @@ mod tests {
     }
 
     fn joined(manager: &mut PeerManager, n: u8) -> bool {
-        let is_admitted = manager.refuses(&key(n)).is_none();
+        let is_admitted = manager.connection_refusal_reason(&key(n)).is_none();
         if is_admitted {
-            manager.left(&key(n));
-            manager.joined(
+            manager.remove_peer(&key(n));
+            manager.add_peer(
                 key(n),
                 SocketAddr::from(([192, 0, 2, n], 1)),
                 true,
-                PeerTies::default(),
+                PeerLinkState::default(),
             );
         }
         is_admitted
@@ -723,8 +723,8 @@ mod tests {
 
     fn time_out(manager: &mut PeerManager, asks: &[AskId]) {
         for ask in asks {
-            let asked = manager.answered(*ask).unwrap();
-            manager.failed(&asked, AskFailed::TimedOut);
+            let asked = manager.remove_request(*ask).unwrap();
+            manager.on_request_failed(&asked, AskFailed::TimedOut);
         }
     }
 
@@ -736,7 +736,7 @@ mod tests {
         let ask = |manager: &mut PeerManager| {
             let asks = (0..ASKS_PER_PEER_MAX).map_while(|_| {
                 manager.now.ticks += 1;
-                manager.ask(&key(1), Request::Genesis(Id::ZERO), 10)
+                manager.send_request(&key(1), Request::Genesis(Id::ZERO), 10)
             });
             asks.collect::<Vec<AskId>>()
         };
@@ -751,8 +751,8 @@ mod tests {
         for share in [2, 3, 4] {
             let asks = ask(&mut manager);
             assert_eq!(asks.len(), share);
-            asks.into_iter().for_each(|ask| _ = manager.answered(ask));
-            manager.spoke(&key(1));
+            asks.into_iter().for_each(|ask| _ = manager.remove_request(ask));
+            manager.record_response(&key(1));
         }
     }
 
@@ -765,19 +765,19 @@ mod tests {
             assert!(joined(&mut manager, 1) && joined(&mut manager, 2));
             let mut times = 0;
             while times < 3 * SILENCES_MAX && manager.peers.contains_key(&key(1)) {
-                let asks = [1, 2].map(|n| manager.ask(&key(n), Request::Genesis(Id::ZERO), 10));
+                let asks = [1, 2].map(|n| manager.send_request(&key(n), Request::Genesis(Id::ZERO), 10));
                 manager.now.ticks += ASK_PATIENCE.as_millis() as u64;
                 if has_other && let Some(ask) = asks[1] {
-                    manager.answered(ask);
-                    manager.spoke(&key(2));
-                    assert_eq!(manager.best([key(1), key(2)]), Some(key(2)));
+                    manager.remove_request(ask);
+                    manager.record_response(&key(2));
+                    assert_eq!(manager.choose_best_peer([key(1), key(2)]), Some(key(2)));
                 }
                 time_out(&mut manager, &asks[..1].iter().flatten().copied().collect::<Vec<_>>());
                 times += 1;
             }
             assert_eq!(manager.peers.contains_key(&key(1)), !has_other, "{times}");
             assert_eq!(times, if has_other { SILENCES_MAX } else { 3 * SILENCES_MAX });
-            assert_eq!(manager.refuses(&key(1)), None);
+            assert_eq!(manager.connection_refusal_reason(&key(1)), None);
         }
     }
 }

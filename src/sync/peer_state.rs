@@ -55,7 +55,7 @@ pub(crate) struct PeerState {
     /// The hash of the missing statements for which it was last asked (T3).
     pub asked_for_missing: Option<Id>,
     /// News that it gets after a moment, unless it has them by then.
-    pub news: Option<Waiting>,
+    pub news: Option<DelayedAnnouncement>,
     /// Announced statements that it did not deliver, at most [`DENIED_MAX`].
     denied: BTreeSet<Id>,
 }
@@ -88,7 +88,7 @@ pub(crate) struct RoundsExchange {
 }
 
 /// Where this node stands on a page that it holds.
-pub(crate) struct LocalState {
+pub(crate) struct LocalPageState {
     pub standing: Standing,
     /// Time of the newest seal, in seconds since 1970 (UTC).
     pub time: u64,
@@ -98,9 +98,9 @@ pub(crate) struct LocalState {
     pub forks: Arc<Forks>,
 }
 
-impl LocalState {
-    pub(crate) fn of(held: &LocalPage) -> LocalState {
-        LocalState {
+impl LocalPageState {
+    pub(crate) fn from_page(held: &LocalPage) -> LocalPageState {
+        LocalPageState {
             standing: Standing::of(held),
             time: held.governance.page().head().time,
             open: held.open.clone(),
@@ -120,7 +120,7 @@ impl Standing {
 }
 
 /// Whether a seal of this time is due by a clock (S4).
-pub(crate) fn is_due(time: u64, unix: u64) -> bool {
+pub(crate) fn is_seal_due(time: u64, unix: u64) -> bool {
     time <= unix.saturating_add(SEAL_AHEAD.as_secs())
 }
 
@@ -135,7 +135,7 @@ impl PeerState {
     }
 
     /// Records a new standing. Returns whether the peer has moved to a higher seal.
-    pub(crate) fn moved(&mut self, standing: Standing, manager: &mut PeerManager) -> bool {
+    pub(crate) fn update_standing(&mut self, standing: Standing, manager: &mut PeerManager) -> bool {
         let before = std::mem::replace(&mut self.standing, standing);
         if before == standing {
             return false;
@@ -147,7 +147,7 @@ impl PeerState {
         }
         // News may be under way in both directions: the open sets may match soon.
         if self.compare_at <= now {
-            self.compare_at = manager.after(SETTLE_TIME);
+            self.compare_at = manager.jittered_deadline(SETTLE_TIME);
         }
         standing.height > before.height
     }
@@ -160,7 +160,7 @@ impl PeerState {
 
     /// Records statements that the peer announced and did not deliver. Returns whether that is a fault:
     /// one of them was denied before, or there are too many for a race between news and requests.
-    pub(crate) fn denies(&mut self, ids: &[Id]) -> bool {
+    pub(crate) fn record_undelivered(&mut self, ids: &[Id]) -> bool {
         let is_again = ids.iter().any(|id| self.denied.contains(id));
         let is_much = self.denied.len() + ids.len() > DENIED_MAX;
         let capacity = DENIED_MAX.saturating_sub(self.denied.len());
@@ -170,18 +170,18 @@ impl PeerState {
 
     /// Forgets all failures: the operator decided on a fork, so the peer may be of use now (T4).
     pub(crate) fn reset(&mut self) {
-        self.rewarded();
+        self.on_useful_response();
         (self.compared, self.no_seals, self.evidence, self.below) = (None, None, None, None);
         (self.avoided, self.avoided_until) = (0, Tick::START);
     }
 
     /// Gave a useful answer.
-    pub(crate) fn rewarded(&mut self) {
+    pub(crate) fn on_useful_response(&mut self) {
         (self.failures, self.not_before) = (0, Tick::START);
     }
 
     /// Gave some answer.
-    pub(crate) fn answered(&mut self) {
+    pub(crate) fn on_response(&mut self) {
         self.timeouts = 0;
     }
 
@@ -189,47 +189,47 @@ impl PeerState {
     pub(crate) fn back_off(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.failures);
         self.failures += 1;
-        self.not_before = manager.after(span);
+        self.not_before = manager.jittered_deadline(span);
         self.not_before
     }
 
     /// Pauses requests after a timeout. The limit is lower than after useless answers, because the answer may
     /// have been lost on the way. Returns the end of the pause.
-    pub(crate) fn timed_out(&mut self, manager: &mut PeerManager) -> Tick {
+    pub(crate) fn on_timeout(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(PAUSE_FIRST, PAUSE_SILENT_MAX).pause(self.timeouts);
         self.timeouts += 1;
-        self.not_before = self.not_before.max(manager.after(span));
+        self.not_before = self.not_before.max(manager.jittered_deadline(span));
         self.not_before
     }
 
     /// Pauses requests for seals and certificates, because the peer follows another history. Returns the end
     /// of the pause.
-    pub(crate) fn avoid(&mut self, manager: &mut PeerManager) -> Tick {
+    pub(crate) fn back_off_for_fork(&mut self, manager: &mut PeerManager) -> Tick {
         let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.avoided);
         self.avoided += 1;
-        self.avoided_until = manager.after(span);
+        self.avoided_until = manager.jittered_deadline(span);
         self.avoided_until
     }
 
     /// When the peer counts as behind for long, if it does not move (N3).
-    pub(crate) fn behind_at(&self) -> Tick {
+    pub(crate) fn counts_as_behind_at(&self) -> Tick {
         self.since + BEHIND_TIME
     }
 
     /// Whether its next seal is held back here, because it is not due (T7).
-    pub(crate) fn is_early(&self, unix: u64) -> bool {
-        self.future_seal.is_some_and(|seal| !is_due(seal.time, unix))
+    pub(crate) fn has_future_seal(&self, unix: u64) -> bool {
+        self.future_seal.is_some_and(|seal| !is_seal_due(seal.time, unix))
     }
 
     /// Whether it stands at an ancestor of the newest seal here.
-    pub(crate) fn is_below(&self, local: &LocalState, page: &Id) -> bool {
+    pub(crate) fn is_at_ancestor_seal(&self, local: &LocalPageState, page: &Id) -> bool {
         let seal = self.standing.seal;
         self.standing.height < local.standing.height && (self.below == Some(seal) || seal == *page)
     }
 }
 
 /// A delayed announcement.
-pub(crate) struct Waiting {
+pub(crate) struct DelayedAnnouncement {
     /// When it is sent.
     pub(super) at: Tick,
     /// The seal and the open set of this node at the last announcement.

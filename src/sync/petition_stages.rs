@@ -20,7 +20,7 @@ pub(crate) const RESPONSE_BYTES_MAX: usize = IDS_MAX + 64;
 
 /// How far a petition is at a host. Of the stages of its proposal, a greater stage overrules a lesser.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Stage {
+pub(crate) enum PetitionStage {
     Unknown,
     Waiting,
     Expired,
@@ -33,60 +33,60 @@ pub(crate) enum Stage {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Request {
+pub(crate) struct StagesRequest {
     pub page: Id,
     pub petitions: Vec<Id>,
 }
 
 tagged! {
     pub enum RawRequest {
-        32 => Stages(Request),
+        32 => Stages(StagesRequest),
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Response {
+pub(crate) struct StagesResponse {
     /// Changes whenever the host decides a petition to the page.
     pub mark: Id,
     /// One for each requested petition.
-    pub stages: Vec<Stage>,
+    pub stages: Vec<PetitionStage>,
 }
 
-impl Stage {
+impl PetitionStage {
     /// In the order of their octets.
-    const ALL: [Stage; 8] = {
-        use Stage::*;
+    const ALL: [PetitionStage; 8] = {
+        use PetitionStage::*;
         [Unknown, Waiting, Expired, Refused, Proposed, Rejected, Accepted, Final]
     };
 
     /// Whether a participant has proposed the petition.
-    pub(crate) fn is_taken_up(self) -> bool {
-        self >= Stage::Proposed
+    pub(crate) fn is_proposed(self) -> bool {
+        self >= PetitionStage::Proposed
     }
 }
 
-impl Request {
+impl StagesRequest {
     pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::Stages(self.clone()))
     }
 
     /// Reads a request. `None` if it is malformed or names too many petitions.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<StagesRequest> {
         let RawRequest::Stages(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         (request.petitions.len() <= IDS_MAX).then_some(request)
     }
 
     /// Reads the response to this request. `None` if it is malformed. A stage of a later version is unknown.
-    pub(crate) fn read(&self, bytes: &[u8]) -> Option<Response> {
+    pub(crate) fn decode_response(&self, bytes: &[u8]) -> Option<StagesResponse> {
         let (mark, octets): (Id, Rdata) = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let stage =
-            |octet: &u8| Stage::ALL.get(usize::from(*octet)).map_or(Stage::Unknown, |stage| *stage);
-        let stages: Vec<Stage> = octets.0.iter().map(stage).collect();
-        (stages.len() == self.petitions.len()).then_some(Response { mark, stages })
+            |octet: &u8| PetitionStage::ALL.get(usize::from(*octet)).map_or(PetitionStage::Unknown, |stage| *stage);
+        let stages: Vec<PetitionStage> = octets.0.iter().map(stage).collect();
+        (stages.len() == self.petitions.len()).then_some(StagesResponse { mark, stages })
     }
 }
 
-impl Response {
+impl StagesResponse {
     pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&(self.mark, Rdata(self.stages.iter().map(|stage| *stage as u8).collect())))
     }
@@ -100,14 +100,14 @@ mod tests {
     /// G13 refuses: a request for too many petitions, and a response with another number of stages.
     #[test]
     fn stages_come_back_for_each_petition() {
-        let request = |count| Request { page: Id::ZERO, petitions: vec![Id::ZERO; count] };
+        let request = |count| StagesRequest { page: Id::ZERO, petitions: vec![Id::ZERO; count] };
         let most = request(IDS_MAX);
         assert!(RequestKind::PetitionStages.matches(&most.encode()));
-        assert_eq!(Request::decode(&most.encode()), Some(most.clone()));
-        assert_eq!(Request::decode(&request(IDS_MAX + 1).encode()), None);
-        let stages = Stage::ALL.into_iter().cycle().take(IDS_MAX).collect();
-        let response = Response { mark: Id::hash(&[b"mark"]), stages };
-        assert_eq!(request(1).read(&response.encode()), None);
-        assert_eq!(most.read(&response.encode()), Some(response));
+        assert_eq!(StagesRequest::decode(&most.encode()), Some(most.clone()));
+        assert_eq!(StagesRequest::decode(&request(IDS_MAX + 1).encode()), None);
+        let stages = PetitionStage::ALL.into_iter().cycle().take(IDS_MAX).collect();
+        let response = StagesResponse { mark: Id::hash(&[b"mark"]), stages };
+        assert_eq!(request(1).decode_response(&response.encode()), None);
+        assert_eq!(most.decode_response(&response.encode()), Some(response));
     }
 }

@@ -1,6 +1,6 @@
 //! Exchanges the proof of a known seal (T9), and the history that a snapshot has skipped (N18).
 //!
-//! The engine does not wait for these exchanges. They run beside it, one request after another, through a [`Source`].
+//! The engine does not wait for these exchanges. They run beside it, one request after another, through a [`PeerRequestFn`].
 
 pub(crate) mod history;
 pub(crate) mod known_seal;
@@ -8,7 +8,7 @@ pub(crate) mod known_seal;
 use super::{
     Replica,
     delta_codec::{self, Common},
-    ladder::{HEIGHTS_MAX, whole_ladder},
+    ladder::{HEIGHTS_MAX, full_ladder_response},
     message::Request,
     proof_request::ProofRequest,
     small_page,
@@ -27,30 +27,30 @@ const SEALS_MAX: usize = 1024;
 const SEALS_BYTES: usize = 256 * 1024;
 
 /// Founding entries, and the position of the next entries. The position is 0 at the end.
-pub(crate) type FoundingPart = (Vec<Rdata>, u64);
+pub(crate) type GenesisEntriesChunk = (Vec<Rdata>, u64);
 
 /// Sends a request to one peer, and returns a response of at most so many bytes. `None` if there is no response.
-pub(crate) type Source<'a> = &'a mut dyn FnMut(Vec<u8>, usize) -> Option<Vec<u8>>;
+pub(crate) type PeerRequestFn<'a> = &'a mut dyn FnMut(Vec<u8>, usize) -> Option<Vec<u8>>;
 
 /// `None` if the request is malformed. `founding` reads the founding entries of a page from a position.
 pub(crate) fn respond(
     peer: &PublicKey,
     request: &[u8],
     replica: &dyn Replica,
-    founding: &dyn Fn(&Id, u64) -> FoundingPart,
+    founding: &dyn Fn(&Id, u64) -> GenesisEntriesChunk,
 ) -> Option<Vec<u8>> {
     Some(match codec::decode(request, REQUEST_BYTES_MAX).ok()? {
         ProofRequest::Ladder((_, heights)) if heights.len() > HEIGHTS_MAX => return None,
-        ProofRequest::Ladder((page, heights)) => whole_ladder(&page, 0, &heights, replica),
+        ProofRequest::Ladder((page, heights)) => full_ladder_response(&page, 0, &heights, replica),
         ProofRequest::SmallPage((page, height)) => {
-            small_page::write(peer, page, &[height], replica)
+            small_page::encode_response(peer, page, &[height], replica)
         }
         ProofRequest::Roll((page, height)) => {
             let held = replica.held(&page);
             let milestone = held.as_ref().and_then(|held| held.ladder.milestone_at(height));
             milestone.map(|(_, roll)| codec::encode(roll)).unwrap_or_default()
         }
-        ProofRequest::Seals((page, seal, above)) => seals(&page, seal, above, replica),
+        ProofRequest::Seals((page, seal, above)) => seals_response(&page, seal, above, replica),
         ProofRequest::Founding((page, position)) => {
             let part = replica.held(&page).map(|_| founding(&page, position));
             codec::encode(&part.unwrap_or_default())
@@ -58,7 +58,7 @@ pub(crate) fn respond(
     })
 }
 
-fn seals(page: &Id, mut next: Id, above: u64, replica: &dyn Replica) -> Vec<u8> {
+fn seals_response(page: &Id, mut next: Id, above: u64, replica: &dyn Replica) -> Vec<u8> {
     let mut records = Vec::new();
     let mut total = 0;
     while records.len() < SEALS_MAX
@@ -75,6 +75,6 @@ fn seals(page: &Id, mut next: Id, above: u64, replica: &dyn Replica) -> Vec<u8> 
 }
 
 /// Sends a request that all versions understand.
-fn send(request: &Request, source: Source) -> Option<Vec<u8>> {
+fn send_request(request: &Request, source: PeerRequestFn) -> Option<Vec<u8>> {
     source(request.encode(), request.answer_bytes_max())
 }

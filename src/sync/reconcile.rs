@@ -13,7 +13,7 @@ use imbl::ordmap::DiffItem;
 use super::{
     context::PageContext,
     message::{OpenAnswer, Part, Parts, Request},
-    peer_manager::{Charge, PeerManager},
+    peer_manager::{Penalty, PeerManager},
     peer_state::PeerState,
     want_list::WantList,
 };
@@ -33,11 +33,11 @@ use crate::{
 /// The comparisons of one page's open set that are under way, by peer.
 #[derive(Default)]
 pub(crate) struct Reconciliation {
-    comparisons: BTreeMap<PublicKey, Comparison>,
+    comparisons: BTreeMap<PublicKey, OpenSetComparison>,
 }
 
 /// The comparison with one peer.
-struct Comparison {
+struct OpenSetComparison {
     root: Id,
     fetch: Fetch,
     /// When the response becomes late. `None` if no request is in flight.
@@ -48,7 +48,7 @@ struct Comparison {
 
 /// The contents of one response.
 #[derive(Default)]
-struct Received {
+struct ReceivedParts {
     ids: Vec<Id>,
     valid_parts: usize,
     /// Why the first invalid part is invalid.
@@ -68,7 +68,7 @@ impl Reconciliation {
         self.comparisons.clear();
     }
 
-    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_peer_left(&mut self, peer: &PublicKey) {
         self.comparisons.remove(peer);
     }
 
@@ -91,32 +91,32 @@ impl Reconciliation {
 
         // A response may trickle for long, and then takes no place.
         let now = manager.now.tick();
-        let overdue_at = |comparison: &Comparison| {
+        let overdue_at = |comparison: &OpenSetComparison| {
             comparison.late_at.map_or(Tick::NEVER, |late_at| late_at + ASK_PATIENCE)
         };
         let running: Vec<Tick> =
             self.comparisons.values().map(overdue_at).filter(|at| *at > now).collect();
         if running.len() >= COMPARES_MAX {
-            return running.into_iter().for_each(|at| page.wake(at));
+            return running.into_iter().for_each(|at| page.schedule_wakeup(at));
         }
 
         let late_at = self.comparisons.values().filter_map(|comparison| comparison.late_at).max();
         match late_at {
-            Some(late_at) if late_at > now => page.wake(late_at),
-            _ => self.begin(page, want_list, manager),
+            Some(late_at) if late_at > now => page.schedule_wakeup(late_at),
+            _ => self.begin_comparison(page, want_list, manager),
         }
     }
 
     /// Begins a comparison with the best of the peers whose open set differs.
-    fn begin(&mut self, page: &mut PageContext, want_list: &WantList, manager: &mut PeerManager) {
-        let Some(ours) = page.standing() else { return };
+    fn begin_comparison(&mut self, page: &mut PageContext, want_list: &WantList, manager: &mut PeerManager) {
+        let Some(ours) = page.local_standing() else { return };
         let now = manager.now.tick();
-        if let Some(at) = page.next_exchange(manager.now) {
-            page.wake(at);
+        if let Some(at) = page.next_exchange_at(manager.now) {
+            page.schedule_wakeup(at);
         }
 
         let differs = |state: &PeerState| {
-            page.exchanges(state, manager.now)
+            page.exchanges_statements_with(state, manager.now)
                 && state.standing.open != ours.open
                 && state.compared != Some(state.standing.open)
         };
@@ -127,23 +127,23 @@ impl Reconciliation {
             .map(|(peer, state)| (*peer, state.compare_at.max(state.ready_at())))
             .collect();
 
-        let full = want_list.full();
+        let full = want_list.peers_at_quota();
         let mut ready = Vec::new();
         for (peer, ready_at) in differing {
             if ready_at > now {
-                page.wake(ready_at);
+                page.schedule_wakeup(ready_at);
             } else if !self.comparisons.contains_key(&peer) && !full.contains(&peer) {
                 ready.push(peer);
             }
         }
 
-        let Some(peer) = manager.best(ready) else { return };
+        let Some(peer) = manager.choose_best_peer(ready) else { return };
         let Some(state) = page.peers.get(&peer) else { return };
         let Some(local) = &page.local else { return };
 
         let root = state.standing.open;
         let fetch = Fetch::new(root, (*local.open).clone());
-        self.comparisons.insert(peer, Comparison { root, fetch, late_at: None, all_ids_fit: true });
+        self.comparisons.insert(peer, OpenSetComparison { root, fetch, late_at: None, all_ids_fit: true });
         self.request_parts(&peer, page, manager);
     }
 
@@ -158,14 +158,14 @@ impl Reconciliation {
         if comparison.late_at.is_some() {
             return;
         }
-        if let Some(at) = page.blocked_until(manager.now.tick()) {
-            return page.wake(at);
+        if let Some(at) = page.rate_limited_until(manager.now.tick()) {
+            return page.schedule_wakeup(at);
         }
 
         let rows = page.rows_max(PART_BYTES_LEAST.into(), SUBTREES_ROWS_MAX);
         let wants = comparison.fetch.next(rows);
         if wants.is_empty() {
-            return self.end(peer, page, manager);
+            return self.end_comparison(peer, page, manager);
         }
 
         let parts: Vec<Part> = wants
@@ -180,28 +180,28 @@ impl Reconciliation {
 
         let late_at = manager.late_at(peer);
         comparison.late_at = Some(late_at);
-        if page.ask(peer, request, manager) {
-            page.wake(late_at);
+        if page.send_request(peer, request, manager) {
+            page.schedule_wakeup(late_at);
         } else {
             self.comparisons.remove(peer);
-            page.wake(manager.now.tick() + Duration::from_secs(1));
+            page.schedule_wakeup(manager.now.tick() + Duration::from_secs(1));
         }
     }
 
     /// Ends a comparison that has no parts left to request.
-    fn end(&mut self, peer: &PublicKey, page: &mut PageContext, manager: &PeerManager) {
+    fn end_comparison(&mut self, peer: &PublicKey, page: &mut PageContext, manager: &PeerManager) {
         let Some(comparison) = self.comparisons.remove(peer) else { return };
         if comparison.all_ids_fit && comparison.fetch.is_complete() {
             if let Some(state) = page.peers.get_mut(peer) {
                 state.compared = Some(comparison.root);
             }
         } else {
-            page.wake(manager.now.tick() + Duration::from_secs(1));
+            page.schedule_wakeup(manager.now.tick() + Duration::from_secs(1));
         }
     }
 
     /// Notes that the want list had no space for all ids that were found, so that the comparison is repeated later.
-    pub(crate) fn on_full(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_want_list_full(&mut self, peer: &PublicKey) {
         if let Some(comparison) = self.comparisons.get_mut(peer) {
             comparison.all_ids_fit = false;
         }
@@ -209,7 +209,7 @@ impl Reconciliation {
 
     /// Handles a response with parts of a peer's open set, and returns the ids in them. `answer` is `None` if the
     /// request failed.
-    pub(crate) fn on_open(
+    pub(crate) fn on_open_set_response(
         &mut self,
         peer: &PublicKey,
         asked: &Parts,
@@ -219,7 +219,7 @@ impl Reconciliation {
     ) -> Vec<Id> {
         let Some(answer) = answer else {
             self.comparisons.remove(peer);
-            page.timed_out(peer, manager);
+            page.on_peer_timeout(peer, manager);
             return Vec::new();
         };
         let Some(comparison) = self.comparisons.get_mut(peer) else { return Vec::new() };
@@ -232,7 +232,7 @@ impl Reconciliation {
             self.comparisons.remove(peer);
             if let Some(state) = page.peers.get_mut(peer) {
                 state.standing.open = answer.root;
-                state.compare_at = manager.after(SETTLE_TIME);
+                state.compare_at = manager.jittered_deadline(SETTLE_TIME);
             }
             return received.ids;
         }
@@ -242,25 +242,25 @@ impl Reconciliation {
             let what = format!(
                 "its unsealed proposals and votes do not match the hash that it announced: {why}"
             );
-            manager.lied(peer, what);
+            manager.ban_for_false_data(peer, what);
             return Vec::new();
         }
 
         if received.valid_parts == 0 {
             self.comparisons.remove(peer);
-            manager.charge(peer, Charge::Withheld);
-            page.back_off(peer, manager);
+            manager.penalize(peer, Penalty::Withheld);
+            page.back_off_peer(peer, manager);
         } else {
-            page.reward(peer, manager);
+            page.reward_peer(peer, manager);
         }
         received.ids
     }
 }
 
-impl Comparison {
+impl OpenSetComparison {
     /// Adds the parts of a response to the fetch. Empty, missing and invalid parts count as failed.
-    fn add_parts(&mut self, asked: &Parts, answer: &OpenAnswer) -> Received {
-        let mut received = Received::default();
+    fn add_parts(&mut self, asked: &Parts, answer: &OpenAnswer) -> ReceivedParts {
+        let mut received = ReceivedParts::default();
         for (n, part) in asked.parts.iter().enumerate() {
             let bytes = answer.parts.get(n).map_or(&[][..], |bytes| &bytes.0[..]);
             if bytes.is_empty() {

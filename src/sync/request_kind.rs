@@ -42,12 +42,12 @@ pub(crate) enum RequestKind {
 }
 
 /// MessagePack's header of an array with two elements.
-const PAIR: u8 = 0x92;
+const PAIR_HEADER: u8 = 0x92;
 
 impl RequestKind {
     /// The kind of an encoded request. `None` if its tag is unknown.
     pub(crate) fn from_request(request: &[u8]) -> Option<RequestKind> {
-        let [PAIR, tag, ..] = request else { return None };
+        let [PAIR_HEADER, tag, ..] = request else { return None };
 
         Some(match tag {
             1..=13 => RequestKind::Sync,

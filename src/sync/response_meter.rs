@@ -6,9 +6,9 @@ use super::{AskId, transfer_timeout::TransferTimeout};
 use crate::time::{Tick, millis};
 
 /// A response is long if its rest takes more than this (choice: cancelling a shorter one saves next to nothing).
-const LONG_TIME: Duration = Duration::from_secs(3);
+const LONG_RESPONSE_THRESHOLD: Duration = Duration::from_secs(3);
 /// Added to the patience for a peer's first bytes (choice: the largest request, on a slow line that it shares).
-const REQUEST_TIME: Duration = Duration::from_secs(20);
+const REQUEST_SEND_ALLOWANCE: Duration = Duration::from_secs(20);
 
 /// How much of a response has arrived. Both are zero before its first byte.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub(super) struct ResponseWait {
 
 impl ResponseMeter {
     pub(crate) fn new(patience: Duration, bytes_max: usize, now: Tick) -> ResponseMeter {
-        let timeout = TransferTimeout::new(patience + REQUEST_TIME, bytes_max, now);
+        let timeout = TransferTimeout::new(patience + REQUEST_SEND_ALLOWANCE, bytes_max, now);
         ResponseMeter {
             progress: ResponseProgress::default(),
             began_at: now,
@@ -55,7 +55,7 @@ impl ResponseMeter {
         self.timeout.on_traffic(bytes, now);
     }
 
-    pub(crate) fn record(&mut self, progress: ResponseProgress, now: Tick) {
+    pub(crate) fn record_progress(&mut self, progress: ResponseProgress, now: Tick) {
         if progress.received_bytes == 0 {
             self.began_at = now;
             self.grew_at = None;
@@ -69,7 +69,7 @@ impl ResponseMeter {
         self.progress.received_bytes
     }
 
-    pub(crate) fn grew_at(&self) -> Option<Tick> {
+    pub(crate) fn last_progress_at(&self) -> Option<Tick> {
         self.grew_at
     }
 
@@ -94,6 +94,6 @@ impl ResponseMeter {
     }
 
     pub(crate) fn is_long(&self, now: Tick) -> bool {
-        self.remaining_time(now) > LONG_TIME
+        self.remaining_time(now) > LONG_RESPONSE_THRESHOLD
     }
 }

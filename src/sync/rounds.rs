@@ -23,21 +23,21 @@ use crate::{
 };
 
 /// Runs the timers of the page's next seal, and sends peers the messages that they lack.
-pub(crate) fn run(
+pub(crate) fn exchange_seal_votes(
     page: &mut PageContext,
     want_list: &mut WantList,
     manager: &mut PeerManager,
     replica: &dyn Replica,
 ) {
     let peers: Vec<PublicKey> =
-        page.peers.keys().filter(|peer| manager.has_rounds(peer)).copied().collect();
+        page.peers.keys().filter(|peer| manager.exchanges_seal_votes(peer)).copied().collect();
     replica.note_page_peers(&page.id, &peers);
 
     let Some(open) = replica.run_rounds(&page.id) else {
         page.rounds_opened = None;
         return;
     };
-    page.wake(Tick(open.wake_at));
+    page.schedule_wakeup(Tick(open.wake_at));
 
     let Some(local) = &page.local else { return };
     let at_same_seal: Vec<PublicKey> = page
@@ -51,16 +51,16 @@ pub(crate) fn run(
     let lacking = replica.round_lacking(&page.id);
     if !lacking.is_empty() {
         for peer in &at_same_seal {
-            want_list.on_named(peer, lacking.iter(), page, replica);
+            want_list.add_referenced_ids(peer, lacking.iter(), page, replica);
         }
     }
 
-    let needs_carriers = needs_carriers(&open, &peers, page, manager, replica);
+    let needs_carriers = needs_vote_forwarding(&open, &peers, page, manager, replica);
     for peer in &at_same_seal {
         let is_concerned = needs_carriers
             || manager.named.has_seat(&page.id, peer)
             || replica.round_news(&page.id, peer) == News::Own;
-        if is_concerned && manager.has_rounds(peer) {
+        if is_concerned && manager.exchanges_seal_votes(peer) {
             send_if_due(peer, &open, page, manager, replica);
         }
     }
@@ -70,14 +70,14 @@ pub(crate) fn run(
 ///
 /// After a peer's open set has matched once, only announced statements and running comparisons count. Open sets differ
 /// briefly with every statement, and the usual seal must not wait for that.
-pub(crate) fn report_synced(
+pub(crate) fn report_synced_peers(
     page: &mut PageContext,
     reconciliation: &Reconciliation,
     want_list: &WantList,
     manager: &PeerManager,
     replica: &dyn Replica,
 ) {
-    let Some(ours) = page.standing() else { return };
+    let Some(ours) = page.local_standing() else { return };
     let announcers = want_list.announcers();
 
     let mut peers = Vec::new();
@@ -106,12 +106,12 @@ pub(crate) fn report_synced(
         }
     }
     if has_news {
-        page.wake(now);
+        page.schedule_wakeup(now);
     }
 }
 
 /// Whether the seal is overdue, or the nodes with seats may reach each other only through other nodes.
-fn needs_carriers(
+fn needs_vote_forwarding(
     open: &OpenRounds,
     peers: &[PublicKey],
     page: &mut PageContext,
@@ -124,7 +124,7 @@ fn needs_carriers(
     if now.since(opened_at) >= ROUNDS_CARRIED_AFTER {
         return true;
     }
-    page.wake(opened_at + ROUNDS_CARRIED_AFTER);
+    page.schedule_wakeup(opened_at + ROUNDS_CARRIED_AFTER);
 
     let Some(held) = replica.held(&page.id) else { return false };
     let seating = held.governance.seating();
@@ -168,14 +168,14 @@ fn send_if_due(
     let now = manager.now.tick();
     let due_at = exchange.asked_at + pause;
     if due_at > now {
-        return page.wake(due_at);
+        return page.schedule_wakeup(due_at);
     }
 
     exchange.idle = if is_new { 0 } else { exchange.idle.saturating_add(1) };
     exchange.version = version;
 
     let Some(messages) = replica.round_request(&page.id, peer) else { return };
-    if page.ask(peer, Request::Rounds(messages), manager)
+    if page.send_request(peer, Request::Rounds(messages), manager)
         && let Some(state) = page.peers.get_mut(peer)
     {
         state.rounds.is_asked = true;
@@ -186,7 +186,7 @@ fn send_if_due(
 }
 
 /// Handles the response of a peer. `answer` is `None` if the request failed.
-pub(crate) fn on_answer(
+pub(crate) fn on_response(
     peer: &PublicKey,
     answer: Option<&RoundMessages>,
     page: &mut PageContext,
@@ -206,10 +206,10 @@ pub(crate) fn on_answer(
     match answer {
         Some(messages) => {
             if let Err(what) = replica.take_round_messages(&page.id, peer, messages, true) {
-                manager.lied(peer, what);
+                manager.ban_for_false_data(peer, what);
             }
         }
         None => replica.rounds_untold(&page.id, peer),
     }
-    page.wake(now);
+    page.schedule_wakeup(now);
 }

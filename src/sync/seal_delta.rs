@@ -8,9 +8,9 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::{
     LocalPage, Replica,
-    delta_codec::{self, Common, Versions},
+    delta_codec::{self, Common, SharedEntryVersions},
     message::{MessageRefusal, Request, SealsRequest},
-    seals::operations_of,
+    seals::batch_operations,
 };
 use crate::{
     governance::{
@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// The request for the seals above the newest one of a page. It names the largest open batches.
-pub(crate) fn request(open: &Governance) -> SealsRequest {
+pub(crate) fn build_request(open: &Governance) -> SealsRequest {
     let page = open.page();
     let sizes = open.batches().filter_map(|batch| {
         let operations = batch.as_batch()?.operations.len();
@@ -48,13 +48,13 @@ pub(crate) fn request(open: &Governance) -> SealsRequest {
     }
 }
 
-/// Whether the page has left the base of a [`request`], so that the answer cannot be read.
+/// Whether the page has left the base of a [`build_request`], so that the answer cannot be read.
 pub(crate) fn is_outdated(next: &SealsRequest, page: Option<&Page>) -> bool {
-    !next.batches.is_empty() && page.is_none_or(|page| bit(next, &page.seal()) == 0)
+    !next.batches.is_empty() && page.is_none_or(|page| id_flag_bit(next, &page.seal()) == 0)
 }
 
 /// Reads the answer of a peer. `page` is the sealed page here.
-pub(crate) fn read(
+pub(crate) fn decode_response(
     answer: &[u8],
     peer: &PublicKey,
     next: &SealsRequest,
@@ -62,21 +62,21 @@ pub(crate) fn read(
     replica: &dyn Replica,
 ) -> Result<Vec<Rdata>, MessageRefusal> {
     Request::Seals(next.clone()).read_packed(answer, |bits| {
-        let base = page.as_ref().map_or(0, |page| bit(next, &page.seal()) & bits);
-        let (mut common, here) = common(next, replica, bits & !base);
+        let base = page.as_ref().map_or(0, |page| id_flag_bit(next, &page.seal()) & bits);
+        let (mut common, here) = build_compression_context(next, replica, bits & !base);
         if let Some(page) = page.filter(|_| base != 0) {
-            common = common.with_base(&page.seal(), Versions::Sealed(Box::new(page)), peer);
+            common = common.with_base(&page.seal(), SharedEntryVersions::Sealed(Box::new(page)), peer);
         }
         (here | base == bits).then_some(common)
     })
 }
 
 /// Writes the next seals, each after its statements that the requester is missing. None: they are not all stored.
-pub(crate) fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
-    let records = records(held, next, replica)?;
+pub(crate) fn encode_response(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
+    let records = load_next_seal_records(held, next, replica)?;
     let base_seal = records.first()?.seal.previous;
-    let base = bit(next, &base_seal);
-    let sender = Sender { held, next, replica, has_base: base != 0 };
+    let base = id_flag_bit(next, &base_seal);
+    let sender = StatementSelector { held, next, replica, has_base: base != 0 };
     let mut items = Vec::new();
     let mut sent = Vec::new();
     let mut free_bytes = ANSWER_BYTES_MAX - 64;
@@ -84,27 +84,27 @@ pub(crate) fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica
     let newest = || held.ladder.newest().map(|proof| (&proof.seal, &proof.certificate));
     for record in &records {
         // A peer that gets no seals fetches the state.
-        let Some(bytes) = encoded(record, &newest, next) else { break };
+        let Some(bytes) = encode_seal_record(record, &newest, next) else { break };
         let left = free_bytes.checked_sub(bytes.len() + 64);
         if left.is_none() && !items.is_empty() {
             break;
         }
         free_bytes = left.unwrap_or(0);
-        let statements = sender.lacking(&record.contents, &mut free_bytes).unwrap_or_default();
-        items.extend(sender.encode(&record.contents, &statements));
+        let statements = sender.statements_peer_lacks(&record.contents, &mut free_bytes).unwrap_or_default();
+        items.extend(sender.encode_statements(&record.contents, &statements));
         items.push(bytes);
         sent.extend(statements);
         applied.extend(&record.contents.operations);
     }
-    let (mut common, here) = common(next, replica, !base);
+    let (mut common, here) = build_compression_context(next, replica, !base);
     if sender.has_base {
-        common = common.with_base(&base_seal, replaced(&sent, &applied), &replica.me());
+        common = common.with_base(&base_seal, replaced_entry_versions(&sent, &applied), &replica.me());
     }
     Some([vec![here | base], delta_codec::pack(items.iter().map(Vec::as_slice), common)].concat())
 }
 
 /// The records of the seals right above the requested height, lowest first.
-fn records(
+fn load_next_seal_records(
     held: &LocalPage,
     next: &SealsRequest,
     replica: &dyn Replica,
@@ -126,7 +126,7 @@ fn records(
 }
 
 /// A seal's record as the requester can read it. `newest` returns the newest seal and its certificate with all seats.
-fn encoded<'a>(
+fn encode_seal_record<'a>(
     record: &SealRecord,
     newest: &dyn Fn() -> Option<(&'a Seal, &'a Certificate)>,
     next: &SealsRequest,
@@ -139,7 +139,7 @@ fn encoded<'a>(
 }
 
 /// Chooses the statements that go with the seals of one answer.
-struct Sender<'a> {
+struct StatementSelector<'a> {
     held: &'a LocalPage,
     next: &'a SealsRequest,
     replica: &'a dyn Replica,
@@ -147,17 +147,17 @@ struct Sender<'a> {
     has_base: bool,
 }
 
-impl Sender<'_> {
+impl StatementSelector<'_> {
     /// The statements of a seal that the requester is known to be missing, operations first. None unless all of them
     /// are stored, readable for it, and fit.
-    fn lacking(&self, contents: &Contents, free_bytes: &mut usize) -> Option<Vec<Statement>> {
+    fn statements_peer_lacks(&self, contents: &Contents, free_bytes: &mut usize) -> Option<Vec<Statement>> {
         let Contents { presences, operations, batches, ballots } = contents;
         let only = (!self.next.whole).then(|| self.unnamed_batches(batches));
         let ids = operations.iter().chain(presences).chain(batches).chain(ballots);
         let mut found = Vec::new();
         let mut left = *free_bytes;
         for id in ids.filter(|id| only.as_ref().is_none_or(|only| only.contains(*id))) {
-            let statement = self.stored(id).filter(|statement| self.has_base || !statement.is_covered())?;
+            let statement = self.find_stored_statement(id).filter(|statement| self.has_base || !statement.is_covered())?;
             left = left.checked_sub(statement.bytes().len() + 64)?;
             found.push(statement);
         }
@@ -169,8 +169,8 @@ impl Sender<'_> {
     fn unnamed_batches(&self, batches: &[Id]) -> BTreeSet<Id> {
         let mut ids = BTreeSet::new();
         if self.has_base && self.next.batches.len() < SEALS_BATCHES_MAX {
-            let unnamed = batches.iter().filter(|id| bit(self.next, id) == 0);
-            for batch in unnamed.filter_map(|id| self.stored(id)).filter(is_large_batch) {
+            let unnamed = batches.iter().filter(|id| id_flag_bit(self.next, id) == 0);
+            for batch in unnamed.filter_map(|id| self.find_stored_statement(id)).filter(is_large_batch) {
                 ids.insert(batch.id());
                 ids.extend(batch.as_batch().into_iter().flat_map(|batch| &batch.operations));
             }
@@ -179,7 +179,7 @@ impl Sender<'_> {
     }
 
     /// Statements of a seal, without the signatures that large batches among them stand for.
-    fn encode(&self, contents: &Contents, statements: &[Statement]) -> Vec<Vec<u8>> {
+    fn encode_statements(&self, contents: &Contents, statements: &[Statement]) -> Vec<Vec<u8>> {
         let batches = statements.iter().filter(|statement| self.has_base && is_large_batch(statement));
         let cover = BatchCoverage::new(contents, batches);
         // A sealed operation in the open set is evidence, which needs its signature (G11).
@@ -191,7 +191,7 @@ impl Sender<'_> {
         statements.iter().map(encode).collect()
     }
 
-    fn stored(&self, id: &Id) -> Option<Statement> {
+    fn find_stored_statement(&self, id: &Id) -> Option<Statement> {
         Statement::reopen(&self.replica.stored(&self.next.page, id)?).ok()
     }
 }
@@ -201,7 +201,7 @@ fn is_large_batch(statement: &Statement) -> bool {
 }
 
 /// The versions under the base of the entries that these statements change. `applied` are all operations since.
-fn replaced(statements: &[Statement], applied: &BTreeSet<&Id>) -> Versions {
+fn replaced_entry_versions(statements: &[Statement], applied: &BTreeSet<&Id>) -> SharedEntryVersions {
     let mut versions = HashMap::new();
     let sealed = statements.iter().filter(|statement| applied.contains(&statement.id()));
     for change in sealed.filter_map(Statement::as_operation).map(|operation| &operation.change) {
@@ -211,22 +211,22 @@ fn replaced(statements: &[Statement], applied: &BTreeSet<&Id>) -> Versions {
             versions.insert(owner, change.parent());
         }
     }
-    Versions::Replaced(versions)
+    SharedEntryVersions::Replaced(versions)
 }
 
 /// The bit of an id that the request names in the first octet of the answer; 0 for other ids.
-fn bit(next: &SealsRequest, id: &Id) -> u8 {
+fn id_flag_bit(next: &SealsRequest, id: &Id) -> u8 {
     next.batches.iter().take(SEALS_BATCHES_MAX).position(|named| named == id).map_or(0, |n| 1 << n)
 }
 
 /// The context that both sides know for compression: the named batches that are stored here and have their bit set.
 /// Also returns the bits of these batches.
-fn common(next: &SealsRequest, replica: &dyn Replica, bits: u8) -> (Common, u8) {
+fn build_compression_context(next: &SealsRequest, replica: &dyn Replica, bits: u8) -> (Common, u8) {
     let mut common = Common::page(&next.page);
     let mut here = 0;
-    for id in next.batches.iter().filter(|id| bit(next, id) & bits != 0) {
-        if let Some(operations) = replica.stored(&next.page, id).and_then(|bytes| operations_of(&bytes)) {
-            here |= bit(next, id);
+    for id in next.batches.iter().filter(|id| id_flag_bit(next, id) & bits != 0) {
+        if let Some(operations) = replica.stored(&next.page, id).and_then(|bytes| batch_operations(&bytes)) {
+            here |= id_flag_bit(next, id);
             common = common.with_batches([(id, &operations[..])]);
         }
     }
@@ -266,7 +266,7 @@ mod tests {
         let next = |batches| SealsRequest { page: id, height: 2, whole: false, batches };
         let check =
             |newest: Option<(&Seal, &Certificate)>, batches, expect: Option<&SealRecord>| {
-                let found = encoded(&short, &|| newest, &next(batches));
+                let found = encode_seal_record(&short, &|| newest, &next(batches));
                 assert_eq!(found, expect.map(SealRecord::encode));
             };
         check(Some((&seal, &whole)), vec![id], Some(&record(&whole)));

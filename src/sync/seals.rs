@@ -32,7 +32,7 @@ pub(crate) fn read_seals(page: &Id, above: u64, items: &[Rdata]) -> Result<VecDe
 }
 
 /// Checks the next seal's list of statements and its certificate.
-pub(crate) fn check(record: &SealRecord, page: &Governance) -> Result<(), String> {
+pub(crate) fn check_next_seal(record: &SealRecord, page: &Governance) -> Result<(), String> {
     if record.seal.contents != record.contents.root() {
         return Err(
             "the list of proposals and votes does not match the hash in the seal".to_owned()
@@ -42,21 +42,21 @@ pub(crate) fn check(record: &SealRecord, page: &Governance) -> Result<(), String
 }
 
 /// The ids of all statements that a seal lists.
-pub(crate) fn listed(contents: &Contents) -> impl Iterator<Item = &Id> {
+pub(crate) fn listed_statement_ids(contents: &Contents) -> impl Iterator<Item = &Id> {
     let operations = contents.presences.iter().chain(&contents.operations);
     operations.chain(&contents.batches).chain(&contents.ballots)
 }
 
 /// The kind of an encoded statement; none for a seal record.
-pub(crate) fn kind_of(bytes: &[u8]) -> Option<Kind> {
+pub(crate) fn statement_kind(bytes: &[u8]) -> Option<Kind> {
     // A statement is an array of four that begins with its kind. A seal record is not.
     let kind = bytes.strip_prefix(&[0x94])?.first()?;
     Kind::from_tag(*kind)
 }
 
 /// The operations in a batch; none for other statements.
-pub(crate) fn operations_of(bytes: &[u8]) -> Option<Vec<Id>> {
-    kind_of(bytes).filter(|kind| *kind == Kind::Batch)?;
+pub(crate) fn batch_operations(bytes: &[u8]) -> Option<Vec<Id>> {
+    statement_kind(bytes).filter(|kind| *kind == Kind::Batch)?;
     let batch = Statement::reopen(bytes).ok()?;
     batch.as_batch().map(|batch| batch.operations.clone())
 }

@@ -12,14 +12,14 @@ use std::{
 use super::{
     LocalPage, Replica,
     delta_codec::{self, Common},
-    ladder::whole_ladder,
-    link_hosts::LinkHosts,
+    ladder::full_ladder_response,
+    link_hosts::LinkedPageHosts,
     message::{
         OpenAnswer, Parts, Request, Standing, StatementsRequest, WindowRequest, write_items,
     },
     named_nodes::NamedNodes,
     seal_delta,
-    seals::{kind_of, operations_of},
+    seals::{statement_kind, batch_operations},
 };
 use crate::{
     beacon::Beacon,
@@ -42,28 +42,28 @@ use crate::{
 pub struct Handed {
     beacons: Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>,
     named: NamedNodes,
-    link_hosts: Arc<Mutex<LinkHosts>>,
+    link_hosts: Arc<Mutex<LinkedPageHosts>>,
     withheld: Arc<Mutex<BTreeSet<Id>>>,
 }
 
 impl Handed {
     /// The nodes that a page or the user names (N7).
-    pub(crate) fn named(&self) -> &NamedNodes {
+    pub(crate) fn named_nodes(&self) -> &NamedNodes {
         &self.named
     }
 
     /// The hosts of the pages that hosted pages link to (D11). Lock nothing else while this is locked.
-    pub(crate) fn link_hosts(&self) -> MutexGuard<'_, LinkHosts> {
+    pub(crate) fn link_hosts(&self) -> MutexGuard<'_, LinkedPageHosts> {
         lock(&self.link_hosts)
     }
 
     /// The pages that are not offered to peers yet, because they lack their open statements (N2).
-    pub(super) fn withheld(&self) -> MutexGuard<'_, BTreeSet<Id>> {
+    pub(super) fn withheld_pages(&self) -> MutexGuard<'_, BTreeSet<Id>> {
         lock(&self.withheld)
     }
 
     /// Replaces the beacons for a page. At most [`PEERS_ANSWER_MAX`] are kept.
-    pub(crate) fn set(&self, page: Id, mut beacons: Vec<Beacon>) {
+    pub(crate) fn set_page_beacons(&self, page: Id, mut beacons: Vec<Beacon>) {
         beacons.truncate(PEERS_ANSWER_MAX);
         let mut rows = self.beacons.write().unwrap_or_else(PoisonError::into_inner);
         match beacons.is_empty() {
@@ -72,7 +72,7 @@ impl Handed {
         }
     }
 
-    fn of(&self, page: &Id) -> Vec<Beacon> {
+    fn page_beacons(&self, page: &Id) -> Vec<Beacon> {
         let rows = self.beacons.read().unwrap_or_else(PoisonError::into_inner);
         rows.get(page).cloned().unwrap_or_default()
     }
@@ -90,20 +90,20 @@ pub fn answer(
     let request = Request::decode(request).ok()?;
     let held = request.page().and_then(|page| replica.held(&page));
     Some(match &request {
-        Request::Standings(pages) => standings(pages, replica, handed),
+        Request::Standings(pages) => standings_response(pages, replica, handed),
         Request::Genesis(page) => {
             replica.note_fetched_by(page, peer);
-            items(held.map(|held| held.governance.page().genesis().encode()), GENESIS_BYTES_MAX)
+            single_item_response(held.map(|held| held.governance.page().genesis().encode()), GENESIS_BYTES_MAX)
         }
-        Request::Chain(above) => whole_ladder(&above.page, above.height, &[], replica),
-        Request::Subtrees(parts) => subtrees(held, parts),
-        Request::Window(at) => items(held.and_then(|_| window(at, replica)), 0),
+        Request::Chain(above) => full_ladder_response(&above.page, above.height, &[], replica),
+        Request::Subtrees(parts) => subtrees_response(held, parts),
+        Request::Window(at) => single_item_response(held.and_then(|_| window_response(at, replica)), 0),
         Request::Seals(next) => {
-            held.and_then(|held| seal_delta::write(&held, next, replica)).unwrap_or_default()
+            held.and_then(|held| seal_delta::encode_response(&held, next, replica)).unwrap_or_default()
         }
-        Request::Statements(named) => statements(held.is_some(), named, replica),
-        Request::Open(parts) => open(held, parts),
-        Request::Peers(page) => peers(page, held.is_some(), peer, handed),
+        Request::Statements(named) => statements_response(held.is_some(), named, replica),
+        Request::Open(parts) => open_set_response(held, parts),
+        Request::Peers(page) => peers_response(page, held.is_some(), peer, handed),
         Request::Forks(_) => {
             let forks = held.map(|held| held.forks).unwrap_or_default();
             write_items(forks.open().map(SealRecord::encode), SEAL_BYTES_MAX)
@@ -120,9 +120,9 @@ pub fn answer(
 }
 
 /// The beacons of other nodes with a page: its hosts if a hosted page links to it (D11), and its peers here (D5).
-fn peers(page: &Id, is_held: bool, requester: &PublicKey, handed: &Handed) -> Vec<u8> {
-    let hosts = handed.link_hosts().beacons(page);
-    let followers = if is_held { handed.of(page) } else { Vec::new() };
+fn peers_response(page: &Id, is_held: bool, requester: &PublicKey, handed: &Handed) -> Vec<u8> {
+    let hosts = handed.link_hosts().host_beacons(page);
+    let followers = if is_held { handed.page_beacons(page) } else { Vec::new() };
     let followers = followers.iter().map(|beacon| (beacon.key().raw(), beacon.bytes().to_vec()));
 
     // Followers are handed out in turn, and keep most of the places.
@@ -134,26 +134,26 @@ fn peers(page: &Id, is_held: bool, requester: &PublicKey, handed: &Handed) -> Ve
 }
 
 /// An answer with at most one item.
-fn items(item: Option<Vec<u8>>, bytes_max: usize) -> Vec<u8> {
+fn single_item_response(item: Option<Vec<u8>>, bytes_max: usize) -> Vec<u8> {
     write_items(item, bytes_max)
 }
 
-fn standings(pages: &[Id], replica: &dyn Replica, handed: &Handed) -> Vec<u8> {
-    let offered = pages.iter().filter(|page| !handed.withheld().contains(page));
+fn standings_response(pages: &[Id], replica: &dyn Replica, handed: &Handed) -> Vec<u8> {
+    let offered = pages.iter().filter(|page| !handed.withheld_pages().contains(page));
     let held = offered.filter_map(|page| replica.held(page));
     codec::encode(&held.map(|held| Standing::of(&held)).collect::<Vec<_>>())
 }
 
-fn subtrees(held: Option<LocalPage>, parts: &Parts) -> Vec<u8> {
+fn subtrees_response(held: Option<LocalPage>, parts: &Parts) -> Vec<u8> {
     let Some(held) = held else { return write_items([], 0) };
     let page = held.governance.page();
     let write = |path: &Path, bytes_max| trie_codec::write_state_piece(page, path, bytes_max);
-    let shown = shown(page.state(), parts, PIECE_BYTES_MAX, write);
+    let shown = encode_requested_parts(page.state(), parts, PIECE_BYTES_MAX, write);
     write_items(shown, ANSWER_BYTES_MAX - 64)
 }
 
 /// For each requested part its encoding, or nothing if the trie has another hash there.
-fn shown(
+fn encode_requested_parts(
     trie: &Trie,
     asked: &Parts,
     bytes_max: u32,
@@ -168,18 +168,18 @@ fn shown(
 }
 
 /// Parts of the current open set. If it has changed, parts with the requested hash are still found.
-fn open(held: Option<LocalPage>, parts: &Parts) -> Vec<u8> {
+fn open_set_response(held: Option<LocalPage>, parts: &Parts) -> Vec<u8> {
     let Some(held) = held else {
         return codec::encode(&OpenAnswer { root: Id::ZERO, parts: Vec::new() });
     };
     let write = |path: &Path, bytes_max| trie_codec::write_piece(&held.open, path, bytes_max);
-    let shown = shown(&held.open, parts, OPEN_PIECE_BYTES as u32, write);
+    let shown = encode_requested_parts(&held.open, parts, OPEN_PIECE_BYTES as u32, write);
     let parts = shown.map(|part| Rdata(part.into())).collect();
     codec::encode(&OpenAnswer { root: held.open.root(), parts })
 }
 
 /// The window of seals below this one, if it is the newest.
-fn window(at: &WindowRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
+fn window_response(at: &WindowRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
     if replica.held(&at.page)?.governance.page().seal() != at.seal {
         return None;
     }
@@ -190,7 +190,7 @@ fn window(at: &WindowRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
 
 /// The statements with these ids, and the operations of each batch among them. Operations come first, because the
 /// other statements depend on them.
-fn statements(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -> Vec<u8> {
+fn statements_response(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -> Vec<u8> {
     let mut free_bytes = ANSWER_BYTES_MAX - 64;
     let mut fits = |bytes: &Vec<u8>| {
         let left = free_bytes.checked_sub(bytes.len() + 64);
@@ -202,7 +202,7 @@ fn statements(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -
     let mut operations = Vec::new();
     let mut others = Vec::new();
     for bytes in asked {
-        let listed = operations_of(&bytes).unwrap_or_default();
+        let listed = batch_operations(&bytes).unwrap_or_default();
         // A peer that names some of them has a list of ids, and gets the others by other requests.
         if !listed.iter().any(|id| named.ids.binary_search(id).is_ok()) {
             // All or none of them. The peer finds the rest by set reconciliation.
@@ -210,7 +210,7 @@ fn statements(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -
                 listed.iter().map(|id| stored(id).filter(&mut fits)).collect();
             operations.extend(listed.unwrap_or_default());
         }
-        match kind_of(&bytes) == Some(Kind::Operation) {
+        match statement_kind(&bytes) == Some(Kind::Operation) {
             true => operations.push(bytes),
             false => others.push(bytes),
         }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     LocalPage, Replica,
-    ladder::{expanded_bytes, ladder_through},
+    ladder::{expanded_bytes, build_ladder_via_heights},
     message::Standing,
     trie_codec,
 };
@@ -48,18 +48,18 @@ pub(crate) struct SmallPage {
     pub statements: Vec<Rdata>,
 }
 
-pub(crate) fn request(page: Id) -> Vec<u8> {
+pub(crate) fn encode_request(page: Id) -> Vec<u8> {
     codec::encode(&RawRequest::SmallPage(page))
 }
 
 /// `None` if the request is malformed. An empty response tells the peer to request the genesis.
 pub(crate) fn respond(peer: &PublicKey, request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
     let RawRequest::SmallPage(id) = codec::decode(request, REQUEST_BYTES_MAX).ok()?;
-    Some(write(peer, id, &[], replica))
+    Some(encode_response(peer, id, &[], replica))
 }
 
 /// The response with a ladder through the known seals at these heights (T9).
-pub(super) fn write(peer: &PublicKey, id: Id, heights: &[u64], replica: &dyn Replica) -> Vec<u8> {
+pub(super) fn encode_response(peer: &PublicKey, id: Id, heights: &[u64], replica: &dyn Replica) -> Vec<u8> {
     replica.note_fetched_by(&id, peer);
     let Some(held) = replica.held(&id) else { return Vec::new() };
 
@@ -72,7 +72,7 @@ pub(super) fn write(peer: &PublicKey, id: Id, heights: &[u64], replica: &dyn Rep
     let beginning = codec::encode(&small);
 
     if page.entry_count() + page.roster().len() > LEAVES_MAX
-        || small.fill(&held, heights, replica).is_none()
+        || small.fill_from_local_page(&held, heights, replica).is_none()
     {
         return beginning;
     }
@@ -82,7 +82,7 @@ pub(super) fn write(peer: &PublicKey, id: Id, heights: &[u64], replica: &dyn Rep
 
 impl SmallPage {
     /// `None` if the page has been sealed again meanwhile, or if its proofs are far too large.
-    fn fill(&mut self, held: &LocalPage, heights: &[u64], replica: &dyn Replica) -> Option<()> {
+    fn fill_from_local_page(&mut self, held: &LocalPage, heights: &[u64], replica: &dyn Replica) -> Option<()> {
         let page = held.governance.page();
         let state =
             trie_codec::write_state_piece(page, &Path::default(), STATE_BYTES_MAX as usize)?;
@@ -93,7 +93,7 @@ impl SmallPage {
             window.seals.first().filter(|(seal, _)| seal.id() == page.seal())?;
             self.window.push(Rdata(window.encode().into()));
 
-            let ladder = ladder_through(held, 0, heights, replica);
+            let ladder = build_ladder_via_heights(held, 0, heights, replica);
             if expanded_bytes(&ladder) > 2 * RESPONSE_BYTES_MAX {
                 return None;
             }

@@ -9,19 +9,19 @@ mod small_page;
 
 use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
 
-use self::hedged::Hedged;
+use self::hedged::HedgedRequest;
 use super::{
     FetchedParts, LocalPage, Refused, Replica, Stashed,
     context::PageContext,
     error::SyncError,
-    fork_search::{ask_evidence, avoid},
-    future_seals::postpone,
-    in_flight::InFlight,
-    light::Offer,
+    fork_search::{request_evidence, back_off_forked_peer},
+    future_seals::postpone_peer_seal,
+    in_flight::InFlightRequests,
+    light::SnapshotOffer,
     message::{CertificatesRequest, Part, Parts, Request, WindowRequest},
     page_lookup::{PageLookup, read_genesis},
-    peer_manager::{Charge, PeerManager},
-    peer_state::{PeerState, is_due},
+    peer_manager::{Penalty, PeerManager},
+    peer_state::{PeerState, is_seal_due},
 };
 use crate::{
     governance::{
@@ -47,25 +47,25 @@ use crate::{
 /// The state transfer of one page.
 #[derive(Default)]
 pub(crate) struct SnapshotSync {
-    download: Option<Download>,
+    download: Option<SnapshotDownload>,
 }
 
 /// A download that is under way.
 #[derive(Default)]
-struct Download {
+struct SnapshotDownload {
     /// The height that is held; 0 also for a page that is new here.
     from: u64,
     genesis: Option<Genesis>,
-    genesis_asked: Hedged,
-    target: Option<Target>,
-    target_asked: Hedged,
+    genesis_asked: HedgedRequest,
+    target: Option<SnapshotTarget>,
+    target_asked: HedgedRequest,
     fetch: Option<Fetch>,
     /// Leaves from an earlier download.
     stashed: Trie,
     state: Option<Trie>,
     window: Option<(Window, PublicKey)>,
-    window_asked: Hedged,
-    in_flight: InFlight,
+    window_asked: HedgedRequest,
+    in_flight: InFlightRequests,
     /// Peers that are missing parts of the state.
     peers_without: BTreeSet<PublicKey>,
     /// Peers whose history is known to continue the one that is held.
@@ -73,7 +73,7 @@ struct Download {
 }
 
 /// The seal whose state is fetched.
-struct Target {
+struct SnapshotTarget {
     known: Known,
     proofs: Vec<ChainProof>,
     /// The seats in the proofs, if they are many. The state has most of them too.
@@ -87,7 +87,7 @@ impl SnapshotSync {
     pub(crate) fn begin(&mut self, from: u64, stashed: Stashed) {
         let genesis = stashed.genesis.and_then(|bytes| Genesis::decode(&bytes).ok());
         let stashed = stashed.leaves;
-        self.download = Some(Download { from, genesis, stashed, ..Download::default() });
+        self.download = Some(SnapshotDownload { from, genesis, stashed, ..SnapshotDownload::default() });
     }
 
     pub(crate) fn is_active(&self) -> bool {
@@ -109,14 +109,14 @@ impl SnapshotSync {
     }
 
     /// The seal whose state is fetched, once it is known.
-    pub(crate) fn offer(&self) -> Option<Offer<'_>> {
+    pub(crate) fn target_offer(&self) -> Option<SnapshotOffer<'_>> {
         let download = self.download.as_ref()?;
         let genesis = download.genesis.as_ref()?;
         let target = download.target.as_ref()?;
 
         let in_proofs = target.seats.as_ref().map_or(0, Excerpt::value_bytes) as u64;
         let fetched_bytes = in_proofs + download.fetch.as_ref().map_or(0, Fetch::done_bytes);
-        Some(Offer { genesis, proofs: &target.proofs, giver: target.source, fetched_bytes })
+        Some(SnapshotOffer { genesis, proofs: &target.proofs, giver: target.source, fetched_bytes })
     }
 
     /// The received bytes, and their approximate share of the state in thousandths.
@@ -138,7 +138,7 @@ impl SnapshotSync {
         let download = self.download.as_mut()?;
         if height.is_some_and(|height| height != download.from) {
             self.download = None;
-            page.wake(manager.now.tick());
+            page.schedule_wakeup(manager.now.tick());
             return None;
         }
 
@@ -147,11 +147,11 @@ impl SnapshotSync {
             download.genesis = Some(held.governance.page().genesis().clone());
         }
         if download.genesis.is_none() {
-            download.ask_genesis(page, manager);
+            download.request_genesis(page, manager);
             return None;
         }
         if download.target.is_none() {
-            self.ask_target(held.is_some(), page, manager, replica);
+            self.request_target_proofs(held.is_some(), page, manager, replica);
             return None;
         }
         if !self.continues_history(held, page, manager) {
@@ -160,10 +160,10 @@ impl SnapshotSync {
 
         let download = self.download.as_mut()?;
         download.begin_fetch(held);
-        download.ask_parts(page, manager);
+        download.request_parts(page, manager);
         // If a query is waiting, the window is requested early, which saves a round trip.
         let is_awaited = page.lookup.as_ref().is_some_and(PageLookup::is_on_demand);
-        download.ask_window(is_awaited, page, manager);
+        download.request_window(is_awaited, page, manager);
 
         self.install(page, manager, replica)
     }
@@ -183,31 +183,31 @@ impl SnapshotSync {
         };
         download.genesis_asked.on_response();
 
-        let Some(items) = items else { return page.timed_out(peer, manager) };
+        let Some(items) = items else { return page.on_peer_timeout(peer, manager) };
         let Some(Rdata(bytes)) = items.into_iter().next() else {
-            manager.charge(peer, Charge::Withheld);
-            return page.back_off(peer, manager);
+            manager.penalize(peer, Penalty::Withheld);
+            return page.back_off_peer(peer, manager);
         };
 
         let genesis = match read_genesis(&page.id, &bytes) {
             Ok(genesis) => genesis,
-            Err(what) => return manager.lied(peer, what),
+            Err(what) => return manager.ban_for_false_data(peer, what),
         };
-        if let Some(why) = page.lookup.as_ref().and_then(|lookup| lookup.refuses(&genesis)) {
+        if let Some(why) = page.lookup.as_ref().and_then(|lookup| lookup.genesis_refusal_reason(&genesis)) {
             self.download = None;
-            return page.give_up(why, manager);
+            return page.abandon_lookup(why, manager);
         }
 
         if let Err(why) = replica.stash(&page.id, Some(&bytes), &[]) {
             self.download = None;
-            return page.not_stored(why, manager, replica);
+            return page.on_store_failure(why, manager, replica);
         }
         download.genesis = Some(genesis);
-        page.reward(peer, manager);
+        page.reward_peer(peer, manager);
     }
 
     /// Requests the certificates that lead to the newest seal, from one of the peers that are furthest ahead.
-    fn ask_target(
+    fn request_target_proofs(
         &mut self,
         is_held: bool,
         page: &mut PageContext,
@@ -225,10 +225,10 @@ impl SnapshotSync {
         let unix = manager.now.unix;
         let is_candidate = |state: &PeerState| {
             (state.standing.height > from || !is_held)
-                && !state.is_early(unix)
+                && !state.has_future_seal(unix)
                 && state.avoided_until <= now
         };
-        let peers = page.available(now, is_candidate);
+        let peers = page.available_peers(now, is_candidate);
 
         let height =
             |peer: &PublicKey| page.peers.get(peer).map_or(0, |state| state.standing.height);
@@ -237,8 +237,8 @@ impl SnapshotSync {
         let highest = peers
             .iter()
             .filter(|peer| height(peer).saturating_add(SEALS_REPLAYED_MAX as u64) >= top);
-        let highest = hedged.without_late(highest.copied().collect(), manager);
-        let Some(peer) = manager.best(highest) else {
+        let highest = hedged.exclude_late_peers(highest.copied().collect(), manager);
+        let Some(peer) = manager.choose_best_peer(highest) else {
             let is_ahead = |state: &PeerState| state.standing.height > from;
             if is_held && peers.is_empty() && !page.peers.values().any(is_ahead) {
                 self.download = None;
@@ -247,12 +247,12 @@ impl SnapshotSync {
         };
 
         if height(&peer) == 0 {
-            return download.target_genesis(&peer, page, manager, replica);
+            return download.set_genesis_as_target(&peer, page, manager, replica);
         }
 
         let above = CertificatesRequest { page: page.id, height: from };
         let late_at = manager.late_at(&peer);
-        if page.ask(&peer, Request::Chain(above), manager) {
+        if page.send_request(&peer, Request::Chain(above), manager) {
             download.target_asked.on_sent(late_at, page);
         }
     }
@@ -274,7 +274,7 @@ impl SnapshotSync {
             // The other peer of this hedged request was faster.
             return;
         }
-        let Some(proofs) = proofs else { return page.timed_out(peer, manager) };
+        let Some(proofs) = proofs else { return page.on_peer_timeout(peer, manager) };
 
         let height = held.as_ref().map_or(0, |held| held.governance.page().height());
         let is_current = download.from == height && above.height == height;
@@ -284,8 +284,8 @@ impl SnapshotSync {
         };
 
         if proofs.is_empty() {
-            manager.charge(peer, Charge::Withheld);
-            return page.back_off(peer, manager);
+            manager.penalize(peer, Penalty::Withheld);
+            return page.back_off_peer(peer, manager);
         }
 
         // The installation repeats this check. A fault that it found first would be blamed on the window's source.
@@ -298,42 +298,42 @@ impl SnapshotSync {
                 if held.is_none()
                     && page.known_seal.is_some_and(|known| !known.proves(&proofs)) =>
             {
-                page.on_unproved(peer, manager, replica);
+                page.on_known_seal_unproved(peer, manager, replica);
             }
             // The seal is held back until it is due (T7). Peers at lower seals may be useful until then.
             Ok(known)
-                if known.head.height > height && !is_due(known.head.time, manager.now.unix) =>
+                if known.head.height > height && !is_seal_due(known.head.time, manager.now.unix) =>
             {
                 if held.is_some() {
                     self.download = None;
                 }
-                postpone(peer, known.head.height, known.head.time, page, manager);
+                postpone_peer_seal(peer, known.head.height, known.head.time, page, manager);
             }
             Ok(known) if known.head.height > height => {
                 // A copy that is held has most of the seats already.
                 let newest = proofs.last().filter(|_| held.is_none());
                 let seats = newest.and_then(|proof| reusable_seats(proof).pop());
-                download.set_target(Target { known, proofs, seats, source: *peer });
-                page.reward(peer, manager);
+                download.set_target(SnapshotTarget { known, proofs, seats, source: *peer });
+                page.reward_peer(peer, manager);
             }
             Ok(_) => {
-                manager.charge(peer, Charge::Withheld);
-                page.back_off(peer, manager);
+                manager.penalize(peer, Penalty::Withheld);
+                page.back_off_peer(peer, manager);
             }
             // A peer on another history has no certificates that lead on from the seal that is held.
             Err(why) if held.is_some() => {
                 if !matches!(why, ChainRefusal::TooFewKnown { .. }) {
-                    manager.charge(peer, Charge::Withheld);
+                    manager.penalize(peer, Penalty::Withheld);
                 }
                 if let Some(state) = page.peers.get(peer) {
-                    ask_evidence(peer, height, state.standing.seal, page, manager);
+                    request_evidence(peer, height, state.standing.seal, page, manager);
                 }
-                page.back_off(peer, manager);
+                page.back_off_peer(peer, manager);
                 // Other peers may have the next seals, which then are replayed.
                 self.download = None;
-                page.wake(manager.now.tick());
+                page.schedule_wakeup(manager.now.tick());
             }
-            Err(why) => manager.lied(peer, format!("invalid certificates: {why}")),
+            Err(why) => manager.ban_for_false_data(peer, format!("invalid certificates: {why}")),
         }
     }
 
@@ -358,12 +358,12 @@ impl SnapshotSync {
         }
 
         let Some((window, window_source)) = &download.window else {
-            download.ask_window(true, page, manager);
+            download.request_window(true, page, manager);
             return false;
         };
         if let Err(why) = window.check(&target.known) {
             let what = format!("the snapshot's list of recent seals is invalid: {why}");
-            manager.lied(window_source, what);
+            manager.ban_for_false_data(window_source, what);
             download.window = None;
             return false;
         }
@@ -381,7 +381,7 @@ impl SnapshotSync {
         });
         if let Some(why) = why {
             self.download = None;
-            avoid(&source, &why, page, manager);
+            back_off_forked_peer(&source, &why, page, manager);
             return false;
         }
 
@@ -401,7 +401,7 @@ impl SnapshotSync {
     ) {
         let Some(download) = &mut self.download else { return };
         let is_answer = items.is_some();
-        download.in_flight.completed(peer, asked, is_answer, manager.now.tick());
+        download.in_flight.on_request_ended(peer, asked, is_answer, manager.now.tick());
         let Some(fetch) = &mut download.fetch else { return };
 
         // Rows that are missing at the end of an answer count as empty.
@@ -417,7 +417,7 @@ impl SnapshotSync {
                 continue;
             }
             if bytes.is_empty() {
-                if !download.in_flight.asks(&part.path) {
+                if !download.in_flight.is_part_requested(&part.path) {
                     fetch.failed(&part.path);
                 }
                 continue;
@@ -440,7 +440,7 @@ impl SnapshotSync {
         }
 
         let fetched_bytes = fetch.done_bytes();
-        if received == 0 && !page.is_waiting(peer) {
+        if received == 0 && !page.is_peer_awaiting_response(peer) {
             download.peers_without.insert(*peer);
         }
         let stored = if fetched.leaves.is_empty() {
@@ -449,20 +449,20 @@ impl SnapshotSync {
             replica.stash_fetched(&page.id, fetched)
         };
         match fault {
-            Some(what) => manager.lied(peer, what),
-            None if received > 0 => page.reward(peer, manager),
+            Some(what) => manager.ban_for_false_data(peer, what),
+            None if received > 0 => page.reward_peer(peer, manager),
             None if is_answer => download.on_no_parts(peer, page, manager),
-            None => page.timed_out(peer, manager),
+            None => page.on_peer_timeout(peer, manager),
         }
 
         if let Err(why) = stored {
             self.download = None;
-            return page.not_stored(why, manager, replica);
+            return page.on_store_failure(why, manager, replica);
         }
         if let Some(max) = page.bytes_max().filter(|max| fetched_bytes > *max) {
             self.download = None;
             manager.too_large = Some((page.id, max));
-            page.fail(page.too_large_message(max), manager);
+            page.abort_download(page.too_large_message(max), manager);
         }
     }
 
@@ -484,20 +484,20 @@ impl SnapshotSync {
         if target.known.head.seal != asked.seal {
             return;
         }
-        let Some(items) = items else { return page.timed_out(peer, manager) };
+        let Some(items) = items else { return page.on_peer_timeout(peer, manager) };
         let Some(item) = items.first() else {
             // The peer has moved to a higher seal, for which it can be asked again.
             if target.source == *peer {
                 download.target = None;
             }
-            return page.back_off(peer, manager);
+            return page.back_off_peer(peer, manager);
         };
 
         match Window::decode(&item.0) {
             Ok(window) => download.window = Some((window, *peer)),
             Err(why) => {
                 let what = format!("the snapshot's list of recent seals is invalid: {why}");
-                manager.lied(peer, what);
+                manager.ban_for_false_data(peer, what);
             }
         }
     }
@@ -515,14 +515,14 @@ impl SnapshotSync {
             let fetch = download.fetch.take_if(|fetch| fetch.is_complete())?;
             let Ok(state) = fetch.finish() else {
                 self.download = None;
-                page.fail(SyncError::MalformedSnapshot.to_string(), manager);
+                page.abort_download(SyncError::MalformedSnapshot.to_string(), manager);
                 return None;
             };
             download.state = Some(state);
         }
 
         if target.known.head.height > 0 && download.window.is_none() {
-            download.ask_window(false, page, manager);
+            download.request_window(false, page, manager);
             return None;
         }
 
@@ -536,47 +536,47 @@ impl SnapshotSync {
         match replica.adopt(snapshot) {
             Ok(()) => {
                 self.download = None;
-                page.reward(&source, manager);
+                page.reward_peer(&source, manager);
                 return Some(source);
             }
-            Err(Refused::Fault(what)) => manager.lied(&source, what),
+            Err(Refused::Fault(what)) => manager.ban_for_false_data(&source, what),
             Err(Refused::NotNow(_)) => {
                 self.download = None;
-                page.back_off(&source, manager);
+                page.back_off_peer(&source, manager);
             }
             Err(Refused::Here(why)) => {
                 self.download = None;
-                page.not_stored(why, manager, replica);
+                page.on_store_failure(why, manager, replica);
             }
         }
         None
     }
 }
 
-impl Download {
-    fn ask_genesis(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+impl SnapshotDownload {
+    fn request_genesis(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         if !self.genesis_asked.may_send(page, manager) {
             return;
         }
 
         let now = manager.now.tick();
-        let peers = page.available(now, |_| true);
+        let peers = page.available_peers(now, |_| true);
         let has_peer = !peers.is_empty();
-        let Some(peer) = manager.best(self.genesis_asked.without_late(peers, manager)) else {
+        let Some(peer) = manager.choose_best_peer(self.genesis_asked.exclude_late_peers(peers, manager)) else {
             // Other pages may have taken all requests to the peer, and their responses wake only these pages.
             if has_peer {
-                page.wake(now + BUSY_PEER_RETRY);
+                page.schedule_wakeup(now + BUSY_PEER_RETRY);
             }
             return;
         };
         let late_at = manager.late_at(&peer);
-        if page.ask(&peer, Request::Genesis(page.id), manager) {
+        if page.send_request(&peer, Request::Genesis(page.id), manager) {
             self.genesis_asked.on_sent(late_at, page);
         }
     }
 
     /// Targets the state of a page that was never sealed, which its genesis describes.
-    fn target_genesis(
+    fn set_genesis_as_target(
         &mut self,
         source: &PublicKey,
         page: &mut PageContext,
@@ -584,17 +584,17 @@ impl Download {
         replica: &dyn Replica,
     ) {
         if page.known_seal.is_some() {
-            return page.on_unproved(source, manager, replica);
+            return page.on_known_seal_unproved(source, manager, replica);
         }
 
         let Some(genesis) = &self.genesis else { return };
         let known = Known::genesis(genesis);
-        self.set_target(Target { known, proofs: Vec::new(), seats: None, source: *source });
-        page.wake(manager.now.tick());
+        self.set_target(SnapshotTarget { known, proofs: Vec::new(), seats: None, source: *source });
+        page.schedule_wakeup(manager.now.tick());
     }
 
     /// Targets another seal. The parts that were received for the previous target are kept.
-    fn set_target(&mut self, target: Target) {
+    fn set_target(&mut self, target: SnapshotTarget) {
         self.peers_without.clear();
         self.window = None;
         if let Some(state) = self.state.take() {
@@ -609,7 +609,7 @@ impl Download {
         if self.fetch.is_none() && self.state.is_none() {
             let local = match held {
                 Some(held) => held.governance.page().state().clone(),
-                None => target.seats.as_ref().map(trie_of).unwrap_or_default(),
+                None => target.seats.as_ref().map(excerpt_to_trie).unwrap_or_default(),
             };
             let stashed = std::mem::take(&mut self.stashed);
             self.fetch = Some(Fetch::resumed(target.known.state_root, local, stashed));
@@ -617,7 +617,7 @@ impl Download {
     }
 
     /// Requests different parts from several peers in parallel.
-    fn ask_parts(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+    fn request_parts(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         let mut share = usize::MAX;
         loop {
             let Some(fetch) = &mut self.fetch else { return };
@@ -627,20 +627,20 @@ impl Download {
             if fetch.waiting() == 0 || self.in_flight.is_full(fetch) {
                 return self.hedge_parts(page, manager);
             }
-            if let Some(at) = page.blocked_until(manager.now.tick()) {
-                return page.wake(at);
+            if let Some(at) = page.rate_limited_until(manager.now.tick()) {
+                return page.schedule_wakeup(at);
             }
 
             let from = self.from;
             let mut peers =
-                page.available(manager.now.tick(), |state| state.standing.height >= from);
+                page.available_peers(manager.now.tick(), |state| state.standing.height >= from);
             peers.retain(|peer| !self.peers_without.contains(peer));
-            let Some(peer) = manager.best(peers.iter().copied()) else {
+            let Some(peer) = manager.choose_best_peer(peers.iter().copied()) else {
                 // No peer has this state any more: another seal is the newest.
                 if peers.is_empty() && self.in_flight.count() == 0 {
                     self.target = None;
                     self.peers_without.clear();
-                    page.wake(manager.now.tick() + Duration::from_secs(1));
+                    page.schedule_wakeup(manager.now.tick() + Duration::from_secs(1));
                 }
                 return self.hedge_parts(page, manager);
             };
@@ -662,13 +662,13 @@ impl Download {
                 .collect();
             let late_at = manager.late_at(&peer);
             let parts = Parts { page: page.id, parts };
-            if !page.ask(&peer, Request::Subtrees(parts.clone()), manager) {
+            if !page.send_request(&peer, Request::Subtrees(parts.clone()), manager) {
                 for path in &paths {
                     fetch.failed(path);
                 }
-                return page.wake(manager.now.tick() + Duration::from_secs(1));
+                return page.schedule_wakeup(manager.now.tick() + Duration::from_secs(1));
             }
-            self.in_flight.sent(&peer, parts, late_at, manager.now.tick());
+            self.in_flight.record_request(&peer, parts, late_at, manager.now.tick());
         }
     }
 
@@ -676,29 +676,29 @@ impl Download {
     fn hedge_parts(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         let now = manager.now.tick();
         loop {
-            let blocked_until = page.blocked_until(now);
+            let blocked_until = page.rate_limited_until(now);
             let Some(fetch) = &self.fetch else { return };
-            if let Some(at) = self.in_flight.next_late(now) {
-                page.wake(at);
+            if let Some(at) = self.in_flight.next_late_at(now) {
+                page.schedule_wakeup(at);
             }
-            let Some((late_peer, parts)) = self.in_flight.late(now, fetch) else { return };
+            let Some((late_peer, parts)) = self.in_flight.find_late_request(now, fetch) else { return };
             if let Some(at) = blocked_until {
-                return page.wake(at);
+                return page.schedule_wakeup(at);
             }
 
             let from = self.from;
-            let late = manager.late();
-            let mut peers = page.available(now, |state| state.standing.height >= from);
+            let late = manager.late_peers();
+            let mut peers = page.available_peers(now, |state| state.standing.height >= from);
             peers.retain(|peer| {
                 *peer != late_peer && !self.peers_without.contains(peer) && !late.contains_key(peer)
             });
-            let Some(peer) = manager.best(peers) else { return };
+            let Some(peer) = manager.choose_best_peer(peers) else { return };
             let parts = Parts { page: page.id, parts };
             let late_at = manager.late_at(&peer);
-            if !page.ask(&peer, Request::Subtrees(parts.clone()), manager) {
-                return page.wake(now + Duration::from_secs(1));
+            if !page.send_request(&peer, Request::Subtrees(parts.clone()), manager) {
+                return page.schedule_wakeup(now + Duration::from_secs(1));
             }
-            self.in_flight.hedge(&late_peer, &peer, parts, late_at, now);
+            self.in_flight.record_hedge_request(&late_peer, &peer, parts, late_at, now);
         }
     }
 
@@ -707,13 +707,13 @@ impl Download {
     fn on_no_parts(&self, peer: &PublicKey, page: &mut PageContext, manager: &mut PeerManager) {
         let seal = self.target.as_ref().map(|target| target.known.head.seal);
         if page.peers.get(peer).is_some_and(|state| Some(state.standing.seal) == seal) {
-            page.ask(peer, Request::Standings(vec![page.id]), manager);
-            page.back_off(peer, manager);
+            page.send_request(peer, Request::Standings(vec![page.id]), manager);
+            page.back_off_peer(peer, manager);
         }
     }
 
     /// Requests the window of seals that operations may name (N5): after the state, or first if `is_first`.
-    fn ask_window(&mut self, is_first: bool, page: &mut PageContext, manager: &mut PeerManager) {
+    fn request_window(&mut self, is_first: bool, page: &mut PageContext, manager: &mut PeerManager) {
         let Some(target) = &self.target else { return };
         let head = target.known.head;
         let source = target.source;
@@ -728,22 +728,22 @@ impl Download {
 
         // The first request goes to the target's source, if possible.
         let mut peers =
-            page.available(manager.now.tick(), |state| state.standing.height >= head.height);
-        let is_late = manager.late().contains_key(&source);
+            page.available_peers(manager.now.tick(), |state| state.standing.height >= head.height);
+        let is_late = manager.late_peers().contains_key(&source);
         if self.window_asked.asked == 0 && peers.contains(&source) && !is_late {
             peers = vec![source];
         }
 
-        let candidates = self.window_asked.without_late(peers.clone(), manager);
-        let Some(peer) = manager.best(candidates) else {
+        let candidates = self.window_asked.exclude_late_peers(peers.clone(), manager);
+        let Some(peer) = manager.choose_best_peer(candidates) else {
             // If no peer is at the target any more, another seal is the newest.
             let has_target = |state: &PeerState| state.standing.height >= head.height;
             if peers.is_empty() && !page.peers.values().any(has_target) {
                 self.target = None;
                 // Peers send no news of a page that is only wanted here, so the source's standing may be out of date.
                 if page.lookup.is_some() {
-                    page.ask(&source, Request::Standings(vec![page.id]), manager);
-                    page.back_off(&source, manager);
+                    page.send_request(&source, Request::Standings(vec![page.id]), manager);
+                    page.back_off_peer(&source, manager);
                 }
             }
             return;
@@ -751,14 +751,14 @@ impl Download {
 
         let request = Request::Window(WindowRequest { page: page.id, seal: head.seal });
         let late_at = manager.late_at(&peer);
-        if page.ask(&peer, request, manager) {
+        if page.send_request(&peer, request, manager) {
             self.window_asked.on_sent(late_at, page);
         }
     }
 }
 
 /// The trie of the leaves that an excerpt shows.
-fn trie_of(excerpt: &Excerpt) -> Trie {
+fn excerpt_to_trie(excerpt: &Excerpt) -> Trie {
     let mut leaves = Builder::default();
     for (key, value) in excerpt.leaves() {
         leaves.push(*key, &[value]);

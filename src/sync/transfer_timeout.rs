@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Earlier traffic lets a pause last so many times the patience (choice: two lost packets in a row, behind a queue of seconds).
-const PAUSE_TIMES_MAX: u32 = 3;
+const PAUSE_FACTOR_MAX: u32 = 3;
 
 /// The timeout of one transfer.
 #[derive(Clone, Copy, Debug)]
@@ -29,14 +29,14 @@ impl TransferTimeout {
     pub(crate) fn new(patience: Duration, bytes_max: usize, now: Tick) -> TransferTimeout {
         let deadline = now + patience;
         let shared_bytes = (bytes_max as u64).saturating_mul(ASKS_PER_PEER_MAX as u64);
-        let latest = deadline + longest_time(shared_bytes);
+        let latest = deadline + time_at_minimum_rate(shared_bytes);
 
-        TransferTimeout { pause_max: patience.saturating_mul(PAUSE_TIMES_MAX), deadline, latest }
+        TransferTimeout { pause_max: patience.saturating_mul(PAUSE_FACTOR_MAX), deadline, latest }
     }
 
     /// Counts the bytes that the connection has carried since the last call.
     pub(crate) fn on_traffic(&mut self, bytes: u64, now: Tick) {
-        let earned = self.deadline + longest_time(bytes);
+        let earned = self.deadline + time_at_minimum_rate(bytes);
         self.deadline = earned.min(now + self.pause_max).min(self.latest);
     }
 
@@ -47,7 +47,7 @@ impl TransferTimeout {
 }
 
 /// The time that these bytes take at the least rate.
-pub(crate) fn longest_time(bytes: u64) -> Duration {
+pub(crate) fn time_at_minimum_rate(bytes: u64) -> Duration {
     Duration::from_millis(bytes.saturating_mul(1000) / TRANSFER_BYTES_PER_SECOND_MIN)
 }
 

@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     Replica,
     context::PageContext,
-    deferred::Deferred,
+    deferred::DeferredStatements,
     delta_codec::statement_id,
     message::{Request, StatementsRequest},
-    peer_manager::{Charge, PeerManager},
+    peer_manager::{Penalty, PeerManager},
     peer_state::PeerState,
-    seals::operations_of,
+    seals::batch_operations,
 };
 use crate::{
     governance::statement::Statement, id::Id, key::PublicKey, limits::*, page::entry::Rdata,
@@ -25,14 +25,14 @@ const LARGE_RESPONSE_STATEMENTS: usize = 32;
 /// The statements that one page lacks, and the peers that have them.
 #[derive(Default)]
 pub(crate) struct WantList {
-    rows: BTreeMap<Id, Row>,
+    rows: BTreeMap<Id, WantedStatement>,
     /// How many of them each peer was the first to announce.
     shares: BTreeMap<PublicKey, usize>,
     /// Statements that were refused for now, and are not wanted until later.
-    pub deferred: Deferred,
+    pub deferred: DeferredStatements,
 }
 
-struct Row {
+struct WantedStatement {
     /// Peers that announced it, at most [`ANNOUNCERS_MAX`].
     announcers: Vec<PublicKey>,
     /// The peers that were asked and have not responded yet.
@@ -43,7 +43,7 @@ struct Row {
     may_be_gone: bool,
 }
 
-impl Row {
+impl WantedStatement {
     /// Notes that a peer owes no response any more. If it was asked last, the earlier ones are late.
     fn end_request(&mut self, peer: &PublicKey) {
         if self.asked.last() == Some(peer) {
@@ -63,7 +63,7 @@ impl WantList {
     }
 
     /// Whether this statement is wanted.
-    pub(crate) fn has(&self, id: &Id) -> bool {
+    pub(crate) fn contains(&self, id: &Id) -> bool {
         self.rows.contains_key(id)
     }
 
@@ -74,7 +74,7 @@ impl WantList {
     }
 
     /// Moves a row from one peer's share to another's. `None` means that the row is new, or removed.
-    fn move_share(&mut self, before: Option<PublicKey>, after: Option<PublicKey>) {
+    fn transfer_quota(&mut self, before: Option<PublicKey>, after: Option<PublicKey>) {
         if before == after {
             return;
         }
@@ -93,14 +93,14 @@ impl WantList {
     }
 
     /// Peers whose share of the list is used up.
-    pub(crate) fn full(&self) -> BTreeSet<PublicKey> {
+    pub(crate) fn peers_at_quota(&self) -> BTreeSet<PublicKey> {
         let shares = self.shares.iter().filter(|(_, count)| **count >= DUE_PER_PEER_MAX);
         shares.map(|(peer, _)| *peer).collect_tree()
     }
 
     /// Frees a slot for one more statement of a peer, if its share allows one. In a full list the peer with the
     /// largest share loses a row, so that peers which invent ids take no space from others.
-    fn free_slot(&mut self, peer: &PublicKey) -> bool {
+    fn make_room_for_peer(&mut self, peer: &PublicKey) -> bool {
         let share = self.shares.get(peer).copied().unwrap_or_default();
         if share >= DUE_PER_PEER_MAX {
             return false;
@@ -115,11 +115,11 @@ impl WantList {
             return false;
         }
 
-        let is_in_share = |row: &Row| row.announcers.first() == Some(&largest_peer);
+        let is_in_share = |row: &WantedStatement| row.announcers.first() == Some(&largest_peer);
         let evicted = self.rows.iter().rev().find(|(_, row)| is_in_share(row));
         let Some((&id, _)) = evicted else { return false };
         self.rows.remove(&id);
-        self.move_share(Some(largest_peer), None);
+        self.transfer_quota(Some(largest_peer), None);
         true
     }
 
@@ -132,19 +132,19 @@ impl WantList {
             return true;
         }
 
-        if !self.free_slot(peer) {
+        if !self.make_room_for_peer(peer) {
             return false;
         }
 
         let announcers = vec![*peer];
-        let row = Row { announcers, asked: Vec::new(), hedge_at: Tick::START, may_be_gone: false };
+        let row = WantedStatement { announcers, asked: Vec::new(), hedge_at: Tick::START, may_be_gone: false };
         self.rows.insert(id, row);
-        self.move_share(None, Some(*peer));
+        self.transfer_quota(None, Some(*peer));
         true
     }
 
     /// Whether a statement is neither open, nor deferred, nor stored here.
-    fn is_lacking(&self, id: &Id, page: &PageContext, replica: &dyn Replica) -> bool {
+    fn is_missing(&self, id: &Id, page: &PageContext, replica: &dyn Replica) -> bool {
         let is_open = page.local.as_ref().is_some_and(|local| local.open.get(id).is_some());
         !is_open && !self.deferred.contains(id) && replica.stored(&page.id, id).is_none()
     }
@@ -161,7 +161,7 @@ impl WantList {
             return;
         }
         for id in ids {
-            if self.is_lacking(id, page, replica) && !self.insert(*id, peer) {
+            if self.is_missing(id, page, replica) && !self.insert(*id, peer) {
                 break;
             }
         }
@@ -169,7 +169,7 @@ impl WantList {
 
     /// Adds what a seal or a ballot of a peer names, which the peer may have dropped since. Returns whether there was space
     /// for all of it.
-    pub(crate) fn on_named<'a>(
+    pub(crate) fn add_referenced_ids<'a>(
         &mut self,
         peer: &PublicKey,
         ids: impl Iterator<Item = &'a Id>,
@@ -177,7 +177,7 @@ impl WantList {
         replica: &dyn Replica,
     ) -> bool {
         for id in ids {
-            if !self.is_lacking(id, page, replica) {
+            if !self.is_missing(id, page, replica) {
                 continue;
             }
             if !self.insert(*id, peer) {
@@ -191,7 +191,7 @@ impl WantList {
     }
 
     /// Adds what was found in the open set of a peer. Returns whether there was space for all of it.
-    pub(crate) fn on_found(
+    pub(crate) fn add_reconciled_ids(
         &mut self,
         peer: &PublicKey,
         ids: Vec<Id>,
@@ -200,7 +200,7 @@ impl WantList {
     ) -> bool {
         // At another seal the peer has statements open that are sealed here.
         let theirs = page.peers.get(peer).map(|state| state.standing.seal);
-        let is_other_seal = page.standing().is_some_and(|ours| theirs != Some(ours.seal));
+        let is_other_seal = page.local_standing().is_some_and(|ours| theirs != Some(ours.seal));
 
         let mut all_fit = true;
         for id in ids {
@@ -217,7 +217,7 @@ impl WantList {
 
     /// Notes that a peer moved to a higher seal. If it took over the state there, it has dropped what it
     /// announced before (N5).
-    pub(crate) fn on_moved(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_peer_advanced(&mut self, peer: &PublicKey) {
         for row in self.rows.values_mut() {
             if row.announcers.contains(peer) {
                 row.may_be_gone = true;
@@ -226,7 +226,7 @@ impl WantList {
     }
 
     /// Removes a peer, and the statements that only it has.
-    pub(crate) fn on_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_peer_left(&mut self, peer: &PublicKey) {
         self.shares.clear();
         for row in self.rows.values_mut() {
             row.announcers.retain(|from| from != peer);
@@ -239,13 +239,13 @@ impl WantList {
     }
 
     /// The statements among `ids` that are still missing, and that their announcers must have.
-    fn owed(&self, ids: &[Id]) -> Vec<Id> {
+    fn filter_owed_by_announcers(&self, ids: &[Id]) -> Vec<Id> {
         let is_owed = |id: &Id| self.rows.get(id).is_some_and(|row| !row.may_be_gone);
         ids.iter().copied().filter(is_owed).collect()
     }
 
     /// The statements that can be requested now, by peer: new ones, and those whose answer is late.
-    fn requestable(&self, now: Tick) -> BTreeMap<PublicKey, Vec<Id>> {
+    fn requestable_by_peer(&self, now: Tick) -> BTreeMap<PublicKey, Vec<Id>> {
         let mut by_peer: BTreeMap<PublicKey, Vec<Id>> = BTreeMap::new();
         for (id, row) in &self.rows {
             if row.hedge_at > now {
@@ -265,10 +265,10 @@ impl WantList {
     }
 
     /// Requests each missing statement from the best of its announcers.
-    pub(crate) fn fetch(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+    pub(crate) fn request_missing(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         loop {
             let now = manager.now.tick();
-            let requestable = self.requestable(now);
+            let requestable = self.requestable_by_peer(now);
             let ready_at = |peer: &PublicKey| page.peers.get(peer).map(PeerState::ready_at);
             let ready: Vec<PublicKey> = requestable
                 .keys()
@@ -278,24 +278,24 @@ impl WantList {
 
             if ready.is_empty() {
                 if let Some(at) = requestable.keys().filter_map(ready_at).min() {
-                    page.wake(at);
+                    page.schedule_wakeup(at);
                 }
                 if let Some(at) = self.late_at(now) {
-                    page.wake(at);
+                    page.schedule_wakeup(at);
                 }
                 return;
             }
 
-            let Some(peer) = manager.best(ready) else { return };
-            if let Some(at) = page.blocked_until(now) {
-                return page.wake(at);
+            let Some(peer) = manager.choose_best_peer(ready) else { return };
+            if let Some(at) = page.rate_limited_until(now) {
+                return page.schedule_wakeup(at);
             }
 
             let mut ids = requestable.get(&peer).cloned().unwrap_or_default();
             ids.truncate(page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX));
             let request =
                 Request::Statements(StatementsRequest { page: page.id, ids: ids.clone() });
-            if !page.ask(&peer, request, manager) {
+            if !page.send_request(&peer, request, manager) {
                 return;
             }
 
@@ -327,18 +327,18 @@ impl WantList {
         // The rest of a truncated response is requested again. An empty response denies all statements.
         let is_denied = is_answer && ids.is_empty();
         if is_denied && manager.peers.contains_key(peer) {
-            let owed = self.owed(&asked.ids);
+            let owed = self.filter_owed_by_announcers(&asked.ids);
             let state = page.peers.get_mut(peer);
             // An attestation may have been replaced while its announcement was in transit (N5).
-            if !owed.is_empty() && state.is_none_or(|state| state.denies(&owed)) {
-                manager.charge(peer, Charge::Withheld);
+            if !owed.is_empty() && state.is_none_or(|state| state.record_undelivered(&owed)) {
+                manager.penalize(peer, Penalty::Withheld);
             }
 
             // The peer's open set is compared again, so that other peers can be asked for the statements in it.
             if let Some(state) = page.peers.get_mut(peer) {
                 state.compared = None;
             }
-            page.back_off(peer, manager);
+            page.back_off_peer(peer, manager);
         }
 
         self.remove(ids.iter());
@@ -350,7 +350,7 @@ impl WantList {
     pub(crate) fn remove<'a>(&mut self, ids: impl Iterator<Item = &'a Id>) {
         for id in ids {
             if let Some(row) = self.rows.remove(id) {
-                self.move_share(row.announcers.first().copied(), None);
+                self.transfer_quota(row.announcers.first().copied(), None);
             }
         }
     }
@@ -370,7 +370,7 @@ impl WantList {
             if after.is_none() {
                 self.rows.remove(id);
             }
-            self.move_share(before, after);
+            self.transfer_quota(before, after);
         }
     }
 }
@@ -404,7 +404,7 @@ fn read_statements(
         let Some(id) = statement_id(&item.0) else {
             let what =
                 "its response has an item that is not a signed proposal, vote or other statement";
-            manager.lied(peer, what);
+            manager.ban_for_false_data(peer, what);
             break;
         };
         received.push((id, item.0.to_vec()));
@@ -415,14 +415,14 @@ fn read_statements(
     let in_batches: BTreeSet<Id> = received
         .iter()
         .filter(|(id, _)| was_named(id))
-        .filter_map(|(_, bytes)| operations_of(bytes))
+        .filter_map(|(_, bytes)| batch_operations(bytes))
         .flatten()
         .collect_tree();
 
     let was_requested = |id: &Id| was_named(id) || in_batches.contains(id);
     if let Some((id, _)) = received.iter().find(|(id, _)| !was_requested(id)) {
         let what = format!("it sent the proposal or vote {}, which was not requested", id.short());
-        manager.lied(peer, what);
+        manager.ban_for_false_data(peer, what);
         received.retain(|(id, _)| was_requested(id));
     }
     received

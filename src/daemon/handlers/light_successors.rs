@@ -17,7 +17,7 @@ use crate::{
     governance::{seal::quorum, successors::EndorsedPage},
     id::Id,
     node::{Node, select::stored_name, successors::SUCCESSORS_MAX},
-    sync::{endorsements::Report, light_copy::LightCopy},
+    sync::{endorsements::EndorsementReport, light_copy::LightCopy},
 };
 
 /// `None` unless the request is about a light copy.
@@ -38,7 +38,7 @@ pub(super) fn handle(
     let Some(copy) = copy else { return Ok(None) };
 
     let id = copy.id();
-    let genesis = |successor: &Id| node.endorsement_report(&id)?.genesis(successor).cloned();
+    let genesis = |successor: &Id| node.endorsement_report(&id)?.successor_genesis(successor).cloned();
     Ok(match request {
         SuccessorRequest::Show { .. } => {
             if let Some(peers) = api.peers() {
@@ -58,7 +58,7 @@ pub(super) fn handle(
             Some(SuccessorAnswer::Done)
         }
         SuccessorRequest::Decline { successor, .. } => {
-            let endorsed = node.endorsement_report(&id).map(|report| report.endorsed(&id));
+            let endorsed = node.endorsement_report(&id).map(|report| report.endorsed_successors(&id));
             let endorsed = endorsed.into_iter().flatten().find(|endorsed| endorsed.page == *successor);
             node.decline_successor(id, *successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
             Some(SuccessorAnswer::Done)
@@ -85,12 +85,12 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
     let report = node.endorsement_report(&id);
     let report = report.as_deref();
 
-    let total_power = report.map_or(copy.seal.signed().1, Report::total_power);
-    let parameters = report.map_or(&copy.seal.parameters, Report::parameters);
+    let total_power = report.map_or(copy.seal.signed().1, EndorsementReport::total_power);
+    let parameters = report.map_or(&copy.seal.parameters, EndorsementReport::parameters);
     let unknown = || MemberActivity::unknown(total_power, parameters);
     let hearing = report.map_or_else(unknown, |report| node.light_hearing(copy, report));
 
-    let endorsed = hearing.rank(report.map(|report| report.endorsed(&id)).unwrap_or_default());
+    let endorsed = hearing.rank(report.map(|report| report.endorsed_successors(&id)).unwrap_or_default());
     let successor = |endorsed: &EndorsedPage| Successor {
         page: endorsed.page,
         endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), ITEMS_MAX),
@@ -120,8 +120,8 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
 }
 
 /// A successor as it was founded. Who hosts it is not known.
-fn stored(node: &Node, copy: &LightCopy, report: &Report, id: &Id) -> Option<StoredSuccessor> {
-    let genesis = report.genesis(id)?;
+fn stored(node: &Node, copy: &LightCopy, report: &EndorsementReport, id: &Id) -> Option<StoredSuccessor> {
+    let genesis = report.successor_genesis(id)?;
     let name = &genesis.raw().name;
     let roster = genesis.roster();
 

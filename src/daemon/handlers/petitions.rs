@@ -59,7 +59,7 @@ use crate::{
     sync::{
         message::PetitionAnswer,
         outbox::{Sent, SentFate},
-        petition_stages::Stage,
+        petition_stages::PetitionStage,
     },
     text::change::diff::full,
     time::Timestamp,
@@ -222,7 +222,7 @@ pub(crate) fn list_sent(
 ) -> Result<Vec<Reported>, Failure> {
     let rows = sent_only(node, outbox::rows(node, &page.page().id(), true, now)?)?;
     let is_listed =
-        |row: &Sent| all || !row.is_over(now) && !inbox::has_joined(page, &row.petition);
+        |row: &Sent| all || !row.is_final(now) && !inbox::has_joined(page, &row.petition);
     let mut requests = request::group_petitions(rows, |row| &row.petition);
     requests.retain(|request| request.parts.iter().any(is_listed));
     Ok(requests.iter().map(|request| report_of_sent(page, request, now)).collect())
@@ -502,9 +502,9 @@ fn report_of_sent(page: &Governance, request: &PetitionGroup<Sent>, now: Timesta
 /// The state of a sent petition's proposal, as its hosts claim.
 fn claimed_state(row: &Sent) -> Option<ProposalState> {
     Some(match row.stage()? {
-        Stage::Rejected => ProposalState::Defeated,
-        Stage::Accepted => ProposalState::Ratified,
-        Stage::Final => ProposalState::Sealed,
+        PetitionStage::Rejected => ProposalState::Defeated,
+        PetitionStage::Accepted => ProposalState::Ratified,
+        PetitionStage::Final => ProposalState::Sealed,
         _ => ProposalState::Open,
     })
 }

@@ -21,7 +21,7 @@ use crate::{
     page::genesis::Roster,
     peers::Peers,
     store::Cursor,
-    sync::last_heard::LastHeard,
+    sync::last_heard::LastSeenTable,
     time::Timestamp,
     util::collect::CollectTree as _,
 };
@@ -46,9 +46,9 @@ pub struct Attendance<'n> {
     /// This node, if it has a daemon that looks for peers.
     node: Option<&'n Node>,
     /// When the nodes of each page were last online. None while this node has not listened for them.
-    heard: RefCell<BTreeMap<Id, Option<LastHeard>>>,
+    heard: RefCell<BTreeMap<Id, Option<LastSeenTable>>>,
     /// The same at any time, and the node that has stored it.
-    stored: RefCell<BTreeMap<Id, Option<LastHeard>>>,
+    stored: RefCell<BTreeMap<Id, Option<LastSeenTable>>>,
     local: Option<&'n Node>,
 }
 
@@ -126,7 +126,7 @@ impl Attendance<'_> {
     /// When another node was last connected or signed for a page, if that is known.
     pub fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<Timestamp> {
         let met = self.met.as_ref().filter(|_| *node != self.own)?.get(node).copied();
-        let heard = self.with_heard(page, |heard| heard.time(node));
+        let heard = self.with_heard(page, |heard| heard.last_seen(node));
         met.max(heard).max(self.with_liveness(page, |liveness| liveness.last_signed(node)))
     }
 
@@ -139,7 +139,7 @@ impl Attendance<'_> {
             if self.is_own(machine) {
                 return Some(self.now);
             }
-            let attested = self.with_stored(page, |stored| stored.time(machine));
+            let attested = self.with_stored(page, |stored| stored.last_seen(machine));
             heard = heard.max(attested.max(self.last_met(page, machine)).unwrap_or_default());
         }
         Some(heard.min(self.now)).filter(|time| *time != Timestamp::EPOCH)
@@ -165,7 +165,7 @@ impl Attendance<'_> {
     fn with_stored<T>(
         &self,
         page: &Governance,
-        read: impl FnOnce(&LastHeard) -> Option<T>,
+        read: impl FnOnce(&LastSeenTable) -> Option<T>,
     ) -> Option<T> {
         let id = page.page().id();
         let mut pages = self.stored.borrow_mut();
@@ -175,7 +175,7 @@ impl Attendance<'_> {
     fn with_heard<T>(
         &self,
         page: &Governance,
-        read: impl FnOnce(&LastHeard) -> Option<T>,
+        read: impl FnOnce(&LastSeenTable) -> Option<T>,
     ) -> Option<T> {
         let id = page.page().id();
         let mut pages = self.heard.borrow_mut();
@@ -186,9 +186,9 @@ impl Attendance<'_> {
     /// For how long another node has not been seen, not even through peers, if that is a week or more.
     pub fn lost_for(&self, page: &Governance, node: &PublicKey) -> Option<Duration> {
         let named_at = || page.seat_table().named_at.get(node).copied().unwrap_or_default();
-        let since = |heard: &LastHeard| heard.since().max(named_at());
+        let since = |heard: &LastSeenTable| heard.listening_since().max(named_at());
         let heard =
-            self.with_heard(page, |heard| Some(heard.time(node).unwrap_or_else(|| since(heard))))?;
+            self.with_heard(page, |heard| Some(heard.last_seen(node).unwrap_or_else(|| since(heard))))?;
 
         let silence = self.now.since(heard.max(self.last_met(page, node).unwrap_or_default()));
         (*node != self.own && silence >= NODE_LOST_AFTER).then_some(silence)
@@ -202,7 +202,7 @@ impl Attendance<'_> {
 
     /// Since when this node has kept track of the nodes of a page. `None` until it has listened for them.
     pub(super) fn listening_since(&self, page: &Governance) -> Option<Timestamp> {
-        self.with_heard(page, |heard| Some(heard.since()))
+        self.with_heard(page, |heard| Some(heard.listening_since()))
     }
 
     /// The view that results if no peer has news. `None` once this node has listened, or if it does not listen.
@@ -499,7 +499,7 @@ pub(super) mod tests {
         let seen = |(n, ago): &(u8, u64)| (key(100 + n).public(), Timestamp(NOW - ago));
         let heard = BTreeMap::from([(
             page.page().id(),
-            met.map(|_| LastHeard::new(Timestamp(NOW - 30 * DAY))),
+            met.map(|_| LastSeenTable::new(Timestamp(NOW - 30 * DAY))),
         )]);
         let met = met.map(|met| met.iter().map(seen).collect());
         let own = key(100).public();

@@ -9,7 +9,7 @@ use crate::{
     governance::{Governance, successors::EndorsedPage},
     node::{Node, successors::SUCCESSORS_MAX},
     page::genesis::Genesis,
-    sync::{endorsements::Report, light_copy::LightCopy},
+    sync::{endorsements::EndorsementReport, light_copy::LightCopy},
 };
 
 /// The members in each list of a light copy's card (choice: a screen).
@@ -41,9 +41,9 @@ pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
 }
 
 /// The successors of a light copy's page.
-pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &Report) -> ReaderNews {
+pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementReport) -> ReaderNews {
     let candidate = |endorsed: &EndorsedPage| {
-        let compared = report.genesis(&endorsed.page).and_then(|new| {
+        let compared = report.successor_genesis(&endorsed.page).and_then(|new| {
             let differences = Differences::from(&comparison(report, new)?);
             Some((new.raw().name.clone(), Differences { records: None, ..differences }))
         });
@@ -58,7 +58,7 @@ pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &Report) -> R
         shares: shares(report),
         hearing,
         successors: hearing
-            .rank(report.endorsed(&copy.id()))
+            .rank(report.endorsed_successors(&copy.id()))
             .iter()
             .take(SUCCESSORS_MAX)
             .map(candidate)
@@ -67,7 +67,7 @@ pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &Report) -> R
 }
 
 /// Compares the founders and parameters of a successor with the old page. `None` if peers have not shown all old participants.
-pub(super) fn comparison(report: &Report, new: &Genesis) -> Option<SuccessorComparison> {
+pub(super) fn comparison(report: &EndorsementReport, new: &Genesis) -> Option<SuccessorComparison> {
     let old = report.all_members()?;
     let founders = new.roster();
 
@@ -96,7 +96,7 @@ pub(super) fn comparison(report: &Report, new: &Genesis) -> Option<SuccessorComp
     })
 }
 
-pub(super) fn shares(report: &Report) -> Shares {
+pub(super) fn shares(report: &EndorsementReport) -> Shares {
     let members = report.all_members();
     members.map_or(Shares::unequal(report.total_power()), |all| Shares::of(all.into_values()))
 }

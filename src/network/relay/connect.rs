@@ -32,7 +32,7 @@ use crate::{
         tls,
     },
     runtime,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     time::Tick,
     util::mutex::lock,
 };
@@ -277,7 +277,7 @@ impl Shared {
         let address = crate::network::canonical(live.connection.remote_address());
         match live.peer.is_relayed() {
             true => self.relaying.switch.path(address).map_or(live.peer.address, |at| at.shown()),
-            false if Way::of(live.peer.address) == Way::Stream => live.peer.address,
+            false if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream => live.peer.address,
             false => address,
         }
     }

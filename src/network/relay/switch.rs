@@ -31,7 +31,7 @@ use crate::{
     limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
     network::Peer,
     runtime,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     time::{Clock, Tick},
     util::{mutex::lock, sort::Order as _},
 };
@@ -107,7 +107,7 @@ impl Switch {
     /// Handles the datagrams of a direct connection until it ends.
     pub(super) fn attach(self: &Arc<Switch>, peer: &Peer, connection: Connection) {
         let key = peer.key;
-        let stream_ip = (Way::of(peer.address) == Way::Stream).then_some(peer.address.ip());
+        let stream_ip = (ConnectionPath::from_address(peer.address) == ConnectionPath::Stream).then_some(peer.address.ip());
         let mut state = self.state();
         // A connection that has been replaced already must not displace its successor.
         if connection.close_reason().is_some() {

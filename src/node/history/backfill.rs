@@ -30,10 +30,10 @@ use crate::{
     page::{RawPage, bundle, codec, entry::Rdata, genesis::Genesis, trie::Trie},
     store::{Cursor, Record, page_files::PageFile},
     sync::{
-        is_due,
+        is_seal_due,
         proofs::{
-            FoundingPart, Source,
-            history::{CollectError, Collector, Segment, founding_entry},
+            GenesisEntriesChunk, PeerRequestFn,
+            history::{CollectError, HistoryCollector, HistorySegment, founding_entry},
         },
     },
 };
@@ -68,7 +68,7 @@ impl<'n> Backfill<'n> {
         self.cause == HoleCause::NoSpace && !self.holes.list.is_empty()
     }
 
-    pub(crate) fn fill_from_peer(&mut self, source: Source) {
+    pub(crate) fn fill_from_peer(&mut self, source: PeerRequestFn) {
         let id = self.page.page().id();
         let too_little = self.node.state().pages.get(&id).and_then(|held| held.too_little_space);
         let is_hopeless = |(hole, space): (Hole, u64)| {
@@ -119,12 +119,12 @@ impl<'n> Backfill<'n> {
         self.node.state().update(&self.page.page().id(), |held| held.too_little_space = too_little);
     }
 
-    fn fill(&mut self, given: &dyn Fn(&Id) -> Option<Vec<u8>>, state: &Trie, source: Source) {
+    fn fill(&mut self, given: &dyn Fn(&Id) -> Option<Vec<u8>>, state: &Trie, source: PeerRequestFn) {
         let node = self.node;
         let id = self.page.page().id();
         let logged = |wanted: &Id| Some(node.store.find_in(&id, wanted).ok()??.bytes);
         let in_snapshot = |wanted: &Id| self.holes.records.get(wanted).cloned();
-        let mut collector = Collector {
+        let mut collector = HistoryCollector {
             genesis: self.page.page().genesis(),
             local: &|wanted| {
                 given(wanted).or_else(|| in_snapshot(wanted)).or_else(|| logged(wanted))
@@ -144,8 +144,8 @@ impl<'n> Backfill<'n> {
         for hole in self.holes.list.iter().rev() {
             let mut collect = || {
                 let needs_founding = hole.above == 0 && !has_founding(node, &id);
-                let raw = needs_founding.then(|| collector.founding(state)).transpose()?;
-                segments.push(collector.segment(hole.above, hole.top)?);
+                let raw = needs_founding.then(|| collector.collect_genesis_page(state)).transpose()?;
+                segments.push(collector.collect_segment(hole.above, hole.top)?);
                 founding = raw;
                 Ok::<(), CollectError>(())
             };
@@ -168,7 +168,7 @@ impl<'n> Backfill<'n> {
     }
 
     /// Writes the new log. `left` are the holes that it still has.
-    fn store(&mut self, founding: Option<RawPage>, segments: Vec<Segment>, left: Vec<Hole>) {
+    fn store(&mut self, founding: Option<RawPage>, segments: Vec<HistorySegment>, left: Vec<Hole>) {
         let node = self.node;
         let id = self.page.page().id();
 
@@ -211,7 +211,7 @@ fn rewrite(
     node: &Node,
     id: &Id,
     founding: Option<RawPage>,
-    segments: Vec<Segment>,
+    segments: Vec<HistorySegment>,
 ) -> Result<(), RebuildError> {
     let mut records = Vec::new();
     let mark = node.store.read_after(id, None, &mut |record| records.push(record))?;
@@ -290,11 +290,11 @@ pub(crate) fn fetch_up_to(
     node: &Node,
     page: &Id,
     known: KnownSeal,
-    source: Source,
+    source: PeerRequestFn,
 ) -> Option<(replay::Reopened, PageLog)> {
     let genesis = node.state().download(page)?.genesis.clone()?;
     let limit = if node.page_choice(page).is_chosen() { u64::MAX } else { LIGHT_ABOVE_BYTES };
-    let mut collector = Collector {
+    let mut collector = HistoryCollector {
         genesis: &Genesis::decode(&genesis).ok()?,
         local: &|_| None,
         source,
@@ -302,8 +302,8 @@ pub(crate) fn fetch_up_to(
         free_bytes: bytes_max(node, page).min(limit),
         free_space: node.space_for_page(page),
     };
-    let segment = collector.segment(0, known).ok()?;
-    let mut log = PageLog { raw: collector.founding(&Trie::default()).ok()?, ..PageLog::default() };
+    let segment = collector.collect_segment(0, known).ok()?;
+    let mut log = PageLog { raw: collector.collect_genesis_page(&Trie::default()).ok()?, ..PageLog::default() };
 
     let mut rebuild = Rebuild::new(log.start(Check::Trusted, &mut |_, _, _| {}).ok()?, Vec::new());
     rebuild.replay(&segment).ok()?;
@@ -314,7 +314,7 @@ pub(crate) fn fetch_up_to(
     }
 
     let top = &segment.seals.last()?.seal;
-    if is_due(top.time, node.now())
+    if is_seal_due(top.time, node.now())
         && memory::check_new(node, &log).is_ok()
         && node.make_space_for_page(page, bytes).is_ok()
     {
@@ -325,7 +325,7 @@ pub(crate) fn fetch_up_to(
 }
 
 /// The next founding entries in a log, for a peer. A log that begins with a snapshot may have only some of them.
-pub(crate) fn founding_part(node: &Node, page: &Id, position: u64) -> FoundingPart {
+pub(crate) fn founding_part(node: &Node, page: &Id, position: u64) -> GenesisEntriesChunk {
     let mut entries = Vec::new();
     let mut cursor = Cursor::at(position);
 

@@ -24,7 +24,7 @@ use crate::{
     },
     page::{bundle, trie::Trie},
     store::Record,
-    sync::proofs::history::Segment,
+    sync::proofs::history::HistorySegment,
 };
 
 pub(super) enum RebuildError {
@@ -46,7 +46,7 @@ pub(super) struct Rebuild {
     pub window: Option<Window>,
     /// The records of a snapshot whose end has not been read.
     pub parts: Vec<Record>,
-    segments: Vec<Segment>,
+    segments: Vec<HistorySegment>,
     /// The statements in the new log.
     written: HashMap<Id, Statement>,
     /// The statements that seals of the old log list.
@@ -54,7 +54,7 @@ pub(super) struct Rebuild {
 }
 
 impl Rebuild {
-    pub(crate) fn new(Start { page, snapshot }: Start, segments: Vec<Segment>) -> Rebuild {
+    pub(crate) fn new(Start { page, snapshot }: Start, segments: Vec<HistorySegment>) -> Rebuild {
         let proofs = snapshot.as_ref().map_or(&[][..], |snapshot| &snapshot.proofs);
         let ladder = CertificateChain::of_snapshot(page.page().genesis(), proofs, page.page());
 
@@ -123,7 +123,7 @@ impl Rebuild {
         if let Some(top) = snapshot.proofs.last().filter(|proof| proof.seal.height > own.page().height())
         {
             let ends_here =
-                |segment: &Segment| segment.seals.last().is_some_and(|last| last.seal == top.seal);
+                |segment: &HistorySegment| segment.seals.last().is_some_and(|last| last.seal == top.seal);
             if let Some(position) = self.segments.iter().position(ends_here) {
                 let segment = self.segments.swap_remove(position);
                 return self.fill(&segment);
@@ -142,7 +142,7 @@ impl Rebuild {
     }
 
     /// Writes a segment in place of its snapshot. Its note tells `audit --check` which rows an earlier export lacks.
-    fn fill(&mut self, segment: &Segment) -> Result<(), RebuildError> {
+    fn fill(&mut self, segment: &HistorySegment) -> Result<(), RebuildError> {
         let last = self.log.records.iter().rfind(|record| record.kind == replay::NOTE);
         let note = last.and_then(|record| Note::read(&record.bytes));
         let note = note.filter(|note| note.cause() != Some(Cause::Fetched));
@@ -156,7 +156,7 @@ impl Rebuild {
     }
 
     /// Checks the certificates of a segment, and counts its votes.
-    pub(crate) fn replay(&mut self, segment: &Segment) -> Result<(), RebuildError> {
+    pub(crate) fn replay(&mut self, segment: &HistorySegment) -> Result<(), RebuildError> {
         for record in &segment.seals {
             for statement in record.contents.ids().filter_map(|id| segment.statements.get(id)) {
                 if !self.written.contains_key(&statement.id()) {

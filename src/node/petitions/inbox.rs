@@ -36,7 +36,7 @@ use crate::{
     store::PetitionBox,
     sync::{
         message::PetitionAnswer,
-        petition_stages::{Response, Stage},
+        petition_stages::{StagesResponse, PetitionStage},
     },
     text::people::People,
     time::Timestamp,
@@ -129,20 +129,20 @@ pub(super) fn stages(
     node: &Node,
     page: &Governance,
     petitions: &[Id],
-) -> Result<Response, Failure> {
+) -> Result<StagesResponse, Failure> {
     let now = node.timestamp();
     let is_current = check_current(node, page).is_ok();
     with_inbox(node, &page.page().id(), |inbox| {
         settle_authors(node, page, inbox, petitions, now);
         let stage = |row: &Row| match row.fate(now.0) {
-            Fate::Waiting if is_current => Stage::Waiting,
-            Fate::Waiting => Stage::Unknown,
+            Fate::Waiting if is_current => PetitionStage::Waiting,
+            Fate::Waiting => PetitionStage::Unknown,
             Fate::TakenUp(operation) => taken_up::stage(page, &row.petition, &operation),
-            Fate::Refused(_) => Stage::Refused,
-            Fate::Expired => Stage::Expired,
+            Fate::Refused(_) => PetitionStage::Refused,
+            Fate::Expired => PetitionStage::Expired,
         };
-        let stages = petitions.iter().map(|id| inbox.row(id).map_or(Stage::Unknown, stage));
-        Ok(Response { mark: inbox.decisions_fingerprint(), stages: stages.collect() })
+        let stages = petitions.iter().map(|id| inbox.row(id).map_or(PetitionStage::Unknown, stage));
+        Ok(StagesResponse { mark: inbox.decisions_fingerprint(), stages: stages.collect() })
     })
 }
 

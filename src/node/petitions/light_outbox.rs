@@ -33,7 +33,7 @@ pub(super) fn put(node: &Node, row: &Sent) -> Result<(), Failure> {
     }
     if rows.len() > ROWS_MAX {
         let is_old = |row: &Sent| now.since(Timestamp(row.kept)) >= PETITION_LIFE;
-        let oldest = rows.iter().position(|row| row.is_over(now) || is_old(row));
+        let oldest = rows.iter().position(|row| row.is_final(now) || is_old(row));
         rows.remove(oldest.ok_or(ProposalError::ManyLightPetitions { max: ROWS_MAX })?);
     }
     write(node, &rows)

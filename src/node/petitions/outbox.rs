@@ -26,7 +26,7 @@ use crate::{
     store::PetitionBox,
     sync::{
         outbox::{Outbox, OutboxRefusal, Sent, SentFate},
-        petition_stages::Stage,
+        petition_stages::PetitionStage,
     },
     time::Timestamp,
     util::mutex::lock,
@@ -202,12 +202,12 @@ pub fn met(node: &Node, host: &PublicKey) {
 }
 
 /// Takes in the stages that a host claims. Returns the petitions about which it has a new answer.
-pub(crate) fn staged(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, Stage)]) -> Vec<Id> {
+pub(crate) fn staged(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, PetitionStage)]) -> Vec<Id> {
     let now = node.now();
     let changed: Vec<Id> = noted(
         node,
         with_outbox(node, page, |outbox| {
-            let changed = stages.iter().filter(|(id, stage)| outbox.staged(id, host, *stage, now));
+            let changed = stages.iter().filter(|(id, stage)| outbox.record_host_stage(id, host, *stage, now));
             Ok(changed.map(|(id, _)| *id).collect())
         }),
     );

@@ -19,7 +19,7 @@ use crate::{
     node::Node,
     sync::{
         outbox::{Sent, SentFate},
-        petition_stages::{Request, Response, Stage},
+        petition_stages::{StagesRequest, StagesResponse, PetitionStage},
     },
     time::Timestamp,
 };
@@ -49,9 +49,9 @@ pub(crate) fn due(node: &Node, now: Timestamp) -> Vec<Poll> {
         }
         // An unreadable outbox or inbox is reported when it is opened.
         let mut sent = outbox::rows(node, &page.id(), true, now).unwrap_or_default();
-        sent.retain(|row| row.awaits_news(now) && !shows_result(&page, row, now));
+        sent.retain(|row| row.awaits_outcome(now) && !shows_result(&page, row, now));
         sent.sort_by_key(|row| std::cmp::Reverse(row.kept));
-        let is_holder = |host: &PublicKey| sent.iter().any(|row| row.is_held_by(host));
+        let is_holder = |host: &PublicKey| sent.iter().any(|row| row.is_stored_at_host(host));
         let holders = hosts.iter().copied().filter(is_holder).collect();
         let sent: Vec<Id> = sent.iter().map(|row| row.petition.id()).collect();
         let received = received(node, &page, now);
@@ -90,8 +90,8 @@ fn open_objections(node: &Node, page: &Addressee, now: Timestamp) -> Vec<Refusal
 
 /// Answers request 32. `None` if it is malformed.
 pub(crate) fn answer(node: &Node, request: &[u8]) -> Option<Vec<u8>> {
-    let Request { page, petitions } = Request::decode(request)?;
+    let StagesRequest { page, petitions } = StagesRequest::decode(request)?;
     let known = node.page(&page).and_then(|page| inbox::stages(node, &page, &petitions).ok());
-    let unknown = || Response { mark: Id::ZERO, stages: vec![Stage::Unknown; petitions.len()] };
+    let unknown = || StagesResponse { mark: Id::ZERO, stages: vec![PetitionStage::Unknown; petitions.len()] };
     Some(known.unwrap_or_else(unknown).encode())
 }

@@ -19,7 +19,7 @@ use crate::{
     id::Id,
     node::Node,
     page::{name::Owner, origin_version},
-    sync::petition_stages::Stage,
+    sync::petition_stages::PetitionStage,
     time::Timestamp,
 };
 
@@ -57,20 +57,20 @@ pub(super) fn find(
 }
 
 /// How far the operation is that has taken up a petition.
-pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> Stage {
+pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> PetitionStage {
     match (page.proposal(operation).map(|open| page.state(open)), page.outcome(operation)) {
-        (Some(State::Ratified | State::Passed), _) => Stage::Accepted,
-        (Some(State::Defeated | State::Faulty(_)), _) => Stage::Rejected,
-        (Some(_), _) if !page.is_open_and_wanted(operation) => Stage::Rejected,
-        (Some(_), _) => Stage::Proposed,
-        (None, Some(Outcome::Sealed(_))) => Stage::Final,
-        (None, Some(_)) => Stage::Rejected,
+        (Some(State::Ratified | State::Passed), _) => PetitionStage::Accepted,
+        (Some(State::Defeated | State::Faulty(_)), _) => PetitionStage::Rejected,
+        (Some(_), _) if !page.is_open_and_wanted(operation) => PetitionStage::Rejected,
+        (Some(_), _) => PetitionStage::Proposed,
+        (None, Some(Outcome::Sealed(_))) => PetitionStage::Final,
+        (None, Some(_)) => PetitionStage::Rejected,
         (None, None)
             if page.version(&Register::Entry(changed_name(page, petition))) == *operation =>
         {
-            Stage::Final
+            PetitionStage::Final
         }
-        (None, None) => Stage::Proposed,
+        (None, None) => PetitionStage::Proposed,
     }
 }
 

@@ -13,7 +13,7 @@ use crate::{
         },
     },
     key::PublicKey,
-    sync::petition_stages::Stage,
+    sync::petition_stages::PetitionStage,
 };
 
 /// The author of the newest granted zone file in a page's inbox.
@@ -21,7 +21,7 @@ pub(crate) fn last_granted(page: &Governance, rows: &[Row]) -> Option<PublicKey>
     let is_granted = |row: &&Row| {
         let Some(Verdict::TakenUp(operation)) = &row.verdict else { return false };
         is_zone_file_message(&row.petition.asking().words)
-            && taken_up::stage(page, &row.petition, operation) >= Stage::Accepted
+            && taken_up::stage(page, &row.petition, operation) >= PetitionStage::Accepted
     };
 
     let newest = rows.iter().filter(is_granted).max_by_key(|row| row.received)?;

@@ -24,8 +24,8 @@ use crate::{
     node::Node,
     page::genesis::Genesis,
     sync::{
-        endorsements::{self, Report, Request},
-        last_heard::LastHeard,
+        endorsements::{self, EndorsementReport, EndorsementsRequest},
+        last_heard::LastSeenTable,
         light_copy::LightCopy,
     },
     time::Timestamp,
@@ -46,7 +46,7 @@ const SEARCH_REPEATED_AFTER: Duration = Duration::from_hours(12);
 #[derive(Default)]
 pub(super) struct ReaderState {
     /// For each light copy whose page has a successor.
-    reports: Mutex<BTreeMap<Id, Arc<Report>>>,
+    reports: Mutex<BTreeMap<Id, Arc<EndorsementReport>>>,
     /// By the contents of both pages.
     differences: Mutex<BTreeMap<[Id; 2], Differences>>,
 }
@@ -70,11 +70,11 @@ impl Node {
     }
 
     /// Who is still heard on the page of a light copy.
-    pub(crate) fn light_hearing(&self, copy: &LightCopy, report: &Report) -> MemberActivity {
+    pub(crate) fn light_hearing(&self, copy: &LightCopy, report: &EndorsementReport) -> MemberActivity {
         let now = self.timestamp();
 
         // One peer can withhold all attestations, and the other peers respond only to an unconditional request.
-        let search = if report.is_searched(SEARCH_KEPT) {
+        let search = if report.was_searched_within(SEARCH_KEPT) {
             PeerSearchStage::from_uptime(self.clock_steady_for(), true)
         } else {
             PeerSearchStage::Begun
@@ -82,7 +82,7 @@ impl Node {
         let contact = Some(report.received).filter(|_| self.clock_ahead_since().is_none());
         let listener = LocalContactState { contact, search };
 
-        let mut hearing = report.signatures(&copy.seal).measure_activity(listener, now);
+        let mut hearing = report.last_signatures(&copy.seal).measure_activity(listener, now);
         hearing.has_contact &= now.since(report.received) < CONTACT_KEPT;
 
         // A page without a seal is fresh without any attestation.
@@ -99,10 +99,10 @@ impl Node {
 
         let last_signed = |node: &PublicKey| {
             let recent = attestations.last_signed(node, now).map(|(time, _)| Timestamp(time));
-            let stored = heard.as_ref().and_then(|heard| heard.time(node));
+            let stored = heard.as_ref().and_then(|heard| heard.last_seen(node));
 
             // Without any signature, a node is silent only since this machine has listened.
-            let listened = heard.as_ref().map(LastHeard::since);
+            let listened = heard.as_ref().map(LastSeenTable::listening_since);
             recent.max(stored).or(listened).unwrap_or(Timestamp(now))
         };
         let seat = |(key, power): (&PublicKey, u32)| {
@@ -141,7 +141,7 @@ impl Node {
 
     /// Responds to the request of a light copy. `None` if it is malformed.
     pub(crate) fn serve_endorsements(&self, request: &[u8]) -> Option<Vec<u8>> {
-        let request = Request::decode(request)?;
+        let request = EndorsementsRequest::decode(request)?;
         let page = self.page(&request.page).filter(|page| !page.page().is_demonstration());
         let Some(page) = page else { return Some(endorsements::empty_response()) };
 
@@ -159,13 +159,13 @@ impl Node {
         let strongest = endorsed.iter().take(SUCCESSORS_MAX);
         let stored: Vec<Governance> = strongest.filter_map(|successor| self.page(&successor.page)).collect();
         let successors: Vec<&Genesis> = stored.iter().map(|successor| successor.page().genesis()).collect();
-        Some(endorsements::response(&page, &self.last_attestations(&request.page), &successors))
+        Some(endorsements::build_response(&page, &self.last_attestations(&request.page), &successors))
     }
 
     fn last_attestations(&self, id: &Id) -> BTreeMap<PublicKey, Attestation> {
         let heard = self.last_heard(id);
         let recent = self.field(id);
-        let stored = heard.iter().flat_map(LastHeard::attestations);
+        let stored = heard.iter().flat_map(LastSeenTable::attestations);
 
         let mut newest: BTreeMap<PublicKey, Attestation> = BTreeMap::new();
         for attestation in stored.chain(recent.attestations()) {
@@ -185,15 +185,15 @@ impl Node {
     }
 
     /// The request for a light copy. Once an endorsement is known, its withdrawal has to arrive too.
-    pub(crate) fn endorsements_request(&self, page: Id) -> Request {
+    pub(crate) fn endorsements_request(&self, page: Id) -> EndorsementsRequest {
         let report = self.endorsement_report(&page);
-        Request { page, is_unconditional: report.is_some_and(|report| !report.endorsed(&page).is_empty()) }
+        EndorsementsRequest { page, is_unconditional: report.is_some_and(|report| !report.endorsed_successors(&page).is_empty()) }
     }
 
     /// Takes a peer's response for a light copy.
     pub(crate) fn take_endorsements(&self, id: &Id, response: &[u8]) {
         let Some(copy) = self.light_copy(id) else { return };
-        let Some(mut report) = Report::read(response, &copy.seal, self.timestamp()) else { return };
+        let Some(mut report) = EndorsementReport::from_response(response, &copy.seal, self.timestamp()) else { return };
         let copies = self.light_copy_ids();
         let anchored = self.anchored_light_copies();
 
@@ -215,7 +215,7 @@ impl Node {
     /// Whether a light copy knows an endorsement, and has to ask its peers for their attestations.
     pub(crate) fn needs_endorsement_search(&self, id: &Id) -> bool {
         self.endorsement_report(id).is_some_and(|report| {
-            !report.is_searched(SEARCH_REPEATED_AFTER) && !report.endorsed(id).is_empty()
+            !report.was_searched_within(SEARCH_REPEATED_AFTER) && !report.endorsed_successors(id).is_empty()
         })
     }
 
@@ -230,7 +230,7 @@ impl Node {
     }
 
     /// What peers have reported about the successors of a light copy's page.
-    pub(crate) fn endorsement_report(&self, id: &Id) -> Option<Arc<Report>> {
+    pub(crate) fn endorsement_report(&self, id: &Id) -> Option<Arc<EndorsementReport>> {
         lock(&self.successors.readers.reports).get(id).cloned()
     }
 

@@ -39,7 +39,7 @@ impl Shared {
                 .sources()
                 .into_iter()
                 .map(|(page, why, count)| (page, why, count, engine.seeks_hosts(&page)));
-            (engine.peers(), sources.collect::<Vec<_>>(), engine.wants_helpers())
+            (engine.peers(), sources.collect::<Vec<_>>(), engine.wants_relay_peers())
         })?;
         let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect_tree();
         let kept = self.node.all_kept();
@@ -145,7 +145,7 @@ impl Shared {
             let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, clock::tick());
             if may_try && self.is_new(&address.into()) {
                 found += 1;
-                self.queue.run(move |engine| engine.on_announced(&page, address.into()));
+                self.queue.run(move |engine| engine.on_dht_announcement(&page, address.into()));
             }
         })
         .await;

@@ -35,10 +35,10 @@ use crate::{
     peers::{Peers, Shared, ability::Family, wanted::Reason},
     sync::{
         Pace, Replica, ResponseProgress,
-        proofs::{Source, known_seal},
+        proofs::{PeerRequestFn, known_seal},
         request_kind::RequestKind,
-        seats_of,
-        transfer_timeout::longest_time,
+        local_seat_excerpts,
+        transfer_timeout::time_at_minimum_rate,
     },
     time::Tick,
     util::sort::Order as _,
@@ -179,8 +179,8 @@ impl PagePeers<'_> {
         let mut result = None;
         self.ask_in_turn(&mut |source| {
             let found = match (Replica::held(node, &self.page), node.light_copy(&self.page)) {
-                (Some(held), _) => known_seal::compare(&held, known, source),
-                (_, Some(copy)) => known_seal::compare_light(&copy, known, source),
+                (Some(held), _) => known_seal::compare_full_copy(&held, known, source),
+                (_, Some(copy)) => known_seal::compare_light_copy(&copy, known, source),
                 _ => None,
             };
             // A contradiction stays proved when its source has gone.
@@ -201,7 +201,7 @@ impl PagePeers<'_> {
         let (genesis, seats) =
             match (Replica::held(&**node, &self.page), node.light_copy(&self.page)) {
                 (Some(held), _) => {
-                    (Known::genesis(held.governance.page().genesis()), seats_of(&held))
+                    (Known::genesis(held.governance.page().genesis()), local_seat_excerpts(&held))
                 }
                 (_, Some(copy)) => (copy.seal.known_genesis(), copy.seats.excerpts().to_vec()),
                 _ => return false,
@@ -267,7 +267,7 @@ impl PagePeers<'_> {
     }
 
     /// Runs `exchange` with each peer until it returns true.
-    fn ask_in_turn(&self, exchange: &mut dyn FnMut(Source) -> bool) -> bool {
+    fn ask_in_turn(&self, exchange: &mut dyn FnMut(PeerRequestFn) -> bool) -> bool {
         let rate = self.shared.node.wishes.of(&self.page).bytes_per_second_max;
 
         for peer in self.best_peers() {
@@ -282,7 +282,7 @@ impl PagePeers<'_> {
                 let pause = Duration::from_millis(rate.map_or(0, millis_at));
                 clock::pause(pause);
                 latest += pause;
-                deadline += pause + longest_time(response.len() as u64);
+                deadline += pause + time_at_minimum_rate(response.len() as u64);
                 Some(response)
             };
 
@@ -353,7 +353,7 @@ impl PagePeers<'_> {
         // Other peers wait for their turn, so only the response itself earns time.
         let began = clock::tick();
         let remaining = || {
-            let earned = longest_time(received_bytes.load(Ordering::Relaxed));
+            let earned = time_at_minimum_rate(received_bytes.load(Ordering::Relaxed));
             until.min(began + patience + earned).since(clock::tick())
         };
         let response = loop {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{dns::Lacking, id::Id, limits::*, sync::Terms, util::backoff::Backoff};
+use crate::{dns::Lacking, id::Id, limits::*, sync::LookupTerms, util::backoff::Backoff};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
@@ -26,7 +26,7 @@ pub(crate) enum Reason {
 #[derive(Clone, Debug)]
 pub(crate) struct Demand {
     pub page: Id,
-    pub terms: Terms,
+    pub terms: LookupTerms,
 }
 
 impl Demand {
@@ -45,7 +45,7 @@ impl Reason {
             _ => Some(ASKED_PAGE_BYTES_MAX),
         };
 
-        let terms = Terms {
+        let terms = LookupTerms {
             name,
             takes_any_name: self == Reason::Successor,
             bytes_max,

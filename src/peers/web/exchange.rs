@@ -15,7 +15,7 @@ use crate::{
     page::codec::{self, tagged},
     peers::{Shared, ability::Family},
     runtime::spawn_blocking,
-    sync::{WebSource, introduction::Way},
+    sync::{WebAddressSource, introduction::ConnectionPath},
     util::backoff::Backoff,
 };
 
@@ -70,25 +70,25 @@ async fn ask(shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) -> Option<()
     let (mut own, others): Response = codec::decode(&response, RESPONSE_BYTES_MAX).ok()?;
 
     let own = own.pop();
-    let is_named = is_member || shared.handed.load().named().is_named_by_user(Some(&peer), &at);
+    let is_named = is_member || shared.handed.load().named_nodes().is_named_by_user(Some(&peer), &at);
     let verified_ip = match &own {
         Some(address) if !is_named => follower_ip(shared, peer, at, address).await,
         _ => None,
     };
     let source = match verified_ip {
-        _ if is_named => WebSource::Club,
-        Some(_) => WebSource::Follower,
-        None => WebSource::Stranger,
+        _ if is_named => WebAddressSource::Club,
+        Some(_) => WebAddressSource::Follower,
+        None => WebAddressSource::Stranger,
     };
 
     shared.queue.run(move |engine| {
-        let addresses = engine.web_entries();
+        let addresses = engine.web_addresses_mut();
         addresses.set_own_address(peer, own.clone(), source);
         if let Some(entry) = own.and_then(|own| addresses.get(&own)) {
             entry.verified_ip = verified_ip.filter(|ip| is_global(*ip)).or(entry.verified_ip);
         }
         for address in others.into_iter().take(count) {
-            addresses.add(address, WebSource::Club);
+            addresses.add(address, WebAddressSource::Club);
         }
     });
     Some(())
@@ -102,7 +102,7 @@ async fn follower_ip(
     address: &WebAddress,
 ) -> Option<IpAddr> {
     // Such a peer has the address of a relay, a web server or a proxy.
-    if Way::of(at) != Way::Udp {
+    if ConnectionPath::from_address(at) != ConnectionPath::Udp {
         return None;
     }
 

@@ -158,7 +158,7 @@ impl Life<'_> {
         let member = &self.world.members[self.people[person].machine];
         let is_overdue = member.node.iter().any(|node| node.seal_overdue(&self.page).is_some());
 
-        if is_overdue || !member.machine.stalls().is_empty() {
+        if is_overdue || !member.machine.stalled_pages().is_empty() {
             return Err(format!("{} reports that the page has stopped", member.name));
         }
         Ok(())

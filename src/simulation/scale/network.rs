@@ -17,7 +17,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::{BEACON_LIFE, DOORBELL_POLL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
     sync::{
-        Book, Call, Event, Handed, How, Input, Moment, NetworkFacts, Output, Report, SyncEngine,
+        Book, DialAction, Event, Handed, How, Input, Moment, NetworkFacts, Output, SourceReport, SyncEngine,
         answer,
         message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
     },
@@ -81,14 +81,14 @@ pub(crate) struct Node {
 
 impl Node {
     pub(crate) fn is_settled(&self) -> bool {
-        self.engine.as_ref().is_some_and(SyncEngine::is_settled)
+        self.engine.as_ref().is_some_and(SyncEngine::is_passive_reader)
     }
 
     /// Tells the engine what the daemon's driver would tell it.
     fn drive(&mut self) {
         if let Some(engine) = &mut self.engine {
-            engine.enable_calls();
-            engine.observe(NetworkFacts {
+            engine.enable_dial_actions();
+            engine.set_network_facts(NetworkFacts {
                 is_reachable: self.is_reachable,
                 ..NetworkFacts::default()
             });
@@ -272,7 +272,7 @@ impl Network {
             let some = (0..PEERS_ANSWER_MAX).map(|_| first + self.chance.below(count) as usize);
             let beacons = some.map(|n| self.nodes[n].beacon.clone()).collect();
             let handed = Handed::default();
-            handed.set(self.page.id, beacons);
+            handed.set_page_beacons(self.page.id, beacons);
             self.decoys.push(handed);
         }
     }
@@ -437,7 +437,7 @@ impl Network {
         let node = &mut self.nodes[n];
         let Some(engine) = &mut node.engine else { return self.deceive(n, &input) };
         let outputs = engine.handle(moment(now), input, &node.replica);
-        let calls = engine.take_calls();
+        let calls = engine.take_dial_actions();
         if let Some(at) = engine.wake_at()
             && at < node.wakes_at
         {
@@ -455,16 +455,16 @@ impl Network {
         calls.into_iter().for_each(|call| self.carry_out_call(n, call));
     }
 
-    fn carry_out_call(&mut self, from: usize, call: Call) {
+    fn carry_out_call(&mut self, from: usize, call: DialAction) {
         match call {
-            Call::Report(peer, report) => {
+            DialAction::Report(peer, report) => {
                 if let Some(&to) = self.keys.get(&peer) {
                     // The response is one more packet.
                     let bytes = report.len() + wire(1) as usize;
                     self.send(from, to, (bytes, false), Happening::Report { from, to, report });
                 }
             }
-            Call::Ring(callee) => {
+            DialAction::Ring(callee) => {
                 let polls =
                     |to: &usize| !self.nodes[*to].is_reachable && !self.nodes[*to].is_settled();
                 if let Some(to) = self.node_at(&callee.addresses).filter(polls) {
@@ -472,7 +472,7 @@ impl Network {
                 }
             }
             // This network has no relays, streams or host names.
-            Call::Stream(..) | Call::Upgrade(..) | Call::Resolve(..) => {}
+            DialAction::Stream(..) | DialAction::Upgrade(..) | DialAction::Resolve(..) => {}
         }
     }
 
@@ -485,14 +485,14 @@ impl Network {
         let caller = &self.nodes[from];
         let callee = &self.nodes[to];
         let may_ask =
-            |engine: &SyncEngine| engine.may_call_indirectly(Some(&callee.key), &[callee.address]);
+            |engine: &SyncEngine| engine.may_dial_indirectly(Some(&callee.key), &[callee.address]);
         callee.is_reachable
             || caller.engine.as_ref().is_some_and(may_ask)
                 && callee.links.keys().any(|peer| caller.links.contains_key(peer))
     }
 
     fn report(&mut self, from: usize, to: usize, report: &[u8]) {
-        let Some(report) = Report::decode(report).filter(|_| self.is_linked(to, from)) else {
+        let Some(report) = SourceReport::decode(report).filter(|_| self.is_linked(to, from)) else {
             return;
         };
         let peer = self.nodes[from].key;
@@ -567,10 +567,10 @@ impl Network {
         }
 
         // It claims to be the best source that a reader could have.
-        let mut report = Report { sequence: 1, ..Report::default() };
+        let mut report = SourceReport { sequence: 1, ..SourceReport::default() };
         report.status.is_reachable = true;
         report.status.is_needed = true;
         report.status.distances.push((self.page.id, 1));
-        self.carry_out_call(n, Call::Report(*peer, report.encode()));
+        self.carry_out_call(n, DialAction::Report(*peer, report.encode()));
     }
 }

@@ -21,7 +21,7 @@ pub(crate) fn count(network: &mut Network, span: Duration) {
     let relaxed: Vec<_> = network
         .nodes
         .iter()
-        .map(|node| node.engine.as_ref().map(SyncEngine::relaxed_peers).unwrap_or_default())
+        .map(|node| node.engine.as_ref().map(SyncEngine::slow_keepalive_peers).unwrap_or_default())
         .collect();
 
     for n in 0..network.nodes.len() {

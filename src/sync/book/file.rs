@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Book, Known, Lie, Source, Tries, UnkeyedAddress};
+use super::{Book, Known, Lie, Source, DialAttempts, UnkeyedAddress};
 use crate::{
     beacon::{Beacon, BeaconRefusal},
     key::{KeyRefusal, PublicKey, RawKey},
@@ -22,7 +22,7 @@ use crate::{
 const VERSION: u8 = 1;
 
 /// The numbers of the discovery methods.
-const HOWS: [(How, u8); 8] = [
+const DISCOVERY_METHODS: [(How, u8); 8] = [
     (How::Inbound, 1),
     (How::Told, 2),
     (How::Lan, 3),
@@ -34,7 +34,7 @@ const HOWS: [(How, u8); 8] = [
 ];
 
 #[derive(Serialize, Deserialize)]
-struct File {
+struct AddressBookFile {
     version: u8,
     nodes: Vec<NodeRow>,
     places: Vec<(Rdata, u8)>,
@@ -77,11 +77,11 @@ pub enum BookRefusal {
 impl Book {
     /// Encodes the book.
     pub fn write(&self) -> Vec<u8> {
-        let nodes = self.nodes().map(|(key, known)| row(key, known)).collect();
-        let places = self.places.iter().map(|(at, place)| (raw(at), number(place.how))).collect();
+        let nodes = self.nodes().map(|(key, known)| to_node_row(key, known)).collect();
+        let places = self.places.iter().map(|(at, place)| (encode_address(at), encode_discovery_method(place.how))).collect();
         let liars = self.liars.iter();
         let liars = liars.map(|(key, lie)| (key.raw(), lie.what.clone(), lie.at)).collect();
-        codec::encode(&File { version: VERSION, nodes, places, liars })
+        codec::encode(&AddressBookFile { version: VERSION, nodes, places, liars })
     }
 
     /// Decodes a book. This node's own key is left out.
@@ -89,12 +89,12 @@ impl Book {
     /// # Errors
     /// [`BookRefusal`].
     pub fn read(bytes: &[u8], me: PublicKey, seed: u64) -> Result<Book, BookRefusal> {
-        let file: File = codec::decode(bytes, BOOK_BYTES_MAX)?;
+        let file: AddressBookFile = codec::decode(bytes, BOOK_BYTES_MAX)?;
         if file.version != VERSION {
             return Err(BookRefusal::Version(file.version));
         }
         let rows = file.nodes.len() + file.places.len() + file.liars.len();
-        if rows > BOOK_MET_MAX + HOWS.len() * BOOK_HEARD_MAX + BOOK_PLACES_MAX + BOOK_LIARS_MAX {
+        if rows > BOOK_MET_MAX + DISCOVERY_METHODS.len() * BOOK_HEARD_MAX + BOOK_PLACES_MAX + BOOK_LIARS_MAX {
             return Err(BookRefusal::TooMany(rows));
         }
         let mut book = Book::new(me, seed);
@@ -102,11 +102,11 @@ impl Book {
             book.liars.insert(PublicKey::admit(key)?, Lie { what, at });
         }
         for (at, how) in file.places {
-            let place = UnkeyedAddress { how: way(how)?, key: None, tries: Tries::default() };
-            book.places.insert(address(&at)?, place);
+            let place = UnkeyedAddress { how: decode_discovery_method(how)?, key: None, tries: DialAttempts::default() };
+            book.places.insert(decode_address(&at)?, place);
         }
         for row in file.nodes {
-            let (key, known) = row.read()?;
+            let (key, known) = row.to_known_node()?;
             if key != me && !book.liars.contains_key(&key) {
                 let table = if known.met > 0 { &mut book.met } else { &mut book.heard };
                 table.insert(key, known);
@@ -117,52 +117,52 @@ impl Book {
 }
 
 impl NodeRow {
-    fn read(self) -> Result<(PublicKey, Known), BookRefusal> {
+    fn to_known_node(self) -> Result<(PublicKey, Known), BookRefusal> {
         let key = PublicKey::admit(self.key)?;
         let beacon = self.beacon.first().map(|beacon| Beacon::admit(&beacon.0)).transpose()?;
-        let hints = self.hints.iter().take(BOOK_HINTS_MAX).map(address);
+        let hints = self.hints.iter().take(BOOK_HINTS_MAX).map(decode_address);
         let teller = self.teller.first().map(|teller| PublicKey::admit(*teller)).transpose()?;
-        let hows = self.hows.iter().map(|how| way(*how));
+        let hows = self.hows.iter().map(|how| decode_discovery_method(*how));
         let known = Known {
             beacon: beacon.filter(|beacon| beacon.key() == key),
             hints: hints.collect::<Result<_, _>>()?,
             hows: hows.collect::<Result<BTreeSet<_>, _>>()?,
-            source: Source { how: way(self.how)?, teller },
+            source: Source { how: decode_discovery_method(self.how)?, teller },
             found: self.found,
             met: self.met,
-            tries: Tries::default(),
+            tries: DialAttempts::default(),
         };
         Ok((key, known))
     }
 }
 
-fn row(key: &PublicKey, known: &Known) -> NodeRow {
+fn to_node_row(key: &PublicKey, known: &Known) -> NodeRow {
     NodeRow {
         key: key.raw(),
         beacon: known.beacon.iter().map(|beacon| Rdata(beacon.bytes().into())).collect(),
-        hints: known.hints.iter().map(raw).collect(),
-        how: number(known.source.how),
+        hints: known.hints.iter().map(encode_address).collect(),
+        how: encode_discovery_method(known.source.how),
         teller: known.source.teller.iter().map(PublicKey::raw).collect(),
-        hows: known.hows.iter().map(|how| number(*how)).collect(),
+        hows: known.hows.iter().map(|how| encode_discovery_method(*how)).collect(),
         found: known.found,
         met: known.met,
     }
 }
 
 /// 4 or 16 octets and two of the port.
-fn raw(address: &SocketAddr) -> Rdata {
+fn encode_address(address: &SocketAddr) -> Rdata {
     Rdata(octets::of_socket((address.ip().to_canonical(), address.port()).into()).into())
 }
 
-fn address(raw: &Rdata) -> Result<SocketAddr, BookRefusal> {
+fn decode_address(raw: &Rdata) -> Result<SocketAddr, BookRefusal> {
     octets::to_socket(&raw.0).ok_or(BookRefusal::Address(raw.0.len()))
 }
 
-fn number(how: How) -> u8 {
-    HOWS.iter().find(|(other, _)| *other == how).map_or(0, |(_, number)| *number)
+fn encode_discovery_method(how: How) -> u8 {
+    DISCOVERY_METHODS.iter().find(|(other, _)| *other == how).map_or(0, |(_, number)| *number)
 }
 
-fn way(number: u8) -> Result<How, BookRefusal> {
-    let found = HOWS.iter().find(|(_, other)| *other == number);
+fn decode_discovery_method(number: u8) -> Result<How, BookRefusal> {
+    let found = DISCOVERY_METHODS.iter().find(|(_, other)| *other == number);
     found.map(|(how, _)| *how).ok_or(BookRefusal::How(number))
 }

@@ -4,22 +4,22 @@ use std::net::{IpAddr, SocketAddr};
 
 /// A network: an IPv4 /16 or an IPv6 /32, the typical allocation of a provider (like Bitcoin Core's netgroups).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Group {
+pub(crate) enum NetworkGroup {
     V4([u8; 2]),
     V6([u8; 4]),
 }
 
-impl Group {
+impl NetworkGroup {
     /// The network of an address.
-    pub(crate) fn of(address: &SocketAddr) -> Group {
+    pub(crate) fn from_address(address: &SocketAddr) -> NetworkGroup {
         match address.ip().to_canonical() {
             IpAddr::V4(ip) => {
                 let [a, b, ..] = ip.octets();
-                Group::V4([a, b])
+                NetworkGroup::V4([a, b])
             }
             IpAddr::V6(ip) => {
                 let [a, b, c, d, ..] = ip.octets();
-                Group::V6([a, b, c, d])
+                NetworkGroup::V6([a, b, c, d])
             }
         }
     }
@@ -31,7 +31,7 @@ mod tests {
 
     #[test]
     fn addresses_of_one_provider_are_in_one_group() {
-        let group = |text: &str| Group::of(&text.parse().unwrap());
+        let group = |text: &str| NetworkGroup::from_address(&text.parse().unwrap());
         assert_eq!(group("192.0.2.1:1"), group("192.0.250.1:2"));
         assert_eq!(group("192.0.2.1:1"), group("[::ffff:192.0.2.9]:1"));
         assert_ne!(group("192.0.2.1:1"), group("192.1.2.1:1"));

@@ -206,8 +206,8 @@ fn pauses_grow_after_failed_attempts() {
     assert_eq!(book.get(&key(1)).unwrap().failures(), 0);
     // Two nodes that failed at one moment are not tried at one moment.
     let tries = [1, 2].map(|seed| {
-        let mut tries = Tries::default();
-        tries.fail(seed, b"node", NOW);
+        let mut tries = DialAttempts::default();
+        tries.record_failure(seed, b"node", NOW);
         tries.next
     });
     assert_ne!(tries[0], tries[1]);
@@ -219,8 +219,8 @@ fn pauses_for_a_needed_node_grow_slowly() {
     let mut book = book();
     met(&mut book, 1, "10.0.0.1:1", How::Lan);
     book.hear(&beacon(2, "10.0.0.2:1"), by(How::Page), NOW);
-    assert_eq!([1, 2].map(|n| book.may_need(&key(n))), [true, false]);
-    book.need(&key(1));
+    assert_eq!([1, 2].map(|n| book.can_mark_needed(&key(n))), [true, false]);
+    book.mark_needed(&key(1));
     let mut now = NOW;
     let mut attempts = 0;
     while now.ticks - NOW.ticks < 86_400_000 {
@@ -231,7 +231,7 @@ fn pauses_for_a_needed_node_grow_slowly() {
         attempts += 1;
     }
     assert!(attempts < 1000, "{attempts} in a day");
-    book.parted_inbound(&key(1));
+    book.on_inbound_closed(&key(1));
     assert_eq!(book.get(&key(1)).unwrap().failures(), 0);
 }
 

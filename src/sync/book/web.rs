@@ -4,18 +4,18 @@ use std::{cmp::Reverse, collections::BTreeSet, net::IpAddr, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Book, Tries};
+use super::{Book, DialAttempts};
 use crate::{
     beacon::web_address::WebAddress, id::Id, key::PublicKey, limits::WEB_ADDRESSES_MAX,
     page::codec, sync::Moment, time::Tick, util::sort::Order as _,
 };
 
 /// How long a node is believed to lack a page (choice: a gateway may join the page later).
-const PAGES_KNOWN_FOR: Duration = Duration::from_secs(900);
+const PAGE_LIST_LIFETIME: Duration = Duration::from_secs(900);
 
 /// Who has named an address, from the least to the most trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum WebSource {
+pub(crate) enum WebAddressSource {
     Stranger,
     /// A stranger with a page in common, whose host name led to its own machine.
     Follower,
@@ -25,9 +25,9 @@ pub(crate) enum WebSource {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct WebEntry {
+pub(crate) struct WebAddressEntry {
     pub address: WebAddress,
-    pub source: WebSource,
+    pub source: WebAddressSource,
     /// The node that has named the address as its own, or was reached there.
     pub node: Option<PublicKey>,
     /// The public IP address at which a follower was seen. Files of 0.6 lack it.
@@ -49,20 +49,20 @@ pub(crate) struct WebEntry {
     #[serde(skip)]
     pages: Option<(BTreeSet<Id>, Tick)>,
     #[serde(skip)]
-    tries: Tries,
+    tries: DialAttempts,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct WebEntries {
+pub(crate) struct WebAddressBook {
     /// The most trusted first, and among equals the newest.
-    pub all: Vec<WebEntry>,
+    pub all: Vec<WebAddressEntry>,
 }
 
-impl WebEntry {
-    pub(crate) fn may_have(&self, page: &Id, now: Tick) -> bool {
+impl WebAddressEntry {
+    pub(crate) fn may_have_page(&self, page: &Id, now: Tick) -> bool {
         self.pages
             .as_ref()
-            .is_none_or(|(pages, at)| pages.contains(page) || now.since(*at) >= PAGES_KNOWN_FOR)
+            .is_none_or(|(pages, at)| pages.contains(page) || now.since(*at) >= PAGE_LIST_LIFETIME)
     }
 
     pub(crate) fn failures(&self) -> u32 {
@@ -85,7 +85,7 @@ impl WebEntry {
 
 impl Book {
     /// Records the end of an attempt to open a stream.
-    pub(crate) fn on_dialled(
+    pub(crate) fn on_web_dial_result(
         &mut self,
         address: &WebAddress,
         result: Result<PublicKey, String>,
@@ -97,34 +97,34 @@ impl Book {
         entry.node = result.as_ref().ok().copied().or(entry.node);
         entry.error = result.err();
         // A gateway that returns cannot ring, so its pauses stay a small share of its outage.
-        entry.tries.is_needed = entry.source >= WebSource::Club && entry.error.is_some();
-        entry.tries.fail(self.seed, address.host().as_bytes(), now);
+        entry.tries.is_needed = entry.source >= WebAddressSource::Club && entry.error.is_some();
+        entry.tries.record_failure(self.seed, address.host().as_bytes(), now);
     }
 }
 
-impl WebEntries {
+impl WebAddressBook {
     /// A damaged file has no entries. The settings name the user's addresses again.
-    pub(crate) fn decode(bytes: &[u8]) -> WebEntries {
-        let mut all: Vec<WebEntry> = codec::reader::from_slice(bytes).unwrap_or_default();
+    pub(crate) fn decode(bytes: &[u8]) -> WebAddressBook {
+        let mut all: Vec<WebAddressEntry> = codec::reader::from_slice(bytes).unwrap_or_default();
         for entry in &mut all {
-            entry.source = entry.source.min(WebSource::Club);
+            entry.source = entry.source.min(WebAddressSource::Club);
         }
-        WebEntries { all }
+        WebAddressBook { all }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
         if self.all.is_empty() { Vec::new() } else { codec::encode(&self.all) }
     }
 
-    pub(crate) fn get(&mut self, address: &WebAddress) -> Option<&mut WebEntry> {
+    pub(crate) fn get(&mut self, address: &WebAddress) -> Option<&mut WebAddressEntry> {
         self.all.iter_mut().find(|entry| entry.address == *address)
     }
 
-    pub(crate) fn add(&mut self, address: WebAddress, source: WebSource) {
+    pub(crate) fn add(&mut self, address: WebAddress, source: WebAddressSource) {
         if let Some(entry) = self.get(&address) {
             entry.source = entry.source.max(source);
         } else {
-            let entry = WebEntry {
+            let entry = WebAddressEntry {
                 address,
                 source,
                 node: None,
@@ -134,7 +134,7 @@ impl WebEntries {
                 error: None,
                 wanted_since: None,
                 pages: None,
-                tries: Tries::default(),
+                tries: DialAttempts::default(),
             };
             self.all.insert(0, entry);
         }
@@ -148,41 +148,41 @@ impl WebEntries {
         &mut self,
         node: PublicKey,
         address: Option<WebAddress>,
-        source: WebSource,
+        source: WebAddressSource,
     ) {
         self.all.retain(|known| {
             let is_current =
                 known.is_dialled || known.has_worked || Some(&known.address) == address.as_ref();
-            known.node != Some(node) || is_current || known.source == WebSource::User
+            known.node != Some(node) || is_current || known.source == WebAddressSource::User
         });
 
         let Some(address) = address else { return };
         self.add(address.clone(), source);
         // A stranger cannot claim another node's address, and then withdraw it.
         if let Some(known) = self.get(&address)
-            && (source > WebSource::Stranger || known.source == WebSource::Stranger)
+            && (source > WebAddressSource::Stranger || known.source == WebAddressSource::Stranger)
         {
             known.node = Some(node);
         }
     }
 
     /// The addresses that this node knows at first hand, and passes on.
-    pub(crate) fn vouched(&self) -> Vec<(WebAddress, PublicKey)> {
-        let trusted = self.all.iter().filter(|known| known.source > WebSource::Stranger);
+    pub(crate) fn first_hand_addresses(&self) -> Vec<(WebAddress, PublicKey)> {
+        let trusted = self.all.iter().filter(|known| known.source > WebAddressSource::Stranger);
         trusted.filter_map(|known| Some((known.address.clone(), known.node?))).collect()
     }
 
     /// Ends the pauses of the nodes that have a page and were merely full.
-    pub(crate) fn hurry(&mut self, page: &Id, now: Tick) {
+    pub(crate) fn reset_backoffs_for_page(&mut self, page: &Id, now: Tick) {
         for entry in
-            self.all.iter_mut().filter(|entry| entry.has_worked && entry.may_have(page, now))
+            self.all.iter_mut().filter(|entry| entry.has_worked && entry.may_have_page(page, now))
         {
             entry.tries.next = Tick::START;
         }
     }
 
     /// Ends all pauses, and forgets which pages the nodes lacked.
-    pub(crate) fn retry_now(&mut self) {
+    pub(crate) fn reset_backoffs(&mut self) {
         for entry in &mut self.all {
             entry.tries.reset();
             entry.error = None;
@@ -204,27 +204,27 @@ mod tests {
     fn the_file_of_version_0_6_is_read() {
         let node = SecretKey::from_seed(&[1; 32]).public();
         let old = vec![
-            (address(0), WebSource::Club, None),
-            (address(1), WebSource::Follower, Some(node)),
+            (address(0), WebAddressSource::Club, None),
+            (address(1), WebAddressSource::Follower, Some(node)),
         ];
-        let mut entries = WebEntries::decode(&codec::encode(&old));
-        assert_eq!(entries.vouched(), [(address(1), node)]);
+        let mut entries = WebAddressBook::decode(&codec::encode(&old));
+        assert_eq!(entries.first_hand_addresses(), [(address(1), node)]);
 
         let ip = Some([192, 0, 2, 1].into());
         entries.all[1].verified_ip = ip;
-        assert_eq!(WebEntries::decode(&entries.encode()).all[1].verified_ip, ip);
+        assert_eq!(WebAddressBook::decode(&entries.encode()).all[1].verified_ip, ip);
     }
 
     #[test]
     fn strangers_remove_no_address_of_the_club() {
-        let mut known = WebEntries::default();
-        known.add(address(0), WebSource::Club);
+        let mut known = WebAddressBook::default();
+        known.add(address(0), WebAddressSource::Club);
         for n in 1..200 {
             let stranger = SecretKey::from_seed(&[n; 32]).public();
-            known.set_own_address(stranger, Some(address(0)), WebSource::Stranger);
-            known.set_own_address(stranger, Some(address(n.into())), WebSource::Stranger);
+            known.set_own_address(stranger, Some(address(0)), WebAddressSource::Stranger);
+            known.set_own_address(stranger, Some(address(n.into())), WebAddressSource::Stranger);
         }
         assert_eq!((known.all.len(), &known.all[0].address), (WEB_ADDRESSES_MAX, &address(0)));
-        assert_eq!(known.vouched(), []);
+        assert_eq!(known.first_hand_addresses(), []);
     }
 }

@@ -14,7 +14,7 @@ use crate::{
 pub(crate) struct HostCheck {
     /// When the next step is due. `None` before the first pause has begun.
     due_at: Option<Tick>,
-    running: Option<Running>,
+    running: Option<RunningCheck>,
     /// Whether a query has used the page since the last check began.
     is_queried: bool,
     /// Whether the last query got a stale answer.
@@ -26,13 +26,13 @@ pub(crate) struct HostCheck {
 }
 
 #[derive(Default)]
-struct Running {
+struct RunningCheck {
     called: Vec<PublicKey>,
     has_asked: bool,
 }
 
 /// The pause that follows a check, given the span that it should have on average.
-pub(crate) type Pause<'a> = &'a mut dyn FnMut(std::time::Duration) -> Tick;
+pub(crate) type JitteredPause<'a> = &'a mut dyn FnMut(std::time::Duration) -> Tick;
 
 impl HostCheck {
     /// Notes a query. Returns whether that changes what is due.
@@ -52,7 +52,7 @@ impl HostCheck {
     }
 
     /// When the next step is due. `is_followed`: the page is checked even without queries.
-    pub(crate) fn due_at(&mut self, is_followed: bool, after: Pause) -> Tick {
+    pub(crate) fn due_at(&mut self, is_followed: bool, after: JitteredPause) -> Tick {
         let due_at = *self.due_at.get_or_insert_with(|| after(OTHER_HOST_EVERY));
         let is_in_use = is_followed || self.is_queried || self.running.is_some();
         if is_in_use { due_at } else { Tick::NEVER }
@@ -69,12 +69,12 @@ impl HostCheck {
         if self.is_stale {
             self.doubted_at = Some(now);
         }
-        self.running = Some(Running::default());
+        self.running = Some(RunningCheck::default());
         true
     }
 
     /// Takes the host that the step has called, if it found one. Returns whether peers are asked for further hosts.
-    pub(crate) fn end_step(&mut self, called: Option<PublicKey>, now: Tick, after: Pause) -> bool {
+    pub(crate) fn end_step(&mut self, called: Option<PublicKey>, now: Tick, after: JitteredPause) -> bool {
         let Some(running) = &mut self.running else { return false };
 
         // The known hosts may have moved or changed.
@@ -93,13 +93,13 @@ impl HostCheck {
     }
 
     /// Ends the check if it has called this node, whose standing now follows by itself.
-    pub(crate) fn on_connected(&mut self, key: &PublicKey, after: Pause) {
+    pub(crate) fn on_connected(&mut self, key: &PublicKey, after: JitteredPause) {
         if self.has_called(key) {
             self.finish(after);
         }
     }
 
-    fn finish(&mut self, after: Pause) {
+    fn finish(&mut self, after: JitteredPause) {
         self.running = None;
 
         let mut pause = OTHER_HOST_EVERY;
@@ -125,7 +125,7 @@ impl HostCheck {
     }
 
     /// Whether the page was stale beside a host that is connected since this time.
-    pub(crate) fn doubts(&self, since: Tick) -> bool {
+    pub(crate) fn is_host_suspect(&self, since: Tick) -> bool {
         self.doubted_at.is_some_and(|at| since < at)
     }
 }

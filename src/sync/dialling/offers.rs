@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::{policy::Demand, state::Call};
+use super::{policy::PeerDemand, state::DialAction};
 use crate::{
     beacon::{Beacon, scope::is_global},
     id::Id,
@@ -15,48 +15,48 @@ use crate::{
 };
 
 impl SyncEngine {
-    pub(in crate::sync) fn on_found(&mut self, beacon: &Beacon, how: How) {
-        self.hear(beacon, how, None);
+    pub(in crate::sync) fn on_beacon_discovered(&mut self, beacon: &Beacon, how: How) {
+        self.add_beacon_to_book(beacon, how, None);
         let key = beacon.key();
         if how == How::Told {
-            self.manager.name_by_user(Some(key), beacon.addresses());
+            self.manager.add_user_named_node(Some(key), beacon.addresses());
         }
-        if self.manager.peers.contains_key(&key) || self.manager.refuses(&key).is_some() {
+        if self.manager.peers.contains_key(&key) || self.manager.connection_refusal_reason(&key).is_some() {
             return;
         }
 
-        if self.is_sought(how, Some(&key), beacon.addresses()) {
+        if self.should_dial_at_once(how, Some(&key), beacon.addresses()) {
             self.try_connect(Some(key), beacon.addresses().to_vec());
         }
         // The DHT is asked only for the beacons of missing nodes. The page may have found other sources meanwhile.
-        if how == How::Dht && !self.has_spare_seat(&key) {
-            self.dialler.push(Call::Ring(Candidate {
+        if how == How::Dht && !self.has_only_unneeded_seats(&key) {
+            self.dialler.push_action(DialAction::Ring(Candidate {
                 key: Some(key),
                 addresses: beacon.addresses().to_vec(),
             }));
         }
     }
 
-    pub(in crate::sync) fn on_found_at(&mut self, address: SocketAddr, how: How) {
+    pub(in crate::sync) fn on_address_discovered(&mut self, address: SocketAddr, how: How) {
         self.manager.book.hear_place(address, how);
         if how == How::Told {
-            self.manager.name_by_user(None, &[address]);
+            self.manager.add_user_named_node(None, &[address]);
         }
         self.dialler.connect_at = self.dialler.connect_at.min(self.manager.now.tick().next());
 
         let is_new_host =
             how == How::Page && !self.manager.book.rests(None, &address, self.manager.now);
         let is_connected = self.manager.peers.values().any(|peer| peer.address == address);
-        if !is_connected && (is_new_host || self.is_sought(how, None, &[address])) {
+        if !is_connected && (is_new_host || self.should_dial_at_once(how, None, &[address])) {
             self.try_connect(None, vec![address]);
         }
     }
 
     /// Takes an address that has announced a page in the DHT. A parent's host also searches for pages that it lacks (D11).
-    pub(crate) fn on_announced(&mut self, page: &Id, address: SocketAddr) {
-        self.on_found_at(address, How::Dht);
-        if self.pages.get(page).is_none_or(|page| page.supply.wants_meetings()) {
-            self.dialler.push(Call::Ring(Candidate { key: None, addresses: vec![address] }));
+    pub(crate) fn on_dht_announcement(&mut self, page: &Id, address: SocketAddr) {
+        self.on_address_discovered(address, How::Dht);
+        if self.pages.get(page).is_none_or(|page| page.supply.wants_hole_punching()) {
+            self.dialler.push_action(DialAction::Ring(Candidate { key: None, addresses: vec![address] }));
         }
     }
 
@@ -66,28 +66,28 @@ impl SyncEngine {
             let key = beacon.key();
             let addresses = beacon.addresses().to_vec();
             if addresses.iter().any(|address| address.is_ipv4() && is_global(address.ip())) {
-                self.dialler.push(Call::Ring(Candidate { key: Some(key), addresses }));
-            } else if !self.manager.peers.contains_key(&key) && self.manager.refuses(&key).is_none()
+                self.dialler.push_action(DialAction::Ring(Candidate { key: Some(key), addresses }));
+            } else if !self.manager.peers.contains_key(&key) && self.manager.connection_refusal_reason(&key).is_none()
             {
-                self.hear(beacon, How::Exchange, None);
+                self.add_beacon_to_book(beacon, How::Exchange, None);
                 self.try_connect(Some(key), addresses);
             }
         }
     }
 
     /// Rings the absent machines of the members, because this machine has woken up or moved.
-    pub(crate) fn ring_members(&mut self, is_member: &dyn Fn(&PublicKey) -> bool) {
-        if self.is_settled() {
+    pub(crate) fn signal_absent_members(&mut self, is_member: &dyn Fn(&PublicKey) -> bool) {
+        if self.is_passive_reader() {
             return;
         }
         for (key, known) in self.manager.book.nodes().filter(|(key, _)| is_member(key)) {
             self.dialler
-                .push(Call::Ring(Candidate { key: Some(*key), addresses: known.addresses() }));
+                .push_action(DialAction::Ring(Candidate { key: Some(*key), addresses: known.addresses() }));
         }
     }
 
     /// Whether a node that does not respond to a direct call is worth an introduction or a relay (N9, N11).
-    pub(crate) fn may_call_indirectly(
+    pub(crate) fn may_dial_indirectly(
         &self,
         key: Option<&PublicKey>,
         addresses: &[SocketAddr],
@@ -95,38 +95,38 @@ impl SyncEngine {
         let is_named =
             addresses.first().is_some_and(|at| self.manager.named.named_by(key, at).is_some());
         let is_supplied = match self.dialler.demand {
-            Demand::Settled | Demand::InClub => true,
-            Demand::Hosting => self.dialler.facts.is_reachable,
-            Demand::Seeking | Demand::Adrift => false,
+            PeerDemand::Settled | PeerDemand::InClub => true,
+            PeerDemand::Hosting => self.dialler.facts.is_reachable,
+            PeerDemand::Seeking | PeerDemand::Adrift => false,
         };
-        !is_supplied || is_named || key.is_some_and(|key| self.is_searched(key))
+        !is_supplied || is_named || key.is_some_and(|key| self.is_dialled_as_host(key))
     }
 
     /// Whether a node has seats, and only on pages that are served without it.
-    fn has_spare_seat(&self, key: &PublicKey) -> bool {
+    fn has_only_unneeded_seats(&self, key: &PublicKey) -> bool {
         let mut pages =
             self.pages.iter().filter(|(id, _)| self.manager.named.has_seat(id, key)).peekable();
         pages.peek().is_some()
-            && pages.all(|(_, page)| page.supply.is_served() && !page.seat_calls.has_lost_hosts())
+            && pages.all(|(_, page)| page.supply.receives_updates() && !page.seat_calls.has_lost_hosts())
     }
 
     /// Whether a node that was found in this way is called at once: a person named it, or the DHT did, there is capacity, and
     /// it has not just failed.
-    fn is_sought(&self, how: How, key: Option<&PublicKey>, addresses: &[SocketAddr]) -> bool {
+    fn should_dial_at_once(&self, how: How, key: Option<&PublicKey>, addresses: &[SocketAddr]) -> bool {
         let rests = |address| self.manager.book.rests(key, address, self.manager.now);
         how == How::Told
             || how == How::Dht
-                && self.has_capacity_for_found(key, addresses)
+                && self.has_capacity_for_dht_node(key, addresses)
                 && !addresses.iter().all(rests)
     }
 
     /// Adds a beacon to the address book.
-    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
+    pub(crate) fn add_beacon_to_book(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
         let now = self.manager.now;
         let outcome = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
         if matches!(outcome, BeaconOutcome::New | BeaconOutcome::Newer) {
-            self.wake_seat_calls(&beacon.key());
-            self.review_soon();
+            self.wake_seat_dialling(&beacon.key());
+            self.schedule_peer_review();
         }
         self.dialler.connect_at = self.dialler.connect_at.min(now.tick().next());
     }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::SocketAddr};
 
-use super::{inbound::Admission, policy::Role, state::PeerTies};
+use super::{inbound::InboundAdmission, policy::LocalPageRole, state::PeerLinkState};
 use crate::{
     beacon::scope::is_global,
     key::PublicKey,
@@ -17,32 +17,32 @@ use crate::{
 
 impl SyncEngine {
     /// Calls the known nodes again, because the earlier calls have failed on another way.
-    pub(crate) fn retry_now(&mut self) {
-        self.manager.book.retry_now();
+    pub(crate) fn redial_known_nodes(&mut self) {
+        self.manager.book.reset_backoffs();
         self.dialler.connecting.clear();
         self.dialler.has_called = false;
         self.dialler.connect_at = self.manager.now.tick();
     }
 
     /// Opens more connections while there are too few.
-    pub(in crate::sync) fn connect(&mut self) {
+    pub(in crate::sync) fn fill_outbound_slots(&mut self) {
         let now = self.manager.now;
         self.dialler.connecting.retain(|_, (_, until)| *until > now.tick());
-        let links = self.links();
+        let links = self.connections_and_attempts();
 
         // At the start many nodes are tried in parallel, because the pages may be outdated.
         let at_once = if self.dialler.has_called { CONNECTS_AT_ONCE } else { OUTBOUND_WANTED };
-        let lacking = self.lacking(&links).min(at_once);
+        let lacking = self.missing_outbound_count(&links).min(at_once);
         if lacking == 0 {
-            self.dialler.connect_at = self.manager.after(CONNECT_REST);
-            self.turn_over(&links);
-            self.call_members();
-            return self.call_user_nodes();
+            self.dialler.connect_at = self.manager.jittered_deadline(CONNECT_REST);
+            self.rotate_outbound_peer(&links);
+            self.dial_members();
+            return self.dial_user_nodes();
         }
-        let chosen = self.candidates(&links, lacking);
+        let chosen = self.choose_dial_candidates(&links, lacking);
         let waits = self.manager.book.next_try(&links, now).map_or(Tick::NEVER, Tick);
-        let rest = self.manager.after(CONNECT_REST);
-        let soon = self.manager.after(CONNECT_PAUSE);
+        let rest = self.manager.jittered_deadline(CONNECT_REST);
+        let soon = self.manager.jittered_deadline(CONNECT_PAUSE);
         self.dialler.connect_at =
             if chosen.is_empty() { rest.min(waits.max(now.tick().next())) } else { soon };
         self.dialler.has_called |= !chosen.is_empty();
@@ -57,12 +57,12 @@ impl SyncEngine {
     }
 
     /// The number of peers of its own choice that this node lacks.
-    fn lacking(&self, links: &[Link]) -> usize {
-        if !self.dialler.demand.is_light() {
+    fn missing_outbound_count(&self, links: &[Link]) -> usize {
+        if !self.dialler.demand.keeps_only_needed_peers() {
             return OUTBOUND_WANTED
                 .saturating_sub(links.iter().filter(|link| link.outbound).count());
         }
-        if self.has_vouched_sources() {
+        if self.has_recommended_sources() {
             return 0;
         }
 
@@ -71,29 +71,29 @@ impl SyncEngine {
     }
 
     /// Whether each page that this node reads has a host, or the peers that a host has recommended.
-    pub(super) fn has_vouched_sources(&self) -> bool {
-        let mut pages = self.pages.values().filter(|page| page.supply.role == Role::Reader);
+    pub(super) fn has_recommended_sources(&self) -> bool {
+        let mut pages = self.pages.values().filter(|page| page.supply.role == LocalPageRole::Reader);
         pages.all(|page| {
-            page.supply.has_host && !page.light.is_held()
+            page.supply.has_host && !page.light.has_light_copy()
                 || page.seat_calls.recommended.len() >= RECOMMENDED_WANTED
         })
     }
 
     /// Chooses nodes for the default outbound places.
-    pub(super) fn candidates(&mut self, links: &[Link], count: usize) -> Vec<Candidate> {
+    pub(super) fn choose_dial_candidates(&mut self, links: &[Link], count: usize) -> Vec<Candidate> {
         let now = self.manager.now;
-        let is_light = self.dialler.demand.is_light();
-        let is_direct = !self.may_call_indirectly(None, &[]);
-        let has_served_page = self.pages.values().any(|page| page.supply.is_served());
+        let is_light = self.dialler.demand.keeps_only_needed_peers();
+        let is_direct = !self.may_dial_indirectly(None, &[]);
+        let has_served_page = self.pages.values().any(|page| page.supply.receives_updates());
 
-        let mut unwanted = self.only_visited();
+        let mut unwanted = self.visit_only_nodes();
         for (key, known) in self.manager.book.nodes() {
             let is_spare =
                 known.is_spare(now.tick()) && (is_light || has_served_page && known.is_crowded());
             if is_spare
                 || is_direct
                     && known.is_unreachable()
-                    && !self.may_call_indirectly(Some(key), &known.addresses())
+                    && !self.may_dial_indirectly(Some(key), &known.addresses())
             {
                 unwanted.insert(*key);
             }
@@ -101,19 +101,19 @@ impl SyncEngine {
 
         let is_wanted =
             |key: Option<&PublicKey>, _: &_| key.is_none_or(|key| !unwanted.contains(key));
-        self.manager.book.candidates_among(links, count, now, is_wanted)
+        self.manager.book.candidates_matching(links, count, now, is_wanted)
     }
 
     /// Calls the machines of this node's clubs, if it fills no places from the address book.
-    fn call_members(&mut self) {
-        if self.dialler.demand.is_light() {
-            let is_member = self.is_fellow_member();
-            self.call_named(OUTBOUND_WANTED, &|key, _| key.is_some_and(&is_member));
+    fn dial_members(&mut self) {
+        if self.dialler.demand.keeps_only_needed_peers() {
+            let is_member = self.fellow_member_predicate();
+            self.dial_wanted_nodes(OUTBOUND_WANTED, &|key, _| key.is_some_and(&is_member));
         }
     }
 
     /// Calls nodes that the user named, although all outbound places are taken.
-    fn call_user_nodes(&mut self) {
+    fn dial_user_nodes(&mut self) {
         let named = self.manager.named.clone();
         if !named.has_user_nodes() {
             return;
@@ -121,8 +121,8 @@ impl SyncEngine {
 
         // A reader's inviter is only one source among many.
         let mut spare = BTreeSet::new();
-        if self.dialler.demand.is_light() {
-            spare = self.only_visited();
+        if self.dialler.demand.keeps_only_needed_peers() {
+            spare = self.visit_only_nodes();
             spare.extend(
                 self.manager
                     .book
@@ -135,31 +135,31 @@ impl SyncEngine {
         let is_wanted = |key: Option<&PublicKey>, at: &SocketAddr| {
             named.is_named_by_user(key, at) && key.is_none_or(|key| !spare.contains(key))
         };
-        self.call_named(USER_PEERS_WANTED, &is_wanted);
+        self.dial_wanted_nodes(USER_PEERS_WANTED, &is_wanted);
     }
 
     /// Calls wanted nodes until this node has so many outbound connections with them.
-    fn call_named(
+    fn dial_wanted_nodes(
         &mut self,
         count: usize,
         is_wanted: &dyn Fn(Option<&PublicKey>, &SocketAddr) -> bool,
     ) {
         let now = self.manager.now;
-        let links = self.links();
+        let links = self.connections_and_attempts();
         let is_called = |link: &&Link| link.outbound && is_wanted(link.key.as_ref(), &link.address);
         let missing = count.saturating_sub(links.iter().filter(is_called).count());
         if missing == 0 {
             return;
         }
-        for candidate in self.manager.book.candidates_among(&links, missing, now, is_wanted) {
+        for candidate in self.manager.book.candidates_matching(&links, missing, now, is_wanted) {
             self.try_connect(candidate.key, candidate.addresses);
         }
-        let next = self.manager.book.next_try_among(&links, now, is_wanted);
+        let next = self.manager.book.next_retry_matching(&links, now, is_wanted);
         self.dialler.connect_at = self.dialler.connect_at.min(next.unwrap_or(Tick::NEVER));
     }
 
     /// The existing connections, and the attempts.
-    pub(super) fn links(&self) -> Vec<Link> {
+    pub(super) fn connections_and_attempts(&self) -> Vec<Link> {
         let peers = self.manager.peers.iter().map(|(key, peer)| Link {
             key: Some(*key),
             address: peer.address,
@@ -183,7 +183,7 @@ impl SyncEngine {
             if self.dialler.connecting.values().any(|(other, _)| *other == key) {
                 return;
             }
-            self.resolve_for_call(node);
+            self.resolve_name_for_dial(node);
         }
         self.begin_attempt(key, addresses);
     }
@@ -195,10 +195,10 @@ impl SyncEngine {
 
     fn begin_attempt(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
         let Some(first) = addresses.first().copied() else { return };
-        let is_reserved = self.is_reserved(key.as_ref(), &first);
+        let is_reserved = self.may_use_reserved_attempts(key.as_ref(), &first);
         // Any beacon can claim the address of a named node, so an attempt for a stranger does not block it.
         let blocks = |(other, _): &(Option<PublicKey>, Tick)| {
-            !is_reserved || self.is_reserved(other.as_ref(), &first)
+            !is_reserved || self.may_use_reserved_attempts(other.as_ref(), &first)
         };
         let is_tried = self.dialler.connecting.get(&first).is_some_and(blocks);
         let most = CONNECTING_MAX + if is_reserved { CONNECTING_RESERVED } else { 0 };
@@ -207,13 +207,13 @@ impl SyncEngine {
         }
         let until = self.manager.now.tick() + CONNECT_PATIENCE;
         self.dialler.connecting.insert(first, (key, until));
-        self.manager.push(Output::Connect { addresses, key });
+        self.manager.push_output(Output::Connect { addresses, key });
     }
 
     /// Whether a node may use the reserved attempts: it is named or recommended.
-    fn is_reserved(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
+    fn may_use_reserved_attempts(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
         self.manager.named.named_by(key, address).is_some()
-            || self.recommended().any(|other| Some(other) == key)
+            || self.recommended_nodes().any(|other| Some(other) == key)
     }
 
     /// Removes the attempts to connect to a node that is connected now. Returns whether there was an attempt.
@@ -233,43 +233,43 @@ impl SyncEngine {
     }
 
     /// Adds a node that has connected, in either direction. Returns false if it is refused.
-    pub(in crate::sync) fn take_peer(
+    pub(in crate::sync) fn add_connected_peer(
         &mut self,
         key: PublicKey,
         address: SocketAddr,
         outbound: bool,
     ) -> bool {
-        let mut ties = PeerTies {
+        let mut ties = PeerLinkState {
             is_called: self.end_attempts(&key, address, outbound),
-            ..PeerTies::default()
+            ..PeerLinkState::default()
         };
-        self.manager.left(&key);
+        self.manager.remove_peer(&key);
 
-        let mut refusal = self.manager.refuses(&key);
+        let mut refusal = self.manager.connection_refusal_reason(&key);
         if refusal.is_none() && !outbound {
-            match self.admit(&key, address) {
-                Admission::Place => {}
-                Admission::Visit(pause) => ties.visitor_pause = Some(pause),
-                Admission::Refused => {
+            match self.admit_inbound_peer(&key, address) {
+                InboundAdmission::Place => {}
+                InboundAdmission::Visit(pause) => ties.visitor_pause = Some(pause),
+                InboundAdmission::Refused => {
                     refusal = Some("this node is full, try again in a moment".to_owned());
                 }
             }
         }
         if let Some(why) = refusal {
             let now = self.manager.now;
-            self.manager.push(Output::Close { peer: key, why });
+            self.manager.push_output(Output::Close { peer: key, why });
             self.manager.book.failed(Some(&key), &[], now);
             self.manager.book.failed(None, &[address], now);
             return false;
         }
 
-        self.manager.joined(key, address, outbound, ties);
+        self.manager.add_peer(key, address, outbound, ties);
         if outbound {
-            self.replaced_by(&key);
+            self.close_replaced_peer(&key);
             self.limit_strangers(&key);
         }
-        self.wake_seat_calls(&key);
-        self.review_soon();
+        self.wake_seat_dialling(&key);
+        self.schedule_peer_review();
         true
     }
 }

@@ -3,14 +3,14 @@
 use crate::{
     key::PublicKey,
     limits::{HOST_DISTANCE_MAX, OUTBOUND_WANTED, PAGE_SOURCES_WANTED},
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     time::Tick,
     util::sort::Order as _,
 };
 
 /// What this node is on a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Role {
+pub(crate) enum LocalPageRole {
     /// The page names this node, which needs the other members.
     Member,
     /// The user follows the page.
@@ -22,9 +22,9 @@ pub(crate) enum Role {
 
 /// A responding peer that has the page, and whose connection is more than a visit.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Source {
+pub(crate) struct SourcePeer {
     pub key: PublicKey,
-    pub way: Way,
+    pub way: ConnectionPath,
     /// Whether it shows that packets leave this network.
     pub is_remote: bool,
     pub is_host: bool,
@@ -47,8 +47,8 @@ pub(crate) struct Source {
 
 /// What the sources of a page amount to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Supply {
-    pub role: Role,
+pub(crate) struct SourceSummary {
+    pub role: LocalPageRole,
     pub sources: usize,
     pub remote_sources: usize,
     /// The sources that a reader has no reason to replace.
@@ -60,7 +60,7 @@ pub(crate) struct Supply {
     pub has_enough: bool,
 }
 
-impl Source {
+impl SourcePeer {
     fn is_good(&self) -> bool {
         // A recommended reader outranks its replacement, which would be called only to be disconnected.
         if self.is_recommended && !self.is_host {
@@ -72,20 +72,20 @@ impl Source {
         } else {
             self.is_called && self.is_reachable
         };
-        is_suitable && self.way == Way::Udp
+        is_suitable && self.way == ConnectionPath::Udp
     }
 }
 
-impl Supply {
-    pub(crate) fn of(role: Role, sources: &[Source]) -> Supply {
+impl SourceSummary {
+    pub(crate) fn from_sources(role: LocalPageRole, sources: &[SourcePeer]) -> SourceSummary {
         let host = preferred_host(sources);
         let nearest = sources.iter().filter_map(|source| source.distance).min();
         let wanted = match role {
-            Role::Member => OUTBOUND_WANTED + 1,
-            Role::Reader | Role::Guest => PAGE_SOURCES_WANTED,
+            LocalPageRole::Member => OUTBOUND_WANTED + 1,
+            LocalPageRole::Reader | LocalPageRole::Guest => PAGE_SOURCES_WANTED,
         };
 
-        Supply {
+        SourceSummary {
             role,
             sources: sources.len(),
             remote_sources: sources.iter().filter(|source| source.is_remote).count(),
@@ -103,35 +103,35 @@ impl Supply {
     }
 
     /// Whether news of the hosts reaches this node without any further call.
-    pub(crate) fn is_served(&self) -> bool {
-        self.role != Role::Member && self.has_enough && self.distance.is_some()
+    pub(crate) fn receives_updates(&self) -> bool {
+        self.role != LocalPageRole::Member && self.has_enough && self.distance.is_some()
     }
 
     /// Whether a reader calls the nodes that its peers refer it to.
     pub(crate) fn wants_referrals(&self) -> bool {
-        self.role == Role::Reader
+        self.role == LocalPageRole::Reader
             && (self.good_sources < PAGE_SOURCES_WANTED || self.distance.is_none())
     }
 
     /// Whether an unknown node that has announced the page is worth a meeting through two routers (D8).
-    pub(crate) fn wants_meetings(&self) -> bool {
-        self.role == Role::Member || !self.has_enough && self.distance.is_none()
+    pub(crate) fn wants_hole_punching(&self) -> bool {
+        self.role == LocalPageRole::Member || !self.has_enough && self.distance.is_none()
     }
 
     /// Whether a node of the page is dialled at its web address if UDP does not reach it (N17).
-    pub(crate) fn wants_stream(&self, is_of_club: bool) -> bool {
+    pub(crate) fn wants_web_stream(&self, is_of_club: bool) -> bool {
         let lacks_sources = self.remote_sources < PAGE_SOURCES_WANTED;
         match self.role {
-            Role::Member => is_of_club || lacks_sources || !self.has_enough,
-            Role::Reader => lacks_sources || is_of_club && self.distance.is_none(),
-            Role::Guest => false,
+            LocalPageRole::Member => is_of_club || lacks_sources || !self.has_enough,
+            LocalPageRole::Reader => lacks_sources || is_of_club && self.distance.is_none(),
+            LocalPageRole::Guest => false,
         }
     }
 }
 
 /// Whether this machine looks for further peers. What a connection costs depends only on its own pages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Demand {
+pub(crate) enum PeerDemand {
     /// A page lacks sources, or there is no page yet. Any node is called, over every way.
     #[default]
     Seeking,
@@ -145,48 +145,48 @@ pub(crate) enum Demand {
     Settled,
 }
 
-impl Demand {
-    pub(crate) fn of(pages: impl Iterator<Item = Supply>) -> Demand {
-        let pages: Vec<Supply> = pages.filter(|page| page.role != Role::Guest).collect();
-        let is_club = |page: &Supply| page.role == Role::Member && !page.has_enough;
+impl PeerDemand {
+    pub(crate) fn from_pages(pages: impl Iterator<Item = SourceSummary>) -> PeerDemand {
+        let pages: Vec<SourceSummary> = pages.filter(|page| page.role != LocalPageRole::Guest).collect();
+        let is_club = |page: &SourceSummary| page.role == LocalPageRole::Member && !page.has_enough;
         let has_club = pages.iter().any(is_club);
 
         // A small page may have no more than its host. No stranger can add to a club, whose members are called by name.
-        let is_supplied = |page: &Supply| page.has_enough || page.has_host || is_club(page);
+        let is_supplied = |page: &SourceSummary| page.has_enough || page.has_host || is_club(page);
         // But a club needs introducers and relays, which the sources of another page can be.
-        let has_helpers = |page: &Supply| page.has_enough && (!has_club || page.remote_sources > 0);
+        let has_helpers = |page: &SourceSummary| page.has_enough && (!has_club || page.remote_sources > 0);
 
         if !pages.iter().all(is_supplied) || !pages.iter().any(has_helpers) {
-            Demand::Seeking
-        } else if pages.iter().any(|page| page.role == Role::Member && page.has_enough) {
-            Demand::Hosting
-        } else if pages.iter().any(|page| page.role == Role::Reader && page.distance.is_none()) {
-            Demand::Adrift
+            PeerDemand::Seeking
+        } else if pages.iter().any(|page| page.role == LocalPageRole::Member && page.has_enough) {
+            PeerDemand::Hosting
+        } else if pages.iter().any(|page| page.role == LocalPageRole::Reader && page.distance.is_none()) {
+            PeerDemand::Adrift
         } else if has_club {
-            Demand::InClub
+            PeerDemand::InClub
         } else {
-            Demand::Settled
+            PeerDemand::Settled
         }
     }
 
     /// Whether this node keeps only the peers that a page needs.
-    pub(crate) fn is_light(self) -> bool {
-        matches!(self, Demand::Adrift | Demand::InClub | Demand::Settled)
+    pub(crate) fn keeps_only_needed_peers(self) -> bool {
+        matches!(self, PeerDemand::Adrift | PeerDemand::InClub | PeerDemand::Settled)
     }
 }
 
 /// The sources that a page keeps.
-pub(crate) fn kept_sources(role: Role, sources: &[Source]) -> Vec<PublicKey> {
+pub(crate) fn choose_sources_to_keep(role: LocalPageRole, sources: &[SourcePeer]) -> Vec<PublicKey> {
     let wanted = match role {
-        Role::Member => {
+        LocalPageRole::Member => {
             let is_small = sources.len() <= OUTBOUND_WANTED;
             let kept =
                 sources.iter().filter(|source| is_small || source.is_host || source.is_called);
             return kept.map(|source| source.key).collect();
         }
-        Role::Reader => PAGE_SOURCES_WANTED,
-        Role::Guest if sources.iter().any(|source| source.is_host) => 1,
-        Role::Guest => sources.iter().filter(|source| source.is_recommended).count().max(1),
+        LocalPageRole::Reader => PAGE_SOURCES_WANTED,
+        LocalPageRole::Guest if sources.iter().any(|source| source.is_host) => 1,
+        LocalPageRole::Guest => sources.iter().filter(|source| source.is_recommended).count().max(1),
     };
 
     let host = preferred_host(sources);
@@ -201,7 +201,7 @@ pub(crate) fn kept_sources(role: Role, sources: &[Source]) -> Vec<PublicKey> {
             !source.is_kept,
             !(source.is_called || source.is_host),
         );
-        let cost = (source.way != Way::Udp, source.is_crowded, source.is_host);
+        let cost = (source.way != ConnectionPath::Udp, source.is_crowded, source.is_host);
         (trust, cost, !source.gave_news, source.since)
     });
 
@@ -215,10 +215,10 @@ pub(crate) fn kept_sources(role: Role, sources: &[Source]) -> Vec<PublicKey> {
     kept
 }
 
-fn preferred_host(sources: &[Source]) -> Option<PublicKey> {
+fn preferred_host(sources: &[SourcePeer]) -> Option<PublicKey> {
     let hosts = sources.iter().filter(|source| source.is_host);
     let best = hosts.min_by_key(|host| {
-        (host.is_behind, !host.is_kept, host.way != Way::Udp, host.is_crowded, host.lot)
+        (host.is_behind, !host.is_kept, host.way != ConnectionPath::Udp, host.is_crowded, host.lot)
     });
     best.map(|host| host.key)
 }
@@ -229,21 +229,21 @@ mod tests {
 
     #[test]
     fn a_club_seeks_no_peers_beside_a_served_page() {
-        let club = Supply { role: Role::Member, sources: 2, ..Supply::default() };
+        let club = SourceSummary { role: LocalPageRole::Member, sources: 2, ..SourceSummary::default() };
         let popular =
-            Supply { has_enough: true, remote_sources: 4, distance: Some(1), ..Supply::default() };
-        let local = Supply { remote_sources: 0, ..popular };
-        let large_club = Supply { role: Role::Member, ..popular };
+            SourceSummary { has_enough: true, remote_sources: 4, distance: Some(1), ..SourceSummary::default() };
+        let local = SourceSummary { remote_sources: 0, ..popular };
+        let large_club = SourceSummary { role: LocalPageRole::Member, ..popular };
 
         for (pages, demand) in [
-            (vec![popular], Demand::Settled),
-            (vec![club], Demand::Seeking),
-            (vec![popular, club], Demand::InClub),
-            (vec![local, club], Demand::Seeking),
-            (vec![popular, club, Supply::default()], Demand::Seeking),
-            (vec![popular, club, large_club], Demand::Hosting),
+            (vec![popular], PeerDemand::Settled),
+            (vec![club], PeerDemand::Seeking),
+            (vec![popular, club], PeerDemand::InClub),
+            (vec![local, club], PeerDemand::Seeking),
+            (vec![popular, club, SourceSummary::default()], PeerDemand::Seeking),
+            (vec![popular, club, large_club], PeerDemand::Hosting),
         ] {
-            assert_eq!(Demand::of(pages.iter().copied()), demand, "{pages:?}");
+            assert_eq!(PeerDemand::from_pages(pages.iter().copied()), demand, "{pages:?}");
         }
     }
 }

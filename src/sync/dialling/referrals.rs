@@ -8,7 +8,7 @@ use crate::{
     beacon::Beacon,
     id::Id,
     limits::{RECENT_READER_TIME, RECENT_READERS_MAX},
-    sync::book::Group,
+    sync::book::NetworkGroup,
     time::Tick,
 };
 
@@ -18,7 +18,7 @@ pub(crate) struct RecentReaders(VecDeque<RecentReader>);
 
 pub(crate) struct RecentReader {
     pub beacon: Beacon,
-    pub network: Group,
+    pub network: NetworkGroup,
     pub pages: Vec<Id>,
     pub connected_at: Tick,
 }
@@ -39,7 +39,7 @@ impl RecentReaders {
         }
     }
 
-    pub(crate) fn of(&self, page: &Id, now: Tick) -> Vec<Beacon> {
+    pub(crate) fn beacons_for_page(&self, page: &Id, now: Tick) -> Vec<Beacon> {
         let recent =
             self.0.iter().filter(|reader| now.since(reader.connected_at) < RECENT_READER_TIME);
         recent

@@ -17,17 +17,17 @@ use crate::{
 pub(crate) const NO_DISTANCE: u8 = u8::MAX;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Report {
+pub(crate) struct SourceReport {
     /// Requests may overtake each other, so the highest number counts.
     pub sequence: u64,
-    pub status: Status,
+    pub status: SourceStatus,
     pub wants_referrals: bool,
     pub referrals: Vec<Referral>,
 }
 
 /// The part of a report that holds until the next report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Status {
+pub(crate) struct SourceStatus {
     /// Whether other nodes can call the sender without help.
     pub is_reachable: bool,
     pub is_crowded: bool,
@@ -50,17 +50,17 @@ pub(crate) struct Referral {
 
 tagged! {
     pub enum RawRequest {
-        42 => Report(Report),
+        42 => Report(SourceReport),
     }
 }
 
-impl Report {
+impl SourceReport {
     pub(crate) fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Report(self))
     }
 
     /// `None` if the report is malformed or breaks a limit.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Report> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<SourceReport> {
         let RawRequest::Report(report) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let pages = report.status.distances.len().max(report.referrals.len());
         let is_sorted = report.status.distances.is_sorted_by(|a, b| a.0 < b.0);
@@ -71,8 +71,8 @@ impl Report {
     }
 }
 
-impl Status {
-    pub(crate) fn distance(&self, page: &Id) -> Option<u8> {
+impl SourceStatus {
+    pub(crate) fn distance_to_host(&self, page: &Id) -> Option<u8> {
         let (_, distance) = self.distances.iter().find(|(id, _)| id == page)?;
         (*distance != NO_DISTANCE).then_some(*distance)
     }

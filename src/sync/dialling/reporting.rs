@@ -3,10 +3,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::{
-    policy::Role,
+    policy::LocalPageRole,
     referrals::RecentReader,
-    report::{NO_DISTANCE, Referral, Report, Status},
-    state::{Call, ReferralRequest},
+    report::{NO_DISTANCE, Referral, SourceReport, SourceStatus},
+    state::{DialAction, ReferralRequest},
 };
 use crate::{
     beacon::Beacon,
@@ -14,7 +14,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::entry::Rdata,
-    sync::{How, book::Group, engine::SyncEngine, introduction::Way, peer_manager::Peer},
+    sync::{How, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath, peer_manager::ConnectedPeer},
     util::backoff::Backoff,
 };
 
@@ -30,20 +30,20 @@ impl SyncEngine {
         for key in keys {
             if let Some(report) = self.due_report(&key, common.get(&key).map_or(&[], Vec::as_slice))
             {
-                self.dialler.push(Call::Report(key, report.encode()));
+                self.dialler.push_action(DialAction::Report(key, report.encode()));
             }
         }
     }
 
-    fn due_report(&mut self, key: &PublicKey, common: &[Id]) -> Option<Report> {
+    fn due_report(&mut self, key: &PublicKey, common: &[Id]) -> Option<SourceReport> {
         let now = self.manager.now.tick();
-        let status = self.status_for(self.manager.peers.get(key)?, common);
+        let status = self.source_status_for(self.manager.peers.get(key)?, common);
         let ties = &mut self.manager.peers.get_mut(key)?.ties;
 
         let wants_referrals = ties.referrals == ReferralRequest::Due;
-        let refers = ties.owes_referrals && self.dialler.is_due(ties.refer_at, now);
+        let refers = ties.owes_referrals && self.dialler.check_due_or_schedule(ties.refer_at, now);
         let is_news = ties.sent.as_ref() != Some(&status) || wants_referrals || refers;
-        if !is_news || !self.dialler.is_due(ties.report_at, now) {
+        if !is_news || !self.dialler.check_due_or_schedule(ties.report_at, now) {
             return None;
         }
 
@@ -60,13 +60,13 @@ impl SyncEngine {
             ties.owes_referrals = false;
             ties.refer_at = now + REFERRAL_PAUSE;
             for (page, _) in ties.received.clone().unwrap_or_default().distances {
-                referrals.extend(self.referral(page, key));
+                referrals.extend(self.build_referral(page, key));
             }
         }
-        Some(Report { sequence, status, wants_referrals, referrals })
+        Some(SourceReport { sequence, status, wants_referrals, referrals })
     }
 
-    fn status_for(&self, peer: &Peer, common: &[Id]) -> Status {
+    fn source_status_for(&self, peer: &ConnectedPeer, common: &[Id]) -> SourceStatus {
         let is_held =
             |id: &&Id| self.pages.get(id).is_some_and(|page| page.context.local.is_some());
         let requested =
@@ -78,14 +78,14 @@ impl SyncEngine {
             let distance = if self.manager.named.has_seat(id, &self.manager.me) {
                 Some(0)
             } else {
-                let page = self.pages.get(id).filter(|page| page.passes_news_on());
+                let page = self.pages.get(id).filter(|page| page.forwards_changes_at_once());
                 page.and_then(|page| page.supply.distance)
             };
             distances.push((*id, distance.unwrap_or(NO_DISTANCE)));
         }
         distances.sort_unstable();
 
-        Status {
+        SourceStatus {
             is_reachable: self.dialler.facts.is_reachable,
             is_crowded: self.dialler.is_crowded || peer.ties.visitor_pause.is_some(),
             is_needed: peer.ties.is_needed,
@@ -99,7 +99,7 @@ impl SyncEngine {
         let now = self.manager.now.tick();
         let mut asked = Vec::new();
         for (id, page) in &mut self.pages {
-            if page.context.lookup.is_some() || page.supply.role != Role::Reader {
+            if page.context.lookup.is_some() || page.supply.role != LocalPageRole::Reader {
                 continue;
             }
 
@@ -119,7 +119,7 @@ impl SyncEngine {
                     continue;
                 };
                 let is_host = peer.named_by.is_some() && self.manager.named.has_seat(id, key);
-                if (is_host || peer.ties.is_visited())
+                if (is_host || peer.ties.is_short_term_connection())
                     && peer.ties.referrals == ReferralRequest::Never
                 {
                     asked.push(*key);
@@ -131,11 +131,11 @@ impl SyncEngine {
             let peers = if hosts.is_empty() { others } else { hosts };
             let is_wanted =
                 page.supply.wants_referrals() || calls.hosts.is_empty() && !page.supply.has_host;
-            if is_wanted && !peers.is_empty() && self.dialler.is_due(calls.referrals_at, now) {
-                asked.push(peers[self.manager.pick(peers.len())]);
+            if is_wanted && !peers.is_empty() && self.dialler.check_due_or_schedule(calls.referrals_at, now) {
+                asked.push(peers[self.manager.random_index(peers.len())]);
                 let pause = Backoff::new(REFERRALS_PAUSE_FIRST, REFERRALS_PAUSE_MAX)
                     .pause(calls.referral_requests);
-                calls.referrals_at = self.manager.after(pause);
+                calls.referrals_at = self.manager.jittered_deadline(pause);
                 calls.referral_requests = calls.referral_requests.saturating_add(1);
             }
         }
@@ -148,7 +148,7 @@ impl SyncEngine {
         }
     }
 
-    fn referral(&mut self, id: Id, requester: &PublicKey) -> Option<Referral> {
+    fn build_referral(&mut self, id: Id, requester: &PublicKey) -> Option<Referral> {
         let page = self.pages.get(&id).filter(|page| page.context.local.is_some())?;
         let is_reader = |beacon: &Beacon| {
             beacon.key() != *requester && !self.manager.named.has_seat(&id, &beacon.key())
@@ -158,22 +158,22 @@ impl SyncEngine {
         hosts.retain(|beacon| beacon.key() != *requester);
 
         // A quiet page has no recent callers.
-        let mut readers = self.dialler.recent_readers.of(&id, self.manager.now.tick());
+        let mut readers = self.dialler.recent_readers.beacons_for_page(&id, self.manager.now.tick());
         readers.retain(is_reader);
         let connected = page.context.peers.keys().filter_map(|key| self.manager.peers.get(key));
         let mut connected: Vec<Beacon> =
             connected.filter_map(reachable_beacon).filter(is_reader).collect();
         connected.retain(|beacon| readers.iter().all(|recent| recent.key() != beacon.key()));
 
-        let mut readers = self.draw(readers, REFERRED_READERS);
-        readers.extend(self.draw(connected, REFERRED_READERS - readers.len()));
-        Some(Referral { page: id, hosts: self.draw(hosts, REFERRED_HOSTS), readers })
+        let mut readers = self.sample_beacons(readers, REFERRED_READERS);
+        readers.extend(self.sample_beacons(connected, REFERRED_READERS - readers.len()));
+        Some(Referral { page: id, hosts: self.sample_beacons(hosts, REFERRED_HOSTS), readers })
     }
 
-    fn draw(&mut self, mut beacons: Vec<Beacon>, count: usize) -> Vec<Rdata> {
+    fn sample_beacons(&mut self, mut beacons: Vec<Beacon>, count: usize) -> Vec<Rdata> {
         let mut drawn = Vec::new();
         while drawn.len() < count && !beacons.is_empty() {
-            let beacon = beacons.swap_remove(self.manager.pick(beacons.len()));
+            let beacon = beacons.swap_remove(self.manager.random_index(beacons.len()));
             drawn.push(Rdata(beacon.bytes().into()));
         }
         drawn
@@ -181,7 +181,7 @@ impl SyncEngine {
 
     /// The beacons of the nodes with seats on a page, as far as this node has them.
     pub(in crate::sync) fn known_hosts(&self, id: &Id) -> Vec<Beacon> {
-        if let Some(page) = self.pages.get(id).filter(|page| page.light.is_held()) {
+        if let Some(page) = self.pages.get(id).filter(|page| page.light.has_light_copy()) {
             return page.seat_calls.hosts.clone();
         }
 
@@ -191,9 +191,9 @@ impl SyncEngine {
     }
 
     /// Takes the report of a peer.
-    pub(crate) fn on_report(&mut self, key: &PublicKey, report: Report) {
+    pub(crate) fn on_report(&mut self, key: &PublicKey, report: SourceReport) {
         let now = self.manager.now.tick();
-        let Report { sequence, status, wants_referrals, referrals } = report;
+        let SourceReport { sequence, status, wants_referrals, referrals } = report;
         let Some(peer) = self.manager.peers.get_mut(key) else { return };
 
         let is_news = peer.ties.received.as_ref() != Some(&status)
@@ -210,12 +210,12 @@ impl SyncEngine {
             let pages: Vec<Id> = served.map(|(id, _)| *id).collect();
             let pause = Duration::from_secs(status.visit_pause.into()).min(VISIT_PAUSE_ASKED_MAX);
             let is_reachable = status.is_reachable;
-            self.manager.book.note_status(key, is_reachable, status.is_crowded);
+            self.manager.book.record_peer_status(key, is_reachable, status.is_crowded);
             peer.ties.received_sequence = sequence;
             peer.ties.received = Some(status);
 
             if let Some(beacon) = reachable_beacon(peer).filter(|_| !pages.is_empty()) {
-                let network = Group::of(&peer.address);
+                let network = NetworkGroup::from_address(&peer.address);
                 let reader =
                     RecentReader { beacon, network, pages, connected_at: peer.since.tick() };
                 self.dialler.recent_readers.add(reader, now);
@@ -226,14 +226,14 @@ impl SyncEngine {
         }
 
         if is_response {
-            referrals.iter().for_each(|referral| self.take_referral(key, referral));
+            referrals.iter().for_each(|referral| self.on_referral(key, referral));
         }
         if is_news {
-            self.review_soon();
+            self.schedule_peer_review();
         }
     }
 
-    fn take_referral(&mut self, by: &PublicKey, Referral { page: id, hosts, readers }: &Referral) {
+    fn on_referral(&mut self, by: &PublicKey, Referral { page: id, hosts, readers }: &Referral) {
         let Some(page) = self.pages.get(id).filter(|page| page.context.peers.contains_key(by))
         else {
             return;
@@ -242,19 +242,19 @@ impl SyncEngine {
             raw.iter().map(|bytes| Beacon::admit(&bytes.0)).collect::<Result<Vec<_>, _>>()
         };
         let (Ok(mut hosts), Ok(readers)) = (admit(hosts), admit(readers)) else {
-            return self.manager.lied(by, "it forwarded an invalid beacon");
+            return self.manager.ban_for_false_data(by, "it forwarded an invalid beacon");
         };
 
-        if !page.light.is_held() {
+        if !page.light.has_light_copy() {
             hosts.retain(|host| self.manager.named.has_seat(id, &host.key()));
-            hosts.iter().for_each(|host| self.hear(host, How::Exchange, None));
+            hosts.iter().for_each(|host| self.add_beacon_to_book(host, How::Exchange, None));
         }
-        self.note_referred(id, by, hosts, readers);
+        self.record_referral(id, by, hosts, readers);
     }
 }
 
-fn reachable_beacon(peer: &Peer) -> Option<Beacon> {
+fn reachable_beacon(peer: &ConnectedPeer) -> Option<Beacon> {
     let is_reachable =
-        peer.ties.received.as_ref()?.is_reachable && Way::of(peer.address) == Way::Udp;
+        peer.ties.received.as_ref()?.is_reachable && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp;
     peer.beacon.clone().filter(|_| is_reachable)
 }

@@ -6,8 +6,8 @@ use std::{
 };
 
 use super::{
-    policy::{Demand, Role, Source, Supply, kept_sources},
-    state::{Call, NetworkFacts},
+    policy::{PeerDemand, LocalPageRole, SourcePeer, SourceSummary, choose_sources_to_keep},
+    state::{DialAction, NetworkFacts},
 };
 use crate::{
     beacon::scope::is_global,
@@ -15,25 +15,25 @@ use crate::{
     key::PublicKey,
     limits::*,
     sync::{
-        Pace, engine::SyncEngine, introduction::Way, named_nodes::NamedBy, page::Page,
-        peer_manager::Peer,
+        Pace, engine::SyncEngine, introduction::ConnectionPath, named_nodes::NamedBy, page::PageSync,
+        peer_manager::ConnectedPeer,
     },
     time::Tick,
     util::{collect::CollectTree as _, sort::Order as _},
 };
 
 impl SyncEngine {
-    /// Promises that the driver carries out [`SyncEngine::take_calls`].
-    pub(crate) fn enable_calls(&mut self) {
+    /// Promises that the driver carries out [`SyncEngine::take_dial_actions`].
+    pub(crate) fn enable_dial_actions(&mut self) {
         self.dialler.calls.get_or_insert_default();
     }
 
-    pub(crate) fn take_calls(&mut self) -> Vec<Call> {
+    pub(crate) fn take_dial_actions(&mut self) -> Vec<DialAction> {
         self.dialler.calls.as_mut().map(take).unwrap_or_default()
     }
 
     /// Takes what the driver sees of the network.
-    pub(crate) fn observe(&mut self, facts: NetworkFacts) {
+    pub(crate) fn set_network_facts(&mut self, facts: NetworkFacts) {
         let now = self.manager.now.tick();
         for (key, peer) in &mut self.manager.peers {
             if facts.busy.contains(key) {
@@ -46,31 +46,31 @@ impl SyncEngine {
             if let Some(page) = self.pages.get_mut(id) {
                 page.seat_calls.read_at = now;
                 page.seat_calls.at = now;
-                self.timers.set(*id, Some(page.wake_at()));
+                self.timers.set(*id, Some(page.next_wakeup()));
             }
         }
 
         if self.dialler.facts != facts {
             self.dialler.facts = facts;
-            self.review_soon();
+            self.schedule_peer_review();
         }
     }
 
     /// Whether this node only reads, and no node has to find it.
-    pub(crate) fn is_settled(&self) -> bool {
-        self.dialler.demand == Demand::Settled
+    pub(crate) fn is_passive_reader(&self) -> bool {
+        self.dialler.demand == PeerDemand::Settled
     }
 
     /// Whether this node wants peers that have none of its pages, for introductions and as relays.
-    pub(crate) fn wants_helpers(&self) -> bool {
-        !self.dialler.demand.is_light()
+    pub(crate) fn wants_relay_peers(&self) -> bool {
+        !self.dialler.demand.keeps_only_needed_peers()
     }
 
     /// Whether the absent hosts of a page are worth a search in the DHT.
     pub(crate) fn seeks_hosts(&self, id: &Id) -> bool {
         self.pages.get(id).is_some_and(|page| {
-            page.context.sources().count() < PAGE_SOURCES_WANTED && !page.supply.is_served()
-                || page.supply.role == Role::Reader
+            page.context.source_peers().count() < PAGE_SOURCES_WANTED && !page.supply.receives_updates()
+                || page.supply.role == LocalPageRole::Reader
                     && (page.supply.distance.is_none()
                         || page.seat_calls.has_lost_hosts()
                         || page.seat_calls.check.is_stale())
@@ -78,9 +78,9 @@ impl SyncEngine {
     }
 
     /// The peers whose loss may go unnoticed for half a minute, so that rare keep-alives are enough (N1).
-    pub(crate) fn relaxed_peers(&self) -> BTreeSet<PublicKey> {
-        let watched = self.watched_peers();
-        let is_relaxed = |key: &PublicKey, peer: &Peer| {
+    pub(crate) fn slow_keepalive_peers(&self) -> BTreeSet<PublicKey> {
+        let watched = self.fast_keepalive_peers();
+        let is_relaxed = |key: &PublicKey, peer: &ConnectedPeer| {
             let is_spare_stranger =
                 peer.named_by.is_none() && !peer.ties.is_needed && peer.ties.received.is_some();
             is_spare_stranger || !watched.contains(key)
@@ -90,19 +90,19 @@ impl SyncEngine {
     }
 
     /// The peers that a page needs to miss soon. The other pages of this node make no difference.
-    fn watched_peers(&self) -> BTreeSet<PublicKey> {
-        let is_light = self.dialler.demand.is_light();
+    fn fast_keepalive_peers(&self) -> BTreeSet<PublicKey> {
+        let is_light = self.dialler.demand.keeps_only_needed_peers();
         let mut watched = self.fellow_members();
         let mut with_page = BTreeSet::new();
 
         for page in self.pages.values() {
-            let is_short = !is_light && !page.supply.is_served();
+            let is_short = !is_light && !page.supply.receives_updates();
             for key in page.context.peers.keys() {
                 with_page.insert(*key);
                 let is_called = self.manager.peers.get(key).is_some_and(|peer| peer.ties.is_called);
                 // A member's readers look after their connections themselves.
                 let is_watched =
-                    if page.supply.role == Role::Member { is_called } else { is_short };
+                    if page.supply.role == LocalPageRole::Member { is_called } else { is_short };
                 if is_watched {
                     watched.insert(*key);
                 }
@@ -120,69 +120,69 @@ impl SyncEngine {
     }
 
     /// Says whether a node is a member's machine on a page where this node is one too.
-    pub(super) fn is_fellow_member(&self) -> impl Fn(&PublicKey) -> bool + use<> {
-        let own = self.pages.iter().filter(|(_, page)| page.supply.role == Role::Member);
+    pub(super) fn fellow_member_predicate(&self) -> impl Fn(&PublicKey) -> bool + use<> {
+        let own = self.pages.iter().filter(|(_, page)| page.supply.role == LocalPageRole::Member);
         let seatings: Vec<_> = own.map(|(id, _)| self.manager.named.seating(id)).collect();
         move |key| seatings.iter().any(|seating| seating.includes_node(key))
     }
 
     /// The connected machines of the members of this node's own pages.
     fn fellow_members(&self) -> BTreeSet<PublicKey> {
-        let is_fellow_member = self.is_fellow_member();
+        let is_fellow_member = self.fellow_member_predicate();
         self.manager.peers.keys().copied().filter(is_fellow_member).collect_tree()
     }
 
     /// Keeps a connection that a service, an agent or a request uses, as after a transfer.
-    pub(crate) fn note_used(&mut self, key: &PublicKey) {
+    pub(crate) fn mark_connection_used(&mut self, key: &PublicKey) {
         let now = self.manager.now.tick();
         self.manager.peers.entry(*key).and_modify(|peer| peer.ties.busy_at = Some(now));
     }
 
     /// Events come in bursts, and one review covers them all.
-    pub(in crate::sync) fn review_soon(&mut self) {
+    pub(in crate::sync) fn schedule_peer_review(&mut self) {
         self.dialler.review_at = self.dialler.review_at.min(self.manager.now.tick() + REVIEW_DELAY);
     }
 
-    pub(in crate::sync) fn review(&mut self) {
+    pub(in crate::sync) fn review_peers(&mut self) {
         self.dialler.review_at = self.manager.now.tick() + REVIEW_EVERY;
-        self.end_visits();
+        self.promote_or_drop_visitors();
 
-        let mut pages: Vec<(Id, Role)> =
-            self.pages.iter().map(|(id, page)| (*id, self.role(page))).collect();
-        pages.order_by_key(|(_, role)| *role == Role::Guest);
+        let mut pages: Vec<(Id, LocalPageRole)> =
+            self.pages.iter().map(|(id, page)| (*id, self.local_role(page))).collect();
+        pages.order_by_key(|(_, role)| *role == LocalPageRole::Guest);
 
         let unusable = self.unusable_peers();
         let mut kept = BTreeSet::new();
         let mut hosts = BTreeSet::new();
         for (id, role) in &pages {
-            let sources = self.sources_of(id, &unusable, &kept);
+            let sources = self.list_page_sources(id, &unusable, &kept);
             let its_hosts = sources.iter().filter(|source| source.is_host).map(|source| source.key);
             // A page that the user did not choose may still need this node's signatures.
             if self.manager.named.has_seat(id, &self.manager.me) {
                 kept.extend(its_hosts.clone());
             }
             hosts.extend(its_hosts);
-            kept.extend(kept_sources(*role, &sources));
-            self.set_supply(id, Supply::of(*role, &sources));
+            kept.extend(choose_sources_to_keep(*role, &sources));
+            self.set_source_summary(id, SourceSummary::from_sources(*role, &sources));
         }
 
-        let demand = Demand::of(self.pages.values().map(|page| page.supply));
+        let demand = PeerDemand::from_pages(self.pages.values().map(|page| page.supply));
         if replace(&mut self.dialler.demand, demand) != demand {
             tracing::debug!(?demand, "the need for peers has changed");
             self.dialler.connect_at = self.manager.now.tick();
         }
 
-        self.mark_needed(kept, &hosts);
+        self.mark_needed_peers(kept, &hosts);
         self.close_spare_peers();
         self.dial_streams();
-        self.upgrade_ways();
+        self.upgrade_indirect_peers();
         self.send_reports(&self.common_pages(&pages));
     }
 
     /// The peers that are silent, and the peers whose connection is or may yet be a visit.
     fn unusable_peers(&mut self) -> BTreeSet<PublicKey> {
         let now = self.manager.now.tick();
-        let mut unusable = self.manager.silent();
+        let mut unusable = self.manager.unresponsive_peers();
         unusable.extend(&self.dialler.facts.silent);
 
         for (key, peer) in &self.manager.peers {
@@ -190,62 +190,62 @@ impl SyncEngine {
             let lacks_report =
                 self.dialler.calls.is_some() && peer.outbound && ties.received.is_none();
             let is_undecided =
-                lacks_report && !self.dialler.is_due(peer.since.tick() + REPORT_AWAITED, now);
-            if is_undecided || ties.is_visited() || ties.visitor_pause.is_some() {
+                lacks_report && !self.dialler.check_due_or_schedule(peer.since.tick() + REPORT_AWAITED, now);
+            if is_undecided || ties.is_short_term_connection() || ties.visitor_pause.is_some() {
                 unusable.insert(*key);
             }
         }
         unusable
     }
 
-    fn role(&self, page: &Page) -> Role {
+    fn local_role(&self, page: &PageSync) -> LocalPageRole {
         let id = &page.context.id;
         let is_chosen = match &page.context.lookup {
             Some(lookup) => lookup.terms.is_lasting,
             None => {
-                page.seat_calls.is_chosen && (page.context.local.is_some() || page.light.is_held())
+                page.seat_calls.is_chosen && (page.context.local.is_some() || page.light.has_light_copy())
             }
         };
         let is_followed =
             self.dialler.facts.trusted.contains(id) || is_chosen && page.parent.is_none();
 
         if is_chosen && self.manager.named.is_member(id, &self.manager.me) {
-            Role::Member
+            LocalPageRole::Member
         } else if is_followed && page.context.policy.pace != Pace::Paused {
-            Role::Reader
+            LocalPageRole::Reader
         } else {
-            Role::Guest
+            LocalPageRole::Guest
         }
     }
 
-    fn sources_of(
+    fn list_page_sources(
         &self,
         id: &Id,
         unusable: &BTreeSet<PublicKey>,
         kept: &BTreeSet<PublicKey>,
-    ) -> Vec<Source> {
+    ) -> Vec<SourcePeer> {
         let Some(page) = self.pages.get(id) else { return Vec::new() };
-        let height = page.context.standing().map_or(page.light.height, |own| own.height);
+        let height = page.context.local_standing().map_or(page.light.height, |own| own.height);
 
         let mut sources = Vec::new();
-        for key in page.context.sources().filter(|key| !unusable.contains(key)) {
+        for key in page.context.source_peers().filter(|key| !unusable.contains(key)) {
             let Some(peer) = self.manager.peers.get(&key) else { continue };
             let ties = &peer.ties;
             let Some(state) = page.context.peers.get(&key) else { continue };
-            if page.context.is_elsewhere(state) {
+            if page.context.is_on_other_history(state) {
                 continue;
             }
 
             let is_host = self.is_host(page, &key, peer);
-            let claimed = ties.received.as_ref().and_then(|status| status.distance(id));
+            let claimed = ties.received.as_ref().and_then(|status| status.distance_to_host(id));
             let is_reachable = ties.received.as_ref().is_none_or(|status| status.is_reachable);
-            sources.push(Source {
+            sources.push(SourcePeer {
                 key,
-                way: Way::of(peer.address),
-                is_remote: self.is_remote(peer),
+                way: ConnectionPath::from_address(peer.address),
+                is_remote: self.is_remote_peer(peer),
                 is_host,
                 is_behind: state.standing.height < height
-                    || page.seat_calls.check.doubts(peer.since.tick()),
+                    || page.seat_calls.check.is_host_suspect(peer.since.tick()),
                 is_called: ties.is_called,
                 is_recommended: page.seat_calls.recommended.contains(&key),
                 is_kept: kept.contains(&key),
@@ -254,32 +254,32 @@ impl SyncEngine {
                 is_crowded: ties.is_crowded(),
                 gave_news: peer.gave_news_at.is_some(),
                 since: peer.since.tick(),
-                lot: if is_host { self.manager.book.lot(&key) } else { 0 },
+                lot: if is_host { self.manager.book.stable_random_for(&key) } else { 0 },
             });
         }
         sources
     }
 
     /// A light copy knows no seats, and has to believe a peer that it has called.
-    pub(super) fn is_host(&self, page: &Page, key: &PublicKey, peer: &Peer) -> bool {
+    pub(super) fn is_host(&self, page: &PageSync, key: &PublicKey, peer: &ConnectedPeer) -> bool {
         let id = &page.context.id;
-        if page.light.is_held() {
+        if page.light.has_light_copy() {
             return peer.outbound
                 && peer
                     .ties
                     .received
                     .as_ref()
-                    .is_some_and(|status| status.distance(id) == Some(0));
+                    .is_some_and(|status| status.distance_to_host(id) == Some(0));
         }
         peer.named_by.is_some() && self.manager.named.has_seat(id, key)
     }
 
-    pub(super) fn is_remote(&self, peer: &Peer) -> bool {
-        Way::of(peer.address) != Way::Udp
+    pub(super) fn is_remote_peer(&self, peer: &ConnectedPeer) -> bool {
+        ConnectionPath::from_address(peer.address) != ConnectionPath::Udp
             || is_global(peer.address.ip()) && !self.dialler.facts.is_dht_silent
     }
 
-    fn set_supply(&mut self, id: &Id, mut supply: Supply) {
+    fn set_source_summary(&mut self, id: &Id, mut supply: SourceSummary) {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return };
         let calls = &mut page.seat_calls;
@@ -290,12 +290,12 @@ impl SyncEngine {
         // A lost source is first replaced by a referral, which costs less than a search.
         if supply.has_enough {
             calls.short_since = None;
-        } else if page.supply.is_served()
-            && supply.role == Role::Reader
+        } else if page.supply.receives_updates()
+            && supply.role == LocalPageRole::Reader
             && supply.distance.is_some()
         {
             let since = *calls.short_since.get_or_insert(now);
-            supply.has_enough = !self.dialler.is_due(since + SOURCE_REPLACED_WITHIN, now);
+            supply.has_enough = !self.dialler.check_due_or_schedule(since + SOURCE_REPLACED_WITHIN, now);
         }
 
         let before = replace(&mut page.supply, supply);
@@ -303,8 +303,8 @@ impl SyncEngine {
             // The checks at other hosts begin.
             calls.at = calls.at.min(now.next());
         }
-        if before == supply || supply.role != Role::Reader {
-            return self.timers.set(*id, Some(page.wake_at()));
+        if before == supply || supply.role != LocalPageRole::Reader {
+            return self.timers.set(*id, Some(page.next_wakeup()));
         }
 
         let has_lost_host = before.has_host && !supply.has_host;
@@ -312,7 +312,7 @@ impl SyncEngine {
         if supply.has_enough && (has_lost_host || has_lost_way) && calls.restart_at <= now {
             calls.restart_at = now + SOURCE_REPLACED_WITHIN;
             calls.visits = 0;
-            calls.visit_at = calls.visit_at.min(self.manager.after(VISIT_PAUSE_FIRST));
+            calls.visit_at = calls.visit_at.min(self.manager.jittered_deadline(VISIT_PAUSE_FIRST));
         }
         if supply.sources < before.sources.min(PAGE_SOURCES_WANTED) {
             calls.referrals_at = now;
@@ -321,20 +321,20 @@ impl SyncEngine {
             page.meet_at = now.next();
         }
         calls.at = calls.at.min(now.next());
-        self.timers.set(*id, Some(page.wake_at()));
+        self.timers.set(*id, Some(page.next_wakeup()));
     }
 
-    fn mark_needed(&mut self, mut kept: BTreeSet<PublicKey>, hosts: &BTreeSet<PublicKey>) {
+    fn mark_needed_peers(&mut self, mut kept: BTreeSet<PublicKey>, hosts: &BTreeSet<PublicKey>) {
         let now = self.manager.now.tick();
         let demand = self.dialler.demand;
         kept.extend(self.dialler.facts.relays.values());
-        kept.extend(self.gateways());
+        kept.extend(self.needed_gateways());
         kept.extend(self.fellow_members());
 
         // Closing these peers would only make this node call the next nodes of its address book.
         let called =
             self.manager.peers.iter().filter(|(_, peer)| peer.ties.is_called).map(|(key, _)| *key);
-        if !self.has_vouched_sources() && called.clone().count() <= PAGE_SOURCES_WANTED {
+        if !self.has_recommended_sources() && called.clone().count() <= PAGE_SOURCES_WANTED {
             kept.extend(called);
         }
 
@@ -342,12 +342,12 @@ impl SyncEngine {
             let ties = &mut peer.ties;
             // All readers of one invitation have named the same node, and must not all stay there.
             let is_interchangeable =
-                demand.is_light() && (hosts.contains(key) || ties.is_crowded());
+                demand.keeps_only_needed_peers() && (hosts.contains(key) || ties.is_crowded());
             let is_pinned = peer.named_by == Some(NamedBy::User) && !is_interchangeable;
             let is_busy =
-                ties.busy_at.is_some_and(|at| !self.dialler.is_due(at + IDLE_PEER_TIME, now));
+                ties.busy_at.is_some_and(|at| !self.dialler.check_due_or_schedule(at + IDLE_PEER_TIME, now));
             let fills_place =
-                !demand.is_light() && (peer.outbound || ties.is_called) && !ties.is_crowded();
+                !demand.keeps_only_needed_peers() && (peer.outbound || ties.is_called) && !ties.is_crowded();
 
             ties.is_needed = kept.contains(key) || is_pinned || is_busy || fills_place;
         }
@@ -358,20 +358,20 @@ impl SyncEngine {
         let now = self.manager.now.tick();
         let mut spare = Vec::new();
         for (key, peer) in &self.manager.peers {
-            if let Some(at) = self.spare_from(key, peer)
-                && self.dialler.is_due(at, now)
+            if let Some(at) = self.peer_closable_at(key, peer)
+                && self.dialler.check_due_or_schedule(at, now)
             {
                 spare.push(*key);
             }
         }
 
         for key in spare {
-            self.close(key, "this node has enough other peers");
-            self.manager.book.leave_alone(&key, now + SPARE_PEER_PAUSE);
+            self.disconnect_peer(key, "this node has enough other peers");
+            self.manager.book.mark_spare_until(&key, now + SPARE_PEER_PAUSE);
         }
     }
 
-    fn spare_from(&self, key: &PublicKey, peer: &Peer) -> Option<Tick> {
+    fn peer_closable_at(&self, key: &PublicKey, peer: &ConnectedPeer) -> Option<Tick> {
         let ties = &peer.ties;
         let is_needed_by_peer =
             ties.received.as_ref().map_or(!ties.is_called, |status| status.is_needed);
@@ -379,25 +379,25 @@ impl SyncEngine {
             return None;
         }
 
-        let mut pages = self.pages_of(key).filter_map(|id| self.pages.get(&id)).peekable();
+        let mut pages = self.pages_of_peer(key).filter_map(|id| self.pages.get(&id)).peekable();
         let relieves_peer = ties.is_crowded()
             && pages.peek().is_some()
-            && pages.all(|page| page.supply.is_served());
-        if !self.dialler.demand.is_light() && !relieves_peer {
+            && pages.all(|page| page.supply.receives_updates());
+        if !self.dialler.demand.keeps_only_needed_peers() && !relieves_peer {
             return None;
         }
 
         // A command may have opened the connection, and a full node may still find a place.
-        let grace = if ties.is_called && !ties.is_visited() { VISIT_TIME } else { IDLE_PEER_TIME };
+        let grace = if ties.is_called && !ties.is_short_term_connection() { VISIT_TIME } else { IDLE_PEER_TIME };
         Some(peer.since.tick() + grace)
     }
 
     /// The first of these pages that each peer has.
-    fn common_pages(&self, pages: &[(Id, Role)]) -> BTreeMap<PublicKey, Vec<Id>> {
+    fn common_pages(&self, pages: &[(Id, LocalPageRole)]) -> BTreeMap<PublicKey, Vec<Id>> {
         let mut common: BTreeMap<PublicKey, Vec<Id>> = BTreeMap::new();
         for page in pages.iter().filter_map(|(id, _)| self.pages.get(id)) {
             // The peer names the other pages on which it wants a report.
-            if page.supply.role == Role::Guest && !page.light.is_held() {
+            if page.supply.role == LocalPageRole::Guest && !page.light.has_light_copy() {
                 continue;
             }
             for key in page.context.peers.keys() {

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use super::{policy::Role, state::Call, turnover::lowest};
+use super::{policy::LocalPageRole, state::DialAction, turnover::pick_lowest_ranked};
 use crate::{
     beacon::{Beacon, host_names_of, web_addresses_of},
     id::Id,
@@ -17,12 +17,12 @@ use crate::{
     limits::*,
     sync::{
         How, Pace, Replica,
-        book::{Known, WebSource},
+        book::{Known, WebAddressSource},
         engine::SyncEngine,
         light::light_store,
         message::Request,
         named_nodes::NamedBy,
-        peer_manager::Peer,
+        peer_manager::ConnectedPeer,
     },
     time::Tick,
     util::{backoff::Backoff, collect::CollectTree as _},
@@ -30,10 +30,10 @@ use crate::{
 
 impl SyncEngine {
     /// Updates the named nodes of a page that has changed.
-    pub(in crate::sync) fn note_seats(&mut self, id: &Id, replica: &dyn Replica) {
+    pub(in crate::sync) fn update_seat_nodes(&mut self, id: &Id, replica: &dyn Replica) {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return };
-        let standing = page.context.standing();
+        let standing = page.context.local_standing();
         let calls = &mut page.seat_calls;
         if calls.standing == standing {
             return;
@@ -46,30 +46,30 @@ impl SyncEngine {
             Some(held) => self.manager.named.set_seats(*id, held.governance.seating().clone()),
             None => self.manager.named.remove_page(id),
         }
-        self.manager.update_names(id);
-        self.review_soon();
+        self.manager.update_named_peers(id);
+        self.schedule_peer_review();
     }
 
     /// Wakes the pages that have a seat or a recommendation for a node that connected, left, failed or moved.
-    pub(in crate::sync) fn wake_seat_calls(&mut self, key: &PublicKey) {
+    pub(in crate::sync) fn wake_seat_dialling(&mut self, key: &PublicKey) {
         let soon = self.manager.now.tick().next();
         for (id, page) in &mut self.pages {
             let calls = &mut page.seat_calls;
             if self.manager.peers.contains_key(key) {
-                calls.check.on_connected(key, &mut |span| self.manager.after(span));
+                calls.check.on_connected(key, &mut |span| self.manager.jittered_deadline(span));
             }
             if calls.recommended.contains(key)
                 || calls.calling.contains(key)
                 || self.manager.named.has_seat(id, key)
             {
                 calls.at = calls.at.min(soon);
-                self.timers.set(*id, Some(page.wake_at()));
+                self.timers.set(*id, Some(page.next_wakeup()));
             }
         }
     }
 
     /// Makes the calls and requests of a page that are due.
-    pub(in crate::sync) fn call_seats(&mut self, id: &Id, replica: &dyn Replica) {
+    pub(in crate::sync) fn dial_seat_nodes(&mut self, id: &Id, replica: &dyn Replica) {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get(id).filter(|page| page.seat_calls.at <= now) else {
             return;
@@ -77,56 +77,56 @@ impl SyncEngine {
         let mut next = Tick::NEVER;
         if page.context.local.is_some() {
             self.dialler.connecting.retain(|_, (_, until)| *until > now);
-            let read_at = self.read_beacons(id, replica);
+            let read_at = self.load_page_beacons(id, replica);
             next = read_at.min(match self.manager.named.has_seat(id, &self.manager.me) {
-                true => self.call_other_seats(id, replica.is_chosen(id)),
+                true => self.dial_more_seat_nodes(id, replica.is_chosen(id)),
                 false => {
-                    self.visit(id).min(self.call_referred(id)).min(self.check_host(id, replica))
+                    self.contact_seat_node(id).min(self.dial_referred_nodes(id)).min(self.cross_check_other_host(id, replica))
                 }
             });
-        } else if page.light.is_held() {
-            next = self.call_referred(id).min(self.check_host(id, replica));
+        } else if page.light.has_light_copy() {
+            next = self.dial_referred_nodes(id).min(self.cross_check_other_host(id, replica));
         }
         if let Some(page) = self.pages.get_mut(id) {
             page.seat_calls.at = next.max(now.next());
-            self.timers.set(*id, Some(page.wake_at()));
+            self.timers.set(*id, Some(page.next_wakeup()));
         }
     }
 
     /// Adds the beacons of a page to the address book, if that is due. Returns when it is due next.
-    fn read_beacons(&mut self, id: &Id, replica: &dyn Replica) -> Tick {
+    fn load_page_beacons(&mut self, id: &Id, replica: &dyn Replica) -> Tick {
         let Some(calls) = self.pages.get_mut(id).map(|page| &mut page.seat_calls) else {
             return Tick::NEVER;
         };
         if calls.read_at > self.manager.now.tick() {
             return calls.read_at;
         }
-        let read_at = self.manager.after(VISIT_PAUSE_MAX);
+        let read_at = self.manager.jittered_deadline(VISIT_PAUSE_MAX);
         calls.read_at = read_at;
         let beacons = replica.beacons(id);
         self.manager.named.set_beacons(*id, &beacons);
-        self.manager.update_names(id);
-        beacons.iter().for_each(|beacon| self.hear(beacon, How::Page, None));
+        self.manager.update_named_peers(id);
+        beacons.iter().for_each(|beacon| self.add_beacon_to_book(beacon, How::Page, None));
 
         // Any page can be linked, so only a trusted page may steer this node's proxy and resolver.
         if self.dialler.facts.trusted.contains(id)
             && let Some(held) = replica.held(id)
         {
             for address in web_addresses_of(&held.governance) {
-                self.web_entries().add(address, WebSource::Club);
+                self.web_addresses_mut().add(address, WebAddressSource::Club);
             }
             let host_names = host_names_of(&held.governance);
             self.pages.entry(*id).and_modify(|page| page.seat_calls.host_names = host_names);
-            return self.resolve_hosts(id);
+            return self.resolve_host_names(id);
         }
         read_at
     }
 
     /// Requests the addresses of the absent hosts that have a host name. Returns when the page is read next.
-    fn resolve_hosts(&mut self, id: &Id) -> Tick {
+    fn resolve_host_names(&mut self, id: &Id) -> Tick {
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let calls = &mut page.seat_calls;
-        if page.supply.is_served() && !calls.has_lost_hosts() {
+        if page.supply.receives_updates() && !calls.has_lost_hosts() {
             return calls.read_at;
         }
 
@@ -134,74 +134,74 @@ impl SyncEngine {
             if node == self.manager.me || self.manager.peers.contains_key(&node) {
                 continue;
             }
-            self.dialler.push(Call::Resolve(name, port));
+            self.dialler.push_action(DialAction::Resolve(name, port));
 
             // The network or the resolver may not be up yet.
             if page.supply.sources == 0 {
-                calls.read_at = self.manager.after(BEACONS_READ_AFTER);
+                calls.read_at = self.manager.jittered_deadline(BEACONS_READ_AFTER);
             }
         }
         calls.read_at
     }
 
     /// Resolves the host name of a node that is being called, because its address in dynamic DNS may have changed.
-    pub(super) fn resolve_for_call(&mut self, key: &PublicKey) {
+    pub(super) fn resolve_name_for_dial(&mut self, key: &PublicKey) {
         let trusted = self.dialler.facts.trusted.iter().filter_map(|id| self.pages.get(id));
         let mut names = trusted.flat_map(|page| &page.seat_calls.host_names);
         if let Some((_, name, port)) = names.find(|(node, ..)| node == key).cloned() {
-            self.dialler.push(Call::Resolve(name, port));
+            self.dialler.push_action(DialAction::Resolve(name, port));
         }
     }
 
     /// Calls other nodes with seats while too few are connected. Returns when to try again.
     ///
     /// A page that the user did not choose shares the places and the calls of visits (N2).
-    fn call_other_seats(&mut self, id: &Id, is_chosen: bool) -> Tick {
+    fn dial_more_seat_nodes(&mut self, id: &Id, is_chosen: bool) -> Tick {
         let now = self.manager.now;
         let named = self.manager.named.clone();
         let has_seat = |key: &PublicKey| named.has_seat(id, key);
-        let links = self.links();
+        let links = self.connections_and_attempts();
         let outbound = links.iter().filter(|link| link.outbound).filter_map(|link| link.key);
         let missing = SEAT_PEERS_WANTED.saturating_sub(outbound.filter(has_seat).count());
         if missing == 0 {
             return Tick::NEVER;
         }
-        let free = VISITED_MAX.saturating_sub(self.visited() + self.dialler.connecting.len());
+        let free = VISITED_MAX.saturating_sub(self.count_named_outbound_peers() + self.dialler.connecting.len());
         let (missing, reserved) =
             if is_chosen { (missing, 0) } else { (missing.min(free), SEAT_CALLS_RESERVED) };
         if missing == 0 {
-            return self.manager.after(VISIT_PAUSE_FIRST * 8);
+            return self.manager.jittered_deadline(VISIT_PAUSE_FIRST * 8);
         }
         let is_wanted = |key: Option<&PublicKey>, _: &_| key.is_some_and(has_seat);
-        let chosen = self.manager.book.candidates_among(&links, missing, now, is_wanted);
+        let chosen = self.manager.book.candidates_matching(&links, missing, now, is_wanted);
         if chosen.is_empty() {
-            return self.manager.book.next_try_among(&links, now, is_wanted).unwrap_or(Tick::NEVER);
+            return self.manager.book.next_retry_matching(&links, now, is_wanted).unwrap_or(Tick::NEVER);
         }
         for candidate in chosen {
             let known = candidate.key.and_then(|key| self.manager.book.get(&key));
-            if known.is_some_and(|known| known.met > 0) || self.may_call(reserved) {
+            if known.is_some_and(|known| known.met > 0) || self.try_take_dial_token(reserved) {
                 self.try_connect(candidate.key, candidate.addresses);
             }
         }
-        self.manager.after(CONNECT_PAUSE)
+        self.manager.jittered_deadline(CONNECT_PAUSE)
     }
 
     /// The number of outbound peers that a page names.
-    fn visited(&self) -> usize {
+    fn count_named_outbound_peers(&self) -> usize {
         let is_visited =
-            |peer: &&Peer| peer.outbound && matches!(peer.named_by, Some(NamedBy::Page(_)));
+            |peer: &&ConnectedPeer| peer.outbound && matches!(peer.named_by, Some(NamedBy::Page(_)));
         self.manager.peers.values().filter(is_visited).count()
     }
 
     /// Calls a node with a seat if none is connected, and asks a connected one for peers. Returns when to continue.
-    fn visit(&mut self, id: &Id) -> Tick {
+    fn contact_seat_node(&mut self, id: &Id) -> Tick {
         let now = self.manager.now;
         let named = self.manager.named.clone();
         let has_seat = |key: &PublicKey| named.has_seat(id, key);
         let peers = self.manager.peers.iter().filter(|(_, peer)| peer.named_by.is_some());
         let connected: Vec<PublicKey> = peers.map(|(key, _)| *key).filter(has_seat).collect();
         if !connected.is_empty() {
-            return self.ask_for_peers(id, connected);
+            return self.request_peers(id, connected);
         }
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let is_paused = page.context.policy.pace == Pace::Paused;
@@ -211,79 +211,79 @@ impl SyncEngine {
             calls.visits = 0;
         }
         let can_wait =
-            page.supply.is_served() || page.supply.role == Role::Guest && page.supply.sources > 0;
+            page.supply.receives_updates() || page.supply.role == LocalPageRole::Guest && page.supply.sources > 0;
         let visit_at =
             if can_wait { calls.visit_at.max(calls.paused_until) } else { calls.visit_at };
         if visit_at > now.tick() {
             return visit_at;
         }
         let pause = Backoff::new(VISIT_PAUSE_FIRST, VISIT_PAUSE_MAX).pause(calls.visits);
-        let next = self.manager.after(pause);
+        let next = self.manager.jittered_deadline(pause);
         (calls.visit_at, calls.visits) = (next, calls.visits.saturating_add(1));
         calls.failed_visits = calls.failed_visits.saturating_add(1);
         let is_calling =
             self.dialler.connecting.values().any(|(key, _)| key.as_ref().is_some_and(has_seat));
-        if is_paused || is_calling || self.visited() >= VISITED_MAX {
+        if is_paused || is_calling || self.count_named_outbound_peers() >= VISITED_MAX {
             return next;
         }
-        self.call_host(id, &has_seat);
+        self.dial_unconnected_host(id, &has_seat);
         next
     }
 
     /// Takes the pages that queries have used, each with whether it is stale.
-    pub(crate) fn on_queried(&mut self, queried: BTreeMap<Id, bool>) {
+    pub(crate) fn on_pages_queried(&mut self, queried: BTreeMap<Id, bool>) {
         let now = self.manager.now.tick();
         for (id, is_stale) in queried {
             let Some(page) = self.pages.get_mut(&id) else { continue };
             let calls = &mut page.seat_calls;
             if calls.check.on_queried(is_stale, now) {
                 calls.at = calls.at.min(now.next());
-                self.timers.set(id, Some(page.wake_at()));
+                self.timers.set(id, Some(page.next_wakeup()));
             }
             if page.context.peers.is_empty() {
-                self.search_hosts(id);
+                self.start_host_search(id);
             }
         }
     }
 
     /// Keeps a page that is in use from depending on one host. Returns when to continue.
-    fn check_host(&mut self, id: &Id, replica: &dyn Replica) -> Tick {
+    fn cross_check_other_host(&mut self, id: &Id, replica: &dyn Replica) -> Tick {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let calls = &mut page.seat_calls;
 
         // A whole copy without a host makes visits instead.
-        let is_visiting = !page.light.is_held() && !page.supply.has_host && !calls.check.is_stale();
+        let is_visiting = !page.light.has_light_copy() && !page.supply.has_host && !calls.check.is_stale();
         if is_visiting || page.context.policy.pace == Pace::Paused {
             return Tick::NEVER;
         }
 
-        let is_followed = page.supply.role != Role::Guest;
-        let due_at = calls.check.due_at(is_followed, &mut |span| self.manager.after(span));
+        let is_followed = page.supply.role != LocalPageRole::Guest;
+        let due_at = calls.check.due_at(is_followed, &mut |span| self.manager.jittered_deadline(span));
         let due_at = due_at.max(calls.paused_until);
         if due_at > now {
             return due_at;
         }
 
         if calls.check.begin_step(now) && calls.check.is_stale() {
-            self.search_hosts(*id);
+            self.start_host_search(*id);
         }
-        let hosts = self.uncalled_hosts(id, replica);
-        let called = self.call_host(id, &|key| hosts.contains(key));
+        let hosts = self.undialled_hosts(id, replica);
+        let called = self.dial_unconnected_host(id, &|key| hosts.contains(key));
         tracing::debug!(page = %id.short(), ?called, "checking the page at another host");
 
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let check = &mut page.seat_calls.check;
-        let asks = check.end_step(called, now, &mut |span| self.manager.after(span));
-        let due_at = check.due_at(is_followed, &mut |span| self.manager.after(span));
+        let asks = check.end_step(called, now, &mut |span| self.manager.jittered_deadline(span));
+        let due_at = check.due_at(is_followed, &mut |span| self.manager.jittered_deadline(span));
         if asks {
-            self.ask_for_other_hosts(id);
+            self.request_other_hosts(id);
         }
         due_at
     }
 
     /// The hosts of a page that its running check has not called, as far as this node could call them.
-    fn uncalled_hosts(&self, id: &Id, replica: &dyn Replica) -> BTreeSet<PublicKey> {
+    fn undialled_hosts(&self, id: &Id, replica: &dyn Replica) -> BTreeSet<PublicKey> {
         let Some(page) = self.pages.get(id) else { return BTreeSet::new() };
         let calls = &page.seat_calls;
 
@@ -303,28 +303,28 @@ impl SyncEngine {
     }
 
     /// Asks a peer of the page and a peer of its parent for the page's nodes. A stuck host still knows the other hosts.
-    fn ask_for_other_hosts(&mut self, id: &Id) {
+    fn request_other_hosts(&mut self, id: &Id) {
         let parent = self.pages.get(id).and_then(|page| page.parent);
         for asked in [Some(*id), parent].into_iter().flatten() {
             let Some(page) = self.pages.get(&asked) else { continue };
             let named = &self.manager.named;
-            let sources = page.context.sources();
-            let peer = sources.max_by_key(|key| named.page_names(&asked, key));
+            let sources = page.context.source_peers();
+            let peer = sources.max_by_key(|key| named.is_named_by_page(&asked, key));
 
             if let Some(peer) = peer
                 && self.peer_requests.take(self.manager.now.tick())
             {
                 let request = Request::Peers(*id);
                 let bytes_max = request.answer_bytes_max();
-                self.manager.ask(&peer, request, bytes_max);
+                self.manager.send_request(&peer, request, bytes_max);
             }
         }
     }
 
     /// Calls a host that is not connected, if possible a host that has places and has not failed. Returns that host.
-    fn call_host(&mut self, id: &Id, is_host: &dyn Fn(&PublicKey) -> bool) -> Option<PublicKey> {
+    fn dial_unconnected_host(&mut self, id: &Id, is_host: &dyn Fn(&PublicKey) -> bool) -> Option<PublicKey> {
         let now = self.manager.now;
-        let turn = self.manager.chance();
+        let turn = self.manager.next_random();
         let calls = &self.pages.get(id)?.seat_calls;
         let book = &self.manager.book;
 
@@ -346,16 +346,16 @@ impl SyncEngine {
         hosts.extend(unknown.map(|key| (1, key)));
 
         hosts.retain(|(_, key)| {
-            !self.manager.peers.contains_key(key) && self.manager.refuses(key).is_none()
+            !self.manager.peers.contains_key(key) && self.manager.connection_refusal_reason(key).is_none()
         });
-        let key = lowest(hosts.into_iter(), turn)?;
+        let key = pick_lowest_ranked(hosts.into_iter(), turn)?;
         let beacon = calls.hosts.iter().find(|host| host.key() == key).cloned();
-        if !self.may_call(SEAT_CALLS_RESERVED) {
+        if !self.try_take_dial_token(SEAT_CALLS_RESERVED) {
             return None;
         }
 
         if let Some(beacon) = beacon {
-            self.hear(&beacon, How::Exchange, None);
+            self.add_beacon_to_book(&beacon, How::Exchange, None);
         }
         let addresses = self.manager.book.get(&key).map(Known::addresses).unwrap_or_default();
         self.try_connect(Some(key), addresses);
@@ -364,7 +364,7 @@ impl SyncEngine {
 
     /// Takes the pause that a full host asks for.
     pub(super) fn pause_visits(&mut self, host: &PublicKey, pause: Duration) {
-        let until = self.manager.after(pause);
+        let until = self.manager.jittered_deadline(pause);
         for (id, page) in &mut self.pages {
             if self.manager.named.has_seat(id, host) {
                 page.seat_calls.paused_until = until;
@@ -373,7 +373,7 @@ impl SyncEngine {
     }
 
     /// Asks one of these nodes with seats for peers, if that is due. Returns when it is due next.
-    fn ask_for_peers(&mut self, id: &Id, connected: Vec<PublicKey>) -> Tick {
+    fn request_peers(&mut self, id: &Id, connected: Vec<PublicKey>) -> Tick {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let is_live = page.context.policy.pace == Pace::Live;
@@ -385,7 +385,7 @@ impl SyncEngine {
         if calls.ask_at > now {
             return calls.ask_at;
         }
-        let next = self.manager.after(VISIT_PAUSE_MAX);
+        let next = self.manager.jittered_deadline(VISIT_PAUSE_MAX);
         calls.ask_at = next;
 
         // Referrals name only reachable readers, and hosts before 0.7 send none.
@@ -395,29 +395,29 @@ impl SyncEngine {
             .filter_map(|key| self.manager.peers.get(key))
             .any(|peer| peer.ties.received.is_some());
         let is_wanted =
-            if has_reports { !supply.has_host && !supply.is_served() } else { supply.has_enough };
+            if has_reports { !supply.has_host && !supply.receives_updates() } else { supply.has_enough };
         if is_live
             && is_wanted
-            && let Some(peer) = self.manager.best(connected)
-            && self.may_call(SEAT_CALLS_RESERVED)
+            && let Some(peer) = self.manager.choose_best_peer(connected)
+            && self.try_take_dial_token(SEAT_CALLS_RESERVED)
         {
             let request = Request::Peers(*id);
             let bytes_max = request.answer_bytes_max();
-            self.manager.ask(&peer, request, bytes_max);
+            self.manager.send_request(&peer, request, bytes_max);
         }
         next
     }
 
     /// The known nodes that are called only for visits. Readers that filled their places with these nodes would crowd them.
-    pub(super) fn only_visited(&self) -> BTreeSet<PublicKey> {
+    pub(super) fn visit_only_nodes(&self) -> BTreeSet<PublicKey> {
         let pages = self
             .pages
             .iter()
-            .filter(|(_, page)| page.supply.role != Role::Member && page.supply.has_enough);
+            .filter(|(_, page)| page.supply.role != LocalPageRole::Member && page.supply.has_enough);
         let seatings: Vec<_> = pages.map(|(id, _)| self.manager.named.seating(id)).collect();
         // Another page may need these hosts: they introduce the machines of their subpages.
         let is_pinned = |known: &Known| {
-            !self.dialler.demand.is_light()
+            !self.dialler.demand.keeps_only_needed_peers()
                 && (known.hows.contains(&How::Told) || !known.is_crowded())
         };
 
@@ -427,7 +427,7 @@ impl SyncEngine {
     }
 
     /// Takes the peers of a node with a seat as its referral, if the page needs no other search (D5).
-    pub(in crate::sync) fn note_recommended(
+    pub(in crate::sync) fn record_recommended_peers(
         &mut self,
         id: &Id,
         by: &PublicKey,
@@ -437,13 +437,13 @@ impl SyncEngine {
         if named.has_seat(id, by) && self.pages.get(id).is_some_and(|page| page.supply.has_enough) {
             let (hosts, readers) =
                 beacons.into_iter().partition(|beacon| named.has_seat(id, &beacon.key()));
-            self.note_referred(id, by, hosts, readers);
+            self.record_referral(id, by, hosts, readers);
         }
     }
 
     /// Takes a referral. The readers that a node with a seat names are *recommended*, and one of them replaces the recommended
     /// peer that gave no news for the longest time.
-    pub(super) fn note_referred(
+    pub(super) fn record_referral(
         &mut self,
         id: &Id,
         by: &PublicKey,
@@ -488,15 +488,15 @@ impl SyncEngine {
             calls.hosts = hosts;
         }
         calls.at = calls.at.min(now.next());
-        self.timers.set(*id, Some(page.wake_at()));
+        self.timers.set(*id, Some(page.next_wakeup()));
     }
 
     /// Calls referred nodes while the page lacks good sources or recommended peers. Returns when to try again.
-    fn call_referred(&mut self, id: &Id) -> Tick {
+    fn dial_referred_nodes(&mut self, id: &Id) -> Tick {
         let now = self.manager.now.tick();
-        let links = self.links();
+        let links = self.connections_and_attempts();
         let is_linked = |key: &PublicKey| links.iter().any(|link| link.key == Some(*key));
-        let recommended = self.recommended().count();
+        let recommended = self.recommended_nodes().count();
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let calls = &mut page.seat_calls;
 
@@ -507,7 +507,7 @@ impl SyncEngine {
         };
         let is_source = |key: &PublicKey| {
             page.context.peers.contains_key(key)
-                && peers.get(key).is_some_and(|peer| !peer.ties.is_visited())
+                && peers.get(key).is_some_and(|peer| !peer.ties.is_short_term_connection())
         };
         calls.calling.retain(|key| is_linked(key) && is_new(key));
         calls.recommended.retain(|key| calls.calling.contains(key) || is_source(key));
@@ -518,7 +518,7 @@ impl SyncEngine {
         // Beside a host, the recommended peers of one page are enough for all pages.
         let most = if page.supply.has_host { RECOMMENDED_WANTED } else { RECOMMENDED_MAX };
         let wants_recommended = calls.is_spare_recommended
-            && (page.supply.role == Role::Reader || !page.supply.has_host)
+            && (page.supply.role == LocalPageRole::Reader || !page.supply.has_host)
             && recommended < most;
         let mut chosen = Vec::new();
         loop {
@@ -530,14 +530,14 @@ impl SyncEngine {
             let lacks_recommended = wants_recommended
                 && !is_further_host
                 && calls.recommended.len() < RECOMMENDED_WANTED;
-            let lacks_sources = page.supply.role == Role::Reader
+            let lacks_sources = page.supply.role == LocalPageRole::Reader
                 && page.supply.good_sources + calls.calling.len() < PAGE_SOURCES_WANTED;
             let Some(beacon) = calls.spare.pop_if(|_| lacks_recommended || lacks_sources) else {
                 break;
             };
             let key = beacon.key();
 
-            if !is_linked(&key) && self.manager.refuses(&key).is_none() {
+            if !is_linked(&key) && self.manager.connection_refusal_reason(&key).is_none() {
                 if !self.dialler.seat_tokens.take_above(SEAT_CALLS_RESERVED, now) {
                     calls.spare.push(beacon);
                     break;
@@ -558,19 +558,19 @@ impl SyncEngine {
             (true, true) => Tick::NEVER,
         };
         for beacon in chosen {
-            self.hear(&beacon, How::Exchange, None);
+            self.add_beacon_to_book(&beacon, How::Exchange, None);
             self.try_connect(Some(beacon.key()), beacon.addresses().to_vec());
         }
         next
     }
 
     /// The recommended nodes of all pages.
-    pub(super) fn recommended(&self) -> impl Iterator<Item = &PublicKey> {
+    pub(super) fn recommended_nodes(&self) -> impl Iterator<Item = &PublicKey> {
         self.pages.values().flat_map(|page| &page.seat_calls.recommended)
     }
 
     /// Takes a token for a call or a request, if more than `reserved` are left.
-    fn may_call(&mut self, reserved: u64) -> bool {
+    fn try_take_dial_token(&mut self, reserved: u64) -> bool {
         self.dialler.seat_tokens.take_above(reserved, self.manager.now.tick())
     }
 }

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The calls of one page. Times are ticks.
-pub(crate) struct SeatCalls {
+pub(crate) struct SeatDialSchedule {
     /// Whether the user chose the page (N2).
     pub is_chosen: bool,
     /// When the engine looks at these calls next.
@@ -53,9 +53,9 @@ pub(crate) struct SeatCalls {
     pub short_since: Option<Tick>,
 }
 
-impl SeatCalls {
-    pub(crate) fn new() -> SeatCalls {
-        SeatCalls {
+impl SeatDialSchedule {
+    pub(crate) fn new() -> SeatDialSchedule {
+        SeatDialSchedule {
             at: Tick::NEVER,
             standing: None,
             read_at: Tick::START,
@@ -88,7 +88,7 @@ impl SeatCalls {
     }
 
     /// Allows a visit now, because a local change has to reach the nodes with seats.
-    pub(crate) fn hurry(&mut self, now: Tick) {
+    pub(crate) fn allow_visit_now(&mut self, now: Tick) {
         self.paused_until = now;
         (self.visit_at, self.visits, self.at) = (now, 0, self.at.min(now.next()));
     }

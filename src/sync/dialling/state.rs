@@ -6,25 +6,25 @@ use std::{
     time::Duration,
 };
 
-use super::{policy::Demand, referrals::RecentReaders, report::Status};
+use super::{policy::PeerDemand, referrals::RecentReaders, report::SourceStatus};
 use crate::{
     beacon::web_address::WebAddress,
     id::Id,
     key::PublicKey,
     limits::*,
     page::name::Name,
-    sync::book::{Candidate, WebSource},
+    sync::book::{Candidate, WebAddressSource},
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// An action for the driver, beside the released [`Output`](crate::sync::Output).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Call {
+pub(crate) enum DialAction {
     /// Meet a node through its doorbell (D8).
     Ring(Candidate),
     /// Open a stream (N17). A follower comes with the IP address at which it was seen.
-    Stream(WebAddress, WebSource, Option<IpAddr>),
+    Stream(WebAddress, WebAddressSource, Option<IpAddr>),
     /// Try to replace the relay or the stream of a peer by UDP.
     Upgrade(PublicKey, Vec<SocketAddr>),
     /// Find the addresses of a host name in a page (D6).
@@ -52,11 +52,11 @@ pub(crate) struct NetworkFacts {
     pub web_address: Option<WebAddress>,
 }
 
-pub(crate) struct Dialler {
-    pub(super) demand: Demand,
+pub(crate) struct DiallerState {
+    pub(super) demand: PeerDemand,
     pub(super) facts: NetworkFacts,
     /// `None` with a driver that knows only the released outputs.
-    pub(super) calls: Option<Vec<Call>>,
+    pub(super) calls: Option<Vec<DialAction>>,
     /// When the sources of all pages are assessed next.
     pub review_at: Tick,
     /// Connection attempts, by their first address, with their timeouts.
@@ -70,7 +70,7 @@ pub(crate) struct Dialler {
     pub(super) seat_tokens: RateLimiter,
     /// When an outbound peer is replaced next, and the replacement under way.
     pub(super) turnover_at: Tick,
-    pub(super) replacement: Option<Replacement>,
+    pub(super) replacement: Option<PeerReplacement>,
     /// The number of inbound peers that may stay.
     pub(super) places: usize,
     pub(super) is_crowded: bool,
@@ -80,14 +80,14 @@ pub(crate) struct Dialler {
 }
 
 /// An outbound peer that leaves its place once the new peer is connected.
-pub(crate) struct Replacement {
+pub(crate) struct PeerReplacement {
     pub new: PublicKey,
     pub old: PublicKey,
 }
 
 /// What this node and a peer want of their connection.
 #[derive(Default)]
-pub(crate) struct PeerTies {
+pub(crate) struct PeerLinkState {
     /// Whether the engine has called the peer. Through two routers, either side's handshake may win.
     pub(super) is_called: bool,
     /// Whether this node relies on the connection.
@@ -96,9 +96,9 @@ pub(crate) struct PeerTies {
     pub(super) visitor_pause: Option<Duration>,
     pub(super) busy_at: Option<Tick>,
     /// The peer's newest status, and its number. Nodes before 0.7 send none.
-    pub(super) received: Option<Status>,
+    pub(super) received: Option<SourceStatus>,
     pub(super) received_sequence: u64,
-    pub(super) sent: Option<Status>,
+    pub(super) sent: Option<SourceStatus>,
 
     /// The earliest time for the next report.
     pub(super) report_at: Tick,
@@ -127,9 +127,9 @@ pub(crate) struct UpgradeRetry {
     pub attempts: u32,
 }
 
-impl PeerTies {
+impl PeerLinkState {
     /// Whether the peer has no lasting place for this node.
-    pub(super) fn is_visited(&self) -> bool {
+    pub(super) fn is_short_term_connection(&self) -> bool {
         self.received.as_ref().is_some_and(|status| status.visit_pause > 0)
     }
 
@@ -138,10 +138,10 @@ impl PeerTies {
     }
 }
 
-impl Dialler {
-    pub(crate) fn new() -> Dialler {
-        Dialler {
-            demand: Demand::default(),
+impl DiallerState {
+    pub(crate) fn new() -> DiallerState {
+        DiallerState {
+            demand: PeerDemand::default(),
             facts: NetworkFacts::default(),
             calls: None,
             review_at: Tick::START,
@@ -162,14 +162,14 @@ impl Dialler {
         }
     }
 
-    pub(super) fn push(&mut self, call: Call) {
+    pub(super) fn push_action(&mut self, call: DialAction) {
         if let Some(calls) = &mut self.calls {
             calls.push(call);
         }
     }
 
     /// Whether a time has come. Otherwise there is a review at that time.
-    pub(super) fn is_due(&mut self, at: Tick, now: Tick) -> bool {
+    pub(super) fn check_due_or_schedule(&mut self, at: Tick, now: Tick) -> bool {
         if at > now {
             self.review_at = self.review_at.min(at);
         }

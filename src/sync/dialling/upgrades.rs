@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
-use super::state::{Call, UpgradeRetry};
+use super::state::{DialAction, UpgradeRetry};
 use crate::{
     beacon::Beacon,
     key::PublicKey,
     limits::{RELAY_DIRECT_FIRST, RELAY_DIRECT_MAX},
-    sync::{book::Known, engine::SyncEngine, introduction::Way},
+    sync::{book::Known, engine::SyncEngine, introduction::ConnectionPath},
     util::{backoff::Backoff, collect::CollectTree as _},
 };
 
@@ -16,24 +16,24 @@ const RELAY_BACKOFF: Backoff = Backoff::new(RELAY_DIRECT_FIRST, RELAY_DIRECT_MAX
 const STREAM_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(60));
 
 impl SyncEngine {
-    pub(super) fn upgrade_ways(&mut self) {
+    pub(super) fn upgrade_indirect_peers(&mut self) {
         let mut indirect = Vec::new();
         for (key, peer) in &self.manager.peers {
-            match Way::of(peer.address) {
-                Way::Relay if peer.ties.is_needed || !self.is_settled() => {
+            match ConnectionPath::from_address(peer.address) {
+                ConnectionPath::Relay if peer.ties.is_needed || !self.is_passive_reader() => {
                     indirect.push((*key, RELAY_BACKOFF));
                 }
-                Way::Stream if peer.outbound => indirect.push((*key, STREAM_BACKOFF)),
+                ConnectionPath::Stream if peer.outbound => indirect.push((*key, STREAM_BACKOFF)),
                 _ => {}
             }
         }
 
         for (key, backoff) in indirect {
-            self.upgrade(key, backoff);
+            self.try_upgrade_to_udp(key, backoff);
         }
     }
 
-    fn upgrade(&mut self, key: PublicKey, backoff: Backoff) {
+    fn try_upgrade_to_udp(&mut self, key: PublicKey, backoff: Backoff) {
         let now = self.manager.now.tick();
         let mut addresses = self.own_addresses_towards(&key);
         let Some(peer) = self.manager.peers.get_mut(&key) else { return };
@@ -49,10 +49,10 @@ impl SyncEngine {
         let retry = peer.ties.upgrade.get_or_insert_with(first);
         // A new address on either side may work where the old addresses have failed.
         let attempts = if addresses.is_subset(&retry.addresses) { retry.attempts } else { 0 };
-        if self.dialler.is_due(retry.tried_at + backoff.pause(attempts), now) {
+        if self.dialler.check_due_or_schedule(retry.tried_at + backoff.pause(attempts), now) {
             *retry = UpgradeRetry { addresses, tried_at: now, attempts: attempts + 1 };
             self.dialler.review_at = self.dialler.review_at.min(now + backoff.pause(attempts + 1));
-            self.dialler.push(Call::Upgrade(key, targets));
+            self.dialler.push_action(DialAction::Upgrade(key, targets));
         }
     }
 

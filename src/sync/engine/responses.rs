@@ -10,16 +10,16 @@ use crate::{
         delta_codec::Common,
         long_responses,
         message::Request,
-        peer_manager::{Asked, Form},
+        peer_manager::{OpenRequest, RequestEncoding},
         rounds, seal_delta,
     },
 };
 
 impl SyncEngine {
     /// Takes how much of a response has arrived. Returns false if the driver is to end the request, and to report it as failed.
-    pub(crate) fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
+    pub(crate) fn on_response_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
         self.manager.on_progress(ask, progress);
-        let Some(asked) = self.manager.asked(ask).filter(|asked| !asked.is_cancelled) else {
+        let Some(asked) = self.manager.open_request(ask).filter(|asked| !asked.is_cancelled) else {
             return false;
         };
         let Some(page) = asked.request.page().and_then(|id| self.pages.get_mut(&id)) else {
@@ -27,16 +27,16 @@ impl SyncEngine {
         };
         let page = &mut page.context;
 
-        let goes_on = long_responses::judge(ask, page, &self.manager);
+        let goes_on = long_responses::should_continue_response(ask, page, &self.manager);
         if !goes_on {
             tracing::debug!(page = %page.id.short(), peer = %asked.peer.stub(), "cancelled a response that does not come, or is no faster than an earlier one");
-            self.manager.cancel(ask);
+            self.manager.cancel_request(ask);
         }
 
-        if long_responses::end_waits(page, &self.manager) {
+        if long_responses::end_expired_waits(page, &self.manager) {
             let id = page.id;
-            page.wake(self.manager.now.tick());
-            self.schedule(id);
+            page.schedule_wakeup(self.manager.now.tick());
+            self.update_page_timer(id);
         }
         goes_on
     }
@@ -48,14 +48,14 @@ impl SyncEngine {
         answer: Result<Vec<u8>, AskFailed>,
         replica: &dyn Replica,
     ) {
-        let Some(asked) = self.manager.answered(ask) else { return };
+        let Some(asked) = self.manager.remove_request(ask) else { return };
 
         match answer {
             Ok(bytes) => {
-                self.manager.spoke(&asked.peer);
-                self.dispatch(&asked, Some(&bytes), replica);
+                self.manager.record_response(&asked.peer);
+                self.dispatch_response(&asked, Some(&bytes), replica);
             }
-            Err(_) if asked.is_cancelled => self.dispatch(&asked, None, replica),
+            Err(_) if asked.is_cancelled => self.dispatch_response(&asked, None, replica),
             Err(failed) => {
                 self.failure_log.record(&asked, failed, self.manager.now.tick());
 
@@ -63,31 +63,31 @@ impl SyncEngine {
                 let had_full_limit = asked.bytes_max >= asked.request.answer_bytes_max();
                 match failed {
                     AskFailed::Oversize if had_full_limit => {
-                        self.manager.lied(&asked.peer, "its response was too long");
+                        self.manager.ban_for_false_data(&asked.peer, "its response was too long");
                     }
-                    failed => self.manager.failed(&asked, failed),
+                    failed => self.manager.on_request_failed(&asked, failed),
                 }
 
                 // The request was sent before the greeting of an older peer had arrived.
-                if (failed, asked.form) == (AskFailed::NotUnderstood, Form::Heads)
+                if (failed, asked.form) == (AskFailed::NotUnderstood, RequestEncoding::Heads)
                     && let Some(page) = asked.request.page().and_then(|id| self.pages.get_mut(&id))
-                    && page.context.ask(&asked.peer, asked.request.clone(), &mut self.manager)
+                    && page.context.send_request(&asked.peer, asked.request.clone(), &mut self.manager)
                 {
                     return;
                 }
-                self.dispatch(&asked, None, replica);
+                self.dispatch_response(&asked, None, replica);
             }
         }
     }
 
     /// Passes a response to its page. `answer` is `None` if the request failed.
-    pub(in crate::sync) fn dispatch(
+    pub(in crate::sync) fn dispatch_response(
         &mut self,
-        asked: &Asked,
+        asked: &OpenRequest,
         answer: Option<&[u8]>,
         replica: &dyn Replica,
     ) {
-        let Asked { peer, request, .. } = asked;
+        let OpenRequest { peer, request, .. } = asked;
         if let Request::Standings(pages) = request {
             return self.on_standings(peer, request, pages, answer);
         }
@@ -100,7 +100,7 @@ impl SyncEngine {
         let manager = &mut self.manager;
         self.dirty.insert(id);
         if let Some(answer) = answer {
-            page.context.on_answer(asked, answer.len());
+            page.context.on_response(asked, answer.len());
         }
 
         if let Request::Chain(above) = request {
@@ -110,18 +110,18 @@ impl SyncEngine {
         if let Request::Open(parts) = request {
             let open = answer.and_then(|answer| {
                 let read = request.read_open(answer);
-                read.inspect_err(|why| manager.lied(peer, format!("invalid response: {why}"))).ok()
+                read.inspect_err(|why| manager.ban_for_false_data(peer, format!("invalid response: {why}"))).ok()
             });
-            return page.on_open(peer, parts, open, manager, replica);
+            return page.on_open_set_response(peer, parts, open, manager, replica);
         }
 
         if let Request::Rounds(_) = request {
             let messages = match answer.map(|answer| request.read_rounds(answer)) {
-                Some(Err(why)) => return manager.lied(peer, format!("invalid response: {why}")),
+                Some(Err(why)) => return manager.ban_for_false_data(peer, format!("invalid response: {why}")),
                 Some(Ok(messages)) => messages,
                 None => None,
             };
-            return rounds::on_answer(peer, messages.as_ref(), &mut page.context, manager, replica);
+            return rounds::on_response(peer, messages.as_ref(), &mut page.context, manager, replica);
         }
 
         // Seals are decoded against the sealed page.
@@ -138,10 +138,10 @@ impl SyncEngine {
         let items: Option<Vec<Rdata>> = answer.and_then(|answer| {
             let read = match request {
                 Request::Statements(_) => request.read_packed(answer, |_| Some(Common::page(&id))),
-                Request::Seals(next) => seal_delta::read(answer, peer, next, sealed, replica),
+                Request::Seals(next) => seal_delta::decode_response(answer, peer, next, sealed, replica),
                 _ => request.read_items(answer),
             };
-            read.inspect_err(|why| manager.lied(peer, format!("invalid response: {why}"))).ok()
+            read.inspect_err(|why| manager.ban_for_false_data(peer, format!("invalid response: {why}"))).ok()
         });
         page.on_items(peer, request, items, manager, replica);
     }
@@ -156,16 +156,16 @@ impl SyncEngine {
         let Some(answer) = answer else { return };
         let standings = match request.read_standings(answer) {
             Ok(standings) => standings,
-            Err(why) => return self.manager.lied(peer, format!("invalid response: {why}")),
+            Err(why) => return self.manager.ban_for_false_data(peer, format!("invalid response: {why}")),
         };
 
         self.host_searches.has_news = true;
-        self.review_soon();
+        self.schedule_peer_review();
         for id in pages {
             let Some(page) = self.pages.get_mut(id) else { continue };
             match standings.iter().find(|standing| standing.page == *id) {
                 Some(standing) => page.on_new_standing(peer, *standing, &mut self.manager),
-                None => page.on_left(peer),
+                None => page.on_peer_left(peer),
             }
             self.dirty.insert(*id);
         }

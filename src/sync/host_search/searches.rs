@@ -7,13 +7,13 @@ use crate::{id::Id, key::PublicKey, time::Tick};
 /// The running searches.
 #[derive(Default)]
 pub(in crate::sync) struct HostSearches {
-    pub(super) pages: BTreeMap<Id, Search>,
+    pub(super) pages: BTreeMap<Id, HostSearchState>,
     /// Whether there may be a peer to ask before the next round.
     pub has_news: bool,
 }
 
 #[derive(Default)]
-pub(super) struct Search {
+pub(super) struct HostSearchState {
     /// Whether the page is missing. The search then ends with its lookup.
     pub(super) is_for_lookup: bool,
     pub(super) rounds: u32,
@@ -26,7 +26,7 @@ pub(super) struct Search {
 
 impl HostSearches {
     /// When the next round is due.
-    pub(crate) fn wake_at(&self) -> Option<Tick> {
+    pub(crate) fn next_wakeup(&self) -> Option<Tick> {
         self.pages.values().map(|search| search.next_round).min()
     }
 }

@@ -3,7 +3,7 @@
 //! This only assembles the proofs. Their checks (T1, T9) follow, as for a ladder that came whole.
 
 use super::message::{
-    HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest, WantedExcerpt, digests, whole_excerpts,
+    HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest, WantedExcerpt, excerpt_digests, want_full_excerpts,
 };
 use crate::{
     governance::chain::{
@@ -37,7 +37,7 @@ pub(crate) enum LadderFailure {
 }
 
 /// What the response to a request for heads leads to.
-pub(crate) enum Begun {
+pub(crate) enum HeadsOutcome {
     Whole(Vec<ChainProof>),
     Parts(Box<LadderFetch>),
 }
@@ -58,20 +58,20 @@ pub(crate) struct LadderFetch {
 }
 
 /// The seats of a whole copy with which a fetch begins. Empty on a small page.
-pub(crate) fn seats_of(held: &LocalPage) -> Vec<Excerpt> {
+pub(crate) fn local_seat_excerpts(held: &LocalPage) -> Vec<Excerpt> {
     let roll = held.ladder.recent_roll();
     if roll.bytes() > PLAIN_LADDER_BYTES_MAX { vec![roll] } else { Vec::new() }
 }
 
 impl LadderFetch {
     /// Reads the response to a request for heads. `sources` are the seats that this node has.
-    pub(crate) fn begin(page: Id, response: &[u8], sources: Vec<Excerpt>) -> Result<Begun, LadderFailure> {
+    pub(crate) fn begin(page: Id, response: &[u8], sources: Vec<Excerpt>) -> Result<HeadsOutcome, LadderFailure> {
         let (heads, parts) = match HeadsResponse::decode(response)? {
-            HeadsResponse::Whole(proofs) => return Ok(Begun::Whole(proofs)),
+            HeadsResponse::Whole(proofs) => return Ok(HeadsOutcome::Whole(proofs)),
             HeadsResponse::Heads(heads, parts) => (heads, parts),
         };
 
-        let digests = digests(&heads);
+        let digests = excerpt_digests(&heads);
         let earlier = sources.len();
         let mut fetch =
             LadderFetch { page, heads, digests, sources, earlier, current: None, memory: 0 };
@@ -79,13 +79,13 @@ impl LadderFetch {
 
         // The first parts were written for a node without seats.
         if earlier == 0 {
-            fetch.take_parts(&parts)?;
+            fetch.add_parts(&parts)?;
         }
-        Ok(Begun::Parts(Box::new(fetch)))
+        Ok(HeadsOutcome::Parts(Box::new(fetch)))
     }
 
     /// The number of complete excerpts.
-    fn position(&self) -> usize {
+    fn completed_excerpt_count(&self) -> usize {
         self.sources.len() - self.earlier
     }
 
@@ -94,7 +94,7 @@ impl LadderFetch {
         while self.current.as_ref().is_none_or(ExcerptFetch::is_complete) {
             self.sources.extend(self.current.take().map(|complete| complete.to_excerpt()));
 
-            let Some(digest) = self.digests.get(self.position()) else { return };
+            let Some(digest) = self.digests.get(self.completed_excerpt_count()) else { return };
             self.current = Some(ExcerptFetch::new(*digest, &self.sources));
         }
     }
@@ -103,9 +103,9 @@ impl LadderFetch {
     ///
     /// A node without seats names the previous excerpt as the base, and the peer leaves out what is equal. The peer may lack a
     /// node's older seats, so such a node asks for outlines, and finds the differences itself.
-    fn wanted(&self) -> Vec<WantedExcerpt> {
+    fn wanted_parts(&self) -> Vec<WantedExcerpt> {
         let Some(current) = &self.current else { return Vec::new() };
-        let mut whole = whole_excerpts(&self.digests, self.position());
+        let mut whole = want_full_excerpts(&self.digests, self.completed_excerpt_count());
         let Some(first) = whole.next() else { return Vec::new() };
 
         if self.earlier > 0 {
@@ -119,28 +119,28 @@ impl LadderFetch {
     }
 
     /// The next request. `None` if nothing is missing.
-    pub(crate) fn request(&self) -> Option<Vec<u8>> {
+    pub(crate) fn next_request(&self) -> Option<Vec<u8>> {
         self.current.as_ref()?;
         Some(
-            LadderRequest::Parts(PartsRequest { page: self.page, excerpts: self.wanted() })
+            LadderRequest::Parts(PartsRequest { page: self.page, excerpts: self.wanted_parts() })
                 .encode(),
         )
     }
 
-    /// Takes the response to [`LadderFetch::request`].
-    pub(crate) fn take(&mut self, response: &[u8]) -> Result<(), LadderFailure> {
+    /// Takes the response to [`LadderFetch::next_request`].
+    pub(crate) fn on_response(&mut self, response: &[u8]) -> Result<(), LadderFailure> {
         let parts: Vec<Rdata> = codec::decode(response, ANSWER_BYTES_MAX)?;
         if parts.is_empty() {
             return Err(LadderFailure::Gone);
         }
-        self.take_parts(&parts)
+        self.add_parts(&parts)
     }
 
-    fn take_parts(&mut self, parts: &[Rdata]) -> Result<(), LadderFailure> {
+    fn add_parts(&mut self, parts: &[Rdata]) -> Result<(), LadderFailure> {
         let mut parts = parts.iter();
-        for wanted in self.wanted() {
+        for wanted in self.wanted_parts() {
             // An excerpt that is still incomplete cannot be the base of the next excerpt.
-            let is_next = self.digests.get(self.position()) == Some(&wanted.digest);
+            let is_next = self.digests.get(self.completed_excerpt_count()) == Some(&wanted.digest);
             let Some(current) = self.current.as_mut().filter(|_| is_next) else { break };
             let base = self.sources.last().filter(|_| !wanted.base.is_empty());
 
@@ -162,7 +162,7 @@ impl LadderFetch {
         self.current.is_none()
     }
 
-    pub(crate) fn memory(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.memory
     }
 
@@ -173,7 +173,7 @@ impl LadderFetch {
     }
 
     /// What has arrived, as sources for a later fetch.
-    pub(crate) fn arrived(&self) -> Vec<Excerpt> {
+    pub(crate) fn received_excerpts(&self) -> Vec<Excerpt> {
         let partial = self.current.iter().map(ExcerptFetch::to_excerpt);
         let complete = self.sources[self.earlier..].iter().cloned();
         complete.chain(partial).filter(|excerpt| excerpt.leaf_count() > 0).collect()

@@ -25,7 +25,7 @@ pub(super) const PARTS_MAX: usize = 400;
 pub(in crate::sync) const HEIGHTS_MAX: usize = 2;
 
 /// The first byte of a response with heads: MessagePack's integer 1. A response with whole proofs is an array.
-const HEADS: u8 = 1;
+const HEADS_TAG: u8 = 1;
 
 tagged! {
     pub enum LadderRequest {
@@ -76,13 +76,13 @@ impl LadderRequest {
 
 impl HeadsResponse {
     pub(super) fn encode_heads(heads: &[ProofHead], parts: &[Rdata]) -> Vec<u8> {
-        [&[HEADS], &codec::encode(&(heads, parts))[..]].concat()
+        [&[HEADS_TAG], &codec::encode(&(heads, parts))[..]].concat()
     }
 
     pub(super) fn decode(response: &[u8]) -> Result<HeadsResponse, CodecRefusal> {
         let too_long = || CodecRefusal::Shape("the ladder has too many proofs".to_owned());
 
-        if let [HEADS, rest @ ..] = response {
+        if let [HEADS_TAG, rest @ ..] = response {
             let (heads, parts): (Vec<ProofHead>, _) = codec::decode(rest, CHAIN_PROOF_BYTES_MAX)?;
             let is_bounded = heads.len() <= LADDER_RUNGS_MAX;
             return is_bounded.then_some(HeadsResponse::Heads(heads, parts)).ok_or_else(too_long);
@@ -101,13 +101,13 @@ pub(crate) fn decode_proofs(items: &[Rdata]) -> Result<Vec<ChainProof>, CodecRef
 }
 
 /// The digests of the excerpts that heads name, each once, in the order in which they are fetched.
-pub(super) fn digests(heads: &[ProofHead]) -> Vec<Id> {
+pub(super) fn excerpt_digests(heads: &[ProofHead]) -> Vec<Id> {
     let mut seen = BTreeSet::new();
     heads.iter().flat_map(GenericProof::excerpts).copied().filter(|digest| seen.insert(*digest)).collect()
 }
 
 /// Wants the whole excerpts from a position on, each with the previous excerpt as its base.
-pub(super) fn whole_excerpts(digests: &[Id], from: usize) -> impl Iterator<Item = WantedExcerpt> {
+pub(super) fn want_full_excerpts(digests: &[Id], from: usize) -> impl Iterator<Item = WantedExcerpt> {
     (from..digests.len()).map(|position| {
         let digest = digests[position];
         WantedExcerpt {

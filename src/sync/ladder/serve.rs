@@ -2,7 +2,7 @@
 
 use super::message::{
     HEIGHTS_MAX, HeadsRequest, HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest,
-    WantedExcerpt, digests, whole_excerpts,
+    WantedExcerpt, excerpt_digests, want_full_excerpts,
 };
 use crate::{
     governance::chain::compact::{GenericProof, CompactProof, ExcerptsByDigest, ProofHead},
@@ -21,13 +21,13 @@ pub(crate) const PARTS_BYTES: usize = MIB;
 pub(crate) fn respond(request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
     match codec::decode(request, REQUEST_BYTES_MAX).ok()? {
         LadderRequest::Heads(request) if request.through.len() > HEIGHTS_MAX => None,
-        LadderRequest::Heads(request) => Some(heads(&request, replica)),
-        LadderRequest::Parts(request) => Some(codec::encode(&parts(&request, replica))),
+        LadderRequest::Heads(request) => Some(heads_response(&request, replica)),
+        LadderRequest::Parts(request) => Some(codec::encode(&parts_response(&request, replica))),
     }
 }
 
 /// The ladder above a height, through the seals at these heights as far as their milestones are at hand.
-pub(in crate::sync) fn ladder_through(
+pub(in crate::sync) fn build_ladder_via_heights(
     held: &LocalPage,
     above: u64,
     through: &[u64],
@@ -42,15 +42,15 @@ pub(in crate::sync) fn ladder_through(
 
 /// The response to a request that all versions send. Half of a ladder would prove no state that this node has, so it is empty
 /// if the ladder does not fit.
-pub(in crate::sync) fn whole_ladder(
+pub(in crate::sync) fn full_ladder_response(
     page: &Id,
     above: u64,
     through: &[u64],
     replica: &dyn Replica,
 ) -> Vec<u8> {
-    let Some(held) = replica.held(page) else { return encode_whole(&[]) };
+    let Some(held) = replica.held(page) else { return encode_full_ladder(&[]) };
 
-    let mut ladder = ladder_through(&held, above, through, replica);
+    let mut ladder = build_ladder_via_heights(&held, above, through, replica);
     // The detour through the newest milestone is only a help for the peer.
     if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX && through.is_empty() {
         ladder = held.ladder.compact_proofs_above(above);
@@ -59,25 +59,25 @@ pub(in crate::sync) fn whole_ladder(
         tracing::debug!(page = %page.short(), "the proofs are too large for a peer before version 0.8");
         ladder.clear();
     }
-    encode_whole(&ladder)
+    encode_full_ladder(&ladder)
 }
 
 pub(in crate::sync) fn expanded_bytes(ladder: &[CompactProof]) -> usize {
     ladder.iter().map(CompactProof::full_proof_bytes).fold(0, usize::saturating_add)
 }
 
-fn encode_whole(ladder: &[CompactProof]) -> Vec<u8> {
+fn encode_full_ladder(ladder: &[CompactProof]) -> Vec<u8> {
     let items: Vec<Rdata> = ladder.iter().map(|proof| Rdata(proof.to_signers_only_proof().encode().into())).collect();
     codec::encode(&items)
 }
 
-fn heads(request: &HeadsRequest, replica: &dyn Replica) -> Vec<u8> {
+fn heads_response(request: &HeadsRequest, replica: &dyn Replica) -> Vec<u8> {
     let held = replica.held(&request.page);
-    let ladder = held.map(|held| ladder_through(&held, request.above, &request.through, replica));
+    let ladder = held.map(|held| build_ladder_via_heights(&held, request.above, &request.through, replica));
     let ladder = ladder.unwrap_or_default();
 
     if expanded_bytes(&ladder) <= PLAIN_LADDER_BYTES_MAX {
-        return encode_whole(&ladder);
+        return encode_full_ladder(&ladder);
     }
     encode_heads(&ladder, request.has_seats)
 }
@@ -88,14 +88,14 @@ pub(in crate::sync) fn encode_heads(ladder: &[CompactProof], has_seats: bool) ->
     let mut parts = Vec::new();
     if !has_seats {
         let wanted: Vec<WantedExcerpt> =
-            whole_excerpts(&digests(&heads), 0).take(PARTS_MAX).collect();
+            want_full_excerpts(&excerpt_digests(&heads), 0).take(PARTS_MAX).collect();
         let excerpts: Vec<Excerpt> = ladder.iter().flat_map(GenericProof::excerpts).cloned().collect();
         parts = write_parts(&wanted, excerpts, FIRST_PARTS_BYTES);
     }
     HeadsResponse::encode_heads(&heads, &parts)
 }
 
-fn parts(request: &PartsRequest, replica: &dyn Replica) -> Vec<Rdata> {
+fn parts_response(request: &PartsRequest, replica: &dyn Replica) -> Vec<Rdata> {
     let excerpts = replica.held(&request.page).map(|held| held.ladder.excerpts());
     write_parts(&request.excerpts, excerpts.unwrap_or_default(), PARTS_BYTES)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    fetch::{Begun, LadderFailure, LadderFetch},
+    fetch::{HeadsOutcome, LadderFailure, LadderFetch},
     message::{HeadsResponse, LadderRequest},
     serve::{encode_heads, write_parts},
 };
@@ -32,13 +32,13 @@ pub(in crate::sync) fn as_heads(response: &[u8]) -> Vec<u8> {
 /// Begins a fetch for which no parts come with the heads.
 fn begin(ladder: &[CompactProof], seats: Vec<Excerpt>) -> Box<LadderFetch> {
     match LadderFetch::begin(Id::ZERO, &encode_heads(ladder, true), seats).unwrap() {
-        Begun::Parts(fetch) => fetch,
-        Begun::Whole(_) => panic!("the response has no heads"),
+        HeadsOutcome::Parts(fetch) => fetch,
+        HeadsOutcome::Whole(_) => panic!("the response has no heads"),
     }
 }
 
 fn next_parts(fetch: &LadderFetch, ladder: &[CompactProof]) -> Vec<Rdata> {
-    let request = codec::decode(&fetch.request().unwrap(), REQUEST_BYTES_MAX).unwrap();
+    let request = codec::decode(&fetch.next_request().unwrap(), REQUEST_BYTES_MAX).unwrap();
     let LadderRequest::Parts(request) = request else { panic!("a request for heads") };
 
     let excerpts = ladder.iter().flat_map(GenericProof::excerpts).cloned().collect();
@@ -50,7 +50,7 @@ fn transfer(fetch: &mut LadderFetch, ladder: &[CompactProof], bytes_max: usize) 
     let mut bytes = 0;
     while !fetch.is_complete() && bytes < bytes_max {
         let response = codec::encode(&next_parts(fetch, ladder));
-        fetch.take(&response).unwrap();
+        fetch.on_response(&response).unwrap();
         bytes += response.len();
     }
     bytes
@@ -84,7 +84,7 @@ fn stored_seats_are_not_fetched_again() {
     let ladder = &ladders[1];
 
     let fetch = begin(ladder, reusable_seats(&ladder[0].to_full_proof()));
-    assert!(fetch.request().is_none());
+    assert!(fetch.next_request().is_none());
     assert_eq!(proved_height(&fetch, genesis), 1);
 }
 
@@ -97,7 +97,7 @@ fn a_transfer_resumes_at_a_peer_with_a_newer_seal() {
     let arrived = transfer(&mut first, &ladders[3], whole / 2);
     assert!(!first.is_complete());
 
-    let mut second = begin(&ladders[4], first.arrived());
+    let mut second = begin(&ladders[4], first.received_excerpts());
     let rest = transfer(&mut second, &ladders[4], usize::MAX);
     assert_eq!(proved_height(&second, genesis), 4);
     assert!(rest < whole - arrived / 4, "{arrived} and {rest} of {whole} bytes");
@@ -118,11 +118,11 @@ fn a_false_or_cut_part_is_refused() {
         false_parts.extend([changed, part[..position].to_vec()]);
     }
     for bytes in false_parts {
-        let taken = fetch.take(&codec::encode(&[Rdata(bytes.into())].to_vec()));
+        let taken = fetch.on_response(&codec::encode(&[Rdata(bytes.into())].to_vec()));
         assert!(matches!(taken, Err(LadderFailure::Part(_))), "{taken:?}");
     }
 
-    assert_eq!(fetch.memory(), 0);
+    assert_eq!(fetch.memory_bytes(), 0);
     transfer(&mut fetch, ladder, usize::MAX);
     assert_eq!(proved_height(&fetch, genesis), 1);
 }
@@ -135,7 +135,7 @@ fn a_peer_cannot_respond_for_ever() {
     let mut fetch = begin(ladder, Vec::new());
     let mut take = |parts: Vec<Vec<u8>>| {
         let parts: Vec<Rdata> = parts.into_iter().map(|bytes| Rdata(bytes.into())).collect();
-        fetch.take(&codec::encode(&parts))
+        fetch.on_response(&codec::encode(&parts))
     };
 
     assert_eq!(take(Vec::new()), Err(LadderFailure::Gone));

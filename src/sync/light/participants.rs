@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{LightSync, Wanted};
+use super::{LightSync, WantedBucket};
 use crate::{
     governance::statement::Statement,
     id::Id,
@@ -10,7 +10,7 @@ use crate::{
     limits::{LIGHT_FETCHED_MAX, LIGHT_WHOLE_RETRY, MISS_SOUGHT},
     page::{Page, participant_key, trie},
     sync::{
-        Terms, Want,
+        LookupTerms, Want,
         context::PageContext,
         light_copy::{CopyPolicy, LightCopy, LightStore},
         page_lookup::PageLookup,
@@ -59,7 +59,7 @@ impl LightSync {
 
     /// Fetches the buckets of the user's keys, one at a time. Fetches the whole page if a key is a participant, unless
     /// the user chose the light copy.
-    pub(super) fn look_for_user(
+    pub(super) fn check_user_membership(
         &mut self,
         copy: &LightCopy,
         page: &mut PageContext,
@@ -78,12 +78,12 @@ impl LightSync {
         let reason = |key: &PublicKey| {
             let seat = copy.buckets.leaves().get(&participant_key(key))?;
             // Anyone can list any key. Only the user's signature lifts the size limit of pages for queries.
-            Some(if is_signed(seat, key, &page.id) { Want::Anchor } else { Want::Resolve })
+            Some(if has_signed_presence(seat, key, &page.id) { Want::Anchor } else { Want::Resolve })
         };
         if let Some(why) = keys.iter().filter_map(reason).max() {
-            self.whole_at = manager.after(LIGHT_WHOLE_RETRY);
+            self.whole_at = manager.jittered_deadline(LIGHT_WHOLE_RETRY);
             page.lookup = Some(PageLookup::new(
-                Terms::of(copy.name.clone(), why),
+                LookupTerms::from_want(copy.name.clone(), why),
                 Vec::new(),
                 manager.now.tick(),
             ));
@@ -95,15 +95,15 @@ impl LightSync {
         {
             self.own_keys_checked += 1;
             if !copy.buckets.covers(&key) {
-                self.wanted.insert(key, Wanted { until: now + MISS_SOUGHT, prefix: None });
-                page.wake(now);
+                self.wanted.insert(key, WantedBucket { until: now + MISS_SOUGHT, prefix: None });
+                page.schedule_wakeup(now);
             }
         }
     }
 }
 
 /// Whether the leaf of a seat has a presence that the key has signed for this page.
-fn is_signed(seat: &[u8], key: &PublicKey, page: &Id) -> bool {
+fn has_signed_presence(seat: &[u8], key: &PublicKey, page: &Id) -> bool {
     let presence = Page::presence_in(seat).and_then(|bytes| Statement::admit(&bytes).ok());
     presence.is_some_and(|presence| presence.author() == *key && presence.page() == *page)
 }

@@ -51,7 +51,7 @@ pub(crate) fn run(bytes: &[u8]) {
             let Ok(leaves) = bundle::read_leaves(bytes) else { return };
             let leaves = leaves.into_iter().map(|(key, value)| (key, value.0));
             let leaves: std::collections::BTreeMap<Id, Box<[u8]>> = leaves.collect();
-            fetch(&mut copy, &Trie::from_pairs(leaves), kind / 3);
+            fetch_and_check_buckets(&mut copy, &Trie::from_pairs(leaves), kind / 3);
         }
     }
     let stored = LightCopy::decode(&copy.encode(), &|prefix| Some(copy.encode_bucket(prefix)));
@@ -60,7 +60,7 @@ pub(crate) fn run(bytes: &[u8]) {
 }
 
 /// Fetches the buckets of the first keys of a state. The copy must then have exactly the state's values for them.
-fn fetch(copy: &mut LightCopy, state: &Trie, bits: u8) {
+fn fetch_and_check_buckets(copy: &mut LightCopy, state: &Trie, bits: u8) {
     let mut shown = PartialTrie::new(state.root());
     for (key, value) in state.iter().take(4) {
         let buckets = Arc::make_mut(&mut copy.buckets);

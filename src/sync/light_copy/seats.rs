@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The share of the seats that has to change before their file is written again (choice: a restart fetches that much again).
-const UNSAVED_SHARE: usize = 16;
+const UNSAVED_SEATS_DIVISOR: usize = 16;
 
 /// Empty on a small page. Cheap to clone.
 #[derive(Clone, Default)]
@@ -43,7 +43,7 @@ impl LightSeats {
     /// Whether a file with the `saved` seats lacks enough to be written again.
     pub fn outdates(&self, saved: &LightSeats) -> bool {
         match (self.excerpts.last(), saved.excerpts.last()) {
-            (Some(own), Some(saved)) => own.memory_beside(saved) > self.memory / UNSAVED_SHARE,
+            (Some(own), Some(saved)) => own.memory_beside(saved) > self.memory / UNSAVED_SEATS_DIVISOR,
             (own, saved) => own.is_some() != saved.is_some(),
         }
     }

@@ -204,14 +204,14 @@ fn a_new_stage_is_worth_a_question() {
     let errand = outbox.due(&hosts[..1], &[], NOW).remove(0);
     let id = errand.petition;
     outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
-    assert!(!outbox.staged(&id, &hosts[0], Stage::Waiting, NOW));
-    assert!(outbox.staged(&id, &hosts[0], Stage::Proposed, NOW));
+    assert!(!outbox.record_host_stage(&id, &hosts[0], PetitionStage::Waiting, NOW));
+    assert!(outbox.record_host_stage(&id, &hosts[0], PetitionStage::Proposed, NOW));
     outbox.told(&errand, Some(PetitionAnswer::TakenUp(Id::ZERO)), &page, NOW);
-    assert!(!outbox.staged(&id, &hosts[0], Stage::Proposed, NOW));
+    assert!(!outbox.record_host_stage(&id, &hosts[0], PetitionStage::Proposed, NOW));
     assert_eq!(asked(&outbox.due(&hosts, &[], NOW)).len(), 1);
-    assert!(outbox.row(&id).unwrap().awaits_news(Timestamp(NOW)));
-    assert!(outbox.staged(&id, &hosts[0], Stage::Final, NOW));
-    assert!(!outbox.row(&id).unwrap().awaits_news(Timestamp(NOW)));
+    assert!(outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
+    assert!(outbox.record_host_stage(&id, &hosts[0], PetitionStage::Final, NOW));
+    assert!(!outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
     assert_eq!(outbox.next(&hosts, NOW), None);
 }
 
@@ -219,13 +219,13 @@ fn a_new_stage_is_worth_a_question() {
 fn only_its_host_takes_an_acceptance_back() {
     let mut outbox = outbox();
     let id = outbox.due(&[host(10)], &[], NOW)[0].petition;
-    outbox.staged(&id, &host(10), Stage::Accepted, NOW);
+    outbox.record_host_stage(&id, &host(10), PetitionStage::Accepted, NOW);
 
-    outbox.staged(&id, &host(11), Stage::Proposed, NOW);
-    assert_eq!(outbox.row(&id).unwrap().stage(), Some(Stage::Accepted));
+    outbox.record_host_stage(&id, &host(11), PetitionStage::Proposed, NOW);
+    assert_eq!(outbox.row(&id).unwrap().stage(), Some(PetitionStage::Accepted));
 
-    outbox.staged(&id, &host(10), Stage::Rejected, NOW);
-    assert_eq!(outbox.row(&id).unwrap().stage(), Some(Stage::Rejected));
+    outbox.record_host_stage(&id, &host(10), PetitionStage::Rejected, NOW);
+    assert_eq!(outbox.row(&id).unwrap().stage(), Some(PetitionStage::Rejected));
 }
 
 /// G13 accepts: a grant at one host after a refusal at another.
@@ -238,11 +238,11 @@ fn a_refused_petition_can_still_be_granted() {
 
     outbox.told(&errands[0], Some(refusal(1)), &page, NOW);
     outbox.told(&errands[1], Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
-    assert!(outbox.row(&id).unwrap().awaits_news(Timestamp(NOW)));
-    assert!(outbox.staged(&id, &host(10), Stage::Proposed, NOW));
+    assert!(outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
+    assert!(outbox.record_host_stage(&id, &host(10), PetitionStage::Proposed, NOW));
 
     outbox.told(&errands[1], Some(refusal(1)), &page, NOW);
-    assert!(!outbox.row(&id).unwrap().awaits_news(Timestamp(NOW)));
+    assert!(!outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
 }
 
 #[test]
@@ -284,7 +284,7 @@ fn a_withdrawal_goes_to_each_host_once() {
     // A released host keeps the petition.
     assert!(!outbox.told(&errands[1], Some(PetitionAnswer::NotTaken(String::new())), &page, NOW));
     assert_eq!(outbox.next(&hosts, NOW), None);
-    assert!(outbox.row(&id).unwrap().awaits_news(Timestamp(NOW)));
+    assert!(outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
 }
 
 /// P5 accepts: the maximum number of petitions, sent to the maximum number of hosts.

@@ -1,6 +1,6 @@
 //! When a fetched page is complete, so that queries and peers may get it (N2).
 
-use super::Page;
+use super::PageSync;
 use crate::{
     limits::ARRIVAL_TIMEOUT,
     sync::{
@@ -11,7 +11,7 @@ use crate::{
     },
 };
 
-impl Page {
+impl PageSync {
     /// Whether the page is being fetched, or has just arrived and a peer has more. If nodes with seats are connected, one of
     /// them is enough, so that a silent stranger delays no answer.
     pub(crate) fn is_arriving(&self, manager: &PeerManager) -> bool {
@@ -25,30 +25,30 @@ impl Page {
             return false;
         }
 
-        let seal = page.standing().map(|ours| ours.seal);
+        let seal = page.local_standing().map(|ours| ours.seal);
         let mut hosts = page.peers.iter().filter(|(key, _)| manager.named.has_seat(&page.id, key));
         let matches_host = hosts.any(|(key, state)| {
             !self.unconfirmed.contains(key)
                 && Some(state.standing.seal) == seal
-                && page.is_matched(state, manager.now.unix)
+                && page.has_nothing_to_fetch_from(state, manager.now.unix)
         });
         !matches_host || !self.want_list.is_empty()
     }
 
     /// Notifies peers that the page is held here from now on.
-    pub(super) fn arrived(&mut self, manager: &mut PeerManager) {
-        self.stop();
+    pub(super) fn announce_arrival(&mut self, manager: &mut PeerManager) {
+        self.stop_fetching();
         let Some(follow) = self.follow_notice() else { return };
         if self.context.lookup.take().is_none() {
-            return manager.notify_all(&follow);
+            return manager.broadcast_notice(&follow);
         }
 
         self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
-        manager.event(Event::Ready { page: self.context.id });
+        manager.emit_event(Event::Ready { page: self.context.id });
 
         // The peers without the page are notified when it has its open statements.
         for peer in self.context.peers.keys() {
-            manager.notify(peer, &follow);
+            manager.send_notice(peer, &follow);
         }
     }
 
@@ -58,24 +58,24 @@ impl Page {
     pub(crate) fn offer_when_complete(&self, handed: &Handed, manager: &mut PeerManager) {
         let id = self.context.id;
         if self.context.lookup.is_some() {
-            handed.withheld().insert(id);
+            handed.withheld_pages().insert(id);
             return;
         }
 
-        let is_withheld = handed.withheld().contains(&id);
+        let is_withheld = handed.withheld_pages().contains(&id);
         if !is_withheld || self.is_arriving(manager) {
             return;
         }
 
-        handed.withheld().remove(&id);
+        handed.withheld_pages().remove(&id);
         if let Some(follow) = self.follow_notice() {
-            manager.notify_all(&follow);
+            manager.broadcast_notice(&follow);
         }
     }
 
     /// The notice that this node holds the page. `None` if it does not.
     fn follow_notice(&self) -> Option<Notice> {
         let live = self.context.policy.pace == Pace::Live;
-        Some(Notice::Follow(Follow { live, standings: vec![self.context.standing()?] }))
+        Some(Notice::Follow(Follow { live, standings: vec![self.context.local_standing()?] }))
     }
 }

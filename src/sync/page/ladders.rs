@@ -1,18 +1,18 @@
 //! Passes the responses about a ladder to its transfer, and the proofs to the light copy or the snapshot (T1, N20).
 
-use super::Page;
+use super::PageSync;
 use crate::{
     key::PublicKey,
     sync::{
         LocalPage, Pace, Replica,
-        ladder::{Outcome, decode_proofs, seats_of},
+        ladder::{LadderOutcome, decode_proofs, local_seat_excerpts},
         light::light_store,
         message::{CertificatesRequest, Request},
-        peer_manager::{Form, PeerManager},
+        peer_manager::{RequestEncoding, PeerManager},
     },
 };
 
-impl Page {
+impl PageSync {
     /// Updates what the next request for a ladder depends on, and continues a transfer.
     pub(super) fn run_ladder(
         &mut self,
@@ -21,20 +21,20 @@ impl Page {
         replica: &dyn Replica,
     ) {
         if !self.snapshot.is_active() && self.context.lookup.is_none() && !self.light.is_behind() {
-            self.ladder.forget();
+            self.ladder.drop_retained_excerpts();
         }
 
         let store = light_store(manager, replica).filter(|_| held.is_none());
         let copy = store.and_then(|store| store.light_copy(&self.context.id));
         self.context.ladder.foot = copy.as_ref().map(|copy| copy.seal.proof_base_height());
 
-        let seats = held.map(seats_of).or_else(|| Some(copy?.seats.excerpts().to_vec()));
-        self.ladder.set_stored(seats.unwrap_or_default(), &mut self.context);
+        let seats = held.map(local_seat_excerpts).or_else(|| Some(copy?.seats.excerpts().to_vec()));
+        self.ladder.set_stored_seats(seats.unwrap_or_default(), &mut self.context);
 
         if self.context.policy.pace != Pace::Paused {
-            self.ladder.run(&mut self.context, manager);
+            self.ladder.request_next_parts(&mut self.context, manager);
         }
-        self.pass_outcomes(manager, replica);
+        self.dispatch_ladder_outcomes(manager, replica);
     }
 
     /// Takes the response to a request for a ladder, or for a part of it. `None` if the request has failed.
@@ -42,40 +42,40 @@ impl Page {
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,
-        form: Form,
+        form: RequestEncoding,
         response: Option<&[u8]>,
         manager: &mut PeerManager,
         replica: &dyn Replica,
     ) {
         let page = &mut self.context;
         match form {
-            Form::Heads => self.ladder.on_heads(*peer, above, response, page, manager),
-            Form::Parts(transfer) => self.ladder.on_parts(transfer, response, page, manager),
-            Form::Plain => {
+            RequestEncoding::Heads => self.ladder.on_heads(*peer, above, response, page, manager),
+            RequestEncoding::Parts(transfer) => self.ladder.on_parts(transfer, response, page, manager),
+            RequestEncoding::Plain => {
                 let proofs = response.and_then(|response| {
                     let items = Request::Chain(above).read_items(response);
                     let proofs = items.and_then(|items| Ok(decode_proofs(&items)?));
                     let lied =
-                        |why| manager.lied(peer, format!("invalid certificate proof: {why}"));
+                        |why| manager.ban_for_false_data(peer, format!("invalid certificate proof: {why}"));
                     proofs.map_err(lied).ok()
                 });
-                self.pass_on(Outcome { peer: *peer, above, proofs }, manager, replica);
+                self.dispatch_ladder_outcome(LadderOutcome { peer: *peer, above, proofs }, manager, replica);
             }
         }
-        self.pass_outcomes(manager, replica);
+        self.dispatch_ladder_outcomes(manager, replica);
     }
 
-    fn pass_outcomes(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
+    fn dispatch_ladder_outcomes(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         for outcome in self.ladder.take_outcomes() {
-            self.pass_on(outcome, manager, replica);
+            self.dispatch_ladder_outcome(outcome, manager, replica);
         }
     }
 
-    fn pass_on(&mut self, outcome: Outcome, manager: &mut PeerManager, replica: &dyn Replica) {
-        let Outcome { peer, above, proofs } = outcome;
+    fn dispatch_ladder_outcome(&mut self, outcome: LadderOutcome, manager: &mut PeerManager, replica: &dyn Replica) {
+        let LadderOutcome { peer, above, proofs } = outcome;
         let page = &mut self.context;
 
-        if self.light.claims(&peer, &Request::Chain(above))
+        if self.light.take_pending_request(&peer, &Request::Chain(above))
             && let Some(store) = light_store(manager, replica)
         {
             return self.light.on_chain(&peer, above, proofs, page, manager, store);

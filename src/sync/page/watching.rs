@@ -1,20 +1,20 @@
 //! Finds out whether a page lacks something that a peer has shown (N3).
 
-use super::Page;
+use super::PageSync;
 use crate::{
     key::PublicKey,
     sync::{
         Pace,
         peer_manager::PeerManager,
         peer_state::PeerState,
-        stall::{self, Arrivals, Lack, Stall},
+        stall::{self, ProgressCounters, MissingDataKind, Stall},
     },
     time::Tick,
 };
 
-impl Page {
+impl PageSync {
     /// Updates the watches on the page's progress.
-    pub(in crate::sync) fn watch_progress(&mut self, manager: &PeerManager) {
+    pub(in crate::sync) fn update_stall_watches(&mut self, manager: &PeerManager) {
         // The user's limits and a fork stop a page on purpose, and have reports of their own.
         let is_followed = self.context.policy.pace != Pace::Paused && self.too_large.is_none();
         let local = self.context.local.as_ref().filter(|local| is_followed && !local.is_forked);
@@ -24,16 +24,16 @@ impl Page {
         };
 
         let bytes = self.fetched_bytes(manager);
-        let parts = bytes + self.catch_up.received_statements() as u64;
-        let arrivals = Arrivals { height, parts, admitted: self.admitted };
+        let parts = bytes + self.catch_up.received_statement_count() as u64;
+        let arrivals = ProgressCounters { height, parts, admitted: self.admitted };
 
         // Any peer can claim changes, so that counts only while no node with a seat can be asked.
         let has_seat = |peer: &PublicKey| manager.named.has_seat(&self.context.id, peer);
         let (shown, claimed) = if self.context.peers.keys().any(has_seat) {
             self.claim_watch.clear();
-            (self.shown_by_seat(manager), None)
+            (self.missing_data_shown_by_seat(manager), None)
         } else {
-            (None, self.claimed_by_any(height, manager.now.unix))
+            (None, self.missing_data_claimed_by_peer(height, manager.now.unix))
         };
 
         let now = manager.now.tick();
@@ -42,24 +42,24 @@ impl Page {
         for (watch, missing) in [(&mut self.seat_watch, shown), (&mut self.claim_watch, claimed)] {
             match missing {
                 Some((peer, lack)) if is_fetching => {
-                    watch.on_lacking(peer, lack, arrivals, now);
-                    page.wake(now + stall::LOOK_INTERVAL);
+                    watch.on_data_missing(peer, lack, arrivals, now);
+                    page.schedule_wakeup(now + stall::CHECK_INTERVAL);
                 }
-                Some(_) => watch.on_nothing_shown(arrivals, |_| false),
-                None => watch.on_nothing_shown(arrivals, |peer| page.peers.contains_key(peer)),
+                Some(_) => watch.on_nothing_missing(arrivals, |_| false),
+                None => watch.on_nothing_missing(arrivals, |peer| page.peers.contains_key(peer)),
             }
         }
     }
 
     /// The fetch that has made no progress for long. The word of a node with a seat comes before a claim.
-    pub(in crate::sync) fn stall(&self, now: Tick) -> Option<Stall> {
-        self.seat_watch.stall(now).or_else(|| self.claim_watch.stall(now))
+    pub(in crate::sync) fn find_stall(&self, now: Tick) -> Option<Stall> {
+        self.seat_watch.current_stall(now).or_else(|| self.claim_watch.current_stall(now))
     }
 
     /// What a node with a seat has shown, and is missing here.
-    fn shown_by_seat(&self, manager: &PeerManager) -> Option<(PublicKey, Lack)> {
+    fn missing_data_shown_by_seat(&self, manager: &PeerManager) -> Option<(PublicKey, MissingDataKind)> {
         let page = &self.context;
-        let ours = page.standing()?;
+        let ours = page.local_standing()?;
         let announcers = self.want_list.announcers();
 
         let mut statements = None;
@@ -72,27 +72,27 @@ impl Page {
             }
 
             if is_ahead {
-                return Some((*peer, Lack::Seal));
+                return Some((*peer, MissingDataKind::Seal));
             }
-            statements.get_or_insert((*peer, Lack::Statements));
+            statements.get_or_insert((*peer, MissingDataKind::Statements));
         }
         statements
     }
 
     /// What any peer claims: a higher seal, or else statements that no peer has delivered. Where a response is stuck, the news of
     /// a later seal is often stuck behind it.
-    fn claimed_by_any(&self, height: u64, unix: u64) -> Option<(PublicKey, Lack)> {
+    fn missing_data_claimed_by_peer(&self, height: u64, unix: u64) -> Option<(PublicKey, MissingDataKind)> {
         // A peer that has shown another history has nothing for this node.
         let ahead = self.context.peers.iter().find(|(_, state)| {
             has_due_seal_above(state, height, unix) && state.avoided_until == Tick::START
         });
         match ahead {
-            Some((peer, _)) => Some((*peer, Lack::Seal)),
-            None => Some((*self.want_list.announcers().first()?, Lack::Statements)),
+            Some((peer, _)) => Some((*peer, MissingDataKind::Seal)),
+            None => Some((*self.want_list.announcers().first()?, MissingDataKind::Statements)),
         }
     }
 }
 
 fn has_due_seal_above(peer: &PeerState, height: u64, unix: u64) -> bool {
-    peer.standing.height > height && !peer.is_early(unix)
+    peer.standing.height > height && !peer.has_future_seal(unix)
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{FoundingPart, ProofRequest, SEALS_BYTES, SEALS_MAX, Source, send};
+use super::{GenesisEntriesChunk, ProofRequest, SEALS_BYTES, SEALS_MAX, PeerRequestFn, send_request};
 use crate::{
     governance::{covered::BatchCoverage, known_seal::KnownSeal, seal::SealRecord, statement::Statement},
     id::Id,
@@ -33,17 +33,17 @@ pub(crate) enum CollectError {
 }
 
 /// Consecutive seals, lowest first, and their statements. The statements' signatures are verified, but no certificate is.
-pub(crate) struct Segment {
+pub(crate) struct HistorySegment {
     pub seals: Vec<SealRecord>,
     pub statements: HashMap<Id, Statement>,
 }
 
 /// Collects history from this machine and from one peer.
-pub(crate) struct Collector<'a> {
+pub(crate) struct HistoryCollector<'a> {
     pub genesis: &'a Genesis,
     /// Finds a seal or a statement that need not be requested.
     pub local: &'a dyn Fn(&Id) -> Option<Vec<u8>>,
-    pub source: Source<'a>,
+    pub source: PeerRequestFn<'a>,
     /// The ids of seals by height, as far as windows show them. Peers before 0.7 send only the seals whose ids they get.
     pub seal_ids: &'a BTreeMap<u64, Id>,
     /// The bytes that may still be received.
@@ -57,11 +57,11 @@ pub(crate) fn founding_entry(leaf: &[u8]) -> Option<&[u8]> {
     Page::entry_of(leaf).filter(|entry| Entry::is_origin(entry))
 }
 
-impl Collector<'_> {
+impl HistoryCollector<'_> {
     /// The history above a height, up to the seal `top`.
-    pub(crate) fn segment(&mut self, above: u64, top: KnownSeal) -> Result<Segment, CollectError> {
-        let seals = self.seals(above, top)?;
-        let statements = self.statements(&seals)?;
+    pub(crate) fn collect_segment(&mut self, above: u64, top: KnownSeal) -> Result<HistorySegment, CollectError> {
+        let seals = self.collect_seals(above, top)?;
+        let statements = self.collect_statements(&seals)?;
 
         // A peer that has removed a signature must not make an honest seal look false.
         for record in &seals {
@@ -71,10 +71,10 @@ impl Collector<'_> {
                 return Err(CollectError::Missing);
             }
         }
-        Ok(Segment { seals, statements })
+        Ok(HistorySegment { seals, statements })
     }
 
-    fn seals(&mut self, above: u64, top: KnownSeal) -> Result<Vec<SealRecord>, CollectError> {
+    fn collect_seals(&mut self, above: u64, top: KnownSeal) -> Result<Vec<SealRecord>, CollectError> {
         let mut seals = Vec::new();
         let mut received: Vec<SealRecord> = Vec::new();
         let mut next = top;
@@ -91,7 +91,7 @@ impl Collector<'_> {
 
             // A seal shows how many records follow, so most histories that do not fit end before their statements are requested.
             let listed = record.contents.ids().count() as u64;
-            self.take_space(
+            self.reserve_disk_space(
                 (listed + 1) * RECORD_OVERHEAD_BYTES + listed * size_of::<Id>() as u64,
             )?;
 
@@ -125,7 +125,7 @@ impl Collector<'_> {
         let request = ProofRequest::Seals((page, next.id, above));
         if let Some(response) = (self.source)(request.encode(), bytes_max) {
             let items = delta_codec::unpack(&response, Common::page(&page), bytes_max, SEALS_MAX);
-            return self.count(items.map_err(|_| CollectError::Missing)?);
+            return self.charge_size_limit(items.map_err(|_| CollectError::Missing)?);
         }
 
         let below = self.seal_ids.range(above + 1..next.height).rev().take(SEALS_MAX / 8);
@@ -133,7 +133,7 @@ impl Collector<'_> {
         self.request_by_ids(ids)
     }
 
-    fn statements(&mut self, seals: &[SealRecord]) -> Result<HashMap<Id, Statement>, CollectError> {
+    fn collect_statements(&mut self, seals: &[SealRecord]) -> Result<HashMap<Id, Statement>, CollectError> {
         let page = self.genesis.id();
         let mut keys = KnownKeys::default();
         let mut verify = |bytes: &[u8]| {
@@ -165,7 +165,7 @@ impl Collector<'_> {
 
                 let arrived = wanted.iter().filter_map(|id| found.get(id));
                 let bytes: usize = arrived.map(|statement| statement.bytes().len()).sum();
-                self.take_space(bytes as u64)?;
+                self.reserve_disk_space(bytes as u64)?;
 
                 let before = wanted.len();
                 wanted.retain(|id| !found.contains_key(id));
@@ -183,14 +183,14 @@ impl Collector<'_> {
         ids.dedup();
 
         let request = Request::Statements(StatementsRequest { page, ids });
-        let response = send(&request, self.source).ok_or(CollectError::Missing)?;
+        let response = send_request(&request, self.source).ok_or(CollectError::Missing)?;
         let items = request.read_packed(&response, |_| Some(Common::page(&page)));
         let items = items.map_err(|_| CollectError::Missing)?;
-        self.count(items.into_iter().map(|item| item.0.into_vec()).collect())
+        self.charge_size_limit(items.into_iter().map(|item| item.0.into_vec()).collect())
     }
 
     /// Takes received items from the size limit.
-    fn count(&mut self, items: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, CollectError> {
+    fn charge_size_limit(&mut self, items: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, CollectError> {
         let bytes: usize = items.iter().map(Vec::len).sum();
         self.free_bytes =
             self.free_bytes.checked_sub(bytes as u64).ok_or(CollectError::TooLarge)?;
@@ -198,48 +198,48 @@ impl Collector<'_> {
     }
 
     /// Takes data from the disk space. Only data that the seals prove counts, so that no peer can make the disk look too small.
-    fn take_space(&mut self, bytes: u64) -> Result<(), CollectError> {
+    fn reserve_disk_space(&mut self, bytes: u64) -> Result<(), CollectError> {
         self.free_space = self.free_space.checked_sub(bytes).ok_or(CollectError::NoSpace)?;
         Ok(())
     }
 
     /// The page as it was founded. Nothing is requested if a later `state` still has all founding entries.
-    pub(crate) fn founding(&mut self, state: &Trie) -> Result<RawPage, CollectError> {
+    pub(crate) fn collect_genesis_page(&mut self, state: &Trie) -> Result<RawPage, CollectError> {
         let mut entries: BTreeMap<Id, Box<[u8]>> = BTreeMap::new();
         for (key, value) in state.iter() {
             entries.extend(founding_entry(value).map(|entry| (*key, entry.into())));
         }
-        if let Some(raw) = self.founded_with(&entries) {
+        if let Some(raw) = self.build_verified_genesis_page(&entries) {
             return Ok(raw);
         }
 
         let mut position = 0;
         loop {
-            let (part, next) = self.request_founding(position).ok_or(CollectError::Missing)?;
-            for bytes in self.count(part)? {
+            let (part, next) = self.request_genesis_entries(position).ok_or(CollectError::Missing)?;
+            for bytes in self.charge_size_limit(part)? {
                 let entry = Entry::decode(&bytes, &self.genesis.raw().name);
                 let owner = entry.map_err(|_| CollectError::Missing)?.owner;
                 entries.insert(entry_key(&owner), bytes.into());
             }
 
             if next <= position {
-                return self.founded_with(&entries).ok_or(CollectError::Missing);
+                return self.build_verified_genesis_page(&entries).ok_or(CollectError::Missing);
             }
             position = next;
         }
     }
 
-    fn request_founding(&mut self, position: u64) -> Option<(Vec<Vec<u8>>, u64)> {
+    fn request_genesis_entries(&mut self, position: u64) -> Option<(Vec<Vec<u8>>, u64)> {
         let page = self.genesis.id();
         let request = ProofRequest::Founding((page, position));
         if let Some(response) = (self.source)(request.encode(), SEAL_BYTES_MAX) {
-            let (entries, next): FoundingPart = codec::decode(&response, SEAL_BYTES_MAX).ok()?;
+            let (entries, next): GenesisEntriesChunk = codec::decode(&response, SEAL_BYTES_MAX).ok()?;
             let next = if entries.is_empty() { 0 } else { next };
             return Some((entries.into_iter().map(|entry| entry.0.into_vec()).collect(), next));
         }
 
         // A peer of 0.6 sends only its present state.
-        let response = (self.source)(small_page::request(page), small_page::RESPONSE_BYTES_MAX)?;
+        let response = (self.source)(small_page::encode_request(page), small_page::RESPONSE_BYTES_MAX)?;
         let state = SmallPage::decode(&page, &response)?.state.pop()?;
         let leaves = trie_codec::read_leaves(&state.0, PIECE_SHOWN_BYTES_MAX).ok()?;
         let entries = leaves.iter().filter_map(|(_, value)| founding_entry(&value.0));
@@ -247,7 +247,7 @@ impl Collector<'_> {
     }
 
     /// `None` unless these entries give the state root of the genesis.
-    fn founded_with(&self, entries: &BTreeMap<Id, Box<[u8]>>) -> Option<RawPage> {
+    fn build_verified_genesis_page(&self, entries: &BTreeMap<Id, Box<[u8]>>) -> Option<RawPage> {
         let entries = entries.values().cloned().collect();
         let raw = RawPage { genesis: self.genesis.encode(), entries };
         Page::admit(&raw, &mut |_| {}).is_ok().then_some(raw)

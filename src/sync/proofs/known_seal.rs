@@ -1,6 +1,6 @@
 //! Gets the proof of a known seal from a peer, and compares a stored copy with it (T9).
 
-use super::{ProofRequest, Source};
+use super::{ProofRequest, PeerRequestFn};
 use crate::{
     governance::{
         chain::{
@@ -14,7 +14,7 @@ use crate::{
     page::{Roll, codec, trie::Excerpt},
     sync::{
         LocalPage,
-        ladder::{Begun, HeadsRequest, LadderFetch, LadderRequest, seats_of},
+        ladder::{HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, local_seat_excerpts},
         light_copy::LightCopy,
         message::{CertificatesRequest, Request},
     },
@@ -25,7 +25,7 @@ pub(crate) fn fetch_ladder(
     genesis: Known,
     seals: &[KnownSeal],
     seats: &[Excerpt],
-    source: Source,
+    source: PeerRequestFn,
 ) -> Option<Vec<ChainProof>> {
     let page = genesis.page;
     let through: Vec<u64> = seals.iter().map(|seal| seal.height).collect();
@@ -38,10 +38,10 @@ pub(crate) fn fetch_ladder(
         .or_else(|| source(ProofRequest::Ladder((page, through)).encode(), bytes_max))?;
 
     let ladder = match LadderFetch::begin(page, &response, seats.to_vec()).ok()? {
-        Begun::Whole(ladder) => ladder,
-        Begun::Parts(mut fetch) => {
-            while let Some(request) = fetch.request() {
-                fetch.take(&source(request, ANSWER_BYTES_MAX)?).ok()?;
+        HeadsOutcome::Whole(ladder) => ladder,
+        HeadsOutcome::Parts(mut fetch) => {
+            while let Some(request) = fetch.next_request() {
+                fetch.on_response(&source(request, ANSWER_BYTES_MAX)?).ok()?;
             }
             fetch.proofs().ok()?
         }
@@ -52,7 +52,7 @@ pub(crate) fn fetch_ladder(
 }
 
 /// All seats under a seal. With some seats left out, a true history would seem to contradict the seal.
-fn fetch_roll(seal: &Seal, source: Source) -> Option<(Excerpt, Roll)> {
+fn fetch_roll(seal: &Seal, source: PeerRequestFn) -> Option<(Excerpt, Roll)> {
     let request = ProofRequest::Roll((seal.page, seal.height));
     let response = source(request.encode(), CHAIN_PROOF_BYTES_MAX)?;
     let excerpt: Excerpt = codec::decode(&response, CHAIN_PROOF_BYTES_MAX).ok()?;
@@ -63,9 +63,9 @@ fn fetch_roll(seal: &Seal, source: Source) -> Option<(Excerpt, Roll)> {
 }
 
 /// Compares a whole copy with a known seal. `None` if this peer's proofs do not decide it.
-pub(crate) fn compare(held: &LocalPage, known: KnownSeal, source: Source) -> Option<KnownSealAgreement> {
+pub(crate) fn compare_full_copy(held: &LocalPage, known: KnownSeal, source: PeerRequestFn) -> Option<KnownSealAgreement> {
     let page = held.governance.page();
-    let ladder = fetch_ladder(Known::genesis(page.genesis()), &[known], &seats_of(held), source)?;
+    let ladder = fetch_ladder(Known::genesis(page.genesis()), &[known], &local_seat_excerpts(held), source)?;
     let position = known.position_in(&ladder)?;
 
     if ladder[position..].iter().any(|proof| proof.seal.id() == page.seal()) {
@@ -85,11 +85,11 @@ pub(crate) fn compare(held: &LocalPage, known: KnownSeal, source: Source) -> Opt
     Some(if follows { KnownSealAgreement::Agrees } else { KnownSealAgreement::Contradicts })
 }
 
-/// [`compare`] for a light copy, which knows only the signers of its newest seal.
-pub(crate) fn compare_light(
+/// [`compare_full_copy`] for a light copy, which knows only the signers of its newest seal.
+pub(crate) fn compare_light_copy(
     copy: &LightCopy,
     known: KnownSeal,
-    source: Source,
+    source: PeerRequestFn,
 ) -> Option<KnownSealAgreement> {
     let held = &copy.seal;
     let ladder = fetch_ladder(held.known_genesis(), &[known], copy.seats.excerpts(), source)?;

@@ -9,20 +9,20 @@ use crate::{
 
 /// A hedged request: one peer is asked, and another one if that is late.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Hedged {
+pub(super) struct HedgedRequest {
     /// The number of requests in flight.
     pub asked: u8,
     /// When one more peer is asked.
     hedge_at: Tick,
 }
 
-impl Hedged {
+impl HedgedRequest {
     /// Whether a request may be sent now. If not, the page wakes when the last request becomes late.
     pub(crate) fn may_send(self, page: &mut PageContext, manager: &PeerManager) -> bool {
         let now = manager.now.tick();
         let may_send = self.asked == 0 || self.hedge_at <= now;
         if !may_send {
-            page.wake(self.hedge_at);
+            page.schedule_wakeup(self.hedge_at);
         }
         may_send
     }
@@ -31,7 +31,7 @@ impl Hedged {
         // Two late peers suggest that the fault is here, so a third one is asked much later.
         self.hedge_at = if self.asked == 0 { late_at } else { late_at + ASK_PATIENCE };
         self.asked = self.asked.saturating_add(1);
-        page.wake(self.hedge_at);
+        page.schedule_wakeup(self.hedge_at);
     }
 
     pub(crate) fn on_response(&mut self) {
@@ -43,9 +43,9 @@ impl Hedged {
     }
 
     /// Leaves out peers that owe a late answer, unless this is the first request.
-    pub(crate) fn without_late(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
+    pub(crate) fn exclude_late_peers(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
         if self.asked > 0 {
-            let late = manager.late();
+            let late = manager.late_peers();
             peers.retain(|peer| !late.contains_key(peer));
         }
         peers

@@ -25,13 +25,13 @@ fn a_seal_during_the_arrival_hides_no_name() {
                 town.input(0, Input::Changed { page: id });
             }
             town.run(1);
-            if !town.houses[1].sync.is_arriving(&id) {
+            if !town.houses[1].sync.is_page_arriving(&id) {
                 break;
             }
         }
 
         let arrived = town.houses[1].shelf.page(&id);
-        assert!(!town.houses[1].sync.is_arriving(&id), "seed {seed}");
+        assert!(!town.houses[1].sync.is_page_arriving(&id), "seed {seed}");
         assert!(
             arrived.page().height() > 0 || arrived.soft_owners().next().is_some(),
             "seed {seed}"
@@ -59,7 +59,7 @@ fn a_page_is_passed_on_only_with_its_open_statements() {
         town.input(1, want());
         town.run(delay * 100);
         town.input(2, want());
-        town.until(20_000, |town| !town.houses[2].sync.is_arriving(&id));
+        town.until(20_000, |town| !town.houses[2].sync.is_page_arriving(&id));
 
         let arrived = town.houses[2].shelf.page(&id);
         assert!(arrived.soft_owners().next().is_some(), "after {delay}00 ms");

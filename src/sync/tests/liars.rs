@@ -8,7 +8,7 @@ use crate::{
     page::{codec, entry::Rdata},
     sync::{
         Input, Replica, Want,
-        delta_codec::{self, Common, Versions},
+        delta_codec::{self, Common, SharedEntryVersions},
         ladder::{LadderRequest, tests::as_heads},
         message::{Request, write_items},
     },
@@ -25,7 +25,7 @@ pub(crate) fn items(request: &Request, answer: &[u8]) -> Vec<Vec<u8>> {
     let items = match common(request) {
         Some(common) => request.read_packed(answer, |bits| match request {
             Request::Seals(next) if bits != 0 => {
-                let versions = Versions::Origin(next.page);
+                let versions = SharedEntryVersions::Origin(next.page);
                 let liar = node_key(1).public();
                 Some(common.with_base(&next.batches[0], versions, &liar))
             }

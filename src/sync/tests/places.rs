@@ -97,7 +97,7 @@ fn named_nodes_get_in_among_strangers() {
     let mut lone = Lone::new();
     for node in (0..PEERS_MAX).map(remote) {
         assert_eq!(lone.connect(&node, false), None);
-        lone.house.sync.manager.gave_news(&node.key());
+        lone.house.sync.manager.record_news_from(&node.key());
     }
     // The first node is named after it has connected.
     let named = [0, 2000, 2001, 2002, 2003].map(remote);
@@ -161,7 +161,7 @@ fn a_full_node_admits_visitors() {
         lone.input(Input::Wake);
         lone.house
             .sync
-            .observe(NetworkFacts { busy: [late.key()].into(), ..NetworkFacts::default() });
+            .set_network_facts(NetworkFacts { busy: [late.key()].into(), ..NetworkFacts::default() });
     }
     assert_eq!(lone.house.sync.peers().len(), PEERS_MAX + 1);
     assert_eq!(lone.until(MINUTE, closed), Some(late.key()));
@@ -300,7 +300,7 @@ fn a_follower_calls_recommended_peers() {
     lone.seat(0, &host);
     let page = lone.page();
     let others = (100..116).map(remote).collect::<Vec<Beacon>>();
-    lone.house.sync.note_recommended(&page, &remote(0).key(), others.clone());
+    lone.house.sync.record_recommended_peers(&page, &remote(0).key(), others.clone());
     assert_eq!(lone.until(2 * MINUTE, called), Some(host.key()));
     lone.connect(&host, true);
     let asks_host = |output: &Output| match output {

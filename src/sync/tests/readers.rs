@@ -20,7 +20,7 @@ use crate::{
     limits::*,
     page::{entry::Rdata, name::Name},
     sync::{
-        Call, How, Input, NetworkFacts, Output, Replica, Report, WebSource, answer,
+        DialAction, How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource, answer,
         dialling::Referral,
         introduction::STREAM_PORT,
         message::{Follow, Notice, Standing},
@@ -30,16 +30,16 @@ use crate::{
 impl Lone {
     fn driven() -> Lone {
         let mut lone = Lone::new();
-        lone.house.sync.enable_calls();
+        lone.house.sync.enable_dial_actions();
         lone
     }
 
     /// Lets time pass. Returns the calls since the last time.
-    fn wait(&mut self, span: u64) -> Vec<Call> {
+    fn wait(&mut self, span: u64) -> Vec<DialAction> {
         let end = self.ticks + span;
         self.until(span, |_| None::<()>);
         self.ticks = end;
-        self.house.sync.take_calls()
+        self.house.sync.take_dial_actions()
     }
 
     /// Lets a second pass, in which the peers respond with this node's first page. Returns the called nodes.
@@ -60,9 +60,9 @@ impl Lone {
         calls
     }
 
-    fn report(&mut self, node: &Beacon, distance: u8, change: impl FnOnce(&mut Report)) {
+    fn report(&mut self, node: &Beacon, distance: u8, change: impl FnOnce(&mut SourceReport)) {
         self.ticks += 1;
-        let mut report = Report { sequence: self.ticks, ..Report::default() };
+        let mut report = SourceReport { sequence: self.ticks, ..SourceReport::default() };
         report.status.is_reachable = true;
         report.status.distances.push((self.page(), distance));
         change(&mut report);
@@ -71,7 +71,7 @@ impl Lone {
 
     /// Calls a node that has the page.
     fn source(&mut self, node: &Beacon, distance: u8) {
-        self.house.sync.hear(node, How::Exchange, None);
+        self.house.sync.add_beacon_to_book(node, How::Exchange, None);
         self.house.sync.try_connect(Some(node.key()), node.addresses().to_vec());
         self.connect(node, true);
         self.follow(node);
@@ -86,7 +86,7 @@ fn guest() -> (Lone, [Beacon; 2]) {
     let page = lone.page();
     lone.seat(0, &hosts[0]);
     lone.seat(1, &hosts[1]);
-    lone.house.sync.set_parent(&page, Some(Id::ZERO));
+    lone.house.sync.set_parent_page(&page, Some(Id::ZERO));
     lone.source(&hosts[0], 0);
 
     // With its outbound places taken, it calls only the nodes that the page needs.
@@ -109,12 +109,12 @@ fn a_queried_page_is_checked_at_another_host() {
     ] {
         let (mut lone, hosts) = guest();
         let page = lone.page();
-        lone.house.sync.on_queried(query.map(|is_stale| (page, is_stale)).into_iter().collect());
+        lone.house.sync.on_pages_queried(query.map(|is_stale| (page, is_stale)).into_iter().collect());
 
         // The turnover of peers may call that host too, but does not search for it.
         let is_checked = (0..minutes * 60).any(|_| {
             lone.second_with_responses();
-            lone.house.sync.is_searched(&hosts[1].key())
+            lone.house.sync.is_dialled_as_host(&hosts[1].key())
         });
         let supply = lone.house.sync.pages[&page].supply;
         assert_eq!(is_checked, is_called, "{query:?} {minutes} {supply:?}");
@@ -168,12 +168,12 @@ fn a_host_name_is_resolved_for_each_call() {
     presence.beacons = vec!["host:home.example:31415".to_owned()];
     lone.house.shelf.say(&Statement::sign(&id, Body::Presence(presence), &person(0)).unwrap());
     lone.input(Input::Changed { page: id });
-    lone.house.sync.observe(NetworkFacts { trusted: [id].into(), ..NetworkFacts::default() });
+    lone.house.sync.set_network_facts(NetworkFacts { trusted: [id].into(), ..NetworkFacts::default() });
     lone.source(&host, 0);
     lone.wait(2 * MINUTE);
 
     lone.input(Input::Left { peer: host.key() });
-    let resolution = Call::Resolve(Name::parse("home.example").unwrap(), 31415);
+    let resolution = DialAction::Resolve(Name::parse("home.example").unwrap(), 31415);
     assert!(lone.wait(10_000).contains(&resolution));
 }
 
@@ -200,17 +200,17 @@ fn a_club_adds_only_its_own_connections() {
     lone.connect(&friend, true);
     (0..300).for_each(|_| drop(lone.second_with_responses()));
 
-    (60..70).for_each(|n| lone.house.sync.hear(&remote(n), How::Exchange, None));
+    (60..70).for_each(|n| lone.house.sync.add_beacon_to_book(&remote(n), How::Exchange, None));
     let is_stranger = |key: &_| (60..70).any(|n| remote(n).key() == *key);
     let calls: Vec<PublicKey> = (0..600).flat_map(|_| lone.second_with_responses()).collect();
     let supplies = Vec::from_iter(lone.house.sync.pages.values().map(|page| page.supply));
     assert!(!calls.iter().any(is_stranger), "{supplies:?}");
-    assert!(lone.has_peer(&friend) && !lone.house.sync.is_settled());
-    assert_eq!(lone.house.sync.relaxed_peers(), readers.iter().map(Beacon::key).collect());
+    assert!(lone.has_peer(&friend) && !lone.house.sync.is_passive_reader());
+    assert_eq!(lone.house.sync.slow_keepalive_peers(), readers.iter().map(Beacon::key).collect());
 }
 
-fn streams(calls: Vec<Call>) -> Vec<WebAddress> {
-    let address = |call| if let Call::Stream(address, ..) = call { Some(address) } else { None };
+fn streams(calls: Vec<DialAction>) -> Vec<WebAddress> {
+    let address = |call| if let DialAction::Stream(address, ..) = call { Some(address) } else { None };
     calls.into_iter().filter_map(address).collect()
 }
 
@@ -237,13 +237,13 @@ fn a_reader_keeps_a_host_and_three_readers() {
     lone.wait(MINUTE);
     let kept: Vec<usize> = (0..8).filter(|n| lone.has_peer(&nodes[*n])).collect();
     assert_eq!(kept, [1, 3, 4, 5, 7]);
-    assert!(lone.house.sync.is_settled());
+    assert!(lone.house.sync.is_passive_reader());
 
     let page = lone.page();
     let stranger = remote(99);
-    lone.house.sync.on_announced(&page, stranger.addresses()[0]);
-    assert!(!lone.house.sync.may_call_indirectly(Some(&stranger.key()), stranger.addresses()));
-    assert_eq!(lone.house.sync.take_calls(), []);
+    lone.house.sync.on_dht_announcement(&page, stranger.addresses()[0]);
+    assert!(!lone.house.sync.may_dial_indirectly(Some(&stranger.key()), stranger.addresses()));
+    assert_eq!(lone.house.sync.take_dial_actions(), []);
     assert_eq!(lone.until(40 * MINUTE, called), None);
     assert_eq!(
         lone.until(40 * MINUTE, called),
@@ -258,12 +258,12 @@ fn one_source_has_to_be_nearer_to_a_host() {
     let mut lone = Lone::driven();
     (0..4).for_each(|n| lone.source(&remote(n), HOST_DISTANCE_MAX));
     lone.wait(MINUTE);
-    assert!(!lone.house.sync.is_settled() && lone.house.sync.seeks_hosts(&lone.page()));
+    assert!(!lone.house.sync.is_passive_reader() && lone.house.sync.seeks_hosts(&lone.page()));
 
     lone.source(&remote(4), 2);
     lone.report(&remote(4), 2, |report| report.status.is_reachable = false);
     lone.wait(MINUTE);
-    assert!(lone.house.sync.is_settled() && lone.has_peer(&remote(4)));
+    assert!(lone.house.sync.is_passive_reader() && lone.has_peer(&remote(4)));
 }
 
 #[test]
@@ -274,7 +274,7 @@ fn a_member_leaves_no_peer_and_relaxes_no_member() {
     (0..6).for_each(|n| lone.source(&remote(n), 1));
 
     assert_eq!(lone.until(10 * MINUTE, closed), None);
-    assert_eq!(lone.house.sync.relaxed_peers(), BTreeSet::new());
+    assert_eq!(lone.house.sync.slow_keepalive_peers(), BTreeSet::new());
 }
 
 /// N19 accepts: the referral and the pause of a full host.
@@ -319,14 +319,14 @@ fn bad_reports_are_refused() {
     lone.report(&liar, 1, |report| report.referrals.push(forged));
     assert!(lone.house.sync.refuses(&liar.key()).is_some());
 
-    let mut report = Report::default();
+    let mut report = SourceReport::default();
     report.status.distances =
         (0..REPORTED_PAGES_MAX as u8).map(|n| (Id::from_bytes([n; 32]), 1)).collect();
-    assert_eq!(Report::decode(&report.clone().encode()), Some(report.clone()));
+    assert_eq!(SourceReport::decode(&report.clone().encode()), Some(report.clone()));
     report.status.distances.push((Id::from_bytes([99; 32]), 1));
-    assert_eq!(Report::decode(&report.clone().encode()), None);
+    assert_eq!(SourceReport::decode(&report.clone().encode()), None);
     report.status.distances = vec![(Id::ZERO, 1); 2];
-    assert_eq!(Report::decode(&report.encode()), None);
+    assert_eq!(SourceReport::decode(&report.encode()), None);
 }
 
 /// N17 accepts: two addresses of a page that has no source, although another peer shows UDP to work.
@@ -335,13 +335,13 @@ fn bad_reports_are_refused() {
 fn a_page_dials_whatever_other_peers_there_are() {
     let mut lone = Lone::driven();
     lone.connect(&remote(0), true);
-    lone.house.sync.web_entries().add(web(9), WebSource::Stranger);
-    (0..3).for_each(|n| lone.house.sync.web_entries().add(web(n), WebSource::Club));
+    lone.house.sync.web_addresses_mut().add(web(9), WebAddressSource::Stranger);
+    (0..3).for_each(|n| lone.house.sync.web_addresses_mut().add(web(n), WebAddressSource::Club));
 
     assert_eq!(streams(lone.wait(2000)), []);
     assert_eq!(streams(lone.wait(MINUTE)), [web(2), web(1)]);
 
-    lone.house.sync.on_stream(&web(2), Err("no response".to_owned()));
+    lone.house.sync.on_stream_result(&web(2), Err("no response".to_owned()));
     assert_eq!(streams(lone.wait(MINUTE)), [web(0)]);
     assert_eq!(lone.house.sync.cut_off_pages(), [lone.page()]);
 
@@ -358,7 +358,7 @@ fn direct_attempts_back_off_until_a_new_address() {
     let mut lone = Lone::driven();
     lone.join(1, ([192, 0, 2, 1], 0).into(), true);
     let attempts = |lone: &mut Lone, span| {
-        lone.wait(span).iter().filter(|call| matches!(call, Call::Upgrade(..))).count()
+        lone.wait(span).iter().filter(|call| matches!(call, DialAction::Upgrade(..))).count()
     };
 
     assert_eq!(attempts(&mut lone, 200_000), 4);

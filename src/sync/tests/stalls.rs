@@ -27,7 +27,7 @@ fn town_with_silent_mailbox(page: &Governance) -> Town {
 
 fn is_stalled_after_a_while(town: &mut Town) -> bool {
     town.run(SYNC_STALL_TIME.as_millis() as u64 + 20_000);
-    let stalls = town.houses[LAPTOP].sync.stalls();
+    let stalls = town.houses[LAPTOP].sync.stalled_pages();
 
     assert!(stalls.iter().all(|(_, stall)| stall.peer == node_key(MAILBOX).public()));
     !stalls.is_empty()

@@ -20,7 +20,7 @@ use crate::{
     sync::{
         SyncEngine,
         ladder::{self, LadderRequest},
-        page_rate::on_the_wire,
+        page_rate::wire_bytes_with_overhead,
     },
 };
 
@@ -283,7 +283,7 @@ impl Town {
                     }
                 }
                 let delay = 10 + self.chance(70) + self.houses[to].lag;
-                let bytes = on_the_wire(&read, given.len() as u64);
+                let bytes = wire_bytes_with_overhead(&read, given.len() as u64);
                 self.houses[from].came_bytes.push((self.ticks, bytes));
                 let answer = match given.len() > read.answer_bytes_max() {
                     true => Err(AskFailed::Oversize),

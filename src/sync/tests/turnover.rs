@@ -154,7 +154,7 @@ fn one_network_cannot_keep_all_inbound_places() {
     lone.join(PEERS_MAX + 1, same_network, false);
     assert_eq!(lone.until(60_000, closed), Some(newest));
     let useful = node_key(1).public();
-    lone.house.sync.manager.gave_news(&useful);
+    lone.house.sync.manager.record_news_from(&useful);
     let replaced = lone.join(PEERS_MAX + 1, other, false).iter().find_map(closed);
     assert!(replaced.is_some_and(|old| old != newest && old != useful));
     assert_eq!(lone.house.sync.peers().len(), PEERS_MAX);
@@ -171,7 +171,7 @@ fn a_silent_outbound_peer_is_replaced() {
     }
     let silent = node_key(3).public();
     let useful = (1..=OUTBOUND_WANTED).map(|n| node_key(n).public()).filter(|key| *key != silent);
-    useful.for_each(|key| lone.house.sync.manager.gave_news(&key));
+    useful.for_each(|key| lone.house.sync.manager.record_news_from(&key));
     let new = OUTBOUND_WANTED + 1;
     lone.input(Input::Found { beacon: beacon(new), how: How::Dht });
     let connects = |output: &Output| match output {

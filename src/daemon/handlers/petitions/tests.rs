@@ -223,10 +223,10 @@ fn a_citation_takes_up_a_request_on_any_host() {
         inbox::hand_in(&host, [192, 0, 2, 1].into(), signed.bytes(), NOW);
         signed
     });
-    let question = petition_stages::Request { page, petitions: vec![asked.id(), copied.id()] };
-    let stages = || question.read(&polls::answer(&host, &question.encode()).unwrap()).unwrap();
+    let question = petition_stages::StagesRequest { page, petitions: vec![asked.id(), copied.id()] };
+    let stages = || question.decode_response(&polls::answer(&host, &question.encode()).unwrap()).unwrap();
     let before = stages();
-    assert_eq!(before.stages, [Stage::Waiting; 2]);
+    assert_eq!(before.stages, [PetitionStage::Waiting; 2]);
 
     let held = host.page(&page).unwrap();
     let owner = asked.asking().owner.clone();
@@ -245,8 +245,8 @@ fn a_citation_takes_up_a_request_on_any_host() {
     let claim = crate::page::codec::encode(&PetitionAnswer::TakenUp(Id::ZERO));
     assert_eq!(outbox::told(&host, &errand, Some(&claim), NOW), Ok(()));
     let after = stages();
-    assert!(after.stages[0].is_taken_up() && after.mark != before.mark, "{after:?}");
-    assert_eq!(after.stages[1], Stage::Waiting);
+    assert!(after.stages[0].is_proposed() && after.mark != before.mark, "{after:?}");
+    assert_eq!(after.stages[1], PetitionStage::Waiting);
 }
 
 /// G13 accepts: an owner's petition after a thousand keys have asked, from the same address.

@@ -28,7 +28,7 @@ use crate::{
     },
     page::name::Name,
     runtime,
-    sync::introduction::Way,
+    sync::introduction::ConnectionPath,
     util::mutex::lock,
 };
 
@@ -156,11 +156,11 @@ impl Network {
                 let (endpoint, address) = self.relayed_way(&key)?;
                 (endpoint.clone(), address, true)
             }
-            Some(live) if Way::of(live.peer.address) == Way::Stream => {
+            Some(live) if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream => {
                 let (endpoint, address) = self.stream_way(&key)?;
                 (endpoint.clone(), address, false)
             }
-            None if Way::of(peer.address) != Way::Udp => return None,
+            None if ConnectionPath::from_address(peer.address) != ConnectionPath::Udp => return None,
             // A node that has enough peers may have closed the N1 connection already.
             live => {
                 let address = live.map_or(peer.address, |live| shared.address_of(&live));

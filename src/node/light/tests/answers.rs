@@ -82,7 +82,7 @@ fn hides_wildcard(page: &PageView, asked: &Name, whole: &Answer<'_>) -> bool {
     let owner = last.as_ref().unwrap_or(asked).relative_to(&page.meta().name).unwrap();
     let mut above = std::iter::successors(Some(owner), Owner::parent);
     let encloser = above.find_map(|owner| page.node(owner.wire()));
-    let has_wildcard = |owner: Owner| page.node(&[WILDCARD, owner.wire()].concat()).is_some();
+    let has_wildcard = |owner: Owner| page.node(&[APEX_WILDCARD, owner.wire()].concat()).is_some();
     whole.authority.iter().any(|part| part.rtype == RecordType::SOA)
         && encloser.is_some_and(PackedName::is_empty)
         && above.any(has_wildcard)

@@ -263,7 +263,7 @@ impl Lab {
                 let from = SocketAddr::from(([10, 9, 0, 1], 1));
                 let request = Request::decode(&bytes).unwrap();
                 if self.has_small_pages
-                    && let Some(page) = self.engine.small_page_of(ask, &*self.node)
+                    && let Some(page) = self.engine.small_page_for_request(ask, &*self.node)
                 {
                     let whole = sync::small_page_request(page);
                     let response =

@@ -25,7 +25,7 @@ fn only_a_small_page_takes_one_request() {
 
         lab.exchanges.retain(|exchange| !matches!(exchange.request, Request::Standings(_) | Request::Peers(_)));
         assert_eq!((height(&lab), lab.exchanges.len() == 1), (Some(1), is_small));
-        assert!(!lab.engine.is_arriving(&lab.page));
+        assert!(!lab.engine.is_page_arriving(&lab.page));
     }
 }
 
@@ -63,10 +63,10 @@ fn a_strangers_old_page_waits_for_a_host() {
     lab.has_small_pages = true;
     lab.host(0, 1);
     lab.want(Want::Resolve);
-    lab.engine.set_parent(&lab.page, Some(Id::ZERO));
+    lab.engine.set_parent_page(&lab.page, Some(Id::ZERO));
 
     lab.connect(1);
-    assert!(height(&lab) == Some(0) && lab.engine.is_arriving(&lab.page));
+    assert!(height(&lab) == Some(0) && lab.engine.is_page_arriving(&lab.page));
     lab.wait(1);
-    assert!(!lab.engine.is_arriving(&lab.page));
+    assert!(!lab.engine.is_page_arriving(&lab.page));
 }

@@ -22,7 +22,7 @@ use crate::{
     },
     id::Id,
     node::{Node, petitions::taken_up},
-    sync::petition_stages::Stage,
+    sync::petition_stages::PetitionStage,
     time::Timestamp,
 };
 
@@ -184,7 +184,7 @@ pub(super) fn end_decided(node: &Node, page: &Governance, inbox: &mut Inbox) {
         if taken_up::has_lost(page, &operation) {
             return Some(Row { verdict: Some(Verdict::Refused(refusal.clone())), ..row.clone() });
         }
-        (taken_up::stage(page, &row.petition, &operation) == Stage::Final).then(|| row.clone())
+        (taken_up::stage(page, &row.petition, &operation) == PetitionStage::Final).then(|| row.clone())
     });
 
     for row in decided.collect::<Vec<Row>>() {

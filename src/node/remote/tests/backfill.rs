@@ -14,8 +14,8 @@ use crate::{
     sync::{
         Handed, answer,
         proofs::{
-            self, Source,
-            history::{CollectError, Collector},
+            self, PeerRequestFn,
+            history::{CollectError, HistoryCollector},
         },
     },
 };
@@ -79,7 +79,7 @@ fn holes(home: &Home, id: &Id) -> Vec<std::ops::RangeInclusive<u64>> {
     Holes::read(&home.node, id).unwrap().list.iter().map(Hole::heights).collect()
 }
 
-fn fill(home: &Home, id: &Id, source: Source) {
+fn fill(home: &Home, id: &Id, source: PeerRequestFn) {
     Backfill::new(&home.node, home.page(id)).unwrap().fill_from_peer(source);
 }
 
@@ -178,7 +178,7 @@ fn a_useless_peer_gets_few_requests() {
 fn a_history_has_a_size_limit() {
     let (sealer, _, id) = with_two_holes();
     let page = sealer.page(&id);
-    let mut collector = Collector {
+    let mut collector = HistoryCollector {
         genesis: page.page().genesis(),
         local: &|_| None,
         source: &mut source_of(&sealer),
@@ -188,11 +188,11 @@ fn a_history_has_a_size_limit() {
     };
 
     let top = KnownSeal { height: 9, id: page.page().seal() };
-    assert_eq!(collector.segment(0, top).err(), Some(CollectError::TooLarge));
+    assert_eq!(collector.collect_segment(0, top).err(), Some(CollectError::TooLarge));
 
     collector.free_bytes = u64::MAX;
     collector.free_space = 5000;
-    assert_eq!(collector.segment(0, top).err(), Some(CollectError::NoSpace));
+    assert_eq!(collector.collect_segment(0, top).err(), Some(CollectError::NoSpace));
 }
 
 #[test]

@@ -19,7 +19,7 @@ use crate::{
     page::Roll,
     sync::{
         light_copy::LightCopy,
-        proofs::known_seal::{compare, compare_light, fetch_ladder},
+        proofs::known_seal::{compare_full_copy, compare_light_copy, fetch_ladder},
     },
     time::Timestamp,
 };
@@ -212,10 +212,10 @@ fn a_stored_copy_is_compared_with_the_known_seal() {
         (&behind, &club.founder, None),
     ] {
         let whole = Replica::held(&*copy.node, &club.id).unwrap();
-        assert_eq!(compare(&whole, club.known, &mut source_of(peer)), expected);
+        assert_eq!(compare_full_copy(&whole, club.known, &mut source_of(peer)), expected);
 
         let light = club.light_copy_of(copy);
-        assert_eq!(compare_light(&light, club.known, &mut source_of(peer)), expected);
+        assert_eq!(compare_light_copy(&light, club.known, &mut source_of(peer)), expected);
     }
 }
 

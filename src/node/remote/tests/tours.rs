@@ -283,7 +283,7 @@ fn a_silent_node_is_heard_of_through_a_peer() {
     let [asking, peer] = [0, 1].map(|n| friends.homes[n].again().node);
     let id = friends.id;
     let silent = friends.homes[2].node.key();
-    let heard = |node: &PublicKey| asking.last_heard(&id).unwrap().time(node).map(|at| at.0);
+    let heard = |node: &PublicKey| asking.last_heard(&id).unwrap().last_seen(node).map(|at| at.0);
     assert!(heard(&silent) < Some(met - 10 * DAY));
     let request = asking.heard_request(&id, &peer.key()).unwrap();
     asking.take_heard(&id, &peer.serve_heard(&request.encode()).unwrap());
