@@ -187,9 +187,9 @@ pub(crate) fn serve_with(
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.start_seal_delay();
-        node.note_any_peer();
+        node.record_has_had_peer();
     }
-    node.continue_if_always_alone();
+    node.clear_doubts_if_always_alone();
     let peers = Arc::new(PeersHandle::default());
     // Peers start only after the logs are loaded, so that they get complete answers about pages.
     if !node.is_loading() {
@@ -319,7 +319,7 @@ pub(crate) fn serve_with(
     peers.get().inspect(|peers| peers.stop());
     drop(shared_runtime);
     node.store.save_pending();
-    node.store_pending_carried();
+    node.flush_round_messages();
     // Does not wait for a file or log that is still being read.
     runtime.shutdown_background();
     if !node.is_loading() {
@@ -453,7 +453,7 @@ impl PeerSetup {
                 .port_mapping
                 .unwrap_or(true)
                 .then(crate::network::upnp::Routers::default),
-            asked_max: retention::DEFAULT_BOUNDS,
+            asked_max: retention::QUERIED_PAGE_LIMITS,
             dht: peers::dht::DhtSettings::of(chosen).map(|dht| dht.with_moved_port(bound.dht_port)),
         };
         Some(PeerSetup {

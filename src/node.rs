@@ -19,19 +19,19 @@ use std::{
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 
-use alarm::{Alarm, StateGuard};
+use alarm::{SealWakeSignal, StateGuard};
 use anchors::Anchors;
 use env::Environment;
 use follow_policy::FollowPolicies;
 
-use load::Loading;
-use log::read_ahead::{Checkpoints, ReadAhead};
+use load::PendingLoads;
+use log::read_ahead::{Checkpoints, CheckpointPrefetcher};
 use petitions::{inbox::Inboxes, outbox::Outboxes};
 use publish::{built, with_entries, with_page};
-use retention::last_queried::LastQueried;
+use retention::last_queried::LastQueryTimes;
 use seal_time::ClockState;
 use sealing::startup_delay::StartupDelay;
-use state::State;
+use state::NodeState;
 
 use self::hooks::NodeHooks;
 use crate::{
@@ -154,9 +154,9 @@ pub struct Node {
     cut: BTreeMap<Id, Notice>,
     /// Not freed where the node lives as long as its process: a million names take a second. The
     /// store is dropped, so that its index is flushed.
-    state: Opaque<Mutex<ManuallyDrop<State>>>,
+    state: Opaque<Mutex<ManuallyDrop<NodeState>>>,
     /// Wakes the thread that seals.
-    pub(crate) alarm: Alarm,
+    pub(crate) alarm: SealWakeSignal,
     /// Wakes the clients that wait for a change.
     pub(crate) change_counter: changes::ChangeCounter,
     /// The served view. Replaced only while `state` is locked, so that no change of it is lost.
@@ -178,38 +178,38 @@ pub struct Node {
     /// How each page is followed (N8).
     pub wishes: FollowPolicies,
     /// The files of light copies (N12).
-    pub(crate) light: Opaque<light::LightFiles>,
+    pub(crate) light: Opaque<light::LightCopyDiskState>,
     pub(crate) features: Extensions,
     content_store: Opaque<content_store::LazyContentStore>,
-    announced: announced::Announced,
-    predecessors: predecessors::Predecessors,
-    name_keys: name_keys::Cached,
-    pub(crate) follower: follower::Follower,
-    addresses: addresses::Cached,
-    subpages: retention::subpages::Subpages,
-    trees: retention::trees::Trees,
+    announced: announced::AnnounceSettings,
+    predecessors: predecessors::PredecessorCache,
+    name_keys: name_keys::NameKeyCache,
+    pub(crate) follower: follower::AddressFollower,
+    addresses: addresses::AddressCache,
+    subpages: retention::subpages::RetainedSubpages,
+    trees: retention::trees::FollowedTrees,
     reported_parents: reported_parents::ReportedParents,
-    successors: successors::Successors,
-    own_nodes: Mutex<own_nodes::OwnNodes>,
+    successors: successors::SuccessorState,
+    own_nodes: Mutex<own_nodes::OwnNodesCache>,
     watchlists: watchlists::Watchlists,
-    dht_memory: dht_memory::Cached,
+    dht_memory: dht_memory::DhtMemoryCache,
     /// Pages that are answered from an image while their log is not read yet.
-    pub(crate) loading: Loading,
+    pub(crate) loading: PendingLoads,
     /// Checkpoints that were read at the start, until their pages are loaded.
     checkpoints: Opaque<Mutex<Checkpoints>>,
     /// When each page that was fetched for queries was queried last.
-    last_queried: Mutex<LastQueried>,
+    last_queried: Mutex<LastQueryTimes>,
     /// Verified beacons of pages. Lock nothing else while this is locked.
     verified: Mutex<Verified>,
     /// The results of lookups in the logs. Lock nothing else while this is locked.
-    log_lookups: Opaque<Mutex<log::lookups::Lookups>>,
+    log_lookups: Opaque<Mutex<log::lookups::LogLookupCache>>,
     /// When the node was opened, in milliseconds of the monotonic clock.
     pub(crate) opened_at: Tick,
 }
 
 /// How much is read when a data directory is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Opening {
+pub(crate) enum LoadMode {
     /// Every log is read.
     Whole,
     /// Pages with an image are shown from it, and their logs are read later.
@@ -233,7 +233,7 @@ impl From<StorageProblem> for NodeNotice {
 }
 
 impl NodeNotice {
-    fn of_store(notice: &Notice) -> NodeNotice {
+    fn from_store_notice(notice: &Notice) -> NodeNotice {
         let page = match notice {
             Notice::TornTail { page, .. } | Notice::Damaged { page, .. } => Some(*page),
             _ => None,
@@ -265,7 +265,7 @@ impl Node {
     ) -> anyhow::Result<Arc<Node>> {
         clock::check_clock()?;
         let env = Environment::real();
-        Node::begin(env, data_dir, holder, Opening::ByImages, PAGES_MEMORY_MAX, progress)
+        Node::open_with_mode(env, data_dir, holder, LoadMode::ByImages, PAGES_MEMORY_MAX, progress)
     }
 
     /// [`Node::open`] with the given clock, randomness and disk.
@@ -278,22 +278,22 @@ impl Node {
         holder: &str,
         progress: Progress,
     ) -> anyhow::Result<Arc<Node>> {
-        Node::begin(env, data_dir, holder, Opening::Whole, PAGES_MEMORY_MAX, progress)
+        Node::open_with_mode(env, data_dir, holder, LoadMode::Whole, PAGES_MEMORY_MAX, progress)
     }
 
-    pub(crate) fn begin(
+    pub(crate) fn open_with_mode(
         env: Environment,
         data_dir: &Path,
         holder: &str,
-        opening: Opening,
+        opening: LoadMode,
         memory_max: Option<u64>,
         progress: Progress,
     ) -> anyhow::Result<Arc<Node>> {
         let disk = env.disk.clone();
         let mut images = BTreeMap::new();
-        let by_images = matches!(opening, Opening::ByImages);
+        let by_images = matches!(opening, LoadMode::ByImages);
         let mut read_ahead = None;
-        let mut takes = |page: &Id, octets: Bytes| load::take(&mut images, page, &octets);
+        let mut takes = |page: &Id, octets: Bytes| load::load_page_image(&mut images, page, &octets);
         let (store, notices) = Store::open_with(
             disk.clone(),
             data_dir,
@@ -302,7 +302,7 @@ impl Node {
             &mut || {
                 // With a memory limit, the pages are read one by one.
                 if memory_max.is_none() {
-                    read_ahead = ReadAhead::begin(disk.clone(), data_dir, by_images);
+                    read_ahead = CheckpointPrefetcher::begin(disk.clone(), data_dir, by_images);
                 }
             },
             &mut |at| progress("checking logs", at.done_bytes, at.total_bytes),
@@ -312,15 +312,15 @@ impl Node {
             _ => None,
         });
         let cut = cut.collect_tree();
-        // `Node::keep_damage` reports a damaged page with its name.
+        // `Node::mark_damaged` reports a damaged page with its name.
         let is_other = |notice: &&Notice| !matches!(notice, Notice::Damaged { .. });
         let mut notices: Vec<NodeNotice> =
-            notices.iter().filter(is_other).map(NodeNotice::of_store).collect();
+            notices.iter().filter(is_other).map(NodeNotice::from_store_notice).collect();
         notices.extend(
             store.check_files().into_iter().map(StorageProblem::File).map(NodeNotice::from),
         );
         let anchors_bytes = store.load(files::ANCHORS);
-        let anchors = match anchors::read(&anchors_bytes) {
+        let anchors = match anchors::parse_anchors(&anchors_bytes) {
             Ok(anchors) => anchors,
             Err(_) => {
                 store.give_up_file(files::ANCHORS)?;
@@ -330,9 +330,9 @@ impl Node {
         let (policies, damaged) = FollowPolicies::load(&store)?;
         notices.extend(damaged.map(NodeNotice::from));
         let opened_at = Tick((env.ticks)());
-        let (last_queried, damaged) = LastQueried::open(&store, opened_at);
+        let (last_queried, damaged) = LastQueryTimes::open(&store, opened_at);
         notices.extend(damaged.map(NodeNotice::from));
-        let (seal_clock, damaged) = seal_time::open(&store, &env);
+        let (seal_clock, damaged) = seal_time::load_seal_clock(&store, &env);
         notices.extend(damaged.map(NodeNotice::from));
         let features = Features::open_state(&store);
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
@@ -349,15 +349,15 @@ impl Node {
             store.check_files().into_iter().map(StorageProblem::File).map(NodeNotice::from),
         );
         let view = View::new().with_lost_anchors(store.is_lost(files::ANCHORS));
-        let loading = Loading::of(images.keys().copied());
-        let mut state = State {
+        let loading = PendingLoads::new(images.keys().copied());
+        let mut state = NodeState {
             anchors,
             notices,
-            history: history::settings::Settings::open(&store),
-            known_seals: known_seals::table::KnownSeals::open(&store),
-            ..State::default()
+            history: history::settings::HistorySettings::open(&store),
+            known_seals: known_seals::table::KnownSealTable::open(&store),
+            ..NodeState::default()
         };
-        images.into_iter().for_each(|(id, image)| state.of(&id).image = Some(image));
+        images.into_iter().for_each(|(id, image)| state.entry_or_default(&id).image = Some(image));
         let node = Arc::new(Node {
             data_dir: data_dir.to_owned(),
             key,
@@ -370,7 +370,7 @@ impl Node {
             env,
             memory_max,
             state: Opaque::new(Mutex::new(ManuallyDrop::new(state))),
-            alarm: Alarm::default(),
+            alarm: SealWakeSignal::default(),
             change_counter: changes::ChangeCounter::default(),
             view: Opaque::new(ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view)))),
             has_view: AtomicBool::new(false),
@@ -382,30 +382,30 @@ impl Node {
             secondaries: OnceLock::new(),
             wishes: policies,
             light: Opaque::default(),
-            announced: announced::Announced::default(),
-            predecessors: predecessors::Predecessors::default(),
-            name_keys: name_keys::Cached::default(),
-            follower: follower::Follower::default(),
-            addresses: addresses::Cached::default(),
-            subpages: retention::subpages::Subpages::default(),
-            trees: retention::trees::Trees::default(),
+            announced: announced::AnnounceSettings::default(),
+            predecessors: predecessors::PredecessorCache::default(),
+            name_keys: name_keys::NameKeyCache::default(),
+            follower: follower::AddressFollower::default(),
+            addresses: addresses::AddressCache::default(),
+            subpages: retention::subpages::RetainedSubpages::default(),
+            trees: retention::trees::FollowedTrees::default(),
             reported_parents: reported_parents::ReportedParents::default(),
-            successors: successors::Successors::default(),
+            successors: successors::SuccessorState::default(),
             own_nodes: Mutex::default(),
             watchlists: watchlists::Watchlists::default(),
-            dht_memory: dht_memory::Cached::default(),
+            dht_memory: dht_memory::DhtMemoryCache::default(),
             features,
             content_store: Opaque::default(),
             loading,
             checkpoints: Opaque::new(Mutex::new(
-                read_ahead.map(ReadAhead::finish).unwrap_or_default(),
+                read_ahead.map(CheckpointPrefetcher::finish).unwrap_or_default(),
             )),
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),
             log_lookups: Opaque::default(),
             opened_at,
         });
-        node.open_doubts()?;
+        node.load_doubts()?;
         node.load_light_copies();
         node.load_pages(progress)?;
         // A damaged page does not take its checkpoint.
@@ -413,7 +413,7 @@ impl Node {
         if node.env.demonstration
             && anchors_bytes.is_empty()
             && !node.store.is_lost(files::ANCHORS)
-            && node.holds_nothing_of_its_own()?
+            && node.is_fresh_data_directory()?
         {
             node.install_demonstration()?;
         }
@@ -427,7 +427,7 @@ impl Node {
             return &self.view;
         }
 
-        let mut state = self.state();
+        let mut state = self.lock_state();
         if !state.is_shown {
             // The view has no pages yet, but may have settings for special names and allowed
             // top-level domains.
@@ -439,9 +439,9 @@ impl Node {
             let now = self.timestamp();
             let copies = state.light.copies.values();
             let anchored =
-                copies.fold(anchored, |view, copy| light::with_copy(&view, None, copy, now));
+                copies.fold(anchored, |view, copy| light::update_view_with_copy(&view, None, copy, now));
             let view =
-                state.held().fold(anchored, |view, (_, page)| with_page(&view, built(page), page));
+                state.stored_pages().fold(anchored, |view, (_, page)| with_page(&view, built(page), page));
             let damaged =
                 state.pages.iter().filter(|(_, page)| page.recovery.is_damaged_or_in_repair());
             let view = damaged.fold(view, |view, (id, _)| view.with_trouble(id, Trouble::Damaged));
@@ -449,9 +449,9 @@ impl Node {
             let view = images.fold(view, |view, image| view.with_built(image));
             self.view.store(Arc::new(view));
             state.is_shown = true;
-            for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {
-                self.refresh_page(&mut state, &id, now);
-                self.show_trouble(&state, &id);
+            for id in state.stored_pages().map(|(id, _)| *id).collect::<Vec<Id>>() {
+                self.update_stale_status(&mut state, &id, now);
+                self.mark_stale_if_unhealthy(&state, &id);
             }
         }
         self.has_view.store(true, Ordering::Release);
@@ -475,7 +475,7 @@ impl Node {
             listener(page);
         }
         self.notify_secondaries(page);
-        self.change_counter.raise();
+        self.change_counter.increment();
     }
 
     pub(crate) fn notify_secondaries(&self, page: &Id) {
@@ -485,7 +485,7 @@ impl Node {
     }
 
     /// Beacons of pages whose signatures were checked before.
-    pub(crate) fn verified(&self) -> MutexGuard<'_, Verified> {
+    pub(crate) fn verified_beacons(&self) -> MutexGuard<'_, Verified> {
         let mut verified = lock(&self.verified);
         verified.set_time(self.now());
         verified
@@ -502,7 +502,7 @@ impl Node {
     }
 
     /// When the node was opened, by the present clock. It may have been set since.
-    pub(crate) fn started(&self) -> Timestamp {
+    pub(crate) fn started_at(&self) -> Timestamp {
         let age = millis(clock::tick_since_boot().since(self.started));
         Timestamp(self.milliseconds().saturating_sub(age) / 1000)
     }
@@ -533,7 +533,7 @@ impl Node {
     }
 
     /// Random bytes that distinguish the records of one log from the records of another log.
-    pub(crate) fn nonce(&self) -> [u8; 8] {
+    pub(crate) fn new_log_nonce(&self) -> [u8; 8] {
         let [a, b, c, d, e, f, g, h, ..] = (self.env.random)();
         [a, b, c, d, e, f, g, h]
     }
@@ -543,7 +543,7 @@ impl Node {
         &self.data_dir
     }
 
-    pub(crate) fn state(&self) -> StateGuard<'_> {
+    pub(crate) fn lock_state(&self) -> StateGuard<'_> {
         // A panic while the state was locked leaves it whole: values are replaced, never edited.
         StateGuard::lock(&self.state, &self.alarm)
     }
@@ -551,7 +551,7 @@ impl Node {
     /// Adds a problem that stays until the node stops, and returns whether it is new.
     pub(crate) fn add_problem(&self, problem: impl Into<Problem>) -> bool {
         let problem = problem.into();
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let is_new = state.notices.iter().all(|notice| notice.problem != problem);
         state.notices.extend(is_new.then_some(NodeNotice { page: None, problem }));
         is_new
@@ -559,13 +559,13 @@ impl Node {
 
     /// Messages for the operator.
     pub fn notices(&self) -> Vec<String> {
-        self.state().notices.iter().map(|notice| notice.problem.to_string()).collect()
+        self.lock_state().notices.iter().map(|notice| notice.problem.to_string()).collect()
     }
 
     /// [`Node::notices`] without those about damaged pages: a command that needs such a page
     /// reports it itself.
-    pub(crate) fn notices_beside_damage(&self) -> Vec<String> {
-        let state = self.state();
+    pub(crate) fn notices_except_damage(&self) -> Vec<String> {
+        let state = self.lock_state();
         let is_damage = |notice: &&NodeNotice| {
             notice
                 .page
@@ -577,7 +577,7 @@ impl Node {
     }
 
     /// The notice about a torn end of the page's log, if it was cut at the start.
-    pub(crate) fn torn_end(&self, id: &Id) -> Option<Notice> {
+    pub(crate) fn torn_log_notice(&self, id: &Id) -> Option<Notice> {
         self.cut.get(id).cloned()
     }
 
@@ -588,20 +588,20 @@ impl Node {
 
     /// The trusted pages by name (T2).
     pub fn anchors(&self) -> Anchors {
-        self.state().anchors.clone()
+        self.lock_state().anchors.clone()
     }
 
     /// All pages, in the order of their ids.
     pub fn pages(&self) -> Vec<Governance> {
-        self.state().held().map(|(_, page)| page.clone()).collect()
+        self.lock_state().stored_pages().map(|(_, page)| page.clone()).collect()
     }
 
     /// The page with this id.
     pub fn page(&self, id: &Id) -> Option<Governance> {
-        self.state().page(id).cloned()
+        self.lock_state().page(id).cloned()
     }
 
-    pub(crate) fn learn_keys(&self, statements: &[Statement]) {
+    pub(crate) fn cache_author_keys(&self, statements: &[Statement]) {
         let mut known = lock(&self.known_keys);
         let known = Arc::make_mut(&mut known);
         statements.iter().for_each(|statement| known.learn(statement.author()));
@@ -613,20 +613,20 @@ impl Node {
     }
 
     /// Puts a stored page into the state, in place of its older version.
-    pub(crate) fn put(&self, state: &mut State, mut page: Governance) {
+    pub(crate) fn put_page(&self, state: &mut NodeState, mut page: Governance) {
         let id = page.page().id();
         page.record_arrival_times(self.now(), &|operation| {
-            petitions::requested::stored_at(self, &id, operation)
+            petitions::requested::statement_stored_at(self, &id, operation)
         });
 
         state.directory.put(page.page().id(), page.page().name(), self.tick());
         self.watchlists.add(page.page().id());
-        self.compare_journal(state, &page);
-        state.history.note_change(page.page().id());
-        let held = state.of(&page.page().id());
-        held.sealing.note_page_changed(page.is_named(&self.key.public()));
-        Features::page_stored(self, state, &id, Some(&page));
-        let held = state.of(&id);
+        self.compare_log_with_journal(state, &page);
+        state.history.record_log_growth(page.page().id());
+        let held = state.entry_or_default(&page.page().id());
+        held.sealing.on_page_changed(page.is_named(&self.key.public()));
+        Features::on_page_stored(self, state, &id, Some(&page));
+        let held = state.entry_or_default(&id);
         held.governance = Some(page);
         held.changed_at = self.timestamp();
         held.open_set = None;
@@ -634,13 +634,13 @@ impl Node {
     }
 
     /// Shows a stored page whose answers have changed at these owners.
-    pub(crate) fn replace(&self, state: &mut State, page: Governance, changed: &[Owner]) {
+    pub(crate) fn publish_changed_page(&self, state: &mut NodeState, page: Governance, changed: &[Owner]) {
         if state.is_shown {
             self.view.store(Arc::new(with_entries(&self.view.load(), &page, changed)));
         }
         let id = page.page().id();
-        self.put(state, page);
-        self.keep_fresh(state, &id, self.timestamp());
+        self.put_page(state, page);
+        self.maintain_freshness(state, &id, self.timestamp());
         self.notify_change(&id);
     }
 }
@@ -648,13 +648,13 @@ impl Node {
 impl Drop for Node {
     fn drop(&mut self) {
         if !self.env.ends_with_process {
-            drop(mem::take(&mut *self.state()));
+            drop(mem::take(&mut *self.lock_state()));
             self.view.store(Arc::new(View::new()));
         }
     }
 }
 
-pub(crate) fn record(statement: &Statement) -> Record {
+pub(crate) fn statement_to_record(statement: &Statement) -> Record {
     Record { kind: statement.kind() as u8, id: statement.id(), bytes: statement.bytes().to_vec() }
 }
 

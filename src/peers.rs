@@ -107,7 +107,7 @@ pub(crate) struct Options {
     /// Routers to ask for a port mapping. `None` asks none.
     pub port_mapping: Option<Routers>,
     /// Limits for pages that were fetched only for queries.
-    pub asked_max: policy::Bounds,
+    pub asked_max: policy::RetentionLimits,
     /// The DHT. `None` leaves it out.
     pub dht: Option<dht::DhtSettings>,
 }
@@ -480,7 +480,7 @@ impl Shared {
                 tracing::warn!(page = %page.short(), "the page has two histories");
             }
             Event::ClockOff { seconds, known } => {
-                self.node.note_peer_offset(known);
+                self.node.record_peer_clock_offset(known);
                 let off = (seconds != 0).then_some(seconds);
                 self.update_facts(|facts| facts.clock_off = off);
             }

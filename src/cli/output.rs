@@ -292,7 +292,7 @@ pub(crate) fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
         (_, 0) => {
             "warn,h2=error,hickory_proto=error,hickory_net=error,mainline=off,djdns::query=info"
         }
-        (_, 1) => &format!("{STANDARD_FILTER},{}=debug", flow::TARGET),
+        (_, 1) => &format!("{STANDARD_FILTER},{}=debug", flow::LOG_TARGET),
         _ => "djdns=trace,info",
     };
     let chosen = std::env::var("DJDNS_LOG").ok().and_then(|filter| {

@@ -257,7 +257,7 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
 
     let store = Store::open_read_only(Arc::new(RealDisk), dir);
     OldMachine {
-        node: node::key::existing(dir).map(|key| key.to_string()),
+        node: node::key::read_existing_public_key(dir).map(|key| key.to_string()),
         earlier_nodes: store.map(|store| OldMachine::replaced_nodes(&store)).unwrap_or_default(),
         had_daemon,
         was_nameserver: is_nameserver(),
@@ -419,7 +419,7 @@ impl Saving<'_> {
 
     /// Verifies and adds the files of the data directory. Skips files that were removed meanwhile.
     fn data(&mut self, survey: &Survey, dir: &Path, files: &[SavedFile]) -> Result<(), Failed> {
-        let node = node::key::existing(dir);
+        let node = node::key::read_existing_public_key(dir);
         self.damage.extend(pages::missing(&survey.store, node));
         for saved in files {
             let path = dir.join(&saved.path);

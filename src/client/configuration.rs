@@ -237,7 +237,7 @@ fn report(
     let names = config::http_names::load(config).unwrap_or_default();
     row(config::http_names::NAME, names.clone(), &origin(!names.is_empty()));
     let of_features = hooks::Settings::load(config).unwrap_or_default();
-    for setting in of_features.rows(config) {
+    for setting in of_features.top_level_rows(config) {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }
     row("query-log", vec![config.query_log.to_string()], &origin(config.query_log));

@@ -59,7 +59,7 @@ fn is_stray(dir: &Path, usage: &Usage) -> bool {
 }
 
 fn node_key(dir: &Path) -> Option<String> {
-    key::existing(dir).map(|key| key.to_string())
+    key::read_existing_public_key(dir).map(|key| key.to_string())
 }
 
 /// Whether a data directory may have other pages than the demonstration.

@@ -175,7 +175,7 @@ impl Client {
                 "all files are restored, but the node cannot open them: {error}"
             ))
         })?;
-        Ok(Restored { contents, node: node::key::existing(&dir), data_dir: dir, hosting: host })
+        Ok(Restored { contents, node: node::key::read_existing_public_key(&dir), data_dir: dir, hosting: host })
     }
 }
 
@@ -504,7 +504,7 @@ fn hosting(
     has_node_key: bool,
     pages: Vec<PageSummary>,
 ) -> Result<Vec<HostingChange>> {
-    let new = node::key::existing(dir).map(|key| key.to_string()).unwrap_or_default();
+    let new = node::key::read_existing_public_key(dir).map(|key| key.to_string()).unwrap_or_default();
     let own = Keyring::open(client)?.all()?.0;
     let named = |key: &str| -> Option<String> {
         let key = PublicKey::parse(key).ok()?;

@@ -537,7 +537,7 @@ impl Client {
             node.set_content_max(config.content.bytes_max());
             hooks::Settings::load(&config).unwrap_or_default().apply(node);
         }
-        for notice in node.notices_beside_damage() {
+        for notice in node.notices_except_damage() {
             self.hint(notice);
         }
         Link::Direct(Box::new(NodeSession::in_process(node)))

@@ -10,7 +10,7 @@ use crate::{
 /// Whether all pages are demonstrations in which no key has signed anything, and no other page is trusted.
 pub(crate) fn is_untouched(store: &Store) -> bool {
     let (Ok(pages), Ok(trusted)) = (store.pages(), store.anchors()) else { return false };
-    let trusts_others = match anchors::read(&trusted) {
+    let trusts_others = match anchors::parse_anchors(&trusted) {
         Ok(anchors) => anchors.values().any(|page| !pages.contains(page)),
         Err(_) => true,
     };

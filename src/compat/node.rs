@@ -19,7 +19,7 @@ impl Node {
     }
 
     pub fn cut(&self, id: &Id) -> Option<String> {
-        self.torn_end(id).map(|notice| notice.to_string())
+        self.torn_log_notice(id).map(|notice| notice.to_string())
     }
 
     #[deprecated(note = "internal to the node; use `djdns::client`")]

@@ -6,7 +6,7 @@ use tokio::time::sleep;
 
 use crate::{
     discovery::{self, NetworkChanges},
-    node::{Node, addresses::Evidence, follower},
+    node::{Node, addresses::AddressEvidence, follower},
     peers::{Peers, handle::PeersHandle},
     runtime::spawn_blocking,
 };
@@ -18,7 +18,7 @@ pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: N
         let peers = peers.clone();
         let pass = move || {
             following.wait_until_loaded();
-            follower::follow(&following, &|| evidence(peers.get()))
+            follower::update_followed_names(&following, &|| evidence(peers.get()))
         };
         let again = spawn_blocking(pass).await.ok().flatten();
         tokio::select! {
@@ -30,7 +30,7 @@ pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: N
 }
 
 /// This machine's addresses according to the interfaces and the peers.
-pub(super) fn evidence(peers: Option<&Peers>) -> Evidence {
+pub(super) fn evidence(peers: Option<&Peers>) -> AddressEvidence {
     let outside = peers.map(Peers::address_evidence).unwrap_or_default();
-    Evidence { interfaces: discovery::lasting_addresses(), ..outside }
+    AddressEvidence { interfaces: discovery::lasting_addresses(), ..outside }
 }

@@ -180,7 +180,7 @@ impl LiveConfig {
         let rules = config.transfer_rules()?;
         log_left_out(&settings);
         node.serve_by(&config);
-        node.set_own_names(settings.overrides.clone());
+        node.set_local_names(settings.overrides.clone());
         if defers_hosts {
             node.await_hosts_file();
         }
@@ -188,7 +188,7 @@ impl LiveConfig {
         let forward = Forward::new(self::rules(&settings), ambient);
         set_network_zones(node, &settings, &forward);
         hooks::Settings::load(&config)?.apply(node);
-        node.allow_light_copies(light::load(&config)?.unwrap_or(true));
+        node.set_light_copies_allowed(light::load(&config)?.unwrap_or(true));
         let http_names = ProxyNames::default();
         http_names.set(http_names::load(&config)?);
         let transfers = TransferService::new(node);
@@ -300,7 +300,7 @@ impl LiveConfig {
                 peers.set_public_address(state.public_address.get());
             }
         }
-        if self.node.allow_light_copies(allows_light) {
+        if self.node.set_light_copies_allowed(allows_light) {
             reloaded.changed.push("peers.light-copies");
             if let Some(peers) = self.running_peers() {
                 peers.fetch_anchors();
@@ -438,7 +438,7 @@ impl LiveConfig {
         if change.slept {
             // These sleep until a time of day, by a timer that has stood still.
             self.node.alarm.raise();
-            Features::clock_jumped(&self.node);
+            Features::on_clock_jumped(&self.node);
             self.renew_dated();
         }
         let mut state = self.state();
@@ -508,7 +508,7 @@ impl LiveConfig {
             true => self.forward.set_overrides(Overrides::default()),
             false => self.forward.set_rules(rules(&settings)),
         }
-        self.node.set_own_names(settings.overrides.clone());
+        self.node.set_local_names(settings.overrides.clone());
         set_network_zones(&self.node, &settings, &self.forward);
         if let Some(running) = self.daemon.get() {
             running.asks_by(&settings);

@@ -50,7 +50,7 @@ pub(super) fn follow(config: Arc<LiveConfig>, mut changes: NetworkChanges, runti
 }
 
 fn update(config: &LiveConfig, last: &Attachment) -> Attachment {
-    root_names::publish(&config.node);
+    root_names::publish_to_dns_view(&config.node);
 
     let current = Attachment::read();
     if current != *last {

@@ -20,7 +20,7 @@ use crate::{
     governance::Governance,
     id::Id,
     limits::{NOTIFY_FIRST_WAIT, PUBLIC_RETRY_MAX},
-    node::{Node, transferred::Meant},
+    node::{Node, transferred::IntendedPage},
     page::name::Name,
     runtime::{Spawner, spawn_blocking},
     util::{backoff::Backoff, collect::CollectTree as _, mutex::lock},
@@ -134,8 +134,8 @@ impl TransferService {
         let names: BTreeSet<&Name> =
             zones.names.values().filter(is_below).chain(&touched).collect_tree();
         for name in names.into_iter().filter(|name| !rules.is_public_domain(name)) {
-            let page = match rules.allows_page(name).then(|| self.node.meant_page(name)) {
-                Some(Meant::Page(id)) => self.node.page(&id),
+            let page = match rules.allows_page(name).then(|| self.node.find_intended_page(name)) {
+                Some(IntendedPage::Page(id)) => self.node.page(&id),
                 _ => None,
             };
             match page.filter(|page| page.page().name() == name) {
@@ -155,7 +155,7 @@ impl TransferService {
     /// Lets the serials of a renewed page continue above the old page's serials, even if only a link has changed.
     fn continue_serials(&self, old: Id, new: Id) {
         if self.node.is_renewal(&old, &new)
-            && let Err(failure) = self.node.note_predecessor(old, new, false)
+            && let Err(failure) = self.node.record_predecessor(old, new, false)
         {
             tracing::warn!("secondaries may ignore the renewed page: {failure}");
         }

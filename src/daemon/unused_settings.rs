@@ -63,7 +63,7 @@ impl Start {
     /// The settings outside [`Config`] that have changed since the start, and need a restart.
     pub(crate) fn pending(&self, config: &Config) -> Vec<&'static str> {
         let mut pending = hooks::Settings::load(config)
-            .map(|now| now.pending(&self.features))
+            .map(|now| now.settings_needing_restart(&self.features))
             .unwrap_or_default();
         pending.extend(
             ConnectionSettings::load(config).unwrap_or(self.connections).changes(self.connections),

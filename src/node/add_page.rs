@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{
     Node, Progress, anchors, known_seals,
-    log::replay::{self, Cause, Check, Note, PageLog, Reopened, Step, checking},
+    log::replay::{self, Cause, Check, Note, PageLog, Reopened, Step, entry_progress_reporter},
     memory,
     publish::{built, with_page},
     sentence,
@@ -30,8 +30,8 @@ impl Node {
     /// [`Failure`], with nothing changed.
     pub fn admit_page(&self, page_log: PageLog, progress: Progress) -> Result<Governance, Failure> {
         check_no_demonstration(&page_log)?;
-        memory::check_new(self, &page_log)?;
-        self.admit_whole(page_log, Cause::Imported, progress)
+        memory::check_new_page_fits(self, &page_log)?;
+        self.admit_page_log(page_log, Cause::Imported, progress)
     }
 
     /// Founds a page, and writes the state root of its entries into the genesis.
@@ -44,17 +44,17 @@ impl Node {
         progress: Progress,
     ) -> Result<Governance, Failure> {
         check_no_demonstration(&page_log)?;
-        memory::check_new(self, &page_log)?;
+        memory::check_new_page_fits(self, &page_log)?;
         let raw = std::mem::take(&mut page_log.raw);
         let total = raw.entries.len();
-        let founded = Page::found_raw(raw, &mut checking(total, progress));
-        let (page, raw) = founded.map_err(refused_page)?;
+        let founded = Page::found_raw(raw, &mut entry_progress_reporter(total, progress));
+        let (page, raw) = founded.map_err(page_refusal_to_failure)?;
         let reopened = Reopened {
             ladder: CertificateChain::new(&page),
             page: Governance::new(page),
             window: None,
         };
-        self.store_and_show(reopened, PageLog { raw, ..page_log }, Cause::Founded, progress)
+        self.store_and_serve_page(reopened, PageLog { raw, ..page_log }, Cause::Founded, progress)
     }
 
     /// [`Node::admit_page`] for the demonstration pages in the program, whose keys are public (P6).
@@ -66,10 +66,10 @@ impl Node {
         page_log: PageLog,
         progress: Progress,
     ) -> Result<Governance, Failure> {
-        self.admit_whole(page_log, Cause::Founded, progress)
+        self.admit_page_log(page_log, Cause::Founded, progress)
     }
 
-    fn admit_whole(
+    fn admit_page_log(
         &self,
         mut page_log: PageLog,
         cause: Cause,
@@ -77,7 +77,7 @@ impl Node {
     ) -> Result<Governance, Failure> {
         let genesis = Genesis::decode(&page_log.raw.genesis).ok();
         let known = genesis.and_then(|genesis| {
-            known_seals::required_of_bundle(&self.state(), &genesis.id(), &genesis.raw().name)
+            known_seals::required_seal_for_bundle(&self.lock_state(), &genesis.id(), &genesis.raw().name)
         });
 
         let mut has_replayed_known = false;
@@ -109,11 +109,11 @@ impl Node {
             let fault = TrustFault::NotInBundle(known);
             return Err(TrustProblem { page: page.id(), name: page.name().clone(), fault }.into());
         }
-        self.store_and_show(reopened, page_log, cause, progress)
+        self.store_and_serve_page(reopened, page_log, cause, progress)
     }
 
     /// Stores and shows a replayed page. The log notes `cause`.
-    pub(crate) fn store_and_show(
+    pub(crate) fn store_and_serve_page(
         &self,
         reopened: Reopened,
         page_log: PageLog,
@@ -126,49 +126,49 @@ impl Node {
             return Err(Failure::refused(format!("the page {id} is here already")));
         }
         // An unfinished download of the page is obsolete.
-        let was_downloading = self.state().drop_download(&id).is_some();
-        if was_downloading && !self.state().is_in_repair(&id) {
+        let was_downloading = self.lock_state().drop_download(&id).is_some();
+        if was_downloading && !self.lock_state().is_in_repair(&id) {
             self.store.forget(&id).map_err(sentence)?;
         }
         let total = page_log.raw.entries.len() as u64;
         progress("writing", 0, total);
         let note = Note::new(self.now(), cause);
-        self.found_log(&id, page_log.records(note)).map_err(sentence)?;
-        let mut state = self.state();
-        state.of(&id).is_fetched = cause == Cause::Fetched;
-        state.of(&id).is_used = false;
+        self.create_page_log(&id, page_log.records(note)).map_err(sentence)?;
+        let mut state = self.lock_state();
+        state.entry_or_default(&id).is_fetched = cause == Cause::Fetched;
+        state.entry_or_default(&id).is_used = false;
         drop(state);
         progress("showing", 0, total);
-        self.show_reopened(reopened);
+        self.serve_replayed_page(reopened);
         Ok(page)
     }
 
     /// Shows a page that is stored.
-    pub(crate) fn show(&self, page: Governance) {
-        let is_shown = self.state().is_shown;
+    pub(crate) fn serve_page(&self, page: Governance) {
+        let is_shown = self.lock_state().is_shown;
         // Built before the state is locked, so that statements about other pages need not wait.
-        let early = is_shown.then(|| self.new_view(&page));
-        let mut state = self.state();
+        let early = is_shown.then(|| self.build_view_if_changed(&page));
+        let mut state = self.lock_state();
         // The page was removed after it was written.
         if !self.store.has(&page.page().id()) {
-            state.remove(&page.page().id());
+            state.remove_page(&page.page().id());
             return;
         }
-        state.of(&page.page().id()).image = None;
+        state.entry_or_default(&page.page().id()).image = None;
         if state.is_shown {
             let view = match early.unwrap_or_else(|| Some(built(&page))) {
                 Some(built) => with_page(&self.view.load(), built, &page),
-                None => super::publish::with_soft(&self.view.load(), &page),
+                None => super::publish::add_non_final_entries(&self.view.load(), &page),
             };
             self.view.store(Arc::new(view));
         }
         let id = page.page().id();
-        self.put(&mut state, page);
-        self.restore_late(&mut state, &id);
-        self.keep_fresh(&mut state, &id, self.timestamp());
+        self.put_page(&mut state, page);
+        self.restore_late_operations(&mut state, &id);
+        self.maintain_freshness(&mut state, &id, self.timestamp());
         self.notify_change(&id);
         drop(state);
-        self.replace_by_whole(&id);
+        self.replace_light_with_full_copy(&id);
     }
 
     /// Trusts a page for a name and everything below it, durably (T2).
@@ -176,13 +176,13 @@ impl Node {
     /// # Errors
     /// [`Failure`] when the page is not here or has another name, or the disk fails.
     pub fn join(&self, name: &Name, id: &Id) -> Result<(), Failure> {
-        self.check_bound(name, id)?;
+        self.check_page_has_name(name, id)?;
         self.set_anchor(name, Some(*id)).map(drop)
     }
 
     /// Checks that a page is stored, and was founded with this name (P6).
-    pub(crate) fn check_bound(&self, name: &Name, id: &Id) -> Result<(), Failure> {
-        let Some(bound) = self.state().name_of(id).cloned() else {
+    pub(crate) fn check_page_has_name(&self, name: &Name, id: &Id) -> Result<(), Failure> {
+        let Some(bound) = self.lock_state().page_name(id).cloned() else {
             return Err(PageError::MissingWithoutDaemon { name: name.clone(), page: *id }.into());
         };
         if bound != *name {
@@ -197,13 +197,13 @@ impl Node {
     /// # Errors
     /// [`Failure`], with nothing changed.
     pub(crate) fn set_anchor(&self, name: &Name, id: Option<Id>) -> Result<Option<Id>, Failure> {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let mut anchors = state.anchors.clone();
         let before = match id {
             Some(id) => anchors.insert(name.clone(), id),
             None => anchors.remove(name),
         };
-        self.store.set_anchors(&anchors::write(&anchors)).map_err(sentence)?;
+        self.store.set_anchors(&anchors::encode_anchors(&anchors)).map_err(sentence)?;
         if state.is_shown {
             let view = self.view.load();
             let view = match id {
@@ -214,7 +214,7 @@ impl Node {
         }
         state.anchors = anchors;
         let stored = [before, id].into_iter().flatten().filter(|id| state.page(id).is_some());
-        stored.for_each(|id| self.choice_changed(&id));
+        stored.for_each(|id| self.on_page_choice_changed(&id));
         Ok(before)
     }
 }
@@ -247,6 +247,6 @@ pub(crate) fn check_no_demonstration(page_log: &PageLog) -> Result<(), Failure> 
     }
 }
 
-fn refused_page(refusal: PageRefusal) -> Failure {
+fn page_refusal_to_failure(refusal: PageRefusal) -> Failure {
     Failure::refused(format!("the page is refused: {refusal}"))
 }

@@ -1,6 +1,6 @@
 //! This machine's addresses: which to believe, and which it has lost (U1).
 //!
-//! [`Evidence`] and [`History`] are pure. The file `addresses` has the history, as one line for each address:
+//! [`AddressEvidence`] and [`AddressHistory`] are pure. The file `addresses` has the history, as one line for each address:
 //!
 //! ```text
 //! <address> public|lan <when it was lost, in seconds since 1970 (UTC); 0 for a current address>
@@ -14,7 +14,7 @@ use std::{
 
 use super::{
     Node,
-    entry_index::{EntryIndex, Filter},
+    entry_index::{EntryIndex, EntryFilter},
     sentence,
 };
 use crate::{
@@ -30,12 +30,12 @@ use crate::{
     util::{collect::CollectTree as _, mutex::lock, octets},
 };
 
-/// The types of address records, in the order of [`Addresses::of`].
+/// The types of address records, in the order of [`MachineAddresses::for_scope`].
 pub(crate) const ADDRESS_TYPES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
 
 /// The evidence for one address of this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Reading {
+pub(crate) enum AddressReading {
     Known(IpAddr),
     /// The machine may have such an address, but no trusted source names it.
     #[default]
@@ -44,10 +44,10 @@ pub(crate) enum Reading {
     Absent,
 }
 
-impl Reading {
-    pub(crate) fn known(self) -> Option<IpAddr> {
+impl AddressReading {
+    pub(crate) fn known_ip(self) -> Option<IpAddr> {
         match self {
-            Reading::Known(ip) => Some(ip),
+            AddressReading::Known(ip) => Some(ip),
             _ => None,
         }
     }
@@ -55,14 +55,14 @@ impl Reading {
 
 /// The best address of each scope, for IPv4 and IPv6.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Addresses {
-    pub public: [Reading; 2],
-    pub lan: [Reading; 2],
+pub(crate) struct MachineAddresses {
+    pub public: [AddressReading; 2],
+    pub lan: [AddressReading; 2],
 }
 
-impl Addresses {
+impl MachineAddresses {
     /// The IPv4 and the IPv6 address of a scope.
-    pub(crate) fn of(&self, scope: Scope) -> [Reading; 2] {
+    pub(crate) fn for_scope(&self, scope: Scope) -> [AddressReading; 2] {
         match scope {
             Scope::Public => self.public,
             Scope::Lan => self.lan,
@@ -72,7 +72,7 @@ impl Addresses {
 
 /// The evidence of all sources for this machine's addresses.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Evidence {
+pub(crate) struct AddressEvidence {
     /// The lasting addresses of the interfaces, the best first.
     pub interfaces: Vec<IpAddr>,
     /// The address in the setting `public-address`. A host name there does not count: it may be a followed name.
@@ -85,25 +85,25 @@ pub(crate) struct Evidence {
     pub peers: Vec<(SocketAddr, IpAddr)>,
 }
 
-impl Evidence {
+impl AddressEvidence {
     /// The addresses that the evidence supports.
-    pub(crate) fn addresses(&self) -> Addresses {
+    pub(crate) fn best_addresses(&self) -> MachineAddresses {
         let own = |is_ipv4: bool, is_public: bool| {
             let mut all = self.interfaces.iter().copied();
             all.find(|ip| ip.is_ipv4() == is_ipv4 && is_global(*ip) == is_public)
         };
         let configured = |is_ipv4: bool| self.configured.filter(|ip| ip.is_ipv4() == is_ipv4);
-        let reading = |ip: Option<IpAddr>| ip.map_or(Reading::Absent, Reading::Known);
+        let reading = |ip: Option<IpAddr>| ip.map_or(AddressReading::Absent, AddressReading::Known);
         let lan_ipv4 = own(true, false).or(own(true, true));
-        let outside = [self.dht.map(IpAddr::V4), self.router, self.reported()];
+        let outside = [self.dht.map(IpAddr::V4), self.router, self.peer_reported_address()];
         let outside = outside.into_iter().flatten().find(|ip| ip.is_ipv4() && is_global(*ip));
         let public_ipv4 = match (configured(true).or(own(true, true)), lan_ipv4) {
-            (None, Some(_)) => outside.map_or(Reading::Unknown, Reading::Known),
+            (None, Some(_)) => outside.map_or(AddressReading::Unknown, AddressReading::Known),
             (ip, _) => reading(ip),
         };
         // A network without private addresses reaches its machines at their public addresses.
         let lan_ipv6 = own(false, false).or(own(false, true).filter(|_| lan_ipv4.is_none()));
-        Addresses {
+        MachineAddresses {
             public: [public_ipv4, reading(configured(false).or(own(false, true)))],
             lan: [reading(lan_ipv4), reading(lan_ipv6)],
         }
@@ -111,7 +111,7 @@ impl Evidence {
 
     /// The IPv4 address that peers in at least two networks report, if no other address has as many networks. One
     /// machine can run many nodes, so peers count by network (N7).
-    fn reported(&self) -> Option<IpAddr> {
+    fn peer_reported_address(&self) -> Option<IpAddr> {
         let mut networks: BTreeMap<IpAddr, BTreeSet<NetworkGroup>> = BTreeMap::new();
         for (peer, seen) in &self.peers {
             let from = peer.ip().to_canonical();
@@ -127,7 +127,7 @@ impl Evidence {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Row {
+struct AddressHistoryRow {
     ip: IpAddr,
     scope: Scope,
     /// `None` for a current address.
@@ -136,23 +136,23 @@ struct Row {
 
 /// The current and the lost addresses of this machine, the oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct History(Vec<Row>);
+struct AddressHistory(Vec<AddressHistoryRow>);
 
-impl History {
+impl AddressHistory {
     /// Adds the present addresses. An address is lost when another has taken its place, and no interface has it.
-    fn note(&mut self, addresses: &Addresses, interfaces: &[IpAddr], now: Timestamp) {
+    fn record_addresses(&mut self, addresses: &MachineAddresses, interfaces: &[IpAddr], now: Timestamp) {
         let present = [Scope::Public, Scope::Lan].into_iter().flat_map(|scope| {
-            let known = addresses.of(scope).into_iter().filter_map(Reading::known);
-            known.map(move |ip| Row { ip, scope, lost_at: None })
+            let known = addresses.for_scope(scope).into_iter().filter_map(AddressReading::known_ip);
+            known.map(move |ip| AddressHistoryRow { ip, scope, lost_at: None })
         });
-        let present: Vec<Row> = present.collect();
+        let present: Vec<AddressHistoryRow> = present.collect();
         let is_here =
             |ip: IpAddr| interfaces.contains(&ip) || present.iter().any(|row| row.ip == ip);
         self.0.retain(|row| {
             row.lost_at.is_none_or(|at| !is_here(row.ip) && now < at + LOST_ADDRESS_LIFE)
         });
         for new in &present {
-            let is_replaced = |old: &&mut Row| {
+            let is_replaced = |old: &&mut AddressHistoryRow| {
                 old.scope == new.scope && old.ip.is_ipv4() == new.ip.is_ipv4() && !is_here(old.ip)
             };
             for old in self.0.iter_mut().filter(is_replaced) {
@@ -166,8 +166,8 @@ impl History {
     }
 
     /// Each lost address, with the time of the loss and the address that has its place now.
-    fn lost(&self) -> BTreeMap<IpAddr, (Timestamp, IpAddr)> {
-        let successor = |old: &Row| {
+    fn lost_addresses(&self) -> BTreeMap<IpAddr, (Timestamp, IpAddr)> {
+        let successor = |old: &AddressHistoryRow| {
             let mut current = self.0.iter().rev().filter(|row| row.lost_at.is_none());
             current.find(|row| row.scope == old.scope && row.ip.is_ipv4() == old.ip.is_ipv4())
         };
@@ -177,8 +177,8 @@ impl History {
             .collect_tree()
     }
 
-    fn write(&self) -> String {
-        let line = |Row { ip, scope, lost_at }: &Row| {
+    fn to_text(&self) -> String {
+        let line = |AddressHistoryRow { ip, scope, lost_at }: &AddressHistoryRow| {
             let scope = if *scope == Scope::Lan { "lan" } else { "public" };
             format!("{ip} {scope} {}\n", lost_at.unwrap_or_default().0)
         };
@@ -186,15 +186,15 @@ impl History {
     }
 
     /// Invalid lines are left out.
-    fn read(text: &str) -> History {
+    fn parse(text: &str) -> AddressHistory {
         let row = |line: &str| {
             let mut words = line.split(' ');
             let ip = words.next()?.parse().ok()?;
             let scope = if words.next()? == "lan" { Scope::Lan } else { Scope::Public };
             let lost_at = u64::from(words.next()?.parse::<u32>().ok()?);
-            Some(Row { ip, scope, lost_at: (lost_at > 0).then_some(Timestamp(lost_at)) })
+            Some(AddressHistoryRow { ip, scope, lost_at: (lost_at > 0).then_some(Timestamp(lost_at)) })
         };
-        History(text.lines().filter_map(row).collect())
+        AddressHistory(text.lines().filter_map(row).collect())
     }
 }
 
@@ -210,31 +210,31 @@ pub(crate) struct OutdatedName {
 
 /// The address history of a node. Lock `search` before the node's state, and nothing while `history` is locked.
 #[derive(Default)]
-pub(super) struct Cached {
+pub(super) struct AddressCache {
     /// `None` before the file is read.
-    history: Mutex<Option<History>>,
-    search: Mutex<Search>,
+    history: Mutex<Option<AddressHistory>>,
+    search: Mutex<LostAddressIndex>,
 }
 
 /// The entries of each page that have one of these addresses.
 #[derive(Default)]
-struct Search {
+struct LostAddressIndex {
     addresses: Vec<IpAddr>,
     pages: BTreeMap<Id, EntryIndex>,
 }
 
-fn with_history<T>(node: &Node, call: impl FnOnce(&mut History) -> T) -> T {
-    let read = || History::read(&String::from_utf8_lossy(&node.store.load(files::ADDRESSES)));
+fn with_history<T>(node: &Node, call: impl FnOnce(&mut AddressHistory) -> T) -> T {
+    let read = || AddressHistory::parse(&String::from_utf8_lossy(&node.store.load(files::ADDRESSES)));
     call(lock(&node.addresses.history).get_or_insert_with(read))
 }
 
 /// Records the present addresses of this machine. Returns whether a lost address is recorded, which a later call has to expire.
-pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) -> bool {
+pub(crate) fn record_addresses(node: &Node, addresses: &MachineAddresses, interfaces: &[IpAddr]) -> bool {
     with_history(node, |history| {
         let before = history.clone();
-        history.note(addresses, interfaces, node.timestamp());
+        history.record_addresses(addresses, interfaces, node.timestamp());
         if *history != before
-            && let Err(error) = node.store.save(files::ADDRESSES, history.write().as_bytes())
+            && let Err(error) = node.store.save(files::ADDRESSES, history.to_text().as_bytes())
         {
             tracing::debug!("cannot save this machine's addresses: {}", sentence(error));
         }
@@ -244,10 +244,10 @@ pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) ->
 
 /// Names that change by vote and have a lost address, in the pages that a user of this machine chose or hosts.
 pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
-    let lost = with_history(node, |history| history.lost());
+    let lost = with_history(node, |history| history.lost_addresses());
     let mut search = lock(&node.addresses.search);
     if !search.addresses.iter().eq(lost.keys()) {
-        *search = Search { addresses: lost.keys().copied().collect(), pages: BTreeMap::new() };
+        *search = LostAddressIndex { addresses: lost.keys().copied().collect(), pages: BTreeMap::new() };
     }
     if lost.is_empty() {
         return Vec::new();
@@ -255,17 +255,17 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
     let mut chosen = node.all_kept();
     chosen.retain(|id, kept| kept.is_users_choice() && node.name_key(id).is_none());
     search.pages.retain(|id, _| chosen.contains_key(id));
-    let filter = Filter {
+    let filter = EntryFilter {
         types: &ADDRESS_TYPES,
-        matches: &|sets| in_records(sets).any(|ip| lost.contains_key(&ip)),
+        matches: &|sets| addresses_in_records(sets).any(|ip| lost.contains_key(&ip)),
         max: LOST_NAMES_LISTED,
     };
     let mut names = Vec::new();
     let pages = chosen.keys().filter_map(|id| node.page(id));
     for page in pages.filter(|page| node.is_linked(page.page())) {
-        for (owner, sets) in search.pages.entry(page.page().id()).or_default().find(&page, &filter)
+        for (owner, sets) in search.pages.entry(page.page().id()).or_default().find_matching(&page, &filter)
         {
-            for address in in_records(&sets) {
+            for address in addresses_in_records(&sets) {
                 let Some(&(lost_at, successor)) = lost.get(&address) else { continue };
                 let page = page.clone();
                 let owner = owner.clone();
@@ -278,23 +278,23 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
 }
 
 /// The addresses in the A and AAAA records of an entry.
-pub(crate) fn in_records(sets: &RecordSets) -> impl Iterator<Item = IpAddr> {
+pub(crate) fn addresses_in_records(sets: &RecordSets) -> impl Iterator<Item = IpAddr> {
     let sets = sets.iter().filter(|set| ADDRESS_TYPES.contains(&set.rtype));
     sets.flat_map(|set| &set.rdata).filter_map(|data| octets::to_ip(&data.0))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Reading::*, *};
+    use super::{AddressReading::*, *};
 
     fn ip(text: &str) -> IpAddr {
         text.parse().unwrap()
     }
 
-    fn machine(interfaces: &[&str]) -> Evidence {
-        Evidence {
+    fn machine(interfaces: &[&str]) -> AddressEvidence {
+        AddressEvidence {
             interfaces: interfaces.iter().map(|text| ip(text)).collect(),
-            ..Evidence::default()
+            ..AddressEvidence::default()
         }
     }
 
@@ -304,8 +304,8 @@ mod tests {
     fn peers_are_not_believed_singly() {
         let check = |reports: &[(&str, &str)], expect| {
             let peers = reports.iter().map(|(peer, seen)| (SocketAddr::new(ip(peer), 1), ip(seen)));
-            let evidence = Evidence { peers: peers.collect(), ..machine(&["192.168.1.2"]) };
-            assert_eq!(evidence.addresses().public[0], expect, "{reports:?}");
+            let evidence = AddressEvidence { peers: peers.collect(), ..machine(&["192.168.1.2"]) };
+            assert_eq!(evidence.best_addresses().public[0], expect, "{reports:?}");
         };
         let real = "9.9.9.9";
         let false_address = "6.6.6.6";
@@ -322,30 +322,30 @@ mod tests {
     #[test]
     fn each_scope_has_its_best_address() {
         let home = machine(&["192.168.1.2", "2001:db8::2", "fd00::2"]);
-        assert_eq!(home.addresses().lan, [Known(ip("192.168.1.2")), Known(ip("fd00::2"))]);
-        assert_eq!(home.addresses().public, [Unknown, Known(ip("2001:db8::2"))]);
-        let mut home = Evidence { router: Some(ip("8.8.8.8")), ..home };
-        assert_eq!(home.addresses().public[0], Known(ip("8.8.8.8")));
+        assert_eq!(home.best_addresses().lan, [Known(ip("192.168.1.2")), Known(ip("fd00::2"))]);
+        assert_eq!(home.best_addresses().public, [Unknown, Known(ip("2001:db8::2"))]);
+        let mut home = AddressEvidence { router: Some(ip("8.8.8.8")), ..home };
+        assert_eq!(home.best_addresses().public[0], Known(ip("8.8.8.8")));
         home.dht = Some(Ipv4Addr::new(9, 9, 9, 9));
-        assert_eq!(home.addresses().public[0], Known(ip("9.9.9.9")));
+        assert_eq!(home.best_addresses().public[0], Known(ip("9.9.9.9")));
         home.configured = Some(ip("7.7.7.7"));
-        assert_eq!(home.addresses().public[0], Known(ip("7.7.7.7")));
-        let server = Evidence { dht: home.dht, ..machine(&["5.5.5.5"]) }.addresses();
+        assert_eq!(home.best_addresses().public[0], Known(ip("7.7.7.7")));
+        let server = AddressEvidence { dht: home.dht, ..machine(&["5.5.5.5"]) }.best_addresses();
         assert_eq!([server.public, server.lan], [[Known(ip("5.5.5.5")), Absent]; 2]);
         // An address from an earlier network does not count.
-        let moved = Evidence { dht: home.dht, ..machine(&["2001:db8::2"]) }.addresses();
+        let moved = AddressEvidence { dht: home.dht, ..machine(&["2001:db8::2"]) }.best_addresses();
         assert_eq!([moved.public, moved.lan], [[Absent, Known(ip("2001:db8::2"))]; 2]);
     }
 
     #[test]
     fn an_address_is_lost_when_another_replaces_it() {
-        let mut history = History::default();
+        let mut history = AddressHistory::default();
         let mut check = |interfaces: &[&str], now, expect: &[(&str, u64, &str)]| {
             let evidence = machine(interfaces);
-            history.note(&evidence.addresses(), &evidence.interfaces, Timestamp(now));
+            history.record_addresses(&evidence.best_addresses(), &evidence.interfaces, Timestamp(now));
             let expect = expect.iter().map(|(old, at, new)| (ip(old), (Timestamp(*at), ip(new))));
-            assert_eq!(history.lost(), expect.collect(), "{interfaces:?}");
-            assert_eq!(History::read(&history.write()), history);
+            assert_eq!(history.lost_addresses(), expect.collect(), "{interfaces:?}");
+            assert_eq!(AddressHistory::parse(&history.to_text()), history);
         };
         check(&["10.0.0.1"], 1, &[]);
         check(&[], 2, &[]);
@@ -355,7 +355,7 @@ mod tests {
         check(&["10.0.0.1"], 5 + LOST_ADDRESS_LIFE.as_secs(), &[]);
         for n in 0..200 {
             let evidence = machine(&[&format!("10.0.1.{n}")]);
-            history.note(&evidence.addresses(), &evidence.interfaces, Timestamp(9));
+            history.record_addresses(&evidence.best_addresses(), &evidence.interfaces, Timestamp(9));
         }
         assert_eq!(history.0.len(), LOST_ADDRESSES_MAX);
     }

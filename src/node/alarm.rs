@@ -13,17 +13,17 @@ use std::{
 
 use tokio::sync::Notify;
 
-use super::state::State;
+use super::state::NodeState;
 use crate::util::mutex::lock;
 
 /// Whether anything may have become due since [`Node::seal_due`](super::Node::seal_due) ran.
 #[derive(Default)]
-pub(crate) struct Alarm {
+pub(crate) struct SealWakeSignal {
     is_raised: AtomicBool,
     raised: Notify,
 }
 
-impl Alarm {
+impl SealWakeSignal {
     pub(crate) fn raise(&self) {
         if !self.is_raised.swap(true, SeqCst) {
             self.raised.notify_one();
@@ -48,27 +48,27 @@ impl Alarm {
 
 /// The locked state of a node.
 pub(crate) struct StateGuard<'a> {
-    state: MutexGuard<'a, ManuallyDrop<State>>,
+    state: MutexGuard<'a, ManuallyDrop<NodeState>>,
     /// None once it was raised.
-    alarm: Option<&'a Alarm>,
+    alarm: Option<&'a SealWakeSignal>,
 }
 
 impl<'a> StateGuard<'a> {
-    pub(super) fn lock(state: &'a Mutex<ManuallyDrop<State>>, alarm: &'a Alarm) -> StateGuard<'a> {
+    pub(super) fn lock(state: &'a Mutex<ManuallyDrop<NodeState>>, alarm: &'a SealWakeSignal) -> StateGuard<'a> {
         StateGuard { state: lock(state), alarm: Some(alarm) }
     }
 }
 
 impl Deref for StateGuard<'_> {
-    type Target = State;
+    type Target = NodeState;
 
-    fn deref(&self) -> &State {
+    fn deref(&self) -> &NodeState {
         &self.state
     }
 }
 
 impl DerefMut for StateGuard<'_> {
-    fn deref_mut(&mut self) -> &mut State {
+    fn deref_mut(&mut self) -> &mut NodeState {
         if let Some(alarm) = self.alarm.take() {
             alarm.raise();
         }

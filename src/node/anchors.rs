@@ -8,7 +8,7 @@ use crate::{id::Id, page::name::Name};
 pub(crate) type Anchors = BTreeMap<Name, Id>;
 
 /// Writes the anchors.
-pub(crate) fn write(anchors: &Anchors) -> Vec<u8> {
+pub(crate) fn encode_anchors(anchors: &Anchors) -> Vec<u8> {
     let lines = anchors.iter().map(|(name, page)| format!("{name} {page}\n"));
     lines.collect::<String>().into_bytes()
 }
@@ -17,7 +17,7 @@ pub(crate) fn write(anchors: &Anchors) -> Vec<u8> {
 ///
 /// # Errors
 /// The number of the first invalid line.
-pub(crate) fn read(bytes: &[u8]) -> Result<Anchors, usize> {
+pub(crate) fn parse_anchors(bytes: &[u8]) -> Result<Anchors, usize> {
     let text = str::from_utf8(bytes).map_err(|_| 1usize)?;
     let anchor = |line: &str| {
         let (name, page) = line.split_once(' ')?;
@@ -35,9 +35,9 @@ mod tests {
         let anchors: Anchors = [".", "ff.ct", "a\\ b"]
             .map(|name| (Name::parse(name).unwrap(), Id::hash(&[name.as_bytes()])))
             .into();
-        assert_eq!(read(&write(&anchors)), Ok(anchors));
+        assert_eq!(parse_anchors(&encode_anchors(&anchors)), Ok(anchors));
         let good = format!(". {}\n", Id::ZERO);
-        assert_eq!(read(format!("{good}x\n").as_bytes()), Err(2));
-        assert_eq!(read(b". 12\n"), Err(1));
+        assert_eq!(parse_anchors(format!("{good}x\n").as_bytes()), Err(2));
+        assert_eq!(parse_anchors(b". 12\n"), Err(1));
     }
 }

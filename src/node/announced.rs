@@ -16,7 +16,7 @@ use crate::{
 
 /// The user's setting for announcing each page; `None` before the file is read.
 #[derive(Default)]
-pub(crate) struct Announced(Mutex<Option<BTreeMap<Id, bool>>>);
+pub(crate) struct AnnounceSettings(Mutex<Option<BTreeMap<Id, bool>>>);
 
 impl Node {
     /// Whether a page is announced.
@@ -31,7 +31,7 @@ impl Node {
 
     /// The user's setting for announcing a page, if there is one.
     pub(super) fn announce_setting(&self, page: &Id) -> Option<bool> {
-        self.with_announced(|rows| rows.get(page).copied())
+        self.with_announce_settings(|rows| rows.get(page).copied())
     }
 
     /// Announces a page from here on, or does not.
@@ -39,15 +39,15 @@ impl Node {
     /// # Errors
     /// When the file with these settings cannot be written, or has [`WISHES_MAX`] rows.
     pub fn announce(&self, page: &Id, yes: bool) -> Result<(), Failure> {
-        let mut changed = self.with_announced(Clone::clone);
+        let mut changed = self.with_announce_settings(Clone::clone);
         changed.insert(*page, yes);
         if changed.len() > WISHES_MAX {
             return Err(Failure::refused(format!(
                 "{WISHES_MAX} pages already have a DHT announcement setting, which is the limit"
             )));
         }
-        self.store_announced(changed)?;
-        self.choice_changed(page);
+        self.save_announce_settings(changed)?;
+        self.on_page_choice_changed(page);
         Ok(())
     }
 
@@ -67,13 +67,13 @@ impl Node {
         if self.announce_setting(page) != Some(true) {
             return Ok(());
         }
-        let mut changed = self.with_announced(Clone::clone);
+        let mut changed = self.with_announce_settings(Clone::clone);
         changed.remove(page);
-        self.store_announced(changed)
+        self.save_announce_settings(changed)
     }
 
-    fn store_announced(&self, changed: BTreeMap<Id, bool>) -> Result<(), Failure> {
-        self.store.save(files::ANNOUNCED, &write(&changed)).map_err(sentence)?;
+    fn save_announce_settings(&self, changed: BTreeMap<Id, bool>) -> Result<(), Failure> {
+        self.store.save(files::ANNOUNCED, &encode_settings(&changed)).map_err(sentence)?;
         *lock(&self.announced.0) = Some(changed);
         Ok(())
     }
@@ -87,19 +87,19 @@ impl Node {
     }
 
     /// Reads the settings, from the file the first time.
-    fn with_announced<T>(&self, read: impl FnOnce(&BTreeMap<Id, bool>) -> T) -> T {
-        let load = || parse(&self.store.load(files::ANNOUNCED));
+    fn with_announce_settings<T>(&self, read: impl FnOnce(&BTreeMap<Id, bool>) -> T) -> T {
+        let load = || parse_settings(&self.store.load(files::ANNOUNCED));
         read(lock(&self.announced.0).get_or_insert_with(load))
     }
 }
 
 /// Lines of page id and `yes` or `no`.
-fn write(rows: &BTreeMap<Id, bool>) -> Vec<u8> {
+fn encode_settings(rows: &BTreeMap<Id, bool>) -> Vec<u8> {
     let line = |(page, yes): (&Id, &bool)| format!("{page} {}\n", if *yes { "yes" } else { "no" });
     rows.iter().map(line).collect::<String>().into_bytes()
 }
 
-fn parse(text: &[u8]) -> BTreeMap<Id, bool> {
+fn parse_settings(text: &[u8]) -> BTreeMap<Id, bool> {
     let line = |line: &str| match line.split_once(' ')? {
         (page, "yes") => Some((Id::from_hex(page)?, true)),
         (page, "no") => Some((Id::from_hex(page)?, false)),
@@ -115,7 +115,7 @@ mod tests {
     #[test]
     fn settings_are_read_as_written() {
         let rows = BTreeMap::from([(Id::hash(&[b"a"]), true), (Id::hash(&[b"b"]), false)]);
-        assert_eq!(parse(&write(&rows)), rows);
-        assert_eq!(parse(b"x\n\n1 yes\n"), BTreeMap::new());
+        assert_eq!(parse_settings(&encode_settings(&rows)), rows);
+        assert_eq!(parse_settings(b"x\n\n1 yes\n"), BTreeMap::new());
     }
 }

@@ -6,7 +6,7 @@
 use std::{cell::OnceCell, collections::HashMap, sync::Arc};
 
 use super::{
-    State, flow,
+    NodeState, flow,
     log::{append::PendingAppend, replay::Note},
     sentence,
 };
@@ -56,7 +56,7 @@ impl Node {
     /// Stores the next seal of a page as one change, and shows the page under it.
     pub(super) fn append_seal(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         id: &Id,
         record: &SealRecord,
         origin: SealOrigin,
@@ -77,7 +77,7 @@ impl Node {
         let mut received: HashMap<Id, Statement> =
             received.into_iter().map(|statement| (statement.id(), statement)).collect();
 
-        let logged = self.logged_statements(&page);
+        let logged = self.statement_lookup(&page);
         let mut pending = PendingAppend::new(page.clone(), state.certificates(&page));
         let mut listed: HashMap<Id, Statement> = HashMap::new();
         // The records before the first statement that does not count. They are valid in a log without the seal.
@@ -90,10 +90,10 @@ impl Node {
             if let Some(statement) = logged(wanted) {
                 listed.insert(*wanted, statement);
             } else if let Some(statement) =
-                received.remove(wanted).or_else(|| state.unlogged(id, wanted))
+                received.remove(wanted).or_else(|| state.find_in_memory_statement(id, wanted))
             {
                 // It is written even if it does not count here, since the seal lists it.
-                has_refusal |= pending.statement(&statement, true).is_err();
+                has_refusal |= pending.add_statement(&statement, true).is_err();
                 if !has_refusal {
                     independent = pending.records.len();
                 }
@@ -106,8 +106,8 @@ impl Node {
 
         let find = |id: &Id| listed.get(id).cloned();
         match decided {
-            Some(proposal) => pending.decided_seal(record, proposal, &find),
-            None => pending.seal(record, &find)?,
+            Some(proposal) => pending.add_decided_seal(record, proposal, &find),
+            None => pending.add_seal(record, &find)?,
         }
 
         // No node could read a larger record again.
@@ -118,30 +118,30 @@ impl Node {
 
         let fits = self.check_memory_for_change(state, pending.page.page(), &pending.records);
         fits.map_err(|refusal| AppendError::Disk(refusal.to_string()))?;
-        for frame in frames(pending.records, independent) {
+        for frame in split_into_frames(pending.records, independent) {
             let records: Vec<Record> = [note.record()].into_iter().chain(frame).collect();
             let appended = self.store.append(id, &records);
             appended.map_err(|error| AppendError::Disk(sentence(error).message))?;
         }
-        flow::seal_stored(record, decided.is_some());
+        flow::log_stored_seal(record, decided.is_some());
 
-        state.of(id).certificates = Some(pending.certificates);
-        self.show_seal(state, pending.page, (&record.seal, &record.certificate), &pending.changed);
+        state.entry_or_default(id).certificates = Some(pending.certificates);
+        self.publish_sealed_page(state, pending.page, (&record.seal, &record.certificate), &pending.changed);
         Ok(())
     }
 
     /// Shows a page under a new seal.
-    pub(crate) fn show_seal(
+    pub(crate) fn publish_sealed_page(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         page: Governance,
         (seal, certificate): (&Seal, &Certificate),
         owners: &[Owner],
     ) {
         let id = page.page().id();
-        let held = state.of(&id);
+        let held = state.entry_or_default(&id);
         held.below = held.governance.as_ref().map(|before| before.page().clone());
-        held.sealing.note_sealed_above(held.below.as_ref().map(Page::height));
+        held.sealing.on_new_seals_above(held.below.as_ref().map(Page::height));
         held.attestations.sealed(&page, seal, certificate);
 
         if state.is_shown {
@@ -149,11 +149,11 @@ impl Node {
             let absence_ttl = page.page().parameters().soft_ttl_max;
             self.view.store(Arc::new(self.view.load().with_seal(&id, serial, absence_ttl)));
         }
-        self.replace(state, page, owners);
+        self.publish_changed_page(state, page, owners);
     }
 
     /// Finds statements in the log of a page. Open statements are there, and are taken from memory.
-    pub(super) fn logged_statements(
+    pub(super) fn statement_lookup(
         &self,
         page: &Governance,
     ) -> impl Fn(&Id) -> Option<Statement> + use<'_> {
@@ -172,7 +172,7 @@ impl Node {
 
 /// Splits the records of a seal into frames. Only a very large seal has several frames, which end within the first
 /// `independent` records.
-fn frames(records: Vec<Record>, independent: usize) -> Vec<Vec<Record>> {
+fn split_into_frames(records: Vec<Record>, independent: usize) -> Vec<Vec<Record>> {
     let total: usize = records.iter().map(|record| record.bytes.len()).sum();
     if total <= SEAL_BYTES_MAX / 2 {
         return vec![records];
@@ -194,10 +194,10 @@ fn frames(records: Vec<Record>, independent: usize) -> Vec<Vec<Record>> {
     frames
 }
 
-impl State {
+impl NodeState {
     /// A statement that may be only in memory: one that a proposed seal lists (S4), one from a
     /// damaged log, one that became evidence while a seal was applied (G11), or one that arrived late (G10).
-    pub(super) fn unlogged(&self, page: &Id, id: &Id) -> Option<Statement> {
+    pub(super) fn find_in_memory_statement(&self, page: &Id, id: &Id) -> Option<Statement> {
         let held = self.pages.get(page)?;
         let proposed = held.sealing.open_height().and_then(|height| height.listed(id));
         let pairs = held.governance.iter().flat_map(Governance::evidence);

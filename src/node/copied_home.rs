@@ -25,7 +25,7 @@ type FileIdentity = (u64, u64);
 
 /// The content of the file `origin`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Origin {
+struct DirectoryOrigin {
     /// The public node key at the last start.
     node: String,
     key_file: FileIdentity,
@@ -34,17 +34,17 @@ struct Origin {
     original: Option<String>,
 }
 
-impl Origin {
+impl DirectoryOrigin {
     /// The state at a start. `is_key_touched`: the file of the node key has changed in any way, but not by a restore.
     fn at_start(
-        stored: Option<Origin>,
+        stored: Option<DirectoryOrigin>,
         node: String,
         key_file: FileIdentity,
         is_key_touched: bool,
-    ) -> Origin {
+    ) -> DirectoryOrigin {
         let Some(stored) = stored else {
             let stage = is_key_touched.then_some(CopyStage::Unanswered);
-            return Origin { node, key_file, stage, original: None };
+            return DirectoryOrigin { node, key_file, stage, original: None };
         };
 
         let is_same_node = stored.node == node;
@@ -55,11 +55,11 @@ impl Origin {
             Some(CopyStage::AwaitsRestart) => Some(CopyStage::Unlisted),
             _ => None,
         };
-        Origin { node, key_file, stage, original: stored.original }
+        DirectoryOrigin { node, key_file, stage, original: stored.original }
     }
 }
 
-fn identity(path: &Path) -> Option<FileIdentity> {
+fn read_file_identity(path: &Path) -> Option<FileIdentity> {
     let file = path.metadata().ok()?;
     let created = file.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
     Some((file_system::file_number(&file), created.map_or(0, |since| since.as_secs())))
@@ -67,14 +67,14 @@ fn identity(path: &Path) -> Option<FileIdentity> {
 
 impl Node {
     /// Compares the file of the node key, which is at this path, with the last start.
-    pub(super) fn open_origin(&self, key_file: &Path, is_key_touched: bool) {
-        let (Some(key), Some(key_file)) = (self.nameable_key(), identity(key_file)) else { return };
-        let stored = self.origin();
+    pub(super) fn detect_copied_directory(&self, key_file: &Path, is_key_touched: bool) {
+        let (Some(key), Some(key_file)) = (self.nameable_key(), read_file_identity(key_file)) else { return };
+        let stored = self.load_origin();
         // The file of a lost or repaired key is new, though the directory is no copy.
         let is_key_touched = is_key_touched
             && !self.store.is_lost(files::NODE_KEY)
             && !self.store.was_repaired(files::NODE_KEY);
-        let origin = Origin::at_start(stored.clone(), key.to_string(), key_file, is_key_touched);
+        let origin = DirectoryOrigin::at_start(stored.clone(), key.to_string(), key_file, is_key_touched);
 
         if stored.as_ref() != Some(&origin)
             && let Err(error) = self.save_origin(&origin)
@@ -85,22 +85,22 @@ impl Node {
 
     /// What this directory waits for, if it is a copy.
     pub(crate) fn copy_stage(&self) -> Option<CopyStage> {
-        self.origin()?.stage
+        self.load_origin()?.stage
     }
 
     /// The node that this directory was copied from, if the user has said that it stays in use.
     pub(crate) fn original_node(&self) -> Option<PublicKey> {
-        PublicKey::parse(&self.origin()?.original?).ok()
+        PublicKey::parse(&self.load_origin()?.original?).ok()
     }
 
     /// Takes the user's answer, and returns the next stage.
     ///
     /// # Errors
     /// If there is no such question, or the disk fails.
-    pub(crate) fn answer_copy(&self, request: CopyRequest) -> Result<Option<CopyStage>, Failure> {
+    pub(crate) fn apply_copy_answer(&self, request: CopyRequest) -> Result<Option<CopyStage>, Failure> {
         use CopyStage::*;
 
-        let origin = self.origin().and_then(|origin| Some((origin.stage?, origin)));
+        let origin = self.load_origin().and_then(|origin| Some((origin.stage?, origin)));
         let Some((stage, mut origin)) = origin else {
             return Err(Failure::refused(
                 "there is no open question about an old machine, so nothing was changed",
@@ -132,11 +132,11 @@ impl Node {
         Ok(origin.stage)
     }
 
-    fn origin(&self) -> Option<Origin> {
+    fn load_origin(&self) -> Option<DirectoryOrigin> {
         serde_json::from_slice(&self.store.load(files::ORIGIN)).ok()
     }
 
-    fn save_origin(&self, origin: &Origin) -> Result<(), Failure> {
+    fn save_origin(&self, origin: &DirectoryOrigin) -> Result<(), Failure> {
         let json = serde_json::to_vec(origin).map_err(Failure::refused)?;
         self.store.save(files::ORIGIN, &json).map_err(sentence)
     }
@@ -146,12 +146,12 @@ impl Node {
 mod tests {
     use super::{CopyStage::*, *};
 
-    fn start(stored: &Origin, node: &str, file: u64, is_key_touched: bool) -> Origin {
-        Origin::at_start(Some(stored.clone()), node.to_owned(), (file, 0), is_key_touched)
+    fn start(stored: &DirectoryOrigin, node: &str, file: u64, is_key_touched: bool) -> DirectoryOrigin {
+        DirectoryOrigin::at_start(Some(stored.clone()), node.to_owned(), (file, 0), is_key_touched)
     }
 
-    fn first(is_key_touched: bool) -> Origin {
-        Origin::at_start(None, "old".to_owned(), (1, 0), is_key_touched)
+    fn first(is_key_touched: bool) -> DirectoryOrigin {
+        DirectoryOrigin::at_start(None, "old".to_owned(), (1, 0), is_key_touched)
     }
 
     #[test]
@@ -172,7 +172,7 @@ mod tests {
         assert_eq!(start(&copy, "old", 2, false), copy);
         assert_eq!(start(&copy, "new", 3, true).stage, None);
 
-        let answered = Origin { stage: Some(AwaitsRestart), ..copy };
+        let answered = DirectoryOrigin { stage: Some(AwaitsRestart), ..copy };
         assert_eq!(start(&answered, "old", 2, false).stage, Some(AwaitsRestart));
         assert_eq!(start(&answered, "new", 3, true).stage, Some(Unlisted));
     }

@@ -14,7 +14,7 @@ use crate::{
 
 /// Whether the user has done something that concerns other machines, which permits entering the public DHT.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Permission {
+pub(crate) enum PublicDhtPermission {
     #[default]
     None,
     /// The user has not seen the explanation yet.
@@ -24,26 +24,26 @@ pub(crate) enum Permission {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DhtMemory {
-    pub permission: Permission,
+    pub permission: PublicDhtPermission,
     pub nodes: Vec<SocketAddrV4>,
     /// The public address, and whether peers reached this node there.
     pub address: Option<SocketAddrV4>,
     pub is_reachable: Option<bool>,
     /// The last accepted invitations that had a ticket, newest first.
-    pub invitations: Vec<Accepted>,
+    pub invitations: Vec<AcceptedInvitation>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Accepted {
+pub(crate) struct AcceptedInvitation {
     pub page: Id,
     pub inviter: PublicKey,
     pub ticket: Ticket,
 }
 
-impl Accepted {
-    fn parse(text: &str) -> Option<Accepted> {
+impl AcceptedInvitation {
+    fn parse(text: &str) -> Option<AcceptedInvitation> {
         let mut words = text.split(' ');
-        Some(Accepted {
+        Some(AcceptedInvitation {
             page: Id::from_hex(words.next()?)?,
             inviter: PublicKey::parse(words.next()?).ok()?,
             ticket: Ticket(HEXLOWER.decode(words.next()?.as_bytes()).ok()?.try_into().ok()?),
@@ -53,7 +53,7 @@ impl Accepted {
 
 /// The content of the file; `None` before it is read.
 #[derive(Default)]
-pub(crate) struct Cached(Mutex<Option<DhtMemory>>);
+pub(crate) struct DhtMemoryCache(Mutex<Option<DhtMemory>>);
 
 impl Node {
     pub(crate) fn dht_memory(&self) -> DhtMemory {
@@ -87,11 +87,11 @@ impl DhtMemory {
         let mut memory = DhtMemory::default();
         for line in text.lines() {
             match line.split_once(' ') {
-                Some(("public", "given")) => memory.permission = Permission::Given,
-                Some(("public", "explained")) => memory.permission = Permission::Explained,
+                Some(("public", "given")) => memory.permission = PublicDhtPermission::Given,
+                Some(("public", "explained")) => memory.permission = PublicDhtPermission::Explained,
                 Some(("address", address)) => memory.address = address.parse().ok(),
                 Some(("reachable", flag)) => memory.is_reachable = flag.parse().ok(),
-                Some(("invitation", rest)) => memory.invitations.extend(Accepted::parse(rest)),
+                Some(("invitation", rest)) => memory.invitations.extend(AcceptedInvitation::parse(rest)),
                 _ => memory.nodes.extend(line.parse::<SocketAddrV4>()),
             }
         }
@@ -102,13 +102,13 @@ impl DhtMemory {
 impl fmt::Display for DhtMemory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.permission {
-            Permission::None => {}
-            Permission::Given => writeln!(f, "public given")?,
-            Permission::Explained => writeln!(f, "public explained")?,
+            PublicDhtPermission::None => {}
+            PublicDhtPermission::Given => writeln!(f, "public given")?,
+            PublicDhtPermission::Explained => writeln!(f, "public explained")?,
         }
         self.address.iter().try_for_each(|address| writeln!(f, "address {address}"))?;
         self.is_reachable.iter().try_for_each(|flag| writeln!(f, "reachable {flag}"))?;
-        for Accepted { page, inviter, ticket } in &self.invitations {
+        for AcceptedInvitation { page, inviter, ticket } in &self.invitations {
             writeln!(
                 f,
                 "invitation {page} {} {}",
@@ -127,13 +127,13 @@ mod tests {
     #[test]
     fn the_file_of_an_earlier_run_permits_nothing() {
         let earlier = DhtMemory::parse("192.0.2.1:31417\nnonsense here\n");
-        assert_eq!((earlier.permission, earlier.nodes.len()), (Permission::None, 1));
+        assert_eq!((earlier.permission, earlier.nodes.len()), (PublicDhtPermission::None, 1));
         let address = "192.0.2.9:31415".parse().ok();
         let is_reachable = Some(false);
         let inviter = crate::key::SecretKey::from_seed(&[1; 32]).public();
-        let invitations = vec![Accepted { page: Id::ZERO, inviter, ticket: Ticket([7; 18]) }];
+        let invitations = vec![AcceptedInvitation { page: Id::ZERO, inviter, ticket: Ticket([7; 18]) }];
         let memory = DhtMemory {
-            permission: Permission::Given,
+            permission: PublicDhtPermission::Given,
             address,
             is_reachable,
             invitations,

@@ -16,8 +16,8 @@ use crate::{
 
 /// The pages by name, the new pages, and the names of participants.
 #[derive(Default)]
-pub(crate) struct Directory {
-    pages: BTreeMap<Id, Listed>,
+pub(crate) struct PageDirectory {
+    pages: BTreeMap<Id, PageIndexEntry>,
     by_name: BTreeSet<(Name, Id)>,
     /// Pages that were added less than [`NODES_SOUGHT_FOR`] ago.
     new_pages: OrdSet<Id>,
@@ -30,18 +30,18 @@ pub(crate) struct Directory {
 }
 
 /// The index entries of one page.
-struct Listed {
+struct PageIndexEntry {
     name: Name,
     people: Vec<(RawKey, String)>,
 }
 
-impl Directory {
+impl PageDirectory {
     /// Notes a new or changed page.
     pub(crate) fn put(&mut self, id: Id, name: &Name, now: Tick) {
         self.changed.insert(id);
-        self.expire(now);
+        self.expire_new_pages(now);
         if let Entry::Vacant(entry) = self.pages.entry(id) {
-            entry.insert(Listed { name: name.clone(), people: Vec::new() });
+            entry.insert(PageIndexEntry { name: name.clone(), people: Vec::new() });
             self.by_name.insert((name.clone(), id));
             self.new_pages.insert(id);
             self.arrivals.push_back((now, id));
@@ -50,7 +50,7 @@ impl Directory {
 
     /// Removes a page from all indexes.
     pub(crate) fn remove(&mut self, id: &Id) {
-        self.set_people(id, Vec::new());
+        self.set_participant_names(id, Vec::new());
         let Some(listed) = self.pages.remove(id) else { return };
         self.by_name.remove(&(listed.name, *id));
         self.changed.remove(id);
@@ -60,12 +60,12 @@ impl Directory {
     }
 
     /// The pages with this name, in the order of their ids.
-    pub(crate) fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Id> {
+    pub(crate) fn pages_named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Id> {
         let rest = self.by_name.range((name.clone(), Id::ZERO)..);
         rest.take_while(move |(other, _)| other == name).map(|(_, id)| id)
     }
 
-    fn expire(&mut self, now: Tick) {
+    fn expire_new_pages(&mut self, now: Tick) {
         while let Some((since, id)) = self.arrivals.front()
             && now.since(*since) >= NODES_SOUGHT_FOR
         {
@@ -74,7 +74,7 @@ impl Directory {
         }
     }
 
-    fn set_people(&mut self, id: &Id, people: Vec<(RawKey, String)>) {
+    fn set_participant_names(&mut self, id: &Id, people: Vec<(RawKey, String)>) {
         let Some(listed) = self.pages.get_mut(id) else { return };
         if listed.people == people {
             return;
@@ -86,7 +86,7 @@ impl Directory {
     }
 
     /// The first name, in alphabetical order, that a participant gives itself on any page.
-    fn name_of(&self, key: RawKey) -> Option<&str> {
+    fn participant_name(&self, key: RawKey) -> Option<&str> {
         let (found, name, _) = self.people.range((key, String::new(), Id::ZERO)..).next()?;
         (*found == key).then_some(name)
     }
@@ -96,20 +96,20 @@ impl Node {
     /// Pages that this process has had for less than [`NODES_SOUGHT_FOR`].
     ///
     /// The nodes of their participants may not be connected yet.
-    pub(crate) fn new_pages(&self) -> OrdSet<Id> {
-        let directory = &mut self.state().directory;
-        directory.expire(self.tick());
+    pub(crate) fn recently_added_pages(&self) -> OrdSet<Id> {
+        let directory = &mut self.lock_state().directory;
+        directory.expire_new_pages(self.tick());
         directory.new_pages.clone()
     }
 
     /// The participants of a page that give themselves a name, on this page or on another page.
     pub(crate) fn named_participants(&self, page: &Governance) -> Vec<(PublicKey, String)> {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         for id in std::mem::take(&mut state.directory.changed) {
             let people = state.page(&id).map(chosen_names).unwrap_or_default();
-            state.directory.set_people(&id, people);
+            state.directory.set_participant_names(&id, people);
         }
-        let named = |key: &PublicKey| Some((*key, state.directory.name_of(key.raw())?.to_owned()));
+        let named = |key: &PublicKey| Some((*key, state.directory.participant_name(key.raw())?.to_owned()));
         let roster = page.page().roster().iter();
         roster.filter_map(|(key, _)| named(key)).collect()
     }
@@ -130,18 +130,18 @@ mod tests {
         let [one, two] = [1, 2].map(|n| Id::from_bytes([n; 32]));
         let club = Name::parse("club").unwrap();
         let ann = RawKey([7; 32]);
-        let mut directory = Directory::default();
+        let mut directory = PageDirectory::default();
         for (id, name) in [(one, "ann"), (two, "anna")] {
             directory.put(id, &club, Tick::START);
-            directory.set_people(&id, vec![(ann, name.to_owned())]);
+            directory.set_participant_names(&id, vec![(ann, name.to_owned())]);
         }
-        assert!(directory.named(&club).eq([&one, &two]));
-        assert_eq!(directory.named(&Name::root()).count(), 0);
-        assert_eq!(directory.name_of(ann), Some("ann"));
-        assert_eq!(directory.name_of(RawKey([6; 32])), None);
+        assert!(directory.pages_named(&club).eq([&one, &two]));
+        assert_eq!(directory.pages_named(&Name::root()).count(), 0);
+        assert_eq!(directory.participant_name(ann), Some("ann"));
+        assert_eq!(directory.participant_name(RawKey([6; 32])), None);
         directory.remove(&one);
-        assert!(directory.named(&club).eq([&two]));
-        assert_eq!(directory.name_of(ann), Some("anna"));
+        assert!(directory.pages_named(&club).eq([&two]));
+        assert_eq!(directory.participant_name(ann), Some("anna"));
         directory.remove(&two);
         assert!(directory.pages.is_empty() && directory.people.is_empty());
         assert!(directory.arrivals.is_empty() && directory.changed.is_empty());
@@ -151,7 +151,7 @@ mod tests {
     fn a_change_does_not_make_a_page_new_again() {
         let id = Id::ZERO;
         let limit = NODES_SOUGHT_FOR.as_millis() as u64;
-        let mut directory = Directory::default();
+        let mut directory = PageDirectory::default();
         for (ticks, is_new) in [(5, true), (4 + limit, true), (5 + limit, false)] {
             directory.put(id, &Name::root(), Tick(ticks));
             assert_eq!(directory.new_pages.contains(&id), is_new, "{ticks}");

@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// The entries to find. An [`EntryIndex`] is always used with the same filter.
-pub(super) struct Filter<'a> {
+pub(super) struct EntryFilter<'a> {
     /// An entry without a record of these types is not decoded.
     pub types: &'a [RecordType],
     pub matches: &'a dyn Fn(&RecordSets) -> bool,
@@ -24,7 +24,7 @@ pub(super) struct EntryIndex {
 }
 
 impl EntryIndex {
-    /// Whether [`EntryIndex::find`] would find nothing, because it found nothing and the page has not changed.
+    /// Whether [`EntryIndex::find_matching`] would find nothing, because it found nothing and the page has not changed.
     pub(super) fn stays_empty(&self, page: &Governance) -> bool {
         self.owners.is_empty()
             && self.state.root() == page.page().state().root()
@@ -32,7 +32,7 @@ impl EntryIndex {
     }
 
     /// The matching entries as they are served, including changes that are not sealed yet.
-    pub(super) fn find(&mut self, page: &Governance, filter: &Filter) -> Vec<(Owner, RecordSets)> {
+    pub(super) fn find_matching(&mut self, page: &Governance, filter: &EntryFilter) -> Vec<(Owner, RecordSets)> {
         let before = &self.state;
         let owners = &mut self.owners;
         let entry = |value: Option<&[u8]>| Page::entry_with(value?, filter.types);

@@ -3,10 +3,10 @@
 //! Such a bundle has no seal records, so it has none of the short forms that version 0.1 cannot read (S1).
 
 use super::{
-    install_snapshot::founding_state,
+    install_snapshot::empty_genesis_state,
     log::{
         append::PendingAppend,
-        snapshot::{landing, landing_record, leaves_records, passage_records},
+        snapshot::{build_landing, landing_record, encode_leaf_records, passage_records},
     },
 };
 use crate::{
@@ -23,16 +23,16 @@ use crate::{
 };
 
 /// The records of a bundle, made as they are taken.
-pub(crate) type Records = Box<dyn Iterator<Item = Record> + Send + Sync>;
+pub(crate) type RecordIterator = Box<dyn Iterator<Item = Record> + Send + Sync>;
 
 impl Node {
     /// The records of a bundle with the present state of a page that has a seal.
     ///
     /// # Errors
     /// [`Failure`] when the page was sealed or removed meanwhile.
-    pub(crate) fn export_snapshot(&self, page: &Governance) -> Result<Records, Failure> {
-        let certificates = self.state().certificates(page);
-        Node::snapshot_records(page, certificates, self.window_of(page.page()))
+    pub(crate) fn export_snapshot(&self, page: &Governance) -> Result<RecordIterator, Failure> {
+        let certificates = self.lock_state().certificates(page);
+        Node::snapshot_records(page, certificates, self.window_at_page(page.page()))
     }
 
     /// The records of a log that begins with a snapshot of this page.
@@ -40,7 +40,7 @@ impl Node {
         page: &Governance,
         certificates: CertificateChain,
         window: Window,
-    ) -> Result<Records, Failure> {
+    ) -> Result<RecordIterator, Failure> {
         let snapshot = Snapshot {
             genesis: page.page().genesis().encode(),
             proofs: certificates.build_snapshot_ladder(),
@@ -56,24 +56,24 @@ impl Node {
         let mut open = PendingAppend::new(sealed, certificates);
         for statement in page.open_set() {
             // A statement that does not count on the snapshot would make the bundle invalid.
-            let _ = open.statement(statement, false);
+            let _ = open.add_statement(statement, false);
         }
-        let founded = founding_state(&snapshot.genesis);
+        let founded = empty_genesis_state(&snapshot.genesis);
         let gone =
             founded.iter().map(|(key, _)| *key).filter(|key| snapshot.state.get(key).is_none());
         let passage = snapshot.passage();
-        let end = landing_record(&landing(&snapshot, &passage, gone.collect()));
+        let end = landing_record(&build_landing(&snapshot, &passage, gone.collect()));
         let genesis = Record::unnamed(Kind::Genesis as u8, snapshot.genesis);
-        let jump = leaves(snapshot.state).chain(passage_records(&passage)).chain([end]);
+        let jump = leaf_records(snapshot.state).chain(passage_records(&passage)).chain([end]);
         Ok(Box::new([genesis].into_iter().chain(jump).chain(open.records)))
     }
 }
 
 /// All leaves of a state, one record at a time.
-fn leaves(state: Trie) -> impl Iterator<Item = Record> {
+fn leaf_records(state: Trie) -> impl Iterator<Item = Record> {
     let mut last: Option<Id> = None;
     std::iter::from_fn(move || {
         let after = last;
-        leaves_records(state.after(after.as_ref()).inspect(|(key, _)| last = Some(**key))).next()
+        encode_leaf_records(state.after(after.as_ref()).inspect(|(key, _)| last = Some(**key))).next()
     })
 }

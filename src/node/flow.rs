@@ -10,54 +10,54 @@ use crate::{
     key::PublicKey,
 };
 
-pub(crate) const TARGET: &str = crate::sync::FLOW_TARGET;
+pub(crate) const LOG_TARGET: &str = crate::sync::FLOW_TARGET;
 
 /// Ids that are logged for one change (choice: a large import must not flood the log).
 const IDS_MAX: usize = 16;
 
 pub(crate) fn peer_span(peer: &PublicKey) -> Span {
-    debug_span!(target: TARGET, "peer", key = %peer.stub())
+    debug_span!(target: LOG_TARGET, "peer", key = %peer.stub())
 }
 
 pub(crate) fn page_span(page: &Id) -> Span {
-    debug_span!(target: TARGET, "page", id = %page.short())
+    debug_span!(target: LOG_TARGET, "page", id = %page.short())
 }
 
 /// Logs statements of a page that are on disk now.
-pub(super) fn statements_stored(page: &Id, statements: &[Statement]) {
+pub(super) fn log_stored_statements(page: &Id, statements: &[Statement]) {
     let _page = page_span(page).entered();
 
     for statement in statements.iter().take(IDS_MAX) {
         let targets = statement.as_ballot().map(|ballot| ballot.rows.iter().map(|(id, _)| id));
         debug!(
-            target: TARGET,
+            target: LOG_TARGET,
             kind = ?statement.kind(),
             id = %statement.id().short(),
             author = %statement.author().stub(),
-            votes_on = targets.map(short_ids),
+            votes_on = targets.map(format_short_ids),
             "statement stored"
         );
     }
     if statements.len() > IDS_MAX {
-        debug!(target: TARGET, count = statements.len() - IDS_MAX, "more statements stored");
+        debug!(target: LOG_TARGET, count = statements.len() - IDS_MAX, "more statements stored");
     }
 }
 
 /// Logs a seal that is on disk now.
-pub(super) fn seal_stored(record: &SealRecord, is_decided_here: bool) {
+pub(super) fn log_stored_seal(record: &SealRecord, is_decided_here: bool) {
     let _page = page_span(&record.seal.page).entered();
 
     debug!(
-        target: TARGET,
+        target: LOG_TARGET,
         height = record.seal.height,
         id = %record.seal.id().short(),
         is_decided_here,
-        statements = short_ids(record.contents.ids()),
+        statements = format_short_ids(record.contents.ids()),
         "seal stored"
     );
 }
 
-fn short_ids<'a>(mut ids: impl Iterator<Item = &'a Id>) -> String {
+fn format_short_ids<'a>(mut ids: impl Iterator<Item = &'a Id>) -> String {
     let mut listed: Vec<String> = ids.by_ref().take(IDS_MAX).map(Id::short).collect();
     if ids.next().is_some() {
         listed.push("…".to_owned());

@@ -37,7 +37,7 @@ pub const USUAL: Wish = Wish { pace: Pace::Live, bytes_max: None, bytes_per_seco
 pub struct FollowPolicies {
     /// By page; [`USUAL`] where there is none.
     rows: Mutex<BTreeMap<Id, Wish>>,
-    listener: OnceLock<Listener>,
+    listener: OnceLock<FollowPolicyListener>,
 }
 
 #[doc(hidden)]
@@ -45,7 +45,7 @@ pub struct FollowPolicies {
 pub type Wishes = FollowPolicies;
 
 /// Receives every change of a page's settings. It must not block.
-type Listener = Box<dyn Fn(&Id, Wish) + Send + Sync>;
+type FollowPolicyListener = Box<dyn Fn(&Id, Wish) + Send + Sync>;
 
 impl FollowPolicies {
     /// Reads the stored settings. If they are damaged, returns [`USUAL`] for every page and the
@@ -56,7 +56,7 @@ impl FollowPolicies {
     pub(crate) fn load(
         store: &Store,
     ) -> Result<(FollowPolicies, Option<StorageProblem>), StoreError> {
-        let (rows, warning) = match read(&store.load(files::FOLLOW_POLICIES)) {
+        let (rows, warning) = match parse_policies(&store.load(files::FOLLOW_POLICIES)) {
             Ok(rows) => (rows, None),
             Err(line) => {
                 store.give_up_file(files::FOLLOW_POLICIES)?;
@@ -68,12 +68,12 @@ impl FollowPolicies {
 
     /// How a page is followed.
     pub fn of(&self, page: &Id) -> Wish {
-        self.rows().get(page).copied().unwrap_or(USUAL)
+        self.lock_rows().get(page).copied().unwrap_or(USUAL)
     }
 
     /// Every page with settings of its own.
     pub fn all(&self) -> Vec<(Id, Wish)> {
-        self.rows().iter().map(|(page, policy)| (*page, *policy)).collect()
+        self.lock_rows().iter().map(|(page, policy)| (*page, *policy)).collect()
     }
 
     /// Calls `listener` at every change from here on. Only the first call of this function counts.
@@ -81,13 +81,13 @@ impl FollowPolicies {
         let _ = self.listener.set(Box::new(listener));
     }
 
-    fn rows(&self) -> MutexGuard<'_, BTreeMap<Id, Wish>> {
+    fn lock_rows(&self) -> MutexGuard<'_, BTreeMap<Id, Wish>> {
         lock(&self.rows)
     }
 
     /// Stores the settings of a page, and notifies the listener.
     fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
-        let mut rows = self.rows();
+        let mut rows = self.lock_rows();
         let mut changed = rows.clone();
         match policy {
             USUAL => _ = changed.remove(page),
@@ -96,7 +96,7 @@ impl FollowPolicies {
         if changed.len() > WISHES_MAX {
             return Err(PageError::TooManyPolicies.into());
         }
-        store.save(files::FOLLOW_POLICIES, &write(&changed)).map_err(sentence)?;
+        store.save(files::FOLLOW_POLICIES, &encode_policies(&changed)).map_err(sentence)?;
         *rows = changed;
         self.notify(page, policy);
         Ok(())
@@ -127,7 +127,7 @@ impl Node {
 /// # Errors
 /// [`Failure`].
 pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Following, Failure> {
-    let (id, name) = meant(node, selector)?;
+    let (id, name) = resolve_page_selector(node, selector)?;
     if let Some(Pace::Every(every)) = change.pace
         && !(FOLLOW_EVERY_MIN..=FOLLOW_EVERY_MAX).contains(&every)
     {
@@ -140,10 +140,10 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         )));
     }
     let before = node.wishes.of(&id);
-    let policy = changed(before, change);
+    let policy = apply_policy_change(before, change);
     if policy != before {
         node.wishes.set(&node.store, &id, policy)?;
-        node.choice_changed(&id);
+        node.on_page_choice_changed(&id);
     }
     if let Some(yes) = change.announce {
         // The DHT gets the announcement when the whole page has arrived.
@@ -168,7 +168,7 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
 ///
 /// # Errors
 /// [`Failure`] if the selector is neither a stored page nor a whole page id.
-pub(crate) fn meant(node: &Node, selector: &str) -> Result<(Id, Option<Name>), Failure> {
+pub(crate) fn resolve_page_selector(node: &Node, selector: &str) -> Result<(Id, Option<Name>), Failure> {
     let failure = match node.select(&selector.to_owned()) {
         Ok(page) => return Ok((page.page().id(), Some(page.page().name().clone()))),
         Err(failure) => failure,
@@ -179,7 +179,7 @@ pub(crate) fn meant(node: &Node, selector: &str) -> Result<(Id, Option<Name>), F
     }
 }
 
-fn changed(before: Wish, change: &WishChange) -> Wish {
+fn apply_policy_change(before: Wish, change: &WishChange) -> Wish {
     // Zero removes a limit.
     let limit = |before: Option<u64>, change: Option<u64>| match change {
         None => before,
@@ -195,7 +195,7 @@ fn changed(before: Wish, change: &WishChange) -> Wish {
 
 /// The settings of a page, as the control socket reports them, but for whether it is announced.
 pub fn following(name: Option<String>, page: &Id, policy: Wish) -> Following {
-    let (pace, every) = words(policy.pace);
+    let (pace, every) = pace_to_text(policy.pace);
     Following {
         name,
         page_id: page.to_string(),
@@ -207,7 +207,7 @@ pub fn following(name: Option<String>, page: &Id, policy: Wish) -> Following {
     }
 }
 
-fn words(pace: Pace) -> (String, Option<u64>) {
+fn pace_to_text(pace: Pace) -> (String, Option<u64>) {
     match pace {
         Pace::Live => (PaceKind::Live.into(), None),
         Pace::Every(every) => (PaceKind::Every.into(), Some(every.as_secs())),
@@ -215,10 +215,10 @@ fn words(pace: Pace) -> (String, Option<u64>) {
     }
 }
 
-fn write(rows: &BTreeMap<Id, Wish>) -> Vec<u8> {
+fn encode_policies(rows: &BTreeMap<Id, Wish>) -> Vec<u8> {
     let number = |number: Option<u64>| number.map_or("-".to_owned(), |number| number.to_string());
     let line = |(page, policy): (&Id, &Wish)| {
-        let (pace, every) = words(policy.pace);
+        let (pace, every) = pace_to_text(policy.pace);
         let size = number(policy.bytes_max);
         let rate = number(policy.bytes_per_second_max);
         format!("{page} {pace} {} bytes {size} rate {rate}\n", number(every))
@@ -226,16 +226,16 @@ fn write(rows: &BTreeMap<Id, Wish>) -> Vec<u8> {
     rows.iter().map(line).collect::<String>().into_bytes()
 }
 
-/// Reads the lines that [`write`] wrote.
+/// Reads the lines that [`encode_policies`] wrote.
 ///
 /// # Errors
 /// The number of the first invalid line.
-fn read(bytes: &[u8]) -> Result<BTreeMap<Id, Wish>, usize> {
+fn parse_policies(bytes: &[u8]) -> Result<BTreeMap<Id, Wish>, usize> {
     let text = str::from_utf8(bytes).map_err(|_| 1usize)?;
-    text.lines().enumerate().map(|(n, line)| row(line).ok_or(n + 1)).collect()
+    text.lines().enumerate().map(|(n, line)| parse_row(line).ok_or(n + 1)).collect()
 }
 
-fn row(line: &str) -> Option<(Id, Wish)> {
+fn parse_row(line: &str) -> Option<(Id, Wish)> {
     let words: Vec<&str> = line.split(' ').collect();
     let [page, pace, every, "bytes", size, "rate", rate] = words[..] else { return None };
     let number = |text: &str| match text {
@@ -269,8 +269,8 @@ mod tests {
         ]
         .map(|(name, policy)| (Id::hash(&[name.as_bytes()]), policy))
         .into();
-        assert_eq!(read(&write(&rows)), Ok(rows));
-        assert_eq!(read(b""), Ok(BTreeMap::new()));
+        assert_eq!(parse_policies(&encode_policies(&rows)), Ok(rows));
+        assert_eq!(parse_policies(b""), Ok(BTreeMap::new()));
         let page = Id::ZERO;
         for line in [
             "nonsense".to_owned(),
@@ -280,14 +280,14 @@ mod tests {
             format!("{page} live - bytes x rate -"),
             format!("{page} live - bytes - rate - more"),
         ] {
-            assert_eq!(read(format!("{page} live - bytes - rate -\n{line}").as_bytes()), Err(2));
+            assert_eq!(parse_policies(format!("{page} live - bytes - rate -\n{line}").as_bytes()), Err(2));
         }
     }
 
     #[test]
     fn a_change_leaves_what_it_does_not_name() {
         let before = Wish { pace: Pace::Paused, bytes_max: Some(5), bytes_per_second_max: Some(6) };
-        let check = |change: WishChange, expect: Wish| assert_eq!(changed(before, &change), expect);
+        let check = |change: WishChange, expect: Wish| assert_eq!(apply_policy_change(before, &change), expect);
         let none = WishChange::default;
         check(none(), before);
         check(WishChange { pace: Some(Pace::Live), ..none() }, Wish { pace: Pace::Live, ..before });

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::{Node, State, sealing::Sealer};
+use super::{Node, NodeState, sealing::Sealer};
 use crate::{
     dns::view::PageProvenance,
     governance::{
@@ -21,7 +21,7 @@ use crate::{
 impl Node {
     /// The attestations of a page's hosts.
     pub fn field(&self, page: &Id) -> Attestations {
-        self.state().attestations(page)
+        self.lock_state().attestations(page)
     }
 
     /// Support, strength and coherence of a page's newest seal, at this time.
@@ -31,50 +31,50 @@ impl Node {
 
     /// Once a minute: attests what is due, drops expired attestations, serves each page as
     /// fresh or stale, and notes which seals are overdue.
-    pub(crate) fn keep_all_fresh(&self, state: &mut State, now: Timestamp) {
+    pub(crate) fn maintain_all_freshness(&self, state: &mut NodeState, now: Timestamp) {
         if (state.freshness_checked..state.freshness_checked + FRESHNESS_LOOK_INTERVAL)
             .contains(&now)
         {
             return;
         }
-        self.note_listening(state, state.freshness_checked, now);
+        self.record_listening_day(state, state.freshness_checked, now);
         state.freshness_checked = now;
-        self.show_light_freshness(state, now);
-        for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {
-            if state.of(&id).attestations.expire(now.0) {
-                self.attestations_changed(state, &id, now);
+        self.update_light_freshness(state, now);
+        for id in state.stored_pages().map(|(id, _)| *id).collect::<Vec<Id>>() {
+            if state.entry_or_default(&id).attestations.expire(now.0) {
+                self.on_attestations_changed(state, &id, now);
             }
-            self.keep_fresh(state, &id, now);
-            Sealer::new(self, state, id).watch_seal(now);
+            self.maintain_freshness(state, &id, now);
+            Sealer::new(self, state, id).update_overdue_timer(now);
         }
     }
 
     /// Attests the newest seal of a page if that is due, and serves the page as fresh or stale.
-    pub(crate) fn keep_fresh(&self, state: &mut State, id: &Id, now: Timestamp) {
-        match self.attest(state, id, now, false) {
-            true => self.attestations_changed(state, id, now),
-            false => self.refresh_page(state, id, now),
+    pub(crate) fn maintain_freshness(&self, state: &mut NodeState, id: &Id, now: Timestamp) {
+        match self.attest_newest_seal(state, id, now, false) {
+            true => self.on_attestations_changed(state, id, now),
+            false => self.update_stale_status(state, id, now),
         }
     }
 
     /// Attests the newest seal of a page again, to show that this node is online (S3).
-    pub(super) fn signal_online(&self, state: &mut State, id: &Id, now: Timestamp) {
-        if self.attest(state, id, now, true) {
-            self.attestations_changed(state, id, now);
+    pub(super) fn signal_online(&self, state: &mut NodeState, id: &Id, now: Timestamp) {
+        if self.attest_newest_seal(state, id, now, true) {
+            self.on_attestations_changed(state, id, now);
         }
     }
 
     /// Attests the newest seal held here, if a seat names this node and an attestation is due.
     /// Forked pages (T4), pages that wait for the chosen seal, pages that are being repaired (T3),
     /// pages that were left for a sealed successor (G16), and demonstrations (P6) are not attested.
-    fn attest(&self, state: &mut State, id: &Id, now: Timestamp, is_signal: bool) -> bool {
+    fn attest_newest_seal(&self, state: &mut NodeState, id: &Id, now: Timestamp, is_signal: bool) -> bool {
         let (Some(page), Some(node)) = (state.page(id), self.nameable_key()) else {
             return false;
         };
         if page.page().is_demonstration()
             || state.is_forked(id)
             || state.is_in_repair(id)
-            || state.chosen_seal(page).is_some()
+            || state.pending_fork_decision(page).is_some()
         {
             return false;
         }
@@ -99,16 +99,16 @@ impl Node {
     }
 
     /// Applies changed attestations: serves the page accordingly, and notifies the listeners.
-    fn attestations_changed(&self, state: &mut State, id: &Id, now: Timestamp) {
-        state.open_set_changed(id);
-        self.refresh_page(state, id, now);
+    fn on_attestations_changed(&self, state: &mut NodeState, id: &Id, now: Timestamp) {
+        state.invalidate_open_set(id);
+        self.update_stale_status(state, id, now);
         self.notify_change(id);
     }
 
     /// Serves a page as fresh or stale. A forked page is always stale, and so is one that waits for
     /// the chosen seal or is being repaired.
-    pub(crate) fn refresh_page(&self, state: &mut State, id: &Id, now: Timestamp) {
-        let chosen_seal = state.page(id).and_then(|page| state.chosen_seal(page));
+    pub(crate) fn update_stale_status(&self, state: &mut NodeState, id: &Id, now: Timestamp) {
+        let chosen_seal = state.page(id).and_then(|page| state.pending_fork_decision(page));
         let is_stale = state.is_forked(id) || chosen_seal.is_some() || state.is_in_repair(id);
         let view = self.view.load();
         let (Some(held), Some(shown)) = (state.pages.get_mut(id), view.page(id)) else { return };
@@ -124,9 +124,9 @@ impl Node {
     }
 }
 
-impl State {
+impl NodeState {
     /// The operator's decision for a seal above those held, which is not here yet (T4).
-    pub(crate) fn chosen_seal(&self, page: &Governance) -> Option<Decision> {
+    pub(crate) fn pending_fork_decision(&self, page: &Governance) -> Option<Decision> {
         let id = page.page().id();
         let height = page.page().height();
         self.forks_of(&id).decisions().find(|decision| decision.height > height)
@@ -136,7 +136,7 @@ impl State {
 impl Node {
     /// The id and height of the seal that a page waits for since the operator decided.
     pub(crate) fn awaited_seal(&self, page: &Governance) -> Option<(Id, u64)> {
-        self.state().chosen_seal(page).map(|chosen| (chosen.seal, chosen.height))
+        self.lock_state().pending_fork_decision(page).map(|chosen| (chosen.seal, chosen.height))
     }
 }
 

@@ -8,7 +8,7 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
-    node::state::State,
+    node::state::NodeState,
     page::change::Change,
     store::Store,
 };
@@ -21,10 +21,10 @@ pub(crate) trait NodeHooks {
     fn open_state(store: &Store) -> Extensions;
 
     /// Notifies the features that a page was stored, or removed if `page` is `None`. The node is locked meanwhile.
-    fn page_stored(node: &Node, state: &State, id: &Id, page: Option<&Governance>);
+    fn on_page_stored(node: &Node, state: &NodeState, id: &Id, page: Option<&Governance>);
 
     /// Notifies the features that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
-    fn page_touched(node: &Node, id: Id);
+    fn on_page_retention_changed(node: &Node, id: Id);
 
     /// The disk space that features use outside the content store.
     fn stored_bytes(node: &Node) -> u64;
@@ -33,16 +33,16 @@ pub(crate) trait NodeHooks {
     fn stored_items(node: &Node) -> Vec<StoredItem>;
 
     /// Removes one of these items.
-    fn evict(node: &Node, id: &Id);
+    fn evict_item(node: &Node, id: &Id);
 
     /// The pages whose files have too few copies.
-    fn copy_notes(node: &Node) -> Vec<CopyNote>;
+    fn under_replicated_pages(node: &Node) -> Vec<CopyNote>;
 
     /// Notifies the features that the node's beacon has changed.
-    fn beacon_changed(node: &Node);
+    fn on_beacon_changed(node: &Node);
 
     /// Notifies the features that the clock has jumped, while their timers stood still.
-    fn clock_jumped(node: &Node);
+    fn on_clock_jumped(node: &Node);
 
     /// Signs and applies the daemon's own changes to the page of a name key (U2). Waits for the disk.
     fn apply_own_changes(node: &Node, page: &Id, changes: Vec<Change>) -> Result<(), String>;
@@ -59,10 +59,10 @@ pub(crate) trait FeatureSettings: Clone + Default {
     fn apply(&self, node: &Node) -> Vec<&'static str>;
 
     /// The settings that have changed since the start, and need a restart.
-    fn pending(&self, at_start: &Self) -> Vec<&'static str>;
+    fn settings_needing_restart(&self, at_start: &Self) -> Vec<&'static str>;
 
     /// The rows of the settings at the top of the file.
-    fn rows(&self, config: &Config) -> Vec<SettingRow>;
+    fn top_level_rows(&self, config: &Config) -> Vec<SettingRow>;
 
     /// The rows of the settings in `[content]` and in the features' own sections.
     fn content_rows(&self) -> Vec<SettingRow>;

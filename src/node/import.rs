@@ -10,14 +10,14 @@ use std::{
 };
 
 use super::{
-    Node, Progress, Reopening, State, check_no_demonstration,
+    Node, Progress, Reopening, NodeState, check_no_demonstration,
     history::backfill::Backfill,
     log::{
         append::PendingAppend,
         replay::{self, Cause, Check, Note, PageLog, Step},
         snapshot::SnapshotRecord,
     },
-    recovery::forks::{fork_message, keep_evidence},
+    recovery::forks::{fork_message, store_fork_evidence},
     sentence,
 };
 use crate::{
@@ -39,7 +39,7 @@ use crate::{
 };
 
 /// The contents of a bundle that was replayed without a fault.
-struct Bundle {
+struct VerifiedBundle {
     page: Governance,
     page_log: PageLog,
     seals: Vec<SealRecord>,
@@ -50,7 +50,7 @@ struct Bundle {
 }
 
 /// Result of importing a bundle.
-pub(crate) struct Imported {
+pub(crate) struct BundleImportResult {
     pub page: Governance,
     pub outcome: CarryOutcome,
     /// New statements and seals.
@@ -62,7 +62,7 @@ pub(crate) struct Imported {
 
 /// Seals and statements in the log of the held page.
 #[derive(Default)]
-struct HeldLog {
+struct StoredLogContents {
     seals: Vec<SealRecord>,
     statements: HashSet<Id>,
 }
@@ -75,57 +75,57 @@ pub(crate) fn import_bundle(
     node: &Node,
     page_log: PageLog,
     progress: Progress,
-) -> Result<Imported, Failure> {
+) -> Result<BundleImportResult, Failure> {
     check_no_demonstration(&page_log)?;
     let id = Genesis::decode(&page_log.raw.genesis)
         .map_err(|refusal| Failure::refused(format!("the page is refused: {refusal}")))?
         .id();
-    check_due(&page_log, node.now())?;
+    check_no_future_seals(&page_log, node.now())?;
     if node.page(&id).is_none() {
         let statements = page_log.said.len() - page_log.seals();
         let seals = page_log.seals();
         let page = node.admit_page(page_log, progress)?;
-        node.recall_arrived_seat(&mut node.state(), &id);
-        node.note_compared(&id);
+        node.on_seat_arrived(&mut node.lock_state(), &id);
+        node.on_source_exhausted(&id);
         let bundle_height = page.page().height();
-        return Ok(Imported { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
+        return Ok(BundleImportResult { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
     }
     let was_named = node.page(&id).is_some_and(|page| page.is_named(&node.key()));
-    let bundle = check(page_log, progress)?;
+    let bundle = verify_bundle(page_log, progress)?;
     let said = bundle.page_log.said.iter().map(|(_, bytes)| bytes.as_slice());
-    node.take_missing(&id, said.filter(|bytes| !is_covered(bytes)));
+    node.accept_missing_statements(&id, said.filter(|bytes| !is_covered(bytes)));
     let is_installed = install_snapshots(node, &id, &bundle)?;
     // Read before the lock, since a log may be long. The rest is read under the lock.
-    let mut held = HeldLog::default();
+    let mut held = StoredLogContents::default();
     let mut end = Cursor::START;
-    held.read(node, &id, &mut end)?;
-    let mut state = node.state();
-    held.read(node, &id, &mut end)?;
+    held.read_new_records(node, &id, &mut end)?;
+    let mut state = node.lock_state();
+    held.read_new_records(node, &id, &mut end)?;
     let Some(page) = state.page(&id).cloned() else {
         return Err(Failure::not_found(format!("the page {id} was forgotten meanwhile")));
     };
-    let ours = held.ids(state.pages.get(&id).and_then(|page| page.window.as_ref()));
-    let outcome = match contradiction(&ours, &bundle.seals) {
+    let ours = held.seal_ids_by_height(state.pages.get(&id).and_then(|page| page.window.as_ref()));
+    let outcome = match find_conflicting_seal(&ours, &bundle.seals) {
         // Only seats of the common history can sign evidence. A later seal would pass for a recent fork (T4).
         Some(SealRecord { seal, .. }) if ours.get(&(seal.height - 1)) != Some(&seal.previous) => {
-            return Err(other_history(&bundle, seal));
+            return Err(other_history_error(&bundle, seal));
         }
         Some(fork) => {
-            keep_evidence(node, &mut state, &id, fork)?;
-            check_decided(&state.forks_of(&id), page.page().name(), [&fork.seal])?;
+            store_fork_evidence(node, &mut state, &id, fork)?;
+            check_fork_decisions(&state.forks_of(&id), page.page().name(), [&fork.seal])?;
             (CarryOutcome::Fork, 0, 0)
         }
-        None => add_new(node, &mut state, page, &held, &bundle)?,
+        None => merge_into_stored_page(node, &mut state, page, &held, &bundle)?,
     };
     if !was_named {
-        node.recall_arrived_seat(&mut state, &id);
+        node.on_seat_arrived(&mut state, &id);
     }
     if outcome.0 == CarryOutcome::Nothing {
         check_same_history(&ours, &bundle)?;
     }
-    node.note_imported(&mut state, &id)?;
+    node.record_page_imported(&mut state, &id)?;
     drop(state);
-    node.note_compared(&id);
+    node.on_source_exhausted(&id);
     let has_news = is_installed || outcome.0 != CarryOutcome::Nothing;
     // Counts the seal of a snapshot too.
     let more_seals = fill_holes(node, &id, &bundle, has_news)?.max(usize::from(is_installed));
@@ -137,15 +137,15 @@ pub(crate) fn import_bundle(
         (outcome, _) => outcome,
     };
     let bundle_height = bundle.page.page().height();
-    Ok(Imported { page, outcome, statements, seals, bundle_height })
+    Ok(BundleImportResult { page, outcome, statements, seals, bundle_height })
 }
 
 /// Replaces snapshots of the held page by the bundle's seals (N18). Returns the number of these seals.
 ///
 /// # Errors
 /// If the disk has no space for them, unless the import `has_news` besides. `status` reports the holes in both cases.
-fn fill_holes(node: &Node, id: &Id, bundle: &Bundle, has_news: bool) -> Result<usize, Failure> {
-    let Some(page) = node.page(id).filter(|_| node.keeps_whole_history(id)) else { return Ok(0) };
+fn fill_holes(node: &Node, id: &Id, bundle: &VerifiedBundle, has_news: bool) -> Result<usize, Failure> {
+    let Some(page) = node.page(id).filter(|_| node.keeps_full_history(id)) else { return Ok(0) };
 
     let mut backfill = Backfill::new(node, page)?;
     if backfill.needs_source() {
@@ -154,7 +154,7 @@ fn fill_holes(node: &Node, id: &Id, bundle: &Bundle, has_news: bool) -> Result<u
 
     let seals = backfill.seals;
     if backfill.lacks_space() {
-        backfill.report(true);
+        backfill.record_remaining_holes(true);
         if seals == 0 && !has_news {
             return Err(Failure::refused(format!(
                 "the bundle's earlier seals were not stored\n\
@@ -168,7 +168,7 @@ fn fill_holes(node: &Node, id: &Id, bundle: &Bundle, has_news: bool) -> Result<u
 
 /// Refuses seals dated in the future (T7): they would expire open operations, and outrank every
 /// seal to come.
-fn check_due(page_log: &PageLog, now: u64) -> Result<(), Failure> {
+fn check_no_future_seals(page_log: &PageLog, now: u64) -> Result<(), Failure> {
     let seals = page_log.said.iter().filter(|(kind, _)| *kind == Kind::Seal);
     let times = seals.filter_map(|(_, bytes)| SealRecord::decode(bytes).ok());
     let jumps = page_log.jumps.iter().filter_map(SnapshotRecord::newest);
@@ -176,7 +176,7 @@ fn check_due(page_log: &PageLog, now: u64) -> Result<(), Failure> {
     else {
         return Ok(());
     };
-    match not_due(&seal, now) {
+    match describe_future_seal(&seal, now) {
         Some(why) => Err(Failure::refused(format!(
             "{why}. Set the clock, or import the bundle again when the seal is due"
         ))),
@@ -185,7 +185,7 @@ fn check_due(page_log: &PageLog, now: u64) -> Result<(), Failure> {
 }
 
 /// Says that a seal is not due yet, or none if it is.
-pub(crate) fn not_due(seal: &Seal, now: u64) -> Option<String> {
+pub(crate) fn describe_future_seal(seal: &Seal, now: u64) -> Option<String> {
     let is_due = seal.time <= now.saturating_add(SEAL_AHEAD.as_secs());
     (!is_due).then(|| {
         format!(
@@ -198,7 +198,7 @@ pub(crate) fn not_due(seal: &Seal, now: u64) -> Option<String> {
 }
 
 /// Replays a bundle in full, by itself.
-fn check(page_log: PageLog, progress: Progress) -> Result<Bundle, Failure> {
+fn verify_bundle(page_log: PageLog, progress: Progress) -> Result<VerifiedBundle, Failure> {
     let refused = |refusal: &dyn std::fmt::Display| {
         Failure::refused(format!("the page is refused: {refusal}"))
     };
@@ -216,12 +216,12 @@ fn check(page_log: PageLog, progress: Progress) -> Result<Bundle, Failure> {
         page_log.start(Check::Trusted, &mut |_, _, _| {}).map_err(|refusal| refused(&refusal))?;
     jumps.splice(..0, start.snapshot);
     let first = start.page.page().state().clone();
-    Ok(Bundle { page: replayed.page, page_log, seals, jumps, first })
+    Ok(VerifiedBundle { page: replayed.page, page_log, seals, jumps, first })
 }
 
 /// Installs the bundle's snapshots that lie above the held page, where the bundle lacks the seals
 /// between.
-fn install_snapshots(node: &Node, id: &Id, bundle: &Bundle) -> Result<bool, Failure> {
+fn install_snapshots(node: &Node, id: &Id, bundle: &VerifiedBundle) -> Result<bool, Failure> {
     let mut is_installed = false;
     for snapshot in &bundle.jumps {
         let Some(page) = node.page(id) else { break };
@@ -238,9 +238,9 @@ fn install_snapshots(node: &Node, id: &Id, bundle: &Bundle) -> Result<bool, Fail
     Ok(is_installed)
 }
 
-impl HeldLog {
+impl StoredLogContents {
     /// The held seals by height, including those that came with a snapshot.
-    fn ids(&self, window: Option<&Arc<Window>>) -> HashMap<u64, Id> {
+    fn seal_ids_by_height(&self, window: Option<&Arc<Window>>) -> HashMap<u64, Id> {
         let window = window.iter().flat_map(|window| &window.seals).map(|(seal, _)| seal);
         let logged = self.seals.iter().map(|record| &record.seal);
         let with_previous =
@@ -249,7 +249,7 @@ impl HeldLog {
     }
 
     /// Reads the log on from `end`.
-    fn read(&mut self, node: &Node, page: &Id, end: &mut Cursor) -> Result<(), Failure> {
+    fn read_new_records(&mut self, node: &Node, page: &Id, end: &mut Cursor) -> Result<(), Failure> {
         let mut fault = None;
         let read = node.store.read(page, *end, &mut |record| match Kind::from_tag(record.kind) {
             Some(Kind::Seal) => match SealRecord::decode(&record.bytes) {
@@ -271,23 +271,23 @@ impl HeldLog {
 }
 
 /// The first seal of the bundle that differs from the held one of its height.
-fn contradiction<'b>(held: &HashMap<u64, Id>, seals: &'b [SealRecord]) -> Option<&'b SealRecord> {
-    seals.iter().find(|record| is_other(held, &record.seal))
+fn find_conflicting_seal<'b>(held: &HashMap<u64, Id>, seals: &'b [SealRecord]) -> Option<&'b SealRecord> {
+    seals.iter().find(|record| conflicts_with_stored_seal(held, &record.seal))
 }
 
-fn is_other(held: &HashMap<u64, Id>, seal: &Seal) -> bool {
+fn conflicts_with_stored_seal(held: &HashMap<u64, Id>, seal: &Seal) -> bool {
     held.get(&seal.height).is_some_and(|held| *held != seal.id())
 }
 
 /// Refuses a snapshot of another history: the bundle has no record of the first seal that differs,
 /// which could be kept as evidence.
-fn check_same_history(held: &HashMap<u64, Id>, bundle: &Bundle) -> Result<(), Failure> {
+fn check_same_history(held: &HashMap<u64, Id>, bundle: &VerifiedBundle) -> Result<(), Failure> {
     let shown = bundle.jumps.iter().flat_map(|jump| jump.window.shown(&jump.proofs));
-    let lowest = shown.filter(|seal| is_other(held, seal)).min_by_key(|seal| seal.height);
-    lowest.map_or(Ok(()), |other| Err(other_history(bundle, other)))
+    let lowest = shown.filter(|seal| conflicts_with_stored_seal(held, seal)).min_by_key(|seal| seal.height);
+    lowest.map_or(Ok(()), |other| Err(other_history_error(bundle, other)))
 }
 
-fn other_history(bundle: &Bundle, other: &Seal) -> Failure {
+fn other_history_error(bundle: &VerifiedBundle, other: &Seal) -> Failure {
     Failure::refused(format!(
         "nothing of the bundle is imported\n\
          The bundle contains another history of {}, with the seal {} at height {}, and does not show where \
@@ -300,22 +300,22 @@ fn other_history(bundle: &Bundle, other: &Seal) -> Failure {
 
 /// Adds the new statements and seals of a bundle to a held page. Returns the outcome, and how many
 /// of each were new.
-fn add_new(
+fn merge_into_stored_page(
     node: &Node,
-    state: &mut State,
+    state: &mut NodeState,
     page: Governance,
-    held: &HeldLog,
-    bundle: &Bundle,
+    held: &StoredLogContents,
+    bundle: &VerifiedBundle,
 ) -> Result<(CarryOutcome, usize, usize), Failure> {
     let id = page.page().id();
     let certificates = state.certificates(&page);
     let seals = bundle.seals.iter().map(|record| &record.seal);
-    check_decided(&state.forks_of(&id), page.page().name(), seals)?;
-    let pending = collect_new(page, certificates, held, bundle)?;
+    check_fork_decisions(&state.forks_of(&id), page.page().name(), seals)?;
+    let pending = collect_new_records(page, certificates, held, bundle)?;
     let operations = bundle.page_log.said.iter().filter(|(kind, _)| *kind == Kind::Operation);
     let operations = operations.map(|(_, bytes)| &bytes[..]);
     if pending.records.is_empty() {
-        node.take_late(state, &id, operations);
+        node.admit_late_operations(state, &id, operations);
         return Ok((CarryOutcome::Nothing, 0, 0));
     }
     if let Some(words) = fork_message(pending.page.page().name(), &id, &state.forks_of(&id)) {
@@ -323,15 +323,15 @@ fn add_new(
     }
     let seals = pending.seals;
     let statements = pending.records.len() - pending.seals;
-    store_new(node, state, pending)?;
-    node.take_late(state, &id, operations);
+    store_new_records(node, state, pending)?;
+    node.admit_late_operations(state, &id, operations);
     Ok((CarryOutcome::Newer, statements, seals))
 }
 
 /// Appends what a bundle has brought to the page's log, and shows the page.
-pub(super) fn store_new(
+pub(super) fn store_new_records(
     node: &Node,
-    state: &mut State,
+    state: &mut NodeState,
     pending: PendingAppend,
 ) -> Result<(), Failure> {
     let id = pending.page.page().id();
@@ -340,20 +340,20 @@ pub(super) fn store_new(
         [note.record()].into_iter().chain(pending.records.iter().cloned()).collect();
     node.check_memory_for_change(state, pending.page.page(), &records)?;
     node.store.append(&id, &records).map_err(sentence)?;
-    let held_page = state.of(&id);
+    let held_page = state.entry_or_default(&id);
     held_page.is_fetched = false;
     held_page.certificates = Some(pending.certificates);
     match pending.newest {
-        None => node.replace(state, pending.page, &pending.changed),
+        None => node.publish_changed_page(state, pending.page, &pending.changed),
         Some(SealRecord { seal, certificate, .. }) => {
-            node.show_seal(state, pending.page, (&seal, &certificate), &pending.changed);
+            node.publish_sealed_page(state, pending.page, (&seal, &certificate), &pending.changed);
         }
     }
     Ok(())
 }
 
 /// Refuses seals at heights where the operator chose another (T4).
-fn check_decided<'s>(
+fn check_fork_decisions<'s>(
     forks: &Forks,
     name: &Name,
     seals: impl IntoIterator<Item = &'s Seal>,
@@ -372,11 +372,11 @@ fn check_decided<'s>(
 }
 
 /// The page with everything new of a bundle of the same history, in the bundle's order.
-fn collect_new(
+fn collect_new_records(
     page: Governance,
     certificates: CertificateChain,
-    held: &HeldLog,
-    bundle: &Bundle,
+    held: &StoredLogContents,
+    bundle: &VerifiedBundle,
 ) -> Result<PendingAppend, Failure> {
     let height = page.page().height();
     let new = |record: &&SealRecord| record.seal.height > height;
@@ -391,7 +391,7 @@ fn collect_new(
     for (kind, bytes) in &bundle.page_log.said {
         if *kind == Kind::Seal {
             let Some(seal) = seals.next().filter(new) else { continue };
-            pending.seal(seal, &|id| said.get(id).cloned()).map_err(|refusal| {
+            pending.add_seal(seal, &|id| said.get(id).cloned()).map_err(|refusal| {
                 Failure::refused(format!(
                     "the seal at height {} does not continue the page stored here: {refusal}",
                     seal.seal.height
@@ -407,8 +407,8 @@ fn collect_new(
             let page = pending.page.clone();
             let records = pending.records.len();
             // A statement that does not count here is left out, unless a seal lists it.
-            let _ = pending.statement(&statement, is_listed);
-            if !is_listed && has_no_effect(&pending.page, &statement, &to_come) {
+            let _ = pending.add_statement(&statement, is_listed);
+            if !is_listed && is_irrelevant_ballot(&pending.page, &statement, &to_come) {
                 pending.page = page;
                 pending.records.truncate(records);
             }
@@ -420,7 +420,7 @@ fn collect_new(
 
 /// Whether a ballot is on nothing that is open here or `to_come`, and is no evidence either. Synced
 /// peers need not have such a ballot, as one on an operation that lost its slot (N3).
-pub(super) fn has_no_effect(
+pub(super) fn is_irrelevant_ballot(
     page: &Governance,
     statement: &Statement,
     to_come: &HashSet<Id>,

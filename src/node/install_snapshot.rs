@@ -7,7 +7,7 @@
 use std::{collections::HashMap, mem::take, sync::Arc};
 
 use super::{
-    Node, State, known_seals,
+    Node, NodeState, known_seals,
     log::{
         replay::{Cause, Note},
         snapshot,
@@ -79,10 +79,10 @@ impl AdoptRefusal {
 
 /// Fetched leaves are written once they are this part of those in the log (choice: a large page waits for the disk some
 /// dozen times, and a restart fetches little again).
-const STASH_SHARE: usize = 8;
+const LEAF_FLUSH_DIVISOR: usize = 8;
 
 /// Bytes of fetched leaves in one frame of the log (choice: each frame waits for the disk).
-const STASH_FRAME_BYTES: usize = 8 * 1024 * 1024;
+const LEAF_FRAME_BYTES: usize = 8 * 1024 * 1024;
 
 impl Node {
     /// Installs a snapshot, durably: of a new page, or of a held one that is behind. A snapshot
@@ -91,14 +91,14 @@ impl Node {
     /// # Errors
     /// [`AdoptRefusal`]; the page is unchanged then, and the fetched leaves are kept.
     pub fn adopt(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
-        let genesis = Genesis::decode(&snapshot.genesis).map_err(invalid_genesis)?;
+        let genesis = Genesis::decode(&snapshot.genesis).map_err(genesis_error_to_refusal)?;
         if genesis.raw().demonstration {
             return Err(AdoptRefusal::Demonstration);
         }
-        self.check_snapshot_due(snapshot)?;
+        self.check_snapshot_not_in_future(snapshot)?;
         let id = genesis.id();
         let own = self.page(&id);
-        let known = known_seals::required(&self.state(), &id, &genesis.raw().name);
+        let known = known_seals::required_seal(&self.lock_state(), &id, &genesis.raw().name);
         if let Some(known) = known.filter(|known| own.is_none() && !known.proves(&snapshot.proofs))
         {
             let decision =
@@ -106,7 +106,7 @@ impl Node {
             return Err(AdoptRefusal::Decided(decision));
         }
         if own.is_none() && snapshot.proofs.is_empty() {
-            return self.adopt_founded(genesis, snapshot);
+            return self.install_genesis_snapshot(genesis, snapshot);
         }
         // Everything is checked before the state is locked.
         let new = match &own {
@@ -121,15 +121,15 @@ impl Node {
 
         let before = match &own {
             Some(own) => own.page().state().clone(),
-            None => founding_state(&snapshot.genesis),
+            None => empty_genesis_state(&snapshot.genesis),
         };
-        let landing = self.write_jump(&id, &genesis, &before, snapshot)?;
+        let landing = self.write_snapshot_records(&id, &genesis, &before, snapshot)?;
         match (own, new) {
-            (Some(own), _) => self.install_held(&own, snapshot, &landing),
+            (Some(own), _) => self.install_over_stored_page(&own, snapshot, &landing),
             (None, Some(page)) => {
                 let certificates =
                     CertificateChain::of_snapshot(&genesis, &snapshot.proofs, page.page());
-                self.install_new(page, certificates, snapshot, &landing)
+                self.install_as_new_page(page, certificates, snapshot, &landing)
             }
             (None, None) => Ok(()),
         }
@@ -137,18 +137,18 @@ impl Node {
 
     /// Installs a page without seals, whose genesis has the state root of its entries (P6). This is
     /// a jump to height 0, so that the fetched leaves are written only once.
-    fn adopt_founded(&self, genesis: Genesis, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+    fn install_genesis_snapshot(&self, genesis: Genesis, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
         let genesis = Arc::new(genesis);
         let page = Page::at_founding(genesis.clone(), snapshot.state.clone());
         let page = Governance::new(page.map_err(|why| Box::new(JumpRefusal::State(why)))?);
         let certificates = CertificateChain::new(page.page());
-        let before = founding_state(&snapshot.genesis);
-        let landing = self.write_jump(&page.page().id(), &genesis, &before, snapshot)?;
-        self.install_new(page, certificates, snapshot, &landing)
+        let before = empty_genesis_state(&snapshot.genesis);
+        let landing = self.write_snapshot_records(&page.page().id(), &genesis, &before, snapshot)?;
+        self.install_as_new_page(page, certificates, snapshot, &landing)
     }
 
     /// Refuses a seal that is not due yet (T7).
-    fn check_snapshot_due(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+    fn check_snapshot_not_in_future(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
         let seal = snapshot.proofs.last().map_or(0, |proof| proof.seal.time);
         let clock = self.now();
         match seal <= clock.saturating_add(SEAL_AHEAD.as_secs()) {
@@ -159,7 +159,7 @@ impl Node {
 
     /// Writes everything but the record that ends the jump: the missing leaves, and the passage to
     /// the seal.
-    fn write_jump(
+    fn write_snapshot_records(
         &self,
         id: &Id,
         genesis: &Genesis,
@@ -167,12 +167,12 @@ impl Node {
         snapshot: &Snapshot,
     ) -> Result<Landing, AdoptRefusal> {
         let unwritten = {
-            let mut state = self.state();
+            let mut state = self.lock_state();
             let kept = state.pages.get_mut(id).and_then(|page| page.download.as_mut());
             kept.map(|kept| take(&mut kept.unwritten))
         };
         if let Some(unwritten) = unwritten.filter(|unwritten| !unwritten.leaves.is_empty()) {
-            self.write_fetched(id, unwritten).map_err(AdoptRefusal::Here)?;
+            self.write_fetched_parts(id, unwritten).map_err(AdoptRefusal::Here)?;
         }
         let kept = self.written_parts(id).leaves;
         let (leaves, gone) = state_difference(before, &kept, &snapshot.state);
@@ -181,28 +181,28 @@ impl Node {
 
         let passage = snapshot.passage();
         if passage.len() > PASSAGE_BYTES_MAX {
-            let too_long = snapshot::LandingRefusal::TooLong(passage.len());
+            let too_long = snapshot::SnapshotRecordError::TooLong(passage.len());
             return Err(AdoptRefusal::Here(Failure::refused(too_long)));
         }
         self.append_parts(id, snapshot::passage_records(&passage)).map_err(AdoptRefusal::Here)?;
-        Ok(snapshot::landing(snapshot, &passage, gone))
+        Ok(snapshot::build_landing(snapshot, &passage, gone))
     }
 
     /// Ends the jump of a page that is held.
-    fn install_held(
+    fn install_over_stored_page(
         &self,
         own: &Governance,
         snapshot: &Snapshot,
         landing: &Landing,
     ) -> Result<(), AdoptRefusal> {
         let id = own.page().id();
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let name = own.page().name();
         let forks = state.forks_of(&id);
         if let Some(words) = fork_message(name, &id, &forks) {
             return Err(AdoptRefusal::Forked(words));
         }
-        check_decided(own.page().height(), &forks, snapshot)?;
+        check_fork_decisions(own.page().height(), &forks, snapshot)?;
         // Statements admitted meanwhile stay. After a new seal the snapshot has to be checked
         // again.
         let page = state.page(&id).filter(|page| page.page().seal() == own.page().seal());
@@ -212,21 +212,21 @@ impl Node {
         let certificates = certificates.jumped(page.page(), &snapshot.proofs, next.page());
         let certificates =
             certificates.map_err(|why| Box::new(JumpRefusal::Chain(Box::new(why))))?;
-        self.end_jump(&mut state, &next, landing)?;
-        self.snapshot_installed(&mut state, id, certificates, snapshot);
+        self.write_snapshot_end(&mut state, &next, landing)?;
+        self.on_snapshot_installed(&mut state, id, certificates, snapshot);
         match snapshot.proofs.last() {
             Some(ChainProof { seal, certificate, .. }) => {
-                self.show_seal(&mut state, next, (seal, certificate), &changed);
+                self.publish_sealed_page(&mut state, next, (seal, certificate), &changed);
                 // A snapshot may share no memory with the state before it.
-                state.of(&id).below = None;
+                state.entry_or_default(&id).below = None;
             }
-            None => self.replace(&mut state, next, &changed),
+            None => self.publish_changed_page(&mut state, next, &changed),
         }
         Ok(())
     }
 
     /// Ends the jump of a page that was not held.
-    fn install_new(
+    fn install_as_new_page(
         &self,
         page: Governance,
         certificates: CertificateChain,
@@ -235,26 +235,26 @@ impl Node {
     ) -> Result<(), AdoptRefusal> {
         let id = page.page().id();
         {
-            let mut state = self.state();
+            let mut state = self.lock_state();
             if state.page(&id).is_some() {
                 return Err(AdoptRefusal::Overtaken(id));
             }
-            self.end_jump(&mut state, &page, landing)?;
-            self.snapshot_installed(&mut state, id, certificates, snapshot);
-            let held = state.of(&id);
+            self.write_snapshot_end(&mut state, &page, landing)?;
+            self.on_snapshot_installed(&mut state, id, certificates, snapshot);
+            let held = state.entry_or_default(&id);
             held.is_fetched = true;
             if let Some(ChainProof { seal, certificate, .. }) = snapshot.proofs.last() {
                 held.attestations.sealed(&page, seal, certificate);
             }
         }
-        self.show(page);
+        self.serve_page(page);
         Ok(())
     }
 
     /// Writes the record that ends the jump to this page.
-    fn end_jump(
+    fn write_snapshot_end(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         page: &Governance,
         landing: &Landing,
     ) -> Result<(), AdoptRefusal> {
@@ -263,17 +263,17 @@ impl Node {
         let fits = self.check_memory_for_change(state, page.page(), &records);
         state.oversized_download = fits.is_err().then(|| page.page().id());
         fits.map_err(|refusal| AdoptRefusal::Here(refusal.into()))?;
-        self.store.append(&page.page().id(), &records).map_err(store_failure)
+        self.store.append(&page.page().id(), &records).map_err(store_error_to_refusal)
     }
 
-    fn snapshot_installed(
+    fn on_snapshot_installed(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         id: Id,
         certificates: CertificateChain,
         snapshot: &Snapshot,
     ) {
-        let held = state.of(&id);
+        let held = state.entry_or_default(&id);
         held.download = None;
         held.certificates = Some(certificates);
         held.window = Some(Arc::new(snapshot.window.clone()));
@@ -291,7 +291,7 @@ impl Node {
         genesis: Option<&[u8]>,
         leaves: &[(Id, Vec<u8>)],
     ) -> Result<(), Failure> {
-        if !self.has_begun_download(id) {
+        if !self.has_started_download(id) {
             let genesis = genesis.ok_or_else(|| {
                 Failure::not_found(format!(
                     "there is no page {id} here, and its genesis is missing"
@@ -300,12 +300,12 @@ impl Node {
             self.begin_download(id, genesis)?;
         }
         let more =
-            || memory::for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.len()).sum());
-        self.check_memory_for_part(&mut self.state(), id, more)?;
+            || memory::estimate_for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.len()).sum());
+        self.check_memory_for_part(&mut self.lock_state(), id, more)?;
         let rows = leaves.iter().map(|(key, value)| (key, &value[..]));
-        self.append_parts(id, snapshot::leaves_records(rows))?;
-        let mut state = self.state();
-        let kept = state.of(id).download.get_or_insert_default();
+        self.append_parts(id, snapshot::encode_leaf_records(rows))?;
+        let mut state = self.lock_state();
+        let kept = state.entry_or_default(id).download.get_or_insert_default();
         kept.leaves.add(&take(&mut kept.fetched));
         leaves.iter().for_each(|(key, value)| kept.leaves.insert(*key, value.as_slice()));
         Ok(())
@@ -317,30 +317,30 @@ impl Node {
     /// # Errors
     /// As for [`Node::stash`].
     pub fn stash_fetched(&self, id: &Id, fetched: FetchedParts) -> Result<(), Failure> {
-        if !self.has_begun_download(id) {
+        if !self.has_started_download(id) {
             return self.stash(id, None, &[]);
         }
         let ready = {
-            let mut state = self.state();
-            self.check_memory_for_part(&mut state, id, || memory::for_fetched(&fetched.leaves))?;
-            let kept = state.of(id).download.get_or_insert_default();
+            let mut state = self.lock_state();
+            self.check_memory_for_part(&mut state, id, || memory::estimate_for_fetched(&fetched.leaves))?;
+            let kept = state.entry_or_default(id).download.get_or_insert_default();
             kept.unwritten.extend(fetched);
             let written = kept.leaves.bytes() + kept.fetched.bytes();
-            (kept.unwritten.leaves.bytes() >= written / STASH_SHARE)
+            (kept.unwritten.leaves.bytes() >= written / LEAF_FLUSH_DIVISOR)
                 .then(|| take(&mut kept.unwritten))
         };
-        ready.map_or(Ok(()), |ready| self.write_fetched(id, ready))
+        ready.map_or(Ok(()), |ready| self.write_fetched_parts(id, ready))
     }
 
-    fn write_fetched(&self, id: &Id, ready: FetchedParts) -> Result<(), Failure> {
+    fn write_fetched_parts(&self, id: &Id, ready: FetchedParts) -> Result<(), Failure> {
         self.append_parts(id, ready.encoded.into_iter().map(snapshot::part_record))?;
-        self.state().of(id).download.get_or_insert_default().fetched.extend(ready.leaves);
+        self.lock_state().entry_or_default(id).download.get_or_insert_default().fetched.extend(ready.leaves);
         Ok(())
     }
 
     /// Whether the page's log has a genesis.
-    fn has_begun_download(&self, id: &Id) -> bool {
-        self.state().download(id).is_some_and(|kept| kept.genesis.is_some())
+    fn has_started_download(&self, id: &Id) -> bool {
+        self.lock_state().partial_download(id).is_some_and(|kept| kept.genesis.is_some())
             || self.page(id).is_some()
     }
 
@@ -349,15 +349,15 @@ impl Node {
         if let Some(refusal) = self.too_large_pages().remove(id) {
             return Err(Failure::refused(refusal));
         }
-        self.check_memory_for_part(&mut self.state(), id, || memory::for_genesis(genesis))?;
+        self.check_memory_for_part(&mut self.lock_state(), id, || memory::estimate_for_genesis(genesis))?;
         if Genesis::decode(genesis).map(|genesis| genesis.id()).ok() != Some(*id) {
             return Err(Failure::refused(format!("that is not the genesis of the page {id}")));
         }
         let note = Note::new(self.now(), Cause::Fetched);
         let founding = [Record::unnamed(Kind::Genesis as u8, genesis.to_vec()), note.record()];
-        self.found_log(id, founding).map_err(sentence)?;
+        self.create_page_log(id, founding).map_err(sentence)?;
         let kept = PartialState { genesis: Some(genesis.to_vec()), ..PartialState::default() };
-        self.state().of(id).download = Some(kept);
+        self.lock_state().entry_or_default(id).download = Some(kept);
         Ok(())
     }
 
@@ -372,8 +372,8 @@ impl Node {
         if appended.is_err() && self.store.bytes(id) != before {
             // The leaves that were written become a part of the next snapshot, so memory needs them.
             let log = self.read_whole(id).map_err(Failure::refused)?;
-            let mut state = self.state();
-            let kept = state.of(id).download.get_or_insert_default();
+            let mut state = self.lock_state();
+            let kept = state.entry_or_default(id).download.get_or_insert_default();
             (kept.leaves, kept.fetched) = (log.download.into_trie(), Fetched::default());
         }
         appended
@@ -389,7 +389,7 @@ impl Node {
         for record in records {
             bytes += record.bytes.len();
             part.push(record);
-            if bytes >= STASH_FRAME_BYTES {
+            if bytes >= LEAF_FRAME_BYTES {
                 self.make_space_for_page(id, bytes)?;
                 self.store.append(id, &take(&mut part)).map_err(sentence)?;
                 bytes = 0;
@@ -405,16 +405,16 @@ impl Node {
         let is_full = self.store.is_full();
         let is_stored = |id: &Id| {
             self.page(id).is_some()
-                || self.has_salvage(id)
+                || self.has_salvaged_records(id)
                 || self.too_large_pages().contains_key(id)
         };
         if let Some(id) = id.filter(|id| !is_stored(id)) {
-            let mut state = self.state();
-            state.update(id, |page| page.lacks_disk_space = false);
+            let mut state = self.lock_state();
+            state.update_page(id, |page| page.lacks_disk_space = false);
             state.drop_download(id);
             // Kept only for trusted pages, which `djdns status` reports.
             if is_full && state.anchors.values().any(|page| page == id) {
-                state.of(id).lacks_disk_space = true;
+                state.entry_or_default(id).lacks_disk_space = true;
             }
             drop(state);
             if let Err(error) = self.store.forget(id)
@@ -437,13 +437,13 @@ impl Node {
 
     /// Whether the disk was full when this trusted page was fetched last.
     pub(crate) fn is_out_of_space(&self, id: &Id) -> bool {
-        self.state().pages.get(id).is_some_and(|page| page.lacks_disk_space)
+        self.lock_state().pages.get(id).is_some_and(|page| page.lacks_disk_space)
     }
 
     /// The fetched parts of a page's state, with which a restarted download goes on.
     pub fn stashed(&self, id: &Id) -> Stashed {
         let mut stashed = self.written_parts(id);
-        let unwritten = self.state().download(id).map(|kept| kept.unwritten.leaves.clone());
+        let unwritten = self.lock_state().partial_download(id).map(|kept| kept.unwritten.leaves.clone());
         unwritten.iter().for_each(|unwritten| stashed.leaves.add(unwritten));
         stashed
     }
@@ -452,7 +452,7 @@ impl Node {
     fn written_parts(&self, id: &Id) -> Stashed {
         let kept =
             |kept: &PartialState| (kept.genesis.clone(), kept.leaves.clone(), kept.fetched.clone());
-        let kept = self.state().download(id).map(kept);
+        let kept = self.lock_state().partial_download(id).map(kept);
         let (genesis, mut leaves, fetched) = kept.unwrap_or_default();
         leaves.add(&fetched);
         Stashed { genesis, leaves }
@@ -460,18 +460,18 @@ impl Node {
 
     /// The certificates that lead to a page's newest seal (T1).
     pub fn ladder(&self, id: &Id) -> Option<CertificateChain> {
-        self.state().pages.get(id)?.certificates.clone()
+        self.lock_state().pages.get(id)?.certificates.clone()
     }
 
     /// The newest seals of a page, for a peer that installs a snapshot of it (N5). They come from
     /// the log, and from the snapshot that the log begins with.
     pub fn window(&self, id: &Id) -> Option<Window> {
-        Some(self.window_of(self.page(id)?.page()))
+        Some(self.window_at_page(self.page(id)?.page()))
     }
 
     /// [`Node::window`] at a seal that need not be the newest.
-    pub(super) fn window_of(&self, page: &Page) -> Window {
-        let earlier = self.state().pages.get(&page.id()).and_then(|held| held.window.clone());
+    pub(super) fn window_at_page(&self, page: &Page) -> Window {
+        let earlier = self.lock_state().pages.get(&page.id()).and_then(|held| held.window.clone());
         let earlier = earlier.unwrap_or_default();
         let earlier_seals: HashMap<Id, &(Seal, Contents)> =
             earlier.seals.iter().map(|found| (found.0.id(), found)).collect();
@@ -500,7 +500,7 @@ impl Node {
 }
 
 /// The state that this genesis founds without entries, or an empty one.
-pub(super) fn founding_state(genesis: &[u8]) -> Trie {
+pub(super) fn empty_genesis_state(genesis: &[u8]) -> Trie {
     let raw = RawPage { genesis: genesis.to_vec(), entries: Vec::new() };
     Page::reopen(&raw).map_or_else(|_| Trie::default(), |page| page.state().clone())
 }
@@ -524,17 +524,17 @@ pub(crate) fn state_difference(
 
 /// Refuses to jump over a height where the operator chose a seal that the snapshot does not show
 /// (T4).
-fn check_decided(from: u64, forks: &Forks, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+fn check_fork_decisions(from: u64, forks: &Forks, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
     let to = snapshot.proofs.last().map_or(0, |proof| proof.seal.height);
     let shown = snapshot.window.shown(&snapshot.proofs).map(Seal::id).collect();
     let missing = forks.missing(from, to, &shown);
     missing.map_or(Ok(()), |missing| Err(AdoptRefusal::Decided(missing)))
 }
 
-fn invalid_genesis(refusal: GenesisRefusal) -> AdoptRefusal {
+fn genesis_error_to_refusal(refusal: GenesisRefusal) -> AdoptRefusal {
     AdoptRefusal::Jump(Box::new(JumpRefusal::Genesis(refusal)))
 }
 
-fn store_failure(error: StoreError) -> AdoptRefusal {
+fn store_error_to_refusal(error: StoreError) -> AdoptRefusal {
     AdoptRefusal::Here(sentence(error))
 }

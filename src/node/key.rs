@@ -20,7 +20,7 @@ use crate::{
     util::text_file,
 };
 
-pub(super) const FILE: &str = "node.key";
+pub(super) const KEY_FILE_NAME: &str = "node.key";
 
 /// Bytes of the file that are read at most (choice). The seed takes 64 digits and a line end.
 const FILE_BYTES_MAX: usize = 1024;
@@ -31,19 +31,19 @@ const FILE_BYTES_MAX: usize = 1024;
 /// When the key cannot be read or written, is damaged, or is readable by other users.
 pub(crate) fn load_or_create(env: &Environment, data_dir: &Path) -> anyhow::Result<SecretKey> {
     let disk = &*env.disk;
-    let path = data_dir.join(FILE);
+    let path = data_dir.join(KEY_FILE_NAME);
     match read_text(disk, &path) {
-        Ok(text) => read(disk.on_host(&path), &path, &text),
+        Ok(text) => parse_key_file(disk.on_host(&path), &path, &text),
         Err(error) if error.kind() == io::ErrorKind::NotFound => create(env, &path),
         Err(error) => Err(error).with_context(|| format!("reading {}", path.display())),
     }
 }
 
 /// The public half of an existing key. `None` if there is none, or it cannot be used.
-pub(crate) fn existing(data_dir: &Path) -> Option<PublicKey> {
-    let path = data_dir.join(FILE);
+pub(crate) fn read_existing_public_key(data_dir: &Path) -> Option<PublicKey> {
+    let path = data_dir.join(KEY_FILE_NAME);
     let text = read_text(&RealDisk, &path).ok()?;
-    Some(read(Some(path.clone()), &path, &text).ok()?.public())
+    Some(parse_key_file(Some(path.clone()), &path, &text).ok()?.public())
 }
 
 fn read_text(disk: &dyn Disk, path: &Path) -> io::Result<Zeroizing<String>> {
@@ -55,7 +55,7 @@ fn read_text(disk: &dyn Disk, path: &Path) -> io::Result<Zeroizing<String>> {
 }
 
 /// Checks and reads a key file. `host` is its path in the operating system, if it has one.
-fn read(host: Option<PathBuf>, path: &Path, text: &str) -> anyhow::Result<SecretKey> {
+fn parse_key_file(host: Option<PathBuf>, path: &Path, text: &str) -> anyhow::Result<SecretKey> {
     if let Some(host) = host
         && permissions::exposed_mode(&host)?.is_some()
     {
@@ -103,7 +103,7 @@ mod tests {
         let of = |dir: &Path| load_or_create(&Environment::real(), dir);
         let key = of(dir.path()).unwrap();
         assert_eq!(of(dir.path()).unwrap().public(), key.public());
-        let path = dir.path().join(FILE);
+        let path = dir.path().join(KEY_FILE_NAME);
         permissions::make_public(&path).unwrap();
         assert!(of(dir.path()).unwrap_err().to_string().contains("other users can read"));
         fs::remove_file(&path).unwrap();

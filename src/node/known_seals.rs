@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    Node, State,
-    history::holes::last_snapshot,
+    Node, NodeState,
+    history::holes::last_snapshot_seal,
     links::pages_above,
     log::replay::{NOTE, Note},
-    name_path::{first_label, link_in},
-    retention::choice::Choice,
+    name_path::{label_below_page, next_link_towards},
+    retention::choice::PageChooser,
     sentence,
 };
 use crate::{
@@ -30,28 +30,28 @@ use crate::{
 pub(crate) mod recall;
 pub(super) mod table;
 
-use table::Row;
+use table::PageKnownSeals;
 
 /// The comparisons that are remembered for a page (choice: the seals of its link and of a few invitations).
 const COMPARISONS_MAX: usize = 4;
 
 /// The seal that this machine names for a page in invitations and links.
-pub(crate) fn own(node: &Node, page: &Id) -> Option<KnownSeal> {
+pub(crate) fn advertised_seal(node: &Node, page: &Id) -> Option<KnownSeal> {
     node.page(page).filter(|page| !page.page().is_demonstration())?;
     node.ladder(page)?.known_seal()
 }
 
 /// The seal from which a page has to be proved before it is stored. The user's seal overrides the link's, as an anchor does (T2).
-pub(crate) fn required(state: &State, page: &Id, name: &Name) -> Option<KnownSeal> {
+pub(crate) fn required_seal(state: &NodeState, page: &Id, name: &Name) -> Option<KnownSeal> {
     let row = state.known_seals.row(page);
     let stored = state.pages.get(page);
     let is_damaged = stored.is_some_and(|stored| stored.recovery.is_damaged_or_in_repair());
-    let given = if is_damaged { row.for_repair() } else { row.required };
+    let given = if is_damaged { row.repair_floor() } else { row.required };
     if given.is_some() || state.anchors.get(name) == Some(page) {
         return given;
     }
 
-    let link = pages_above(state, name).pop().and_then(|parent| link_in(state, &parent, name));
+    let link = pages_above(state, name).pop().and_then(|parent| next_link_towards(state, &parent, name));
     match link.filter(|link| link.page == *page) {
         Some(link) => KnownSeal::in_link(&link.beacons),
         // The parent may have been removed during the search.
@@ -59,53 +59,53 @@ pub(crate) fn required(state: &State, page: &Id, name: &Name) -> Option<KnownSea
     }
 }
 
-/// [`required`] for a bundle. The parents in a tree's file arrive before the user trusts the top page, so they count too.
-pub(super) fn required_of_bundle(state: &State, page: &Id, name: &Name) -> Option<KnownSeal> {
-    let required = required(state, page, name);
+/// [`required_seal`] for a bundle. The parents in a tree's file arrive before the user trusts the top page, so they count too.
+pub(super) fn required_seal_for_bundle(state: &NodeState, page: &Id, name: &Name) -> Option<KnownSeal> {
+    let required = required_seal(state, page, name);
     if required.is_some() || state.anchors.get(name) == Some(page) {
         return required;
     }
 
     let above = name.parent()?;
-    let parents = state.named(&above).map(|parent| parent.page().id());
+    let parents = state.pages_named(&above).map(|parent| parent.page().id());
     let mut imported = parents.filter(|id| state.pages.get(id).is_some_and(|parent| !parent.is_fetched));
-    imported.find_map(|parent| seal_in(link_in(state, &parent, name)?, page))
+    imported.find_map(|parent| seal_in_link(next_link_towards(state, &parent, name)?, page))
 }
 
 /// The known seal in the sealed link to a stored page. A text that is not final replaces no copy.
-pub(crate) fn of_sealed_link(state: &State, page: &Id) -> Option<KnownSeal> {
-    let name = state.name_of(page)?;
+pub(crate) fn seal_in_sealed_link(state: &NodeState, page: &Id) -> Option<KnownSeal> {
+    let name = state.page_name(page)?;
     let parent = pages_above(state, name).pop()?;
 
     let link = match state.page(&parent) {
         Some(whole) => {
-            whole.page().entry(&first_label(whole.page().name(), name)?)?.sets.page_link()
+            whole.page().entry(&label_below_page(whole.page().name(), name)?)?.sets.page_link()
         }
-        None => link_in(state, &parent, name),
+        None => next_link_towards(state, &parent, name),
     };
-    seal_in(link?, page)
+    seal_in_link(link?, page)
 }
 
 /// The served link of a parent to a stored page.
-pub(crate) fn link(state: &State, parent: &Id, page: &Id) -> Option<PageLink> {
-    link_in(state, parent, state.name_of(page)?).filter(|link| link.page == *page)
+pub(crate) fn served_link(state: &NodeState, parent: &Id, page: &Id) -> Option<PageLink> {
+    next_link_towards(state, parent, state.page_name(page)?).filter(|link| link.page == *page)
 }
 
-fn seal_in(link: PageLink, page: &Id) -> Option<KnownSeal> {
+fn seal_in_link(link: PageLink, page: &Id) -> Option<KnownSeal> {
     KnownSeal::in_link(&link.beacons).filter(|_| link.page == *page)
 }
 
 /// The known seals with which a stored copy has to be compared.
-pub(crate) fn to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
-    let state = node.state();
-    if state.name_of(page).is_none() {
+pub(crate) fn seals_to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
+    let state = node.lock_state();
+    if state.page_name(page).is_none() {
         return Vec::new();
     }
 
     // The page may have been fetched while the file with its required seal was lost.
     let row = state.known_seals.row(page);
     let mut seals = Vec::new();
-    for known in [row.offered, of_sealed_link(&state, page), row.for_repair()].into_iter().flatten()
+    for known in [row.offered, seal_in_sealed_link(&state, page), row.repair_floor()].into_iter().flatten()
     {
         if !seals.contains(&known) {
             seals.push(known);
@@ -116,18 +116,18 @@ pub(crate) fn to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
 
 /// Whether a reader would accept the export of a subpage below its parent. True also if the subpage is not stored whole.
 pub(crate) fn export_proves_link(node: &Node, parent: &Id, page: &Id, is_snapshot: bool) -> bool {
-    let known = link(&node.state(), parent, page).and_then(|link| seal_in(link, page));
+    let known = served_link(&node.lock_state(), parent, page).and_then(|link| seal_in_link(link, page));
     let Some((known, ladder)) = known.zip(node.ladder(page)) else { return true };
 
     if is_snapshot {
         known.position_in(&ladder.build_snapshot_ladder()).is_some()
     } else {
-        is_proved_here(node, page, known)
+        is_proved_locally(node, page, known)
     }
 }
 
 /// When the log of a page was begun or last shortened.
-pub(crate) fn stored_since(node: &Node, page: &Id) -> Option<Timestamp> {
+pub(crate) fn log_created_at(node: &Node, page: &Id) -> Option<Timestamp> {
     let (records, _) = node.store.read_change(page, Cursor::START).ok()??;
     let note = records.iter().find(|record| record.kind == NOTE)?;
     Some(Timestamp(Note::read(&note.bytes)?.time))
@@ -135,23 +135,23 @@ pub(crate) fn stored_since(node: &Node, page: &Id) -> Option<Timestamp> {
 
 /// Whether this machine knows another history that branches off above a height, and on which the user has not decided.
 pub(crate) fn has_rival_above(node: &Node, page: &Id, height: u64) -> bool {
-    let forks = node.state().forks_of(page);
+    let forks = node.lock_state().forks_of(page);
     let mut ignored = forks.ignored_rivals().iter().filter(|(_, is_dismissed)| !is_dismissed);
     let has_ignored = ignored
         .any(|(rival, _)| rival.seal.height > height && forks.decided(rival.seal.height).is_none());
 
     has_ignored
         || forks.is_open()
-        || to_compare(node, page).into_iter().any(|known| is_contradicted(node, page, known))
+        || seals_to_compare(node, page).into_iter().any(|known| is_contradicted(node, page, known))
 }
 
 fn is_contradicted(node: &Node, page: &Id, known: KnownSeal) -> bool {
-    agreement(node, page, known) == Some(KnownSealAgreement::Contradicts)
+    compare_with_stored_copy(node, page, known) == Some(KnownSealAgreement::Contradicts)
         || has_other_seal(node, page, known)
 }
 
 /// Whether the stored copy itself shows that its newest seal is proved from a seal.
-pub(crate) fn is_proved_here(node: &Node, page: &Id, known: KnownSeal) -> bool {
+pub(crate) fn is_proved_locally(node: &Node, page: &Id, known: KnownSeal) -> bool {
     if let Some(copy) = node.light_copy(page) {
         return copy.seal.is_proved_from(known);
     }
@@ -170,24 +170,24 @@ pub(crate) fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
 
     match page.seal_at(known.height) {
         Some(own) => own.seal != known.id,
-        None => last_snapshot(node, id).is_none() && !is_proved_here(node, id, known),
+        None => last_snapshot_seal(node, id).is_none() && !is_proved_locally(node, id, known),
     }
 }
 
 /// How the stored copy relates to a seal. `None` if peers have to be asked.
-pub(crate) fn agreement(node: &Node, page: &Id, known: KnownSeal) -> Option<KnownSealAgreement> {
-    if is_proved_here(node, page, known) {
+pub(crate) fn compare_with_stored_copy(node: &Node, page: &Id, known: KnownSeal) -> Option<KnownSealAgreement> {
+    if is_proved_locally(node, page, known) {
         return Some(KnownSealAgreement::Agrees);
     }
 
-    let state = node.state();
+    let state = node.lock_state();
     let mut compared = state.known_seals.compared.get(page)?.iter();
     compared.find(|(seal, _)| *seal == known).map(|(_, agreement)| *agreement)
 }
 
 /// Remembers the result of a comparison until the copy is removed or the node stops.
-pub(crate) fn note_agreement(state: &mut State, page: &Id, known: KnownSeal, agreement: KnownSealAgreement) {
-    if state.name_of(page).is_none() {
+pub(crate) fn cache_agreement(state: &mut NodeState, page: &Id, known: KnownSeal, agreement: KnownSealAgreement) {
+    if state.page_name(page).is_none() {
         return;
     }
 
@@ -198,69 +198,69 @@ pub(crate) fn note_agreement(state: &mut State, page: &Id, known: KnownSeal, agr
 }
 
 /// Sets or removes the user's known seal of a page, durably.
-pub(crate) fn set_required(
+pub(crate) fn set_required_seal(
     node: &Node,
     page: &Id,
     known: Option<KnownSeal>,
 ) -> Result<(), Failure> {
-    save(node, &mut node.state(), page, Row { required: known, ..Row::default() })
+    save_row(node, &mut node.lock_state(), page, PageKnownSeals { required: known, ..PageKnownSeals::default() })
 }
 
 /// Stores a seal from which the stored copy is proved, unless a later seal is stored.
-pub(crate) fn confirm(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+pub(crate) fn store_confirmed_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
     // The user has decided for the stored history, against the seals that contradict it.
-    let row = node.state().known_seals.row(page);
+    let row = node.lock_state().known_seals.row(page);
     let fits = |seal: &KnownSeal| !is_contradicted(node, page, *seal);
     let later = row.required.filter(|seal| seal.height > known.height).filter(fits);
 
-    let row = Row { required: later.or(Some(known)), offered: None, floor: row.floor.filter(fits) };
-    save(node, &mut node.state(), page, row)
+    let row = PageKnownSeals { required: later.or(Some(known)), offered: None, floor: row.floor.filter(fits) };
+    save_row(node, &mut node.lock_state(), page, row)
 }
 
 /// Makes a page that is being forgotten start again from the last seal that the user has given.
-pub(crate) fn start_again(node: &Node, page: &Id) -> Result<(), Failure> {
-    let row = node.state().known_seals.row(page);
-    set_required(node, page, row.offered.or(row.required))
+pub(crate) fn reset_to_last_user_seal(node: &Node, page: &Id) -> Result<(), Failure> {
+    let row = node.lock_state().known_seals.row(page);
+    set_required_seal(node, page, row.offered.or(row.required))
 }
 
 /// Stores the known seal of a chosen page for repairs, once former keys have a quorum under an earlier seal.
-pub(crate) fn raise_floor(node: &Node, id: &Id) -> Result<(), Failure> {
+pub(crate) fn raise_repair_floor(node: &Node, id: &Id) -> Result<(), Failure> {
     let Some((page, ladder)) = node.page(id).zip(node.ladder(id)) else { return Ok(()) };
     let own = ladder.known_seal();
-    let checked = node.state().pages.get(id).and_then(|held| held.floor_checked);
-    if own == checked || node.page_choice(id) != Choice::User {
+    let checked = node.lock_state().pages.get(id).and_then(|held| held.floor_checked);
+    if own == checked || node.who_chose_page(id) != PageChooser::User {
         return Ok(());
     }
 
-    let floor = node.state().known_seals.row(id).for_repair().map_or(0, |known| known.height);
+    let floor = node.lock_state().known_seals.row(id).repair_floor().map_or(0, |known| known.height);
     let founders = (floor == 0).then(|| Roll::of_genesis(page.page().genesis()));
     let mut rolls = founders.into_iter().chain(ladder.outdated_rolls(floor, page.page()));
     let is_too_low = rolls.any(|roll| has_former_quorum(&roll, &page));
 
     // The history may have been replaced meanwhile.
-    let mut state = node.state();
+    let mut state = node.lock_state();
     if state.page(id).is_none_or(|now| now.page().seal() != page.page().seal()) {
         return Ok(());
     }
     if is_too_low {
-        let row = Row { floor: own, ..state.known_seals.row(id) };
-        save(node, &mut state, id, row)?;
+        let row = PageKnownSeals { floor: own, ..state.known_seals.row(id) };
+        save_row(node, &mut state, id, row)?;
     }
-    state.of(id).floor_checked = own;
+    state.entry_or_default(id).floor_checked = own;
     Ok(())
 }
 
 /// Stores a seal with which the stored copy is compared once a peer proves it. Until then it has no effect.
-pub(crate) fn set_offered(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
-    let mut state = node.state();
-    let row = Row { offered: Some(known), ..state.known_seals.row(page) };
-    save(node, &mut state, page, row)
+pub(crate) fn set_offered_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+    let mut state = node.lock_state();
+    let row = PageKnownSeals { offered: Some(known), ..state.known_seals.row(page) };
+    save_row(node, &mut state, page, row)
 }
 
 /// Drops what is known about a page's seals from a height on, because the user leaves that history (T4).
-pub(super) fn roll_back(
+pub(super) fn forget_seals_from_height(
     node: &Node,
-    state: &mut State,
+    state: &mut NodeState,
     page: &Id,
     height: u64,
 ) -> Result<(), Failure> {
@@ -268,15 +268,15 @@ pub(super) fn roll_back(
     row.required = row.required.filter(|known| known.height < height);
     row.floor = row.floor.filter(|known| known.height < height);
     state.known_seals.compared.remove(page);
-    save(node, state, page, row)
+    save_row(node, state, page, row)
 }
 
-fn save(node: &Node, state: &mut State, page: &Id, row: Row) -> Result<(), Failure> {
+fn save_row(node: &Node, state: &mut NodeState, page: &Id, row: PageKnownSeals) -> Result<(), Failure> {
     if state.known_seals.row(page) == row {
         return Ok(());
     }
 
-    let mut rows: BTreeMap<Id, Row> = state.known_seals.rows.clone();
+    let mut rows: BTreeMap<Id, PageKnownSeals> = state.known_seals.rows.clone();
     if rows.len() >= WISHES_MAX {
         // Invitations that the user has not accepted in the end leave rows behind.
         let mut in_use: BTreeSet<Id> = BTreeSet::new();
@@ -284,33 +284,33 @@ fn save(node: &Node, state: &mut State, page: &Id, row: Row) -> Result<(), Failu
         rows.retain(|page, _| in_use.contains(page));
     }
     rows.insert(*page, row);
-    rows.retain(|_, row| *row != Row::default());
+    rows.retain(|_, row| *row != PageKnownSeals::default());
 
     node.store.save(files::KNOWN_SEALS, table::encode(&rows).as_bytes()).map_err(sentence)?;
     state.known_seals.rows = rows;
-    state.update(page, |held| held.unproved = None);
+    state.update_page(page, |held| held.unproved = None);
     node.notify_change(page);
     Ok(())
 }
 
 /// The known seal of a missing page, if a peer with the page has failed to prove that seal.
-pub(crate) fn unproved(state: &State, page: &Id) -> Option<(Name, KnownSeal)> {
+pub(crate) fn find_unproved_seal(state: &NodeState, page: &Id) -> Option<(Name, KnownSeal)> {
     let (name, known) = state.pages.get(page)?.unproved.clone()?;
-    let is_current = state.name_of(page).is_none() && required(state, page, &name) == Some(known);
+    let is_current = state.page_name(page).is_none() && required_seal(state, page, &name) == Some(known);
     is_current.then_some((name, known))
 }
 
-/// [`unproved`] for the user.
-pub(crate) fn unproved_problem(state: &State, page: &Id) -> Option<TrustProblem> {
-    let (name, known) = unproved(state, page)?;
-    let is_from_link = state.known_seals.row(page).for_repair().is_none();
+/// [`find_unproved_seal`] for the user.
+pub(crate) fn unproved_seal_problem(state: &NodeState, page: &Id) -> Option<TrustProblem> {
+    let (name, known) = find_unproved_seal(state, page)?;
+    let is_from_link = state.known_seals.row(page).repair_floor().is_none();
     Some(TrustProblem { page: *page, name, fault: TrustFault::Unproved { known, is_from_link } })
 }
 
 /// The pages that have changed since the last call, or all pages with the light copies and downloads.
-pub(crate) fn take_changed(node: &Node, takes_all: bool) -> BTreeSet<Id> {
-    let state = node.state();
-    let mut pages = node.watchlists.proofs.take(&state);
+pub(crate) fn take_changed_pages(node: &Node, takes_all: bool) -> BTreeSet<Id> {
+    let state = node.lock_state();
+    let mut pages = node.watchlists.proofs.take_pending_pages(&state);
     if takes_all {
         pages.extend(state.pages.keys().chain(state.light.copies.keys()));
     }

@@ -1,6 +1,6 @@
 //! Keeps the last attestation of each node of a page on disk, and exchanges them with peers (S8).
 
-use super::{Node, State, sentence};
+use super::{Node, NodeState, sentence};
 use crate::{
     governance::attest::Attestation,
     id::Id,
@@ -13,21 +13,21 @@ use crate::{
 
 impl Node {
     /// When the nodes of a page were last online. None if the page is not here.
-    pub(crate) fn last_heard(&self, id: &Id) -> Option<LastSeenTable> {
-        self.heard_of(&mut self.state(), id).cloned()
+    pub(crate) fn last_seen_times(&self, id: &Id) -> Option<LastSeenTable> {
+        self.load_last_seen(&mut self.lock_state(), id).cloned()
     }
 
     /// Whether this node has listened long enough, since it started or woke up, to call other nodes of a page lost.
-    pub(crate) fn has_listened(&self, id: &Id) -> bool {
+    pub(crate) fn has_listened_long_enough(&self, id: &Id) -> bool {
         let awake = self.clock_steady_for();
         let now = self.timestamp();
-        let connected = self.state().pages.get(id).map(|held| held.sealing.connected_for(now));
+        let connected = self.lock_state().pages.get(id).map(|held| held.sealing.connected_for(now));
         awake >= HEARD_LISTENED_MIN
             || awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
     }
 
     /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.
-    pub(crate) fn heard_request(&self, id: &Id, peer: &PublicKey) -> Option<LastSeenRequest> {
+    pub(crate) fn build_last_seen_request(&self, id: &Id, peer: &PublicKey) -> Option<LastSeenRequest> {
         let page = self.page(id)?;
         let own = self.key();
         let nodes = page.speakers().map(|speaker| speaker.node);
@@ -35,29 +35,29 @@ impl Node {
         if nodes.is_empty() {
             return None;
         }
-        self.heard_of(&mut self.state(), id)?.build_request(*id, &nodes, self.timestamp())
+        self.load_last_seen(&mut self.lock_state(), id)?.build_request(*id, &nodes, self.timestamp())
     }
 
     /// Responds to the request of a peer. None if it is malformed.
-    pub(crate) fn serve_heard(&self, request: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn serve_last_seen_request(&self, request: &[u8]) -> Option<Vec<u8>> {
         let request = LastSeenRequest::decode(request)?;
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let nothing = LastSeenTable::new(Timestamp::EPOCH);
-        Some(self.heard_of(&mut state, &request.page).map_or(&nothing, |table| table).build_response(&request))
+        Some(self.load_last_seen(&mut state, &request.page).map_or(&nothing, |table| table).build_response(&request))
     }
 
     /// Takes the response of a peer.
-    pub(crate) fn take_heard(&self, id: &Id, response: &[u8]) {
+    pub(crate) fn on_last_seen_response(&self, id: &Id, response: &[u8]) {
         let attestations = read_response(response);
-        self.note_heard(&mut self.state(), id, &attestations);
+        self.record_last_seen(&mut self.lock_state(), id, &attestations);
     }
 
     /// Keeps each of these attestations that is newer than the stored attestation of its node.
-    pub(super) fn note_heard(&self, state: &mut State, id: &Id, attestations: &[Attestation]) {
+    pub(super) fn record_last_seen(&self, state: &mut NodeState, id: &Id, attestations: &[Attestation]) {
         if attestations.is_empty() {
             return;
         }
-        self.heard_of(state, id);
+        self.load_last_seen(state, id);
         let Some(held) = state.pages.get_mut(id) else { return };
         let (Some(page), Some(heard)) = (&held.governance, &mut held.heard) else { return };
         for attestation in attestations {
@@ -66,7 +66,7 @@ impl Node {
     }
 
     /// Stores what has changed on all pages.
-    pub(super) fn store_all_heard(&self, state: &mut State) {
+    pub(super) fn save_all_last_seen(&self, state: &mut NodeState) {
         for (id, held) in state.pages.iter_mut().filter(|(_, held)| held.is_heard_unsaved) {
             held.is_heard_unsaved = false;
             let content = held.heard.as_ref().map(LastSeenTable::encode);
@@ -79,7 +79,7 @@ impl Node {
     }
 
     /// The record of a page, which is read from disk on first use.
-    fn heard_of<'s>(&self, state: &'s mut State, id: &Id) -> Option<&'s LastSeenTable> {
+    fn load_last_seen<'s>(&self, state: &'s mut NodeState, id: &Id) -> Option<&'s LastSeenTable> {
         let held = state.pages.get_mut(id).filter(|held| held.governance.is_some())?;
         if held.heard.is_none() {
             let stored = self.store.page_file(id, PageFile::Heard);

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::{Node, State, log::rewrite::seal_of, sentence};
+use super::{Node, NodeState, log::rewrite::decode_seal_record, sentence};
 use crate::{
     governance::{Governance, statement::Statement},
     id::Id,
@@ -16,9 +16,9 @@ use crate::{
 
 impl Node {
     /// Ends the refused statements that are operations and can never count. Checks their signatures.
-    pub(super) fn take_late<'b>(
+    pub(super) fn admit_late_operations<'b>(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         id: &Id,
         refused: impl Iterator<Item = &'b [u8]>,
     ) {
@@ -54,18 +54,18 @@ impl Node {
         if ended.is_empty() {
             return;
         }
-        let late = &mut state.of(id).late;
+        let late = &mut state.entry_or_default(id).late;
         late.extend(ended);
         let mut bytes: usize = late.iter().map(|statement| statement.bytes().len()).sum();
         while bytes > LATE_OPERATIONS_BYTES_MAX {
             bytes -= late.pop_front().map_or(bytes, |oldest| oldest.bytes().len());
         }
-        self.save_late(id, late);
-        self.replace(state, page, &changed);
+        self.save_late_operations(id, late);
+        self.publish_changed_page(state, page, &changed);
     }
 
     /// Applies the stored operations to a page that was replayed from its log.
-    pub(super) fn restore_late(&self, state: &mut State, id: &Id) {
+    pub(super) fn restore_late_operations(&self, state: &mut NodeState, id: &Id) {
         let Some(stored) = self.store.page_file(id, PageFile::Late) else { return };
         let Some(mut page) = state.page(id).cloned() else { return };
         let rows: Vec<Rdata> = codec::reader::from_slice(&stored).unwrap_or_default();
@@ -77,13 +77,13 @@ impl Node {
             changed.extend(owners.iter().flatten().cloned());
             owners.is_some()
         });
-        state.of(id).late = late;
-        self.replace(state, page, &changed);
+        state.entry_or_default(id).late = late;
+        self.publish_changed_page(state, page, &changed);
     }
 
     /// Applies the operations to a replayed copy of a page, so that it can be compared with the served page.
-    pub(super) fn apply_late(&self, page: &mut Governance) {
-        let held = self.state().pages.get(&page.page().id()).map(|held| held.late.clone());
+    pub(super) fn apply_late_operations(&self, page: &mut Governance) {
+        let held = self.lock_state().pages.get(&page.page().id()).map(|held| held.late.clone());
         for statement in held.iter().flatten() {
             page.end_late_operation(statement, self.late_base_time(page, statement));
         }
@@ -91,7 +91,7 @@ impl Node {
 
     /// The parents that open operations wait for. A peer may know that they have ended.
     pub(super) fn missing_parents(&self, id: &Id) -> Vec<Id> {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let Some(held) = state.pages.get(id) else { return Vec::new() };
         if let Some(missing) = &held.missing_parents {
             return missing.clone();
@@ -99,7 +99,7 @@ impl Node {
         let missing: BTreeSet<Id> =
             held.governance.iter().flat_map(Governance::missing_parents).collect_tree();
         let missing: Vec<Id> = missing.into_iter().take(MISSING_PARENTS_MAX).collect();
-        state.of(id).missing_parents = Some(missing.clone());
+        state.entry_or_default(id).missing_parents = Some(missing.clone());
         missing
     }
 
@@ -110,10 +110,10 @@ impl Node {
         if base == page.id() {
             return Some(page.genesis().raw().created);
         }
-        Some(seal_of(&self.store.find_in(&page.id(), &base).ok()??)?.seal.time)
+        Some(decode_seal_record(&self.store.find_in(&page.id(), &base).ok()??)?.seal.time)
     }
 
-    fn save_late(&self, id: &Id, late: &VecDeque<Statement>) {
+    fn save_late_operations(&self, id: &Id, late: &VecDeque<Statement>) {
         let rows: Vec<Rdata> =
             late.iter().map(|statement| Rdata(statement.bytes().into())).collect();
         if let Err(error) =

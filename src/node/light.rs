@@ -11,10 +11,10 @@ use std::{
 use tokio::sync::Notify;
 
 use super::{
-    Node, State, known_seals,
-    name_path::{first_label, link_in},
+    Node, NodeState, known_seals,
+    name_path::{label_below_page, next_link_towards},
     pages_towards,
-    recovery::damage::is_prefix,
+    recovery::damage::may_be_id_prefix,
     sentence,
 };
 use crate::{
@@ -51,20 +51,20 @@ use crate::{
 pub(crate) mod state;
 
 /// The file with the public keys of this machine's users, 32 bytes each.
-const OWN_KEYS: &str = "users";
+const OWN_KEYS_FILE: &str = "users";
 
 /// The part of the light copies that is outside the node's state.
 #[derive(Default)]
-pub(crate) struct LightFiles {
+pub(crate) struct LightCopyDiskState {
     /// The copies as they are on disk. Lock it before the node's state, never after.
-    saved: Mutex<BTreeMap<Id, Saved>>,
+    saved: Mutex<BTreeMap<Id, LightCopyFiles>>,
     /// Notified when a light copy has changed or was removed.
     pub changed: Notify,
 }
 
 /// The files of one copy.
 #[derive(Default)]
-struct Saved {
+struct LightCopyFiles {
     /// The seal in its main file. None if that file has to be written.
     seal: Option<Id>,
     /// The digest of each bucket that has a file.
@@ -100,19 +100,19 @@ impl Node {
                 copy.seats = seats;
             }
 
-            let buckets = digests(&copy);
+            let buckets = bucket_digests(&copy);
             strays.remove(&id.to_string());
             buckets.keys().for_each(|prefix| _ = strays.remove(&bucket_file(&id, *prefix)));
             let seal = Some(copy.seal.newest.id);
-            saved.insert(id, Saved { seal, buckets, seats: copy.seats.clone(), has_failed: false });
+            saved.insert(id, LightCopyFiles { seal, buckets, seats: copy.seats.clone(), has_failed: false });
             copies.insert(id, copy);
         }
-        strays.remove(OWN_KEYS);
-        let keys = store.light_file(OWN_KEYS).unwrap_or_default();
+        strays.remove(OWN_KEYS_FILE);
+        let keys = store.light_file(OWN_KEYS_FILE).unwrap_or_default();
         let keys = keys.as_chunks().0.iter().filter_map(|key| PublicKey::admit(RawKey(*key)).ok());
         // On a read-only disk the files stay, and do no harm.
         let _ = store.remove_light_files(&strays.into_iter().collect::<Vec<_>>());
-        let light = &mut self.state().light;
+        let light = &mut self.lock_state().light;
         (light.copies, light.choices) = (copies, choices.unwrap_or_default());
         light.own_keys = keys.collect();
     }
@@ -125,7 +125,7 @@ impl Node {
         let keys = keys.iter().take(LIGHT_OWN_KEYS_MAX);
         let keys: Vec<PublicKey> = keys.filter_map(|key| PublicKey::admit(*key).ok()).collect();
         let _saved = lock(&self.light.saved);
-        let mut state = self.state();
+        let mut state = self.lock_state();
         if keys.iter().all(|key| state.light.own_keys.contains(key)) {
             return Ok(());
         }
@@ -136,49 +136,49 @@ impl Node {
         let bytes: Vec<u8> = own.iter().flat_map(|key| *key.as_bytes()).collect();
         state.light.copies.keys().for_each(|id| self.notify_change(id));
         drop(state);
-        self.store.set_light_file(OWN_KEYS, &bytes).map_err(sentence)
+        self.store.set_light_file(OWN_KEYS_FILE, &bytes).map_err(sentence)
     }
 
     pub(crate) fn light_copy(&self, id: &Id) -> Option<LightCopy> {
-        self.state().light.copies.get(id).cloned()
+        self.lock_state().light.copies.get(id).cloned()
     }
 
     pub(crate) fn has_light_copy(&self, id: &Id) -> bool {
-        self.state().light.copies.contains_key(id)
+        self.lock_state().light.copies.contains_key(id)
     }
 
     /// All copies, in the order of their ids.
     pub(crate) fn light_copies(&self) -> Vec<LightCopy> {
-        self.state().light.copies.values().cloned().collect()
+        self.lock_state().light.copies.values().cloned().collect()
     }
 
     pub(crate) fn light_copy_ids(&self) -> BTreeSet<Id> {
-        self.state().light.copies.keys().copied().collect_tree()
+        self.lock_state().light.copies.keys().copied().collect_tree()
     }
 
     /// The copy with this name, or whose id starts with these digits. Of several copies it is the linked copy.
     pub(crate) fn select_light_copy(&self, selector: &str) -> Option<LightCopy> {
-        let state = self.state();
+        let state = self.lock_state();
         let name = Name::parse(selector).ok();
         let meant = state.light.copies.values().filter(|copy| {
             Some(&copy.name) == name.as_ref()
-                || is_prefix(&selector.to_owned()) && copy.id().has_hex_prefix(selector)
+                || may_be_id_prefix(&selector.to_owned()) && copy.id().has_hex_prefix(selector)
         });
         meant.max_by_key(|copy| is_linked(&state, copy)).cloned()
     }
 
     /// Whether the copy's name resolves to it (T2).
     pub(crate) fn is_linked_by_light_copy(&self, copy: &LightCopy) -> bool {
-        is_linked(&self.state(), copy)
+        is_linked(&self.lock_state(), copy)
     }
 
     pub(crate) fn forbids_light_copies(&self) -> bool {
-        self.state().light.is_forbidden
+        self.lock_state().light.is_forbidden
     }
 
     /// Applies the setting `light-copies`. Forbidding them deletes them. Returns whether the setting has changed.
-    pub(crate) fn allow_light_copies(&self, is_allowed: bool) -> bool {
-        let was_forbidden = std::mem::replace(&mut self.state().light.is_forbidden, !is_allowed);
+    pub(crate) fn set_light_copies_allowed(&self, is_allowed: bool) -> bool {
+        let was_forbidden = std::mem::replace(&mut self.lock_state().light.is_forbidden, !is_allowed);
         for copy in self.light_copies().iter().filter(|_| !is_allowed) {
             tracing::info!(page = %copy.name, "removed a light copy: the configuration forbids it");
             self.remove_light_copy(&copy.id());
@@ -188,15 +188,15 @@ impl Node {
 
     /// The user's choice for a page. True: a light copy.
     pub(crate) fn light_choice(&self, id: &Id) -> Option<bool> {
-        self.state().light.choices.get(id).copied()
+        self.lock_state().light.choices.get(id).copied()
     }
 
     /// Stores the user's choice for a page, or removes it.
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub(crate) fn choose_light(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
-        let light = &mut self.state().light;
+    pub(crate) fn set_light_choice(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
+        let light = &mut self.lock_state().light;
         if light.choices.get(id).copied() == is_light {
             return Ok(());
         }
@@ -220,10 +220,10 @@ impl Node {
         let now = self.timestamp();
 
         // These proofs show all seats, so that the next seal does not bring the seats that have not signed.
-        let ladder = self.state().certificates(whole).compact_proofs_above(0);
+        let ladder = self.lock_state().certificates(whole).compact_proofs_above(0);
         let proofs: Vec<ChainProof> = ladder.iter().map(CompactProof::to_full_proof).collect();
 
-        let salt = u64::from_be_bytes(self.nonce());
+        let salt = u64::from_be_bytes(self.new_log_nonce());
         let copy = LightCopy::new(page.genesis(), &proofs, salt, now).ok();
         let Some(mut copy) = copy.filter(|copy| copy.seal.newest.id == page.seal()) else {
             return Err(PageError::StaysWhole {
@@ -234,14 +234,14 @@ impl Node {
         };
         let names = page.state().len() as u64;
         copy.sampled = Some(names);
-        for owner in needed_owners(&self.state(), &copy.name) {
+        for owner in pinned_owners(&self.lock_state(), &copy.name) {
             let prefix = Prefix::among(&entry_key(&owner), names);
             Arc::make_mut(&mut copy.buckets).copy(prefix, page.state(), now);
         }
         let before = self.light_choice(&page.id());
-        self.choose_light(&page.id(), Some(true))?;
+        self.set_light_choice(&page.id(), Some(true))?;
         if let Err(error) = self.remove_page(&page.id()) {
-            self.choose_light(&page.id(), before)?;
+            self.set_light_choice(&page.id(), before)?;
             return Err(sentence(error));
         }
         self.add_light_copy(copy);
@@ -249,9 +249,9 @@ impl Node {
     }
 
     /// Deletes the light copy of a page that has arrived whole. The page then stays whole.
-    pub(super) fn replace_by_whole(&self, id: &Id) {
+    pub(super) fn replace_light_with_full_copy(&self, id: &Id) {
         if self.light_choice(id) == Some(true)
-            && let Err(failure) = self.choose_light(id, None)
+            && let Err(failure) = self.set_light_choice(id, None)
         {
             tracing::warn!(page = %id.short(), "the choice of a light copy stays: {failure}");
         }
@@ -260,7 +260,7 @@ impl Node {
 
     /// Deletes a copy from memory and disk. Returns whether there was one.
     pub(crate) fn remove_light_copy(&self, id: &Id) -> bool {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let Some(copy) = state.light.copies.remove(id) else { return false };
         state.known_seals.compared.remove(id);
         if state.is_shown && self.view.load().page(id).is_some_and(PageView::is_light_copy) {
@@ -268,7 +268,7 @@ impl Node {
         } else if state.is_shown && copy.forked.is_some() {
             // The whole page has arrived, and finds the fork by itself.
             self.view.store(Arc::new(self.view.load().without_trouble(id)));
-            self.show_trouble(&state, id);
+            self.mark_stale_if_unhealthy(&state, id);
         }
         self.notify_change(id);
         drop(state);
@@ -279,8 +279,8 @@ impl Node {
 
     /// Deletes an unfinished download of the whole page.
     pub(crate) fn drop_download(&self, id: &Id) {
-        let mut state = self.state();
-        if !has_whole(&state, id)
+        let mut state = self.lock_state();
+        if !has_full_copy(&state, id)
             && state.drop_download(id).is_some()
             && let Err(error) = self.store.forget(id)
         {
@@ -290,14 +290,14 @@ impl Node {
     }
 
     /// The beacons of the link to a light copy, and of the whole page that has this link (D6).
-    pub(crate) fn beacons_towards(&self, name: &Name, id: &Id) -> Vec<Beacon> {
-        let state = self.state();
+    pub(crate) fn beacons_for_light_copy(&self, name: &Name, id: &Id) -> Vec<Beacon> {
+        let state = self.lock_state();
         let above = name.parent().and_then(|above| pages_towards(&state, &above).pop());
         let Some(above) = above else { return Vec::new() };
         let whole = state.page(&above).cloned();
-        let link = link_in(&state, &above, name).filter(|link| link.page == *id);
+        let link = next_link_towards(&state, &above, name).filter(|link| link.page == *id);
         drop(state);
-        let verified = &mut self.verified();
+        let verified = &mut self.verified_beacons();
         let mut beacons = link.map_or_else(Vec::new, |link| beacons_of_link(&link, verified));
         beacons.extend(whole.iter().flat_map(|whole| beacons_of(whole, verified)));
         beacons
@@ -307,29 +307,29 @@ impl Node {
     fn put_light_copy(&self, mut copy: LightCopy, is_new: bool) -> bool {
         let id = copy.id();
         let now = self.timestamp();
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let is_wanted = match is_new {
-            true => !state.light.is_forbidden && !has_whole(&state, &id),
+            true => !state.light.is_forbidden && !has_full_copy(&state, &id),
             false => state.light.copies.contains_key(&id),
         };
         if !is_wanted {
             return false;
         }
-        for owner in needed_owners(&state, &copy.name) {
+        for owner in pinned_owners(&state, &copy.name) {
             copy.buckets.use_key(&entry_key(&owner));
         }
         for key in &state.light.own_keys {
             copy.buckets.use_key(&participant_key(key));
         }
         Arc::make_mut(&mut copy.buckets).date_uses(now);
-        self.show_light_copy(&mut state, copy, now);
+        self.serve_light_copy(&mut state, copy, now);
         let mut changed = BTreeSet::from([id]);
-        while let Some((mut copy, prefix)) = surplus(&state.light.copies) {
+        while let Some((mut copy, prefix)) = find_bucket_to_evict(&state.light.copies) {
             Arc::make_mut(&mut copy.buckets).remove(prefix);
             changed.insert(copy.id());
-            self.show_light_copy(&mut state, copy, now);
+            self.serve_light_copy(&mut state, copy, now);
         }
-        while let Some(copy) = with_surplus_seats(&mut state.light.copies) {
+        while let Some(copy) = find_seats_to_evict(&mut state.light.copies) {
             tracing::warn!(
                 page = %copy.name,
                 "light copies have too many seats: this copy now fetches its seats again with each seal"
@@ -346,11 +346,11 @@ impl Node {
         true
     }
 
-    fn show_light_copy(&self, state: &mut State, copy: LightCopy, now: Timestamp) {
+    fn serve_light_copy(&self, state: &mut NodeState, copy: LightCopy, now: Timestamp) {
         if state.is_shown {
             let view = self.view.load();
             let before = state.light.copies.get(&copy.id()).filter(|_| view.is_light_copy(&copy.id()));
-            self.view.store(Arc::new(with_copy(&view, before, &copy, now)));
+            self.view.store(Arc::new(update_view_with_copy(&view, before, &copy, now)));
         }
         state.light.copies.insert(copy.id(), copy);
     }
@@ -377,10 +377,10 @@ impl Node {
         &self,
         id: &Id,
         copy: Option<&LightCopy>,
-        saved: &mut Saved,
+        saved: &mut LightCopyFiles,
     ) -> Result<(), StoreError> {
         let store = &self.store;
-        let buckets = copy.map(digests).unwrap_or_default();
+        let buckets = copy.map(bucket_digests).unwrap_or_default();
         let gone = saved.buckets.keys().filter(|prefix| !buckets.contains_key(prefix));
         let gone = gone.map(|prefix| bucket_file(id, *prefix));
         let gone: Vec<String> =
@@ -416,7 +416,7 @@ impl Node {
     }
 
     /// Marks the answers of each copy as fresh or stale (T6).
-    pub(super) fn show_light_freshness(&self, state: &State, now: Timestamp) {
+    pub(super) fn update_light_freshness(&self, state: &NodeState, now: Timestamp) {
         for (id, copy) in state.light.copies.iter().filter(|_| state.is_shown) {
             let view = self.view.load();
             let fresh = copy.staleness(now).is_none();
@@ -434,7 +434,7 @@ impl Node {
 
 impl LightStore for Node {
     fn light_pages(&self) -> Vec<Id> {
-        self.state().light.copies.keys().copied().collect()
+        self.lock_state().light.copies.keys().copied().collect()
     }
 
     fn light_copy(&self, page: &Id) -> Option<LightCopy> {
@@ -442,23 +442,23 @@ impl LightStore for Node {
     }
 
     fn copy_policy(&self, page: &Id) -> CopyPolicy {
-        let state = self.state();
+        let state = self.lock_state();
         // A damaged page is repaired whole.
-        if has_whole(&state, page) { CopyPolicy::Whole } else { state.light.policy(page) }
+        if has_full_copy(&state, page) { CopyPolicy::Whole } else { state.light.policy(page) }
     }
 
     fn own_keys(&self) -> Vec<PublicKey> {
-        self.state().light.own_keys.clone()
+        self.lock_state().light.own_keys.clone()
     }
 
     fn add_light_copy(&self, copy: LightCopy) -> bool {
         let id = copy.id();
-        let known = known_seals::required(&self.state(), &id, &copy.name);
+        let known = known_seals::required_seal(&self.lock_state(), &id, &copy.name);
         let is_added = self.add_light_copy(copy);
 
         // The engine has proved the copy from this seal.
         if let Some(known) = known.filter(|_| is_added) {
-            known_seals::note_agreement(&mut self.state(), &id, known, KnownSealAgreement::Agrees);
+            known_seals::cache_agreement(&mut self.lock_state(), &id, known, KnownSealAgreement::Agrees);
         }
         is_added
     }
@@ -468,12 +468,12 @@ impl LightStore for Node {
     }
 
     fn update_light_freshness(&self) {
-        self.show_light_freshness(&self.state(), self.timestamp());
+        self.update_light_freshness(&self.lock_state(), self.timestamp());
     }
 }
 
 /// The view with the next version of a copy. The view has the version `before`, if any.
-pub(super) fn with_copy(
+pub(super) fn update_view_with_copy(
     view: &View,
     before: Option<&LightCopy>,
     copy: &LightCopy,
@@ -501,12 +501,12 @@ pub(super) fn with_copy(
     }
 }
 
-fn is_linked(state: &State, copy: &LightCopy) -> bool {
+fn is_linked(state: &NodeState, copy: &LightCopy) -> bool {
     pages_towards(state, &copy.name).last() == Some(&copy.id())
 }
 
 /// Whether a page is stored whole, even if it is damaged or not read yet.
-fn has_whole(state: &State, id: &Id) -> bool {
+fn has_full_copy(state: &NodeState, id: &Id) -> bool {
     state
         .pages
         .get(id)
@@ -514,15 +514,15 @@ fn has_whole(state: &State, id: &Id) -> bool {
 }
 
 /// The owners whose buckets count as used without queries: the wildcard, and the links to stored pages.
-fn needed_owners(state: &State, name: &Name) -> Vec<Owner> {
-    let whole = state.held().map(|(_, page)| page.page().name());
+fn pinned_owners(state: &NodeState, name: &Name) -> Vec<Owner> {
+    let whole = state.stored_pages().map(|(_, page)| page.page().name());
     let stored = whole.chain(state.light.copies.values().map(|copy| &copy.name));
-    let links = stored.filter_map(|below| first_label(name, below));
+    let links = stored.filter_map(|below| label_below_page(name, below));
     links.chain(Owner::from_wire(APEX_WILDCARD)).collect()
 }
 
 /// The least recently used bucket with its copy, if the copies are over a limit.
-fn surplus(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
+fn find_bucket_to_evict(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
     let count: usize = copies.values().map(|copy| copy.buckets.iter().len()).sum();
     let bytes: usize = copies.values().map(|copy| copy.buckets.bytes()).sum();
     if count <= LIGHT_BUCKETS_MAX && bytes <= LIGHT_BYTES_MAX {
@@ -535,7 +535,7 @@ fn surplus(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
 }
 
 /// The least recently used copy with seats, if the seats of all copies are over their limit.
-fn with_surplus_seats(copies: &mut BTreeMap<Id, LightCopy>) -> Option<&mut LightCopy> {
+fn find_seats_to_evict(copies: &mut BTreeMap<Id, LightCopy>) -> Option<&mut LightCopy> {
     if copies.values().map(|copy| copy.seats.memory()).sum::<usize>() <= LIGHT_SEATS_MEMORY_MAX {
         return None;
     }
@@ -548,7 +548,7 @@ fn seats_file(page: &Id) -> String {
     format!("{page}.seats")
 }
 
-fn digests(copy: &LightCopy) -> BTreeMap<Prefix, Id> {
+fn bucket_digests(copy: &LightCopy) -> BTreeMap<Prefix, Id> {
     copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect_tree()
 }
 

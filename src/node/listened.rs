@@ -2,25 +2,25 @@
 
 use std::time::Duration;
 
-use super::{Node, State, sentence};
+use super::{Node, NodeState, sentence};
 use crate::{
     id::Id, limits::HEARD_LISTENED_MIN, page::codec, store::page_files::PageFile, time::Timestamp,
 };
 
 const WEEK: usize = 7;
 /// The time after which listening counts as another day (choice: a laptop is on at a different hour each day).
-const NEXT_DAY: Duration = Duration::from_hours(20);
+const NEW_DAY_INTERVAL: Duration = Duration::from_hours(20);
 
 /// One time for each of the last days, oldest first.
 #[derive(Default)]
-struct Days(Vec<Timestamp>);
+struct ListeningDays(Vec<Timestamp>);
 
-impl Days {
+impl ListeningDays {
     /// Returns whether this is a new day.
-    fn note(&mut self, now: Timestamp) -> bool {
+    fn record_day(&mut self, now: Timestamp) -> bool {
         // A time ahead was noted while the clock was wrong.
         self.0.retain(|time| *time <= now);
-        if self.0.last().is_some_and(|last| now.since(*last) < NEXT_DAY) {
+        if self.0.last().is_some_and(|last| now.since(*last) < NEW_DAY_INTERVAL) {
             return false;
         }
 
@@ -41,20 +41,20 @@ impl Node {
     }
 
     /// Notes today for the pages in which this node is a member's machine. `previous` is the time of the last call.
-    pub(super) fn note_listening(&self, state: &State, previous: Timestamp, now: Timestamp) {
+    pub(super) fn record_listening_day(&self, state: &NodeState, previous: Timestamp, now: Timestamp) {
         let period = |time: Timestamp| time.0 / HEARD_LISTENED_MIN.as_secs();
         if period(previous) == period(now) || self.clock_steady_for() < HEARD_LISTENED_MIN {
             return;
         }
 
-        for (id, _) in state.held() {
+        for (id, _) in state.stored_pages() {
             let Some(page) = state.page(id) else { continue };
             if page.page().roster().len() == 1 || !page.seating().includes_node(&self.key()) {
                 continue;
             }
 
             let mut days = self.listened_days(id);
-            if days.note(now)
+            if days.record_day(now)
                 && let Err(error) =
                     self.store.set_page_file(id, PageFile::Listened, Some(&codec::encode(&days.0)))
             {
@@ -63,9 +63,9 @@ impl Node {
         }
     }
 
-    fn listened_days(&self, page: &Id) -> Days {
+    fn listened_days(&self, page: &Id) -> ListeningDays {
         let stored = self.store.page_file(page, PageFile::Listened).unwrap_or_default();
-        Days(codec::reader::from_slice(&stored).unwrap_or_default())
+        ListeningDays(codec::reader::from_slice(&stored).unwrap_or_default())
     }
 }
 
@@ -76,13 +76,13 @@ mod tests {
     #[test]
     fn an_hour_a_day_counts_and_a_holiday_does_not() {
         let day = |n: u64| Timestamp(n * 86_400);
-        let mut days = Days::default();
+        let mut days = ListeningDays::default();
         for n in 1..=7 {
             assert_eq!(days.week_start(), None);
-            assert!(days.note(day(n)) && !days.note(day(n) + Duration::from_hours(1)));
+            assert!(days.record_day(day(n)) && !days.record_day(day(n) + Duration::from_hours(1)));
         }
 
-        days.note(day(50));
+        days.record_day(day(50));
         assert_eq!(days.week_start(), Some(day(2)));
     }
 }

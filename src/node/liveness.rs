@@ -21,7 +21,7 @@ const RENEWAL_DELAY: Duration = Duration::from_secs(600);
 
 /// The recent signatures of the nodes of one page.
 #[derive(Clone, Debug)]
-pub(crate) struct Liveness {
+pub(crate) struct NodeLiveness {
     attestations: Attestations,
     head: Head,
     now: Timestamp,
@@ -29,19 +29,19 @@ pub(crate) struct Liveness {
     voters: Option<BTreeSet<RawKey>>,
 }
 
-impl Liveness {
+impl NodeLiveness {
     /// When a node last signed an attestation or a seal.
     pub(crate) fn last_signed(&self, node: &PublicKey) -> Option<Timestamp> {
         self.attestations.last_signed(node, self.now.0).map(|(time, _)| Timestamp(time))
     }
 
     /// Whether a seal has been due for a minute.
-    pub(crate) fn is_overdue(&self) -> bool {
+    pub(crate) fn is_seal_overdue(&self) -> bool {
         self.voters.is_some()
     }
 
     /// Whether a node has signed everything that a running node would have signed.
-    pub(crate) fn keeps_up(&self, node: &PublicKey) -> bool {
+    pub(crate) fn is_signing_on_time(&self, node: &PublicKey) -> bool {
         if let Some(voters) = &self.voters {
             return voters.contains(&node.raw());
         }
@@ -56,18 +56,18 @@ impl Liveness {
 
 impl Node {
     /// The recent signatures of the nodes of a page.
-    pub(crate) fn liveness(&self, page: &Governance) -> Liveness {
+    pub(crate) fn liveness(&self, page: &Governance) -> NodeLiveness {
         let now = self.timestamp();
         let earlier = now - SEAL_OVERDUE_AFTER;
         let was_due = page.check_ready(earlier.0).is_ok();
-        let state = self.state();
+        let state = self.lock_state();
         let held = state.pages.get(&page.page().id());
         let overdue = held.filter(|held| was_due && held.changed_at <= earlier);
         let voters = overdue.map(|held| {
             let height = held.sealing.open_height().filter(|height| height.is_above(page));
             height.map(OpenHeight::newest_voters).unwrap_or_default()
         });
-        Liveness {
+        NodeLiveness {
             attestations: state.attestations(&page.page().id()),
             head: page.page().head(),
             now,
@@ -93,18 +93,18 @@ mod tests {
         // The presence waits for a seal, which only the other node can make.
         host(&node, &id, &other.public());
         let page = node.page(&id).unwrap();
-        assert!(!node.liveness(&page).keeps_up(&other.public()));
+        assert!(!node.liveness(&page).is_signing_on_time(&other.public()));
         let said = Attestation::sign(&other, &id, &page.page().head(), BEGIN);
         node.admit(&id, &node.key(), vec![said.bytes().into()]);
-        assert!(node.liveness(&page).keeps_up(&other.public()));
+        assert!(node.liveness(&page).is_signing_on_time(&other.public()));
         at(&node, &clock, BEGIN + 600);
         let later = node.liveness(&page);
-        assert!(!later.keeps_up(&other.public()));
+        assert!(!later.is_signing_on_time(&other.public()));
         assert_eq!(later.last_signed(&other.public()), Some(Timestamp(BEGIN)));
         // Where nothing waits, the attestation counts until its renewal is late.
         let idle = |now| {
-            Liveness { voters: None, now: Timestamp(now), ..later.clone() }
-                .keeps_up(&other.public())
+            NodeLiveness { voters: None, now: Timestamp(now), ..later.clone() }
+                .is_signing_on_time(&other.public())
         };
         assert!(idle(BEGIN + 6 * 3600) && !idle(BEGIN + 7 * 3600));
     }

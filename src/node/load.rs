@@ -28,41 +28,41 @@ use crate::{
 
 /// Pages whose logs are not read yet. Callers can wait for them.
 #[derive(Default)]
-pub(crate) struct Loading {
+pub(crate) struct PendingLoads {
     unread: Mutex<BTreeSet<Id>>,
     read: Condvar,
 }
 
-impl Loading {
+impl PendingLoads {
     /// Starts with the pages whose logs are to be read.
-    pub(crate) fn of(pages: impl Iterator<Item = Id>) -> Loading {
-        Loading { unread: Mutex::new(pages.collect_tree()), read: Condvar::new() }
+    pub(crate) fn new(pages: impl Iterator<Item = Id>) -> PendingLoads {
+        PendingLoads { unread: Mutex::new(pages.collect_tree()), read: Condvar::new() }
     }
 
     /// Whether the log of this page is not read yet.
-    pub(crate) fn has(&self, page: &Id) -> bool {
-        self.unread().contains(page)
+    pub(crate) fn is_pending(&self, page: &Id) -> bool {
+        self.lock_pending().contains(page)
     }
 
-    fn unread(&self) -> MutexGuard<'_, BTreeSet<Id>> {
+    fn lock_pending(&self) -> MutexGuard<'_, BTreeSet<Id>> {
         lock(&self.unread)
     }
 
-    fn wait(&self) {
-        let mut unread = self.unread();
+    fn wait_until_loaded(&self) {
+        let mut unread = self.lock_pending();
         while !unread.is_empty() {
             unread = self.read.wait(unread).unwrap_or_else(PoisonError::into_inner);
         }
     }
 
-    fn end(&self, page: &Id) {
-        self.unread().remove(page);
+    fn mark_loaded(&self, page: &Id) {
+        self.lock_pending().remove(page);
         self.read.notify_all();
     }
 }
 
 /// Takes the image of a page, if it is valid.
-pub(crate) fn take(images: &mut BTreeMap<Id, PageView>, page: &Id, octets: &Bytes) -> bool {
+pub(crate) fn load_page_image(images: &mut BTreeMap<Id, PageView>, page: &Id, octets: &Bytes) -> bool {
     match PageView::of_image(octets) {
         Ok(image) if image.meta().id == *page => {
             images.insert(*page, image);
@@ -79,20 +79,20 @@ pub(crate) fn take(images: &mut BTreeMap<Id, PageView>, page: &Id, octets: &Byte
 impl Node {
     /// Whether some logs are not read yet.
     pub fn is_loading(&self) -> bool {
-        !self.loading.unread().is_empty()
+        !self.loading.lock_pending().is_empty()
     }
 
     /// Returns when every log is read.
     pub fn wait_until_loaded(&self) {
-        self.loading.wait();
+        self.loading.wait_until_loaded();
     }
 
     /// Reads the remaining logs. One thread calls this, once.
     pub fn finish_loading(&self, progress: Progress) {
-        let pages = self.loading.unread().clone();
+        let pages = self.loading.lock_pending().clone();
         for page in &pages {
-            self.load_remaining(page, progress);
-            self.loading.end(page);
+            self.load_deferred_page(page, progress);
+            self.loading.mark_loaded(page);
         }
     }
 
@@ -100,7 +100,7 @@ impl Node {
     pub fn keep_images(&self) {
         for page in self.pages() {
             let id = page.page().id();
-            match self.keep_image(&id) {
+            match self.save_page_image(&id) {
                 Ok(()) | Err(StoreError::NoSuchPage(_)) => {}
                 Err(error) => {
                     let error = anyhow::Error::from(error);
@@ -111,37 +111,37 @@ impl Node {
         }
     }
 
-    fn load_remaining(&self, page: &Id, progress: Progress) {
+    fn load_deferred_page(&self, page: &Id, progress: Progress) {
         let before = self.notices().len();
         let checked = self.store.check(page, &mut |at| {
             progress("checking logs", at.done_bytes, at.total_bytes);
         });
         match checked {
             Ok(notices) => {
-                self.state().notices.extend(notices.iter().map(NodeNotice::of_store));
+                self.lock_state().notices.extend(notices.iter().map(NodeNotice::from_store_notice));
                 self.load_page(page, progress);
             }
-            Err(error) => self.load_damaged(page, &error.into(), progress),
+            Err(error) => self.load_damaged_page(page, &error.into(), progress),
         }
         let notices = self.notices();
         notices.iter().skip(before).for_each(|notice| tracing::warn!("{notice}"));
     }
 
     /// The view of a page that replaces the shown one; none if the page's image shows the same.
-    pub(crate) fn new_view(&self, page: &Governance) -> Option<PageView> {
+    pub(crate) fn build_view_if_changed(&self, page: &Governance) -> Option<PageView> {
         let id = page.page().id();
         let view = self.view.load();
-        let image = view.page(&id).filter(|_| self.loading.has(&id));
+        let image = view.page(&id).filter(|_| self.loading.is_pending(&id));
         match image.is_some_and(|image| shows(image, page)) {
             true => None,
             false => Some(built(page)),
         }
     }
 
-    fn keep_image(&self, id: &Id) -> Result<(), StoreError> {
+    fn save_page_image(&self, id: &Id) -> Result<(), StoreError> {
         let (view, mark, fresh) = {
             // The view, and the mark of the log that it follows from.
-            let state = self.state();
+            let state = self.lock_state();
             let Some(page) = state.page(id).filter(|_| state.is_shown) else { return Ok(()) };
             // Whether the page is fresh without any attestation (T6).
             let fresh = Attestations::default().picture(page, self.now()).is_fresh();

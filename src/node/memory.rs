@@ -7,10 +7,10 @@
 use std::fmt;
 
 use super::{
-    Node, State,
+    Node, NodeState,
     log::{
         replay::PageLog,
-        snapshot::{Download, leaves_of},
+        snapshot::{PartialSnapshot, decode_leaves},
     },
     partial_state::PartialState,
     state::PageState,
@@ -34,73 +34,73 @@ use crate::{
 const ROSTER_ROW_BYTES: u64 = 40;
 
 /// The memory for this many leaves of a state, whose values have this many bytes.
-pub(crate) fn for_leaves(count: usize, bytes: usize) -> u64 {
+pub(crate) fn estimate_for_leaves(count: usize, bytes: usize) -> u64 {
     count as u64 * MEMORY_PER_LEAF + bytes as u64 * MEMORY_PER_STATE_BYTE
 }
 
 /// The memory for replaying this many bytes of a log.
-pub(super) fn for_log(bytes: u64) -> u64 {
+pub(super) fn estimate_for_log(bytes: u64) -> u64 {
     bytes.saturating_mul(MEMORY_PER_LOG_BYTE)
 }
 
 /// The memory for the participants of an encoded genesis.
-pub(super) fn for_genesis(genesis: &[u8]) -> u64 {
+pub(super) fn estimate_for_genesis(genesis: &[u8]) -> u64 {
     genesis.len() as u64 / ROSTER_ROW_BYTES * MEMORY_PER_PARTICIPANT
 }
 
-pub(super) fn for_fetched(fetched: &Fetched) -> u64 {
-    for_leaves(fetched.leaves(), fetched.bytes())
+pub(super) fn estimate_for_fetched(fetched: &Fetched) -> u64 {
+    estimate_for_leaves(fetched.leaves(), fetched.bytes())
 }
 
-/// The memory for the state that a record of a log brings. [`for_log`] has the record itself.
-pub(super) fn for_record(record: &Record) -> u64 {
+/// The memory for the state that a record of a log brings. [`estimate_for_log`] has the record itself.
+pub(super) fn estimate_for_record(record: &Record) -> u64 {
     match record.kind {
         bundle::ENTRIES => {
             let mut count = 0;
             // The replay reports a malformed record.
             let _ = bundle::visit_entries(&record.bytes, &mut |_| count += 1);
-            for_leaves(count, record.bytes.len())
+            estimate_for_leaves(count, record.bytes.len())
         }
-        kind if kind == Kind::Genesis as u8 => for_genesis(&record.bytes),
-        kind => for_rows(&leaves_of(kind, &record.bytes)),
+        kind if kind == Kind::Genesis as u8 => estimate_for_genesis(&record.bytes),
+        kind => estimate_for_rows(&decode_leaves(kind, &record.bytes)),
     }
 }
 
-fn for_rows(leaves: &[StateLeaf]) -> u64 {
-    for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.0.len()).sum())
+fn estimate_for_rows(leaves: &[StateLeaf]) -> u64 {
+    estimate_for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.0.len()).sum())
 }
 
 /// The memory for a page that is not stored yet.
-pub(crate) fn for_page_log(page_log: &PageLog) -> u64 {
+pub(crate) fn estimate_for_page_log(page_log: &PageLog) -> u64 {
     let PageLog { raw, said, jumps, download, .. } = page_log;
     let entry_bytes: usize = raw.entries.iter().map(|entry| entry.len()).sum();
     let said_bytes: usize = said.iter().map(|(_, bytes)| size_of::<Id>() + bytes.len()).sum();
-    let for_download = |Download { leaves, passage }: &Download| {
+    let for_download = |PartialSnapshot { leaves, passage }: &PartialSnapshot| {
         let bytes: usize = leaves.iter().map(|(_, value)| size_of::<Id>() + value.0.len()).sum();
-        for_rows(leaves) + for_log((bytes + passage.len()) as u64)
+        estimate_for_rows(leaves) + estimate_for_log((bytes + passage.len()) as u64)
     };
     let downloads = jumps.iter().map(|jump| &jump.arrived).chain([download]);
-    for_genesis(&raw.genesis)
-        + for_leaves(raw.entries.len(), entry_bytes)
-        + for_log((raw.genesis.len() + entry_bytes + said_bytes) as u64)
+    estimate_for_genesis(&raw.genesis)
+        + estimate_for_leaves(raw.entries.len(), entry_bytes)
+        + estimate_for_log((raw.genesis.len() + entry_bytes + said_bytes) as u64)
         + downloads.map(for_download).sum::<u64>()
 }
 
-pub(super) fn for_page(page: &Page) -> u64 {
+pub(super) fn estimate_for_page(page: &Page) -> u64 {
     let participants = page.roster().len() as u64;
-    for_leaves(page.state().len(), page.state().bytes()) + participants * MEMORY_PER_PARTICIPANT
+    estimate_for_leaves(page.state().len(), page.state().bytes()) + participants * MEMORY_PER_PARTICIPANT
 }
 
-fn for_partial(partial: &PartialState) -> u64 {
-    partial.genesis.as_deref().map_or(0, for_genesis)
-        + for_leaves(partial.leaves.len(), partial.leaves.bytes())
-        + for_fetched(&partial.fetched)
-        + for_fetched(&partial.unwritten.leaves)
+fn estimate_for_partial_state(partial: &PartialState) -> u64 {
+    partial.genesis.as_deref().map_or(0, estimate_for_genesis)
+        + estimate_for_leaves(partial.leaves.len(), partial.leaves.bytes())
+        + estimate_for_fetched(&partial.fetched)
+        + estimate_for_fetched(&partial.unwritten.leaves)
 }
 
 /// The memory limit as one page sees it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Budget {
+pub(crate) struct MemoryBudget {
     /// Bytes for all pages together.
     max: u64,
     /// Bytes that the other pages need.
@@ -109,34 +109,34 @@ pub(crate) struct Budget {
     is_chosen: bool,
 }
 
-impl Budget {
+impl MemoryBudget {
     /// The budget of a page that is alone.
-    pub(crate) fn whole(max: u64) -> Budget {
-        Budget { max, taken: 0, is_chosen: true }
+    pub(crate) fn for_single_page(max: u64) -> MemoryBudget {
+        MemoryBudget { max, taken: 0, is_chosen: true }
     }
 
     /// Bytes that a stored page may need at the start.
-    pub(super) fn free(self) -> u64 {
+    pub(super) fn free_bytes(self) -> u64 {
         self.max.saturating_sub(self.taken)
     }
 
     /// Bytes that a page of this size may need when it arrives or grows.
-    fn allowed(self, needed: u64) -> u64 {
+    fn allowed_bytes(self, needed: u64) -> u64 {
         let is_small = needed <= self.max / PAGES_MEMORY_SMALL_PARTS;
         let reserve =
             if is_small && self.is_chosen { 0 } else { self.max / PAGES_MEMORY_RESERVE_PARTS };
-        self.free().saturating_sub(reserve)
+        self.free_bytes().saturating_sub(reserve)
     }
 
     /// Checks a page that needs this many bytes when it has arrived or grown.
-    pub(crate) fn check(self, needed: u64) -> Result<(), TooLarge> {
-        let allowed = self.allowed(needed);
-        if needed <= allowed { Ok(()) } else { Err(TooLarge { allowed, budget: self }) }
+    pub(crate) fn check(self, needed: u64) -> Result<(), PageTooLargeError> {
+        let allowed = self.allowed_bytes(needed);
+        if needed <= allowed { Ok(()) } else { Err(PageTooLargeError { allowed, budget: self }) }
     }
 
-    /// The refusal of a stored page that needs more than [`Budget::free`].
-    pub(super) fn exceeded(self) -> TooLarge {
-        TooLarge { allowed: self.free(), budget: self }
+    /// The refusal of a stored page that needs more than [`MemoryBudget::free_bytes`].
+    pub(super) fn exceeded_error(self) -> PageTooLargeError {
+        PageTooLargeError { allowed: self.free_bytes(), budget: self }
     }
 
     fn others_are_large(self) -> bool {
@@ -146,14 +146,14 @@ impl Budget {
 
 /// A page needs more memory than is left.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct TooLarge {
+pub(crate) struct PageTooLargeError {
     allowed: u64,
-    budget: Budget,
+    budget: MemoryBudget,
 }
 
-impl TooLarge {
+impl PageTooLargeError {
     /// The limit, which prints as the cause and the remedy.
-    pub(crate) fn advice(&self) -> MemoryLimit {
+    pub(crate) fn memory_limit(&self) -> MemoryLimit {
         MemoryLimit {
             allowed: self.allowed,
             max: self.budget.max,
@@ -162,35 +162,35 @@ impl TooLarge {
     }
 }
 
-impl fmt::Display for TooLarge {
+impl fmt::Display for PageTooLargeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the page is {TOO_LARGE}\n{}", self.advice())
+        write!(f, "the page is {TOO_LARGE}\n{}", self.memory_limit())
     }
 }
 
-impl From<TooLarge> for Failure {
-    fn from(refusal: TooLarge) -> Failure {
+impl From<PageTooLargeError> for Failure {
+    fn from(refusal: PageTooLargeError) -> Failure {
         Failure::refused(refusal)
     }
 }
 
 impl Node {
     /// The budget of a page, or of a new page. None without a limit.
-    pub(super) fn memory_budget(&self, state: &State, id: Option<&Id>) -> Option<Budget> {
+    pub(super) fn memory_budget(&self, state: &NodeState, id: Option<&Id>) -> Option<MemoryBudget> {
         let max = self.memory_max?;
         let other_pages = state.pages.iter().filter(|(other, _)| Some(*other) != id);
         let taken = other_pages.map(|(id, page)| self.memory_needed(id, page)).sum();
-        Some(Budget { max, taken, is_chosen: id.is_none_or(|id| self.is_chosen_in(state, id)) })
+        Some(MemoryBudget { max, taken, is_chosen: id.is_none_or(|id| self.is_chosen_page(state, id)) })
     }
 
-    fn is_chosen_in(&self, state: &State, id: &Id) -> bool {
-        self.page_choice_in(state, id).is_chosen()
+    fn is_chosen_page(&self, state: &NodeState, id: &Id) -> bool {
+        self.who_chose_page_locked(state, id).is_chosen()
     }
 
     /// The memory of a page as it is. A page that is not loaded needs none.
     fn memory_needed(&self, id: &Id, page: &PageState) -> u64 {
-        let held = page.governance.as_ref().map(|held| for_page(held.page()));
-        let parts = [held, page.download.as_ref().map(for_partial)];
+        let held = page.governance.as_ref().map(|held| estimate_for_page(held.page()));
+        let parts = [held, page.download.as_ref().map(estimate_for_partial_state)];
         parts
             .into_iter()
             .flatten()
@@ -199,29 +199,29 @@ impl Node {
     }
 
     fn memory_for_log(&self, id: &Id) -> u64 {
-        for_log(self.store.bytes(id).unwrap_or(0))
+        estimate_for_log(self.store.bytes(id).unwrap_or(0))
     }
 
     /// Checks a page as it will be when these records are appended to its log.
     pub(crate) fn check_memory_for_change(
         &self,
-        state: &State,
+        state: &NodeState,
         page: &Page,
         records: &[Record],
-    ) -> Result<(), TooLarge> {
+    ) -> Result<(), PageTooLargeError> {
         let id = page.id();
         let Some(budget) = self.memory_budget(state, Some(&id)) else { return Ok(()) };
         let appended: usize = records.iter().map(|record| record.bytes.len()).sum();
-        budget.check(for_page(page) + self.memory_for_log(&id) + for_log(appended as u64))
+        budget.check(estimate_for_page(page) + self.memory_for_log(&id) + estimate_for_log(appended as u64))
     }
 
     /// Checks a page whose download gets a part that needs `more` bytes.
     pub(super) fn check_memory_for_part(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         id: &Id,
         more: impl FnOnce() -> u64,
-    ) -> Result<(), TooLarge> {
+    ) -> Result<(), PageTooLargeError> {
         let Some(budget) = self.memory_budget(state, Some(id)) else { return Ok(()) };
         let needed = state.pages.get(id).map_or(0, |page| self.memory_needed(id, page)) + more();
         let checked = budget.check(needed);
@@ -230,12 +230,12 @@ impl Node {
     }
 
     /// The chosen pages that will soon take no more changes.
-    pub(crate) fn memory_problems(&self, state: &State) -> Vec<Problem> {
+    pub(crate) fn memory_problems(&self, state: &NodeState) -> Vec<Problem> {
         let Some(all) = self.memory_budget(state, None) else { return Vec::new() };
         let warning = |(id, page): (&Id, &PageState)| {
             let name = page.governance.as_ref()?.page().name();
             let needed = self.memory_needed(id, page);
-            let budget = Budget { taken: all.taken.saturating_sub(needed), ..all };
+            let budget = MemoryBudget { taken: all.taken.saturating_sub(needed), ..all };
             let refusal = budget.check(needed + needed / PAGES_MEMORY_WARNING_PARTS).err()?;
             Some(Problem::new(ProblemKind::PageAlmostTooLarge {
                 page: name.clone(),
@@ -247,21 +247,21 @@ impl Node {
         state
             .pages
             .iter()
-            .filter(|(id, _)| self.is_chosen_in(state, id))
+            .filter(|(id, _)| self.is_chosen_page(state, id))
             .filter_map(warning)
             .collect()
     }
 }
 
 /// Checks a page that is founded or imported, before it is replayed.
-pub(super) fn check_new(node: &Node, page_log: &PageLog) -> Result<(), TooLarge> {
-    let budget = node.memory_budget(&node.state(), None);
-    budget.map_or(Ok(()), |budget| budget.check(for_page_log(page_log)))
+pub(super) fn check_new_page_fits(node: &Node, page_log: &PageLog) -> Result<(), PageTooLargeError> {
+    let budget = node.memory_budget(&node.lock_state(), None);
+    budget.map_or(Ok(()), |budget| budget.check(estimate_for_page_log(page_log)))
 }
 
 /// Checks a page that a client is sending. Other pages do not count yet, since it may be a copy of one of them.
-pub(crate) fn check_staged(node: &Node, page_log: &PageLog) -> Result<(), TooLarge> {
-    node.memory_max.map_or(Ok(()), |max| Budget::whole(max).check(for_page_log(page_log)))
+pub(crate) fn check_staged_page_fits(node: &Node, page_log: &PageLog) -> Result<(), PageTooLargeError> {
+    node.memory_max.map_or(Ok(()), |max| MemoryBudget::for_single_page(max).check(estimate_for_page_log(page_log)))
 }
 
 #[cfg(test)]
@@ -270,18 +270,18 @@ mod tests {
 
     #[test]
     fn large_pages_leave_a_reserve_for_small_pages() {
-        let fits = |taken, needed| Budget { taken, ..Budget::whole(6400) }.check(needed).is_ok();
+        let fits = |taken, needed| MemoryBudget { taken, ..MemoryBudget::for_single_page(6400) }.check(needed).is_ok();
         assert!(fits(0, 5600) && !fits(0, 5601));
         assert!(fits(5000, 600) && !fits(5000, 601));
         assert!(fits(5600, 100) && !fits(5600, 101));
         assert!(fits(6350, 50) && !fits(6350, 51) && !fits(7000, 1));
-        assert!(Budget { max: 6400, taken: 5600, is_chosen: false }.check(1).is_err());
+        assert!(MemoryBudget { max: 6400, taken: 5600, is_chosen: false }.check(1).is_err());
     }
 
     #[test]
     fn a_refusal_has_its_cause_and_a_remedy() {
         let refusal = |taken: u64| {
-            let budget = Budget { taken: taken << 20, ..Budget::whole(768 << 20) };
+            let budget = MemoryBudget { taken: taken << 20, ..MemoryBudget::for_single_page(768 << 20) };
             budget.check(700 << 20).unwrap_err().to_string()
         };
         assert_eq!(

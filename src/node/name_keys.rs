@@ -59,12 +59,12 @@ impl NameKey {
         &self.name
     }
 
-    pub(crate) fn public(&self) -> PublicKey {
+    pub(crate) fn public_key(&self) -> PublicKey {
         self.secret.public()
     }
 
     /// The names of the page that follow this machine's addresses.
-    pub(crate) fn followed(&self) -> &BTreeMap<Name, Scope> {
+    pub(crate) fn followed_names(&self) -> &BTreeMap<Name, Scope> {
         &self.followed
     }
 
@@ -79,7 +79,7 @@ impl NameKey {
 
 /// A key as the file has it.
 #[derive(Serialize, Deserialize)]
-struct Row {
+struct StoredNameKey {
     page: Id,
     name: Name,
     seed: Rdata,
@@ -88,19 +88,19 @@ struct Row {
 }
 
 /// The pages that the content of the file has keys for.
-pub(crate) fn pages_in(content: &[u8]) -> Vec<Id> {
-    let rows: Vec<Row> = codec::decode(content, NOTE_BYTES_MAX).unwrap_or_default();
+pub(crate) fn parse_page_ids(content: &[u8]) -> Vec<Id> {
+    let rows: Vec<StoredNameKey> = codec::decode(content, NOTE_BYTES_MAX).unwrap_or_default();
     rows.iter().map(|row| row.page).collect()
 }
 
-type Keys = BTreeMap<Id, Arc<NameKey>>;
+type NameKeyMap = BTreeMap<Id, Arc<NameKey>>;
 
 /// The name keys of a node.
 #[derive(Default)]
-pub(super) struct Cached {
+pub(super) struct NameKeyCache {
     /// `None` before the file is read. Lock nothing else of the node while this is locked.
-    keys: Mutex<Option<Keys>>,
-    /// See [`Node::name_key_claiming`].
+    keys: Mutex<Option<NameKeyMap>>,
+    /// See [`Node::lock_name_claims`].
     claiming: Mutex<()>,
 }
 
@@ -128,7 +128,7 @@ impl Node {
     }
 
     /// A lock for the steps of a claim or a release, so that no name gets two keys. Take it before any other lock.
-    pub(crate) fn name_key_claiming(&self) -> MutexGuard<'_, ()> {
+    pub(crate) fn lock_name_claims(&self) -> MutexGuard<'_, ()> {
         lock(&self.name_keys.claiming)
     }
 
@@ -176,9 +176,9 @@ impl Node {
     /// If the page is missing, or this node has no usable key.
     pub(crate) fn host_name_page(&self, key: &NameKey) -> Result<(), Failure> {
         let page = self.page_of_name_key(key).map_err(Failure::refused)?;
-        let author = key.public();
+        let author = key.public_key();
         let own = self.nameable_key().ok_or(SealError::NoKey)?;
-        let named = named_node(&page, key);
+        let named = sealing_node(&page, key);
         if named == Some(own) {
             return Ok(());
         }
@@ -197,9 +197,9 @@ impl Node {
     ///
     /// # Errors
     /// Why this machine must not change the page, and what to do.
-    pub(crate) fn own_name_page(&self, key: &NameKey) -> Result<Governance, NameProblem> {
+    pub(crate) fn require_hosted_name_page(&self, key: &NameKey) -> Result<Governance, NameProblem> {
         let page = self.page_of_name_key(key)?;
-        if named_node(&page, key) == Some(self.key()) {
+        if sealing_node(&page, key) == Some(self.key()) {
             return Ok(page);
         }
         let is_trusted = self.anchors().get(&key.name) == Some(&key.page);
@@ -253,12 +253,12 @@ impl Node {
     /// Changes a copy of the keys, stores it, and only then uses it.
     fn change_name_keys(
         &self,
-        edit: &dyn Fn(&mut Keys) -> Result<(), Failure>,
+        edit: &dyn Fn(&mut NameKeyMap) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         self.with_name_keys(|keys| {
             let mut changed = keys.clone();
             edit(&mut changed)?;
-            let row = |key: &Arc<NameKey>| Row {
+            let row = |key: &Arc<NameKey>| StoredNameKey {
                 page: key.page,
                 name: key.name.clone(),
                 seed: Rdata(key.secret.seed().into()),
@@ -266,7 +266,7 @@ impl Node {
                     .map(|(name, scope)| (name.clone(), u8::from(*scope == Scope::Lan)))
                     .collect(),
             };
-            let rows: Vec<Row> = changed.values().map(row).collect();
+            let rows: Vec<StoredNameKey> = changed.values().map(row).collect();
             let bytes = Zeroizing::new(codec::encode(&rows));
             self.store.save(files::NAME_KEYS, &bytes).map_err(sentence)?;
             *keys = changed;
@@ -276,7 +276,7 @@ impl Node {
 
     fn with_name_keys<T>(
         &self,
-        call: impl FnOnce(&mut Keys) -> Result<T, Failure>,
+        call: impl FnOnce(&mut NameKeyMap) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         let mut cached = lock(&self.name_keys.keys);
         match &mut *cached {
@@ -285,7 +285,7 @@ impl Node {
         }
     }
 
-    fn read_name_keys(&self) -> Result<Keys, Failure> {
+    fn read_name_keys(&self) -> Result<NameKeyMap, Failure> {
         let damaged = || {
             Failure::refused(
                 "the file `name-keys` is damaged, so this machine cannot change its claimed names\n\
@@ -294,10 +294,10 @@ impl Node {
         };
         let bytes = self.store.load_secret(files::NAME_KEYS).map_err(Failure::refused)?;
         if bytes.is_empty() {
-            return Ok(Keys::new());
+            return Ok(NameKeyMap::new());
         }
-        let rows: Vec<Row> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
-        let key = |Row { page, name, seed, followed }| {
+        let rows: Vec<StoredNameKey> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+        let key = |StoredNameKey { page, name, seed, followed }| {
             let seed = Zeroizing::new(<[u8; 32]>::try_from(&*seed.0).ok()?);
             let scope = |is_lan| if is_lan == 0 { Scope::Public } else { Scope::Lan };
             let followed = followed.into_iter().map(|(name, is_lan)| (name, scope(is_lan)));
@@ -307,11 +307,11 @@ impl Node {
                 Arc::new(NameKey { page, name, secret, followed: followed.collect_tree() }),
             ))
         };
-        rows.into_iter().map(key).collect::<Option<Keys>>().ok_or_else(damaged)
+        rows.into_iter().map(key).collect::<Option<NameKeyMap>>().ok_or_else(damaged)
     }
 }
 
 /// The node that a key's newest presence names.
-pub(crate) fn named_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
-    page.presence(&key.public()).and_then(Statement::as_presence).and_then(Presence::node)
+pub(crate) fn sealing_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
+    page.presence(&key.public_key()).and_then(Statement::as_presence).and_then(Presence::node)
 }

@@ -16,20 +16,20 @@ impl Node {
     ///
     /// `None` if no anchor is above the name, or the responsible page has nothing at or below it.
     pub(crate) fn name_source(&self, name: &Name) -> Option<(Id, NameSource)> {
-        let (page, source) = responsible_page(&self.state(), name)?;
-        (source != NameSource::Records || self.has_records(&page, name)).then_some((page, source))
+        let (page, source) = responsible_page(&self.lock_state(), name)?;
+        (source != NameSource::Records || self.page_covers_name(&page, name)).then_some((page, source))
     }
 
     /// The page that `page` would replace for a name, unless it is only a demonstration.
-    pub(crate) fn replaced_by(&self, name: &Name, page: &Id) -> Option<Id> {
+    pub(crate) fn page_replaced_by(&self, name: &Name, page: &Id) -> Option<Id> {
         let (current, _) = self.name_source(name)?;
         (current != *page && !self.hides_only_demonstration(&current, name)).then_some(current)
     }
 
     /// Whether a new anchor for `name` would hide nothing but demonstration pages.
     pub(crate) fn hides_only_demonstration(&self, current: &Id, name: &Name) -> bool {
-        let state = self.state();
-        let whole = state.held().map(|(_, page)| page.page());
+        let state = self.lock_state();
+        let whole = state.stored_pages().map(|(_, page)| page.page());
         let real = whole.filter(|page| !page.is_demonstration());
         let light = state.light.copies.iter().map(|(id, copy)| (*id, &copy.name));
         let mut below = real
@@ -44,7 +44,7 @@ impl Node {
     }
 
     /// Whether a page has records at or below a name, or covers it by a wildcard, delegation or DNAME.
-    fn has_records(&self, page: &Id, name: &Name) -> bool {
+    fn page_covers_name(&self, page: &Id, name: &Name) -> bool {
         let view = self.view().load_full();
         let Some(page) = view.page(page) else { return false };
         let Ok(owner) = name.relative_to(&page.meta().name) else { return false };

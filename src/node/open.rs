@@ -5,13 +5,13 @@ use std::{collections::BTreeMap, sync::Arc};
 use super::{
     Node, Progress,
     log::{
-        checkpoint::Checkpoint,
-        repair::Repair,
+        checkpoint::ReplayCheckpoint,
+        repair::RepairState,
         replay::{self, Origin, PageLog, Reopened, WholeRefusal},
     },
-    memory::{self, Budget, TooLarge},
+    memory::{self, MemoryBudget, PageTooLargeError},
     partial_state::PartialState,
-    recovery::{forks::restore_ignored, repair::gaps::GapFinder},
+    recovery::{forks::load_ignored_rivals, repair::gaps::GapFinder},
 };
 use crate::{
     demo,
@@ -46,25 +46,25 @@ enum LogContents {
     /// A page that is still being fetched.
     Download(PartialState),
     /// A page that was not read to its end.
-    TooLarge(TooLarge),
+    TooLarge(PageTooLargeError),
 }
 
 /// The gaps of a log.
 #[derive(Default)]
-struct Defects {
-    repair: Option<Repair>,
+struct LogDefects {
+    repair: Option<RepairState>,
     gaps: GapFinder,
 }
 
-impl Defects {
+impl LogDefects {
     fn is_empty(&self) -> bool {
         self.repair.is_none() && !self.gaps.has_gaps()
     }
 
-    fn take(&mut self, record: &Record) {
+    fn scan_record(&mut self, record: &Record) {
         match record.kind {
-            replay::REPAIR => Repair::read(&mut self.repair, &record.bytes),
-            _ => self.gaps.take(record),
+            replay::REPAIR_RECORD_KIND => RepairState::apply_record(&mut self.repair, &record.bytes),
+            _ => self.gaps.scan_record(record),
         }
     }
 }
@@ -72,7 +72,7 @@ impl Defects {
 impl Node {
     /// Whether the directory is new, or its first start was interrupted: it has only demonstration
     /// pages, and no anchor, since that is written last.
-    pub(crate) fn holds_nothing_of_its_own(&self) -> Result<bool, StoreError> {
+    pub(crate) fn is_fresh_data_directory(&self) -> Result<bool, StoreError> {
         let stored = self.store.pages()?.len();
         let pages = self.pages();
         let is_demonstration = |page: &Governance| page.page().is_demonstration();
@@ -107,7 +107,7 @@ impl Node {
     /// Reads and shows every page, except those whose logs are read later.
     pub(crate) fn load_pages(&self, progress: Progress) -> anyhow::Result<()> {
         let mut ids = self.store.pages()?;
-        ids.retain(|id| !self.loading.has(id));
+        ids.retain(|id| !self.loading.is_pending(id));
         if self.memory_max.is_some() {
             // If not all pages fit, the largest are left out.
             ids.order_by_key(|id| self.store.bytes(id));
@@ -121,45 +121,45 @@ impl Node {
 
     /// Reads a page from its log, and shows it.
     pub(crate) fn load_page(&self, id: &Id, progress: Progress) {
-        if let Err(error) = self.load_sound(id, progress) {
-            self.load_damaged(id, &error, progress);
+        if let Err(error) = self.load_intact_page(id, progress) {
+            self.load_damaged_page(id, &error, progress);
         }
     }
 
     /// Shows what is whole of a damaged page, or else marks the page as damaged.
-    pub(super) fn load_damaged(&self, id: &Id, error: &Reopening, progress: Progress) {
+    pub(super) fn load_damaged_page(&self, id: &Id, error: &Reopening, progress: Progress) {
         if !self.begin_repair(id, error) {
-            self.keep_damage(id, error);
-        } else if let Err(error) = self.load_sound(id, progress) {
-            self.keep_damage(id, &error);
+            self.mark_damaged(id, error);
+        } else if let Err(error) = self.load_intact_page(id, progress) {
+            self.mark_damaged(id, &error);
         }
     }
 
-    fn load_sound(&self, id: &Id, progress: Progress) -> Result<(), Reopening> {
-        let budget = self.memory_budget(&self.state(), Some(id));
+    fn load_intact_page(&self, id: &Id, progress: Progress) -> Result<(), Reopening> {
+        let budget = self.memory_budget(&self.lock_state(), Some(id));
         let (found, defects) = self.reopen_page(id, budget, false, progress)?;
         if !matches!(found, LogContents::TooLarge(_)) {
-            self.state().of(id).recovery.restore_defects(defects.repair, defects.gaps.into_gaps());
+            self.lock_state().entry_or_default(id).recovery.restore_defects(defects.repair, defects.gaps.into_gaps());
         }
         match found {
             LogContents::Page { mut forks, reopened, partial, attestations, origin } => {
-                restore_ignored(self, id, Arc::make_mut(&mut forks));
-                let mut state = self.state();
-                let page = state.of(id);
+                load_ignored_rivals(self, id, Arc::make_mut(&mut forks));
+                let mut state = self.lock_state();
+                let page = state.entry_or_default(id);
                 page.recovery.restore_forks(forks);
                 page.attestations = attestations;
                 page.download = partial;
                 page.is_fetched = origin.is_fetched();
-                page.is_used = (page.is_fetched || self.came_in_tree(id))
-                    && (origin.is_used || self.has_petitioned(id));
+                page.is_used = (page.is_fetched || self.was_imported_with_tree(id))
+                    && (origin.is_used || self.has_sent_petition(id));
                 drop(state);
-                self.show_reopened(*reopened);
-                self.show_trouble(&self.state(), id);
+                self.serve_replayed_page(*reopened);
+                self.mark_stale_if_unhealthy(&self.lock_state(), id);
                 self.fill_gaps_from_log(id);
             }
-            LogContents::Download(partial) => self.state().of(id).download = Some(partial),
+            LogContents::Download(partial) => self.lock_state().entry_or_default(id).download = Some(partial),
             LogContents::TooLarge(refusal) => {
-                self.keep_too_large(id, &refusal);
+                self.mark_too_large(id, &refusal);
                 return Ok(());
             }
         }
@@ -171,13 +171,13 @@ impl Node {
     fn reopen_page(
         &self,
         id: &Id,
-        budget: Option<Budget>,
+        budget: Option<MemoryBudget>,
         is_renewal: bool,
         progress: Progress,
-    ) -> Result<(LogContents, Defects), Reopening> {
+    ) -> Result<(LogContents, LogDefects), Reopening> {
         let store = &self.store;
-        let free = budget.map_or(u64::MAX, Budget::free);
-        let free = free.checked_sub(memory::for_log(store.bytes(id).unwrap_or(0)));
+        let free = budget.map_or(u64::MAX, MemoryBudget::free_bytes);
+        let free = free.checked_sub(memory::estimate_for_log(store.bytes(id).unwrap_or(0)));
         // The file is in memory beside the page that it is read into or made from.
         let bytes_max = CHECKPOINT_BYTES_MAX.min(free.unwrap_or(0) / 4);
         let mut resume = || {
@@ -186,7 +186,7 @@ impl Node {
             let after = read.or_else(|| {
                 let (mark, bytes) = store.checkpoint(id, bytes_max)?;
                 free -= bytes.len() as u64;
-                Some((mark, Checkpoint::decode(&bytes, &mut free)?))
+                Some((mark, ReplayCheckpoint::decode(&bytes, &mut free)?))
             })?;
             let found = self.replay_log(id, Some(after), budget, free, bytes_max, progress);
             found.ok().filter(|(found, defects)| {
@@ -198,7 +198,7 @@ impl Node {
         }
         // A checkpoint that does not fit beside the running page may fit at the next start, so it stays.
         if let Some(budget) = budget.filter(|_| free.is_none() || is_renewal) {
-            return Ok((LogContents::TooLarge(budget.exceeded()), Defects::default()));
+            return Ok((LogContents::TooLarge(budget.exceeded_error()), LogDefects::default()));
         }
         // It is ignored at each start if it cannot be removed.
         let _ = store.remove_checkpoint(id);
@@ -209,21 +209,21 @@ impl Node {
     fn replay_log(
         &self,
         id: &Id,
-        after: Option<(Mark, Checkpoint)>,
-        budget: Option<Budget>,
+        after: Option<(Mark, ReplayCheckpoint)>,
+        budget: Option<MemoryBudget>,
         free: u64,
         bytes_max: u64,
         progress: Progress,
-    ) -> Result<(LogContents, Defects), Reopening> {
+    ) -> Result<(LogContents, LogDefects), Reopening> {
         let mut page_log = PageLog { founding: Some(Founding::default()), ..PageLog::default() };
-        let mut defects = Defects::default();
+        let mut defects = LogDefects::default();
         let mut fork_records = Vec::new();
         let mut mark = None;
         let mut earlier = None;
         let mut last_seal = None;
         if let Some((at, checkpoint)) = after {
             let page = &checkpoint.replayed.reopened.page;
-            defects.gaps = GapFinder::after(page);
+            defects.gaps = GapFinder::from_checkpoint(page);
             // Snapshots after the checkpoint are verified against the genesis.
             page_log.raw.genesis = page.page().genesis().encode();
             (page_log.origin, fork_records) = (checkpoint.origin, checkpoint.forks);
@@ -238,12 +238,12 @@ impl Node {
         let mut has_state = false;
         let end = self.store.read_after(id, mark.as_ref(), &mut |record| {
             if budget.is_some() && needed <= free {
-                needed += memory::for_record(&record);
+                needed += memory::estimate_for_record(&record);
             }
             if needed > free {
                 return;
             }
-            defects.take(&record);
+            defects.scan_record(&record);
             has_state |= matches!(record.kind, bundle::ENTRIES | bundle::JUMP);
             if [replay::FORK, replay::DECISION].contains(&record.kind) {
                 fork_records.push(record.clone());
@@ -254,7 +254,7 @@ impl Node {
         })?;
         fault.map_or(Ok(()), Err)?;
         if let Some(budget) = budget.filter(|_| needed > free) {
-            return Ok((LogContents::TooLarge(budget.exceeded()), defects));
+            return Ok((LogContents::TooLarge(budget.exceeded_error()), defects));
         }
         let forks = Arc::new(std::mem::take(&mut page_log.forks));
         let is_settled = defects.is_empty() && page_log.download.is_empty();
@@ -265,7 +265,7 @@ impl Node {
             None if page_log.origin.is_fetched() && !has_state && page_log.said.is_empty() => {
                 Err(WholeRefusal::Unfinished)
             }
-            None => replay::replay_taking(&mut page_log, progress),
+            None => replay::replay_resumably(&mut page_log, progress),
         };
         let replayed = match replayed {
             Err(WholeRefusal::Unfinished) => {
@@ -283,20 +283,20 @@ impl Node {
         let count = page_log.said.len();
         let origin = page_log.origin.clone();
         drop(page_log);
-        let checkpoint = Checkpoint { replayed, origin, forks: fork_records, last_seal };
+        let checkpoint = ReplayCheckpoint { replayed, origin, forks: fork_records, last_seal };
         if is_settled && checkpoint.is_due(count) && !self.store.is_read_only() {
             self.write_checkpoint(id, &end, &checkpoint, bytes_max);
         }
-        let Checkpoint { replayed, origin, last_seal, .. } = checkpoint;
+        let ReplayCheckpoint { replayed, origin, last_seal, .. } = checkpoint;
         let reopened = Box::new(replayed.reopened);
         let partial = PartialState { leaves, ..PartialState::default() };
         let partial = Some(partial).filter(|partial| !partial.leaves.is_empty());
-        let attestations = reopened.certified_by(last_seal.as_deref());
+        let attestations = reopened.attestations_from_seal(last_seal.as_deref());
         Ok((LogContents::Page { forks, reopened, partial, attestations, origin }, defects))
     }
 
-    fn write_checkpoint(&self, id: &Id, end: &Mark, checkpoint: &Checkpoint, bytes_max: u64) {
-        let memory = memory::for_page(checkpoint.replayed.reopened.page.page());
+    fn write_checkpoint(&self, id: &Id, end: &Mark, checkpoint: &ReplayCheckpoint, bytes_max: u64) {
+        let memory = memory::estimate_for_page(checkpoint.replayed.reopened.page.page());
         let Some(content) = checkpoint.encode(memory, bytes_max) else {
             return tracing::debug!(page = %id, "the page is not suited for a checkpoint");
         };
@@ -308,7 +308,7 @@ impl Node {
 
     /// The bytes of the log of each page that is held.
     pub(crate) fn log_sizes(&self) -> BTreeMap<Id, u64> {
-        let ids: Vec<Id> = self.state().held().map(|(id, _)| *id).collect();
+        let ids: Vec<Id> = self.lock_state().stored_pages().map(|(id, _)| *id).collect();
         ids.into_iter().filter_map(|id| Some((id, self.store.bytes(&id)?))).collect_tree()
     }
 
@@ -322,7 +322,7 @@ impl Node {
                 *size = before;
                 continue;
             }
-            let state = self.state();
+            let state = self.lock_state();
             let leaves = state.page(id).map(|page| page.page().state().len());
             let budget = self.memory_budget(&state, None);
             drop(state);
@@ -336,15 +336,15 @@ impl Node {
     }
 
     /// Shows a replayed page, and keeps its certificates and window.
-    pub(crate) fn show_reopened(&self, reopened: Reopened) {
+    pub(crate) fn serve_replayed_page(&self, reopened: Reopened) {
         let Reopened { page, ladder, window } = reopened;
         let id = page.page().id();
-        let mut state = self.state();
-        let held = state.of(&id);
+        let mut state = self.lock_state();
+        let held = state.entry_or_default(&id);
         held.certificates = Some(ladder);
         held.window = window.map(Arc::new);
         drop(state);
-        self.show(page);
+        self.serve_page(page);
     }
 
     /// Everything in a page's log.
@@ -380,7 +380,7 @@ impl Node {
         id: &Id,
         from: Cursor,
     ) -> Result<Option<(PageLog, Governance)>, Reopening> {
-        let state = self.state();
+        let state = self.lock_state();
         let Some(page) = state.page(id).cloned() else { return Ok(None) };
         Ok(Some((self.read_from(id, from)?.0, page)))
     }

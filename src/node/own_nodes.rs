@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{Node, State};
+use super::{Node, NodeState};
 use crate::{
     governance::{Governance, node_power::Seating},
     id::Id,
@@ -13,44 +13,44 @@ use crate::{
 };
 
 /// Whether a node is an own node.
-type IsOwn = Arc<dyn Fn(&PublicKey) -> bool + Send + Sync>;
+type IsOwnNodeFn = Arc<dyn Fn(&PublicKey) -> bool + Send + Sync>;
 
-/// The own nodes as of the last call of [`Node::own_nodes`]. Lock it before the node's state.
+/// The own nodes as of the last call of [`Node::own_node_predicate`]. Lock it before the node's state.
 #[derive(Default)]
-pub(super) struct OwnNodes {
+pub(super) struct OwnNodesCache {
     /// Only seatings, because a node without peers keeps a removed page here for minutes.
     seatings: BTreeMap<Id, Seating>,
     /// `None` after a change of the seatings.
-    is_own: Option<IsOwn>,
+    is_own: Option<IsOwnNodeFn>,
 }
 
 impl Node {
     /// The own nodes as they are now. The same function is returned until a seating changes.
-    pub(crate) fn own_nodes(&self) -> IsOwn {
-        let OwnNodes { seatings, is_own } = &mut *lock(&self.own_nodes);
-        let state = self.state();
+    pub(crate) fn own_node_predicate(&self) -> IsOwnNodeFn {
+        let OwnNodesCache { seatings, is_own } = &mut *lock(&self.own_nodes);
+        let state = self.lock_state();
         let watchlist = &self.watchlists.own_nodes;
-        for id in watchlist.take(&state) {
+        for id in watchlist.take_pending_pages(&state) {
             let page = state.page(&id);
             if page.is_some_and(|page| self.hosting_depends_on_others(&state, page)) {
                 watchlist.add(id);
             }
-            let seating = page.filter(|page| self.counts(&state, page)).map(Governance::seating);
+            let seating = page.filter(|page| self.is_trusted_or_hosted(&state, page)).map(Governance::seating);
             if seatings.get(&id) != seating {
                 *is_own = None;
                 seatings.remove(&id);
                 seatings.extend(seating.map(|seating| (id, seating.clone())));
             }
         }
-        let new = || -> IsOwn {
+        let new = || -> IsOwnNodeFn {
             let all: Vec<Seating> = seatings.values().cloned().collect();
             Arc::new(move |key| all.iter().any(|seating| seating.includes_node(key)))
         };
         is_own.get_or_insert_with(new).clone()
     }
 
-    fn counts(&self, state: &State, held: &Governance) -> bool {
+    fn is_trusted_or_hosted(&self, state: &NodeState, held: &Governance) -> bool {
         let page = held.page();
-        !page.is_demonstration() && (state.is_trusted(page) || self.is_hosted_in(state, held))
+        !page.is_demonstration() && (state.is_trusted(page) || self.is_hosted_locked(state, held))
     }
 }

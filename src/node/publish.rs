@@ -24,7 +24,7 @@ impl Node {
     /// Applies the configuration to the view: the public domains that the root page may
     /// override, and the special names that forwarding rules take over.
     pub fn serve_by(&self, config: &Config) {
-        root_names::publish(self);
+        root_names::publish_to_dns_view(self);
 
         let allowed = || config.allow_tld.iter().map(|allowed| allowed.0.clone());
         let public: Arc<[_]> = config
@@ -34,7 +34,7 @@ impl Node {
             .collect();
         let ruled = || config.rules.keys().map(|suffix| suffix.0.clone());
         // The lock keeps other changes of the view out.
-        let _alone = self.state();
+        let _alone = self.lock_state();
         self.view.rcu(|view| {
             view.allowing(allowed())
                 .with_nameservers(public.clone())
@@ -47,32 +47,32 @@ impl Node {
         let zones: Arc<[Name]> = zones.into();
         let search = Arc::new(search);
 
-        let _alone = self.state();
+        let _alone = self.lock_state();
         self.view
             .rcu(|view| view.with_network_zones(zones.clone()).with_search_domains(search.clone()));
     }
 
     /// Sets the gateway's address, and the labels whose web names get it (W5). With `keeps`, names that have addresses keep them.
     pub(crate) fn set_gateway(&self, address: std::net::IpAddr, labels: &[Name], keeps: bool) {
-        let _alone = self.state();
+        let _alone = self.lock_state();
         self.view.rcu(|view| view.with_gateway(address, labels).with_web_addresses_kept(keeps));
     }
 
     /// Sets the names that this machine gives itself, in the configuration and the hosts file.
-    pub(crate) fn set_own_names(&self, own_names: Overrides) {
+    pub(crate) fn set_local_names(&self, own_names: Overrides) {
         let own_names = Arc::new(own_names);
-        let _alone = self.state();
+        let _alone = self.lock_state();
         self.view.rcu(|view| view.with_local_overrides(own_names.clone()));
     }
 
-    /// Holds back names outside the pages until the next [`Node::set_own_names`].
+    /// Holds back names outside the pages until the next [`Node::set_local_names`].
     pub(crate) fn await_hosts_file(&self) {
-        let _alone = self.state();
+        let _alone = self.lock_state();
         self.view.rcu(|view| view.with_hosts_file_pending());
     }
 
     /// Names of the configuration and the hosts file that a page has too, so that they are not used.
-    pub(crate) fn own_names_in_pages(&self) -> Vec<Name> {
+    pub(crate) fn local_names_shadowed_by_pages(&self) -> Vec<Name> {
         lookup::local_names_shadowed_by_pages(&self.view.load())
     }
 
@@ -93,10 +93,10 @@ impl Node {
         let hidden = top.filter(|page| view.collides(page.name()) && self.is_linked(page));
         let hidden: Vec<_> = hidden.collect();
         let mut problems: Vec<Problem> =
-            hidden.iter().map(|page| hidden_page(page.name().clone(), page.id())).collect();
+            hidden.iter().map(|page| hidden_page_problem(page.name().clone(), page.id())).collect();
 
         let Some(root) = anchors.get(&Name::root()) else { return problems };
-        let RootNames { public: mut names, offered, own } = root_names::unserved(self, *root);
+        let RootNames { public: mut names, offered, own } = root_names::find_unserved_entries(self, *root);
         if !offered.is_empty() {
             problems.push(InternalProblem::ReverseNamesOffered { names: offered }.into());
         }
@@ -111,7 +111,7 @@ impl Node {
     }
 }
 
-fn hidden_page(name: Name, page: Id) -> Problem {
+fn hidden_page_problem(name: Name, page: Id) -> Problem {
     let suffix = Name::from_wire(suffix::SUFFIX).map(|name| name.to_string()).unwrap_or_default();
     let remedy = Remedy::JoinPage { name: name.clone(), page: Some(page) };
     Problem::new(ProblemKind::PageHidden { page, name, suffix }).with(remedy)
@@ -119,10 +119,10 @@ fn hidden_page(name: Name, page: Id) -> Problem {
 
 /// The DNS view of a page's sealed state.
 pub fn built(page: &Governance) -> PageView {
-    PageView::build_encoded(meta(page), page.page().entry_count(), page.page().encoded())
+    PageView::build_encoded(build_page_meta(page), page.page().entry_count(), page.page().encoded())
 }
 
-fn meta(page: &Governance) -> PageMeta {
+fn build_page_meta(page: &Governance) -> PageMeta {
     PageMeta {
         name: page.page().name().clone(),
         id: page.page().id(),
@@ -139,33 +139,33 @@ pub fn shows(shown: &PageView, page: &Governance) -> bool {
     let soft_wires: BTreeSet<&[u8]> = soft.iter().map(|owner| owner.wire()).collect_tree();
     let sealed = page.page().encoded().filter(|entry| !soft_wires.contains(entry.owner));
     let ratified = soft.iter().map(|owner| {
-        let (sets, cap) = served(page, owner);
+        let (sets, cap) = served_record_sets(page, owner);
         (Owner::clone(owner), sets, cap)
     });
     let fresh = shown.meta().fresh;
-    *shown.meta() == PageMeta { fresh, ..meta(page) } && shown.holds_encoded(sealed, ratified)
+    *shown.meta() == PageMeta { fresh, ..build_page_meta(page) } && shown.holds_encoded(sealed, ratified)
 }
 
 /// The view with a page in its ratified state.
 pub fn with_page(view: &View, built: PageView, page: &Governance) -> View {
-    with_soft(&view.with_built(built), page)
+    add_non_final_entries(&view.with_built(built), page)
 }
 
 /// The view with the soft entries of a page whose names it has.
-pub(super) fn with_soft(view: &View, page: &Governance) -> View {
+pub(super) fn add_non_final_entries(view: &View, page: &Governance) -> View {
     let soft: Vec<Owner> = page.soft_owners().cloned().collect();
     with_entries(view, page, &soft)
 }
 
 /// The view with the ratified record sets of these owners.
 pub fn with_entries(view: &View, page: &Governance, owners: &[Owner]) -> View {
-    let values: Vec<_> = owners.iter().map(|owner| served(page, owner)).collect();
+    let values: Vec<_> = owners.iter().map(|owner| served_record_sets(page, owner)).collect();
     let rows = owners.iter().zip(&values).map(|(owner, (sets, cap))| (owner, sets, *cap));
     view.with_entries(&page.page().id(), rows)
 }
 
 /// The served record sets of an owner, and the highest TTL that they may have.
-fn served(page: &Governance, owner: &Owner) -> (RecordSets, Option<u32>) {
+fn served_record_sets(page: &Governance, owner: &Owner) -> (RecordSets, Option<u32>) {
     let (sets, is_soft) = page.ratified(owner);
     (sets, is_soft.then(|| page.page().parameters().soft_ttl_max))
 }

@@ -1,6 +1,6 @@
 //! Brings a page back after damage to its log (T3), or after a fork (T4).
 //!
-//! [`Recovery`] is the state of one page, and only this folder can change its fields. What a node may have forgotten of its own
+//! [`PageRecoveryState`] is the state of one page, and only this folder can change its fields. What a node may have forgotten of its own
 //! votes and seals is in `doubts`.
 
 pub(crate) mod damage;
@@ -10,8 +10,8 @@ pub(crate) mod resolve_fork;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use self::damage::Damage;
-use super::log::repair::Repair;
+use self::damage::DamagedPage;
+use super::log::repair::RepairState;
 use crate::{
     governance::{forks::Forks, statement::Statement},
     id::Id,
@@ -19,20 +19,20 @@ use crate::{
 
 /// What is wrong with one page, and what it has to regain. The default is a sound page.
 #[derive(Default)]
-pub(crate) struct Recovery {
+pub(crate) struct PageRecoveryState {
     /// Why its log cannot be read.
-    damage: Option<Damage>,
+    damage: Option<DamagedPage>,
     /// The data that it has yet to regain after its log was damaged (T3).
-    repair: Option<Repair>,
+    repair: Option<RepairState>,
     /// Ballots and batches that stored seals list and that its log lacks.
     gaps: BTreeSet<Id>,
     /// Seals that contradict those held, and the operator's decisions between them (T4).
     forks: Option<Arc<Forks>>,
 }
 
-impl Recovery {
+impl PageRecoveryState {
     /// Takes the defects of a log that was just read.
-    pub(super) fn restore_defects(&mut self, repair: Option<Repair>, gaps: BTreeSet<Id>) {
+    pub(super) fn restore_defects(&mut self, repair: Option<RepairState>, gaps: BTreeSet<Id>) {
         self.repair = repair;
         self.gaps = gaps;
     }
@@ -53,7 +53,7 @@ impl Recovery {
     }
 
     /// Why the log of a removed page could not be read.
-    pub(super) fn into_damage(self) -> Option<Damage> {
+    pub(super) fn into_damage(self) -> Option<DamagedPage> {
         self.damage
     }
 
@@ -69,8 +69,8 @@ impl Recovery {
     }
 
     /// Whether the log is damaged or being repaired, and has records that a repair needs.
-    fn has_salvage(&self) -> bool {
-        let is_repairable = self.damage.as_ref().and_then(Damage::repairable_fault).is_some();
+    fn has_salvaged_records(&self) -> bool {
+        let is_repairable = self.damage.as_ref().and_then(DamagedPage::repairable_fault).is_some();
         self.repair.is_some() || is_repairable
     }
 }

@@ -6,11 +6,11 @@
 use std::{collections::HashSet, net::SocketAddr, sync::Arc};
 
 use super::{
-    Node, State,
+    Node, NodeState,
     append_seal::{AppendError, SealOrigin},
     flow,
     hooks::NodeHooks,
-    import::not_due,
+    import::describe_future_seal,
     install_snapshot::AdoptRefusal,
     known_seals,
     log::{
@@ -19,7 +19,7 @@ use super::{
         verify_parallel::{Admitted, admit_all_listed, admit_each},
     },
     petitions::inbox,
-    recovery::forks::{is_ignored, keep_evidence},
+    recovery::forks::{would_ignore_rival, store_fork_evidence},
     sealing::Sealer,
     sentence,
     verify::check_forks,
@@ -57,34 +57,34 @@ impl Replica for Node {
     }
 
     fn is_chosen(&self, page: &Id) -> bool {
-        self.page_choice(page).is_chosen()
+        self.who_chose_page(page).is_chosen()
     }
 
     fn note_peer_time(&self, time: u64) {
-        self.seal_clock().note_peer_time(time);
+        self.seal_clock().record_peer_time(time);
     }
 
     fn pages(&self) -> Vec<Id> {
-        let state = self.state();
-        let synced = state.held().filter(|(_, page)| !page.page().is_demonstration());
+        let state = self.lock_state();
+        let synced = state.stored_pages().filter(|(_, page)| !page.page().is_demonstration());
         synced.map(|(id, _)| *id).collect()
     }
 
     fn held(&self, page: &Id) -> Option<LocalPage> {
-        let mut state = self.state();
-        let governance = synced(&state, page)?.clone();
+        let mut state = self.lock_state();
+        let governance = find_syncable_page(&state, page)?.clone();
         let forks = state.forks_of(page);
         let certificates = state.certificates(&governance);
-        let open = self.open_set(&mut state, &governance);
+        let open = self.open_id_trie(&mut state, &governance);
         Some(LocalPage { open, governance, ladder: certificates, forks })
     }
 
     fn beacons(&self, page: &Id) -> Vec<Beacon> {
         if let Some(copy) = self.light_copy(page) {
-            return self.beacons_towards(&copy.name, page);
+            return self.beacons_for_light_copy(&copy.name, page);
         }
-        let page = synced(&self.state(), page).cloned();
-        page.map_or_else(Vec::new, |page| beacons_of(&page, &mut self.verified()))
+        let page = find_syncable_page(&self.lock_state(), page).cloned();
+        page.map_or_else(Vec::new, |page| beacons_of(&page, &mut self.verified_beacons()))
     }
 
     fn light_store(&self) -> Option<&dyn LightStore> {
@@ -93,8 +93,8 @@ impl Replica for Node {
 
     fn stored(&self, page: &Id, id: &Id) -> Option<Vec<u8>> {
         let unlogged = {
-            let state = self.state();
-            synced(&state, page)?;
+            let state = self.lock_state();
+            find_syncable_page(&state, page)?;
             let attestations = state.pages.get(page).map(|held| &held.attestations);
             let attestation = attestations.and_then(|all| all.statements().get(id).cloned());
             if let Some(attestation) = attestation {
@@ -104,7 +104,7 @@ impl Replica for Node {
             if let Some(fork) = forks.record(id) {
                 return Some(fork.encode());
             }
-            state.unlogged(page, id)
+            state.find_in_memory_statement(page, id)
         };
         // Every other open statement is in the log, since it was written before it counted.
         let Some(record) = self.store.find_in(page, id).ok()? else {
@@ -114,7 +114,7 @@ impl Replica for Node {
     }
 
     fn window(&self, page: &Id) -> Option<Window> {
-        synced(&self.state(), page)?;
+        find_syncable_page(&self.lock_state(), page)?;
         self.window(page)
     }
 
@@ -122,18 +122,18 @@ impl Replica for Node {
     fn admit(&self, page: &Id, from: &PublicKey, statements: Vec<Vec<u8>>) -> Vec<Verdict> {
         let _peer = flow::peer_span(from).entered();
         let Some(present) = self.page(page).filter(|page| !page.page().is_demonstration()) else {
-            return vec![not_held(page); statements.len()];
+            return vec![page_not_stored_verdict(page); statements.len()];
         };
 
-        let repaired = self.take_missing(page, statements.iter().map(Vec::as_slice));
+        let repaired = self.accept_missing_statements(page, statements.iter().map(Vec::as_slice));
         let items = self.verify_items(&present, &statements);
 
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let now = self.now();
-        let was_named = self.is_named_in(&state, page);
+        let was_named = self.is_named_in_page(&state, page);
         let verdicts = self.store_items(&mut state, page, from, items, now);
         if !was_named {
-            self.recall_arrived_seat(&mut state, page);
+            self.on_seat_arrived(&mut state, page);
         }
 
         let both = repaired.into_iter().zip(verdicts);
@@ -141,7 +141,7 @@ impl Replica for Node {
 
         let refused = statements.iter().zip(&verdicts);
         let refused = refused.filter(|(_, verdict)| matches!(verdict, Verdict::NotNow(_)));
-        self.take_late(&mut state, page, refused.map(|(bytes, _)| &bytes[..]));
+        self.admit_late_operations(&mut state, page, refused.map(|(bytes, _)| &bytes[..]));
         tracing::debug!(page = %page.short(), %from, ?verdicts, "statements of a peer");
 
         Sealer::new(self, &mut state, *page).seal_if_due(Timestamp(now));
@@ -151,7 +151,7 @@ impl Replica for Node {
     fn follow(&self, page: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
         let _peer = flow::peer_span(from).entered();
 
-        let was_named = self.is_named_in(&self.state(), page);
+        let was_named = self.is_named_in_page(&self.lock_state(), page);
         let mut taken = 0;
         for sealed in &seals {
             match self.apply_seal(page, from, sealed) {
@@ -162,16 +162,16 @@ impl Replica for Node {
         }
 
         if !was_named {
-            self.recall_arrived_seat(&mut self.state(), page);
+            self.on_seat_arrived(&mut self.lock_state(), page);
         }
         self.continue_repair(page);
-        Sealer::new(self, &mut self.state(), *page).seal_if_due(self.timestamp());
+        Sealer::new(self, &mut self.lock_state(), *page).seal_if_due(self.timestamp());
         Ok(taken)
     }
 
     fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused> {
         let page = Genesis::decode(&snapshot.genesis).map(|genesis| genesis.id()).ok();
-        let unnamed = page.filter(|page| !self.is_named_in(&self.state(), page));
+        let unnamed = page.filter(|page| !self.is_named_in_page(&self.lock_state(), page));
         self.adopt(&snapshot).map_err(|refusal| match refusal {
             _ if refusal.is_fault() => Refused::Fault(refusal.to_string()),
             AdoptRefusal::Here(failure) => {
@@ -181,7 +181,7 @@ impl Replica for Node {
         })?;
 
         if let Some(page) = &unnamed {
-            self.recall_arrived_seat(&mut self.state(), page);
+            self.on_seat_arrived(&mut self.lock_state(), page);
         }
         page.iter().for_each(|page| self.continue_repair(page));
         Ok(())
@@ -203,7 +203,7 @@ impl Replica for Node {
     }
 
     fn exceeds_memory(&self, page: &Id) -> bool {
-        let is_oversized = self.state().oversized_download == Some(*page);
+        let is_oversized = self.lock_state().oversized_download == Some(*page);
         is_oversized || self.too_large_pages().contains_key(page)
     }
 
@@ -212,7 +212,7 @@ impl Replica for Node {
     }
 
     fn forks(&self, page: &Id, _from: &PublicKey, evidence: Vec<SealRecord>) -> Vec<Verdict> {
-        evidence.iter().map(|record| self.take_evidence(page, record)).collect()
+        evidence.iter().map(|record| self.accept_fork_evidence(page, record)).collect()
     }
 
     fn petition(&self, from: SocketAddr, bytes: &[u8]) -> PetitionAnswer {
@@ -224,31 +224,31 @@ impl Replica for Node {
     }
 
     fn run_rounds(&self, page: &Id) -> Option<OpenRounds> {
-        Sealer::new(self, &mut self.state(), *page).run_rounds()
+        Sealer::new(self, &mut self.lock_state(), *page).run_round_timers()
     }
 
     fn note_page_peers(&self, page: &Id, peers: &[PublicKey]) {
         if !peers.is_empty() {
-            self.note_any_peer();
+            self.record_has_had_peer();
         }
-        Sealer::new(self, &mut self.state(), *page).note_peers(peers);
+        Sealer::new(self, &mut self.lock_state(), *page).record_connected_peers(peers);
     }
 
     fn note_synced_peers(&self, page: &Id, peers: &[(PublicKey, bool)]) -> bool {
-        let mut state = self.state();
-        state.pages.get_mut(page).is_some_and(|entry| entry.sealing.note_synced_peers(peers))
+        let mut state = self.lock_state();
+        state.pages.get_mut(page).is_some_and(|entry| entry.sealing.record_synced_peers(peers))
     }
 
     fn round_news(&self, page: &Id, peer: &PublicKey) -> News {
-        self.state().open_height(page).map_or(News::None, |height| height.news_for(peer))
+        self.lock_state().open_height(page).map_or(News::None, |height| height.news_for(peer))
     }
 
     fn round_request(&self, page: &Id, peer: &PublicKey) -> Option<RoundMessages> {
-        self.state().pages.get_mut(page)?.sealing.request_for(peer)
+        self.lock_state().pages.get_mut(page)?.sealing.build_request_for_peer(peer)
     }
 
     fn rounds_untold(&self, page: &Id, peer: &PublicKey) {
-        self.state().update(page, |entry| entry.sealing.note_failed_request(peer));
+        self.lock_state().update_page(page, |entry| entry.sealing.on_request_failed(peer));
     }
 
     fn take_round_messages(
@@ -260,15 +260,15 @@ impl Replica for Node {
     ) -> Result<Option<RoundMessages>, String> {
         // Requests have this span already.
         let _peer = is_answer.then(|| flow::peer_span(peer).entered());
-        Sealer::new(self, &mut self.state(), *page).take_round_messages(peer, messages, is_answer)
+        Sealer::new(self, &mut self.lock_state(), *page).handle_round_messages(peer, messages, is_answer)
     }
 
     fn round_lacking(&self, page: &Id) -> Vec<Id> {
-        Sealer::new(self, &mut self.state(), *page).next_lacking()
+        Sealer::new(self, &mut self.lock_state(), *page).next_missing_statements()
     }
 
     fn missing_statements(&self, page: &Id) -> Vec<Id> {
-        [self.missing_for_repair(page), self.missing_parents(page)].concat()
+        [self.statements_missing_for_repair(page), self.missing_parents(page)].concat()
     }
 
     fn disk_bytes(&self, page: &Id) -> u64 {
@@ -276,11 +276,11 @@ impl Replica for Node {
     }
 
     fn known_seal(&self, page: &Id, name: &Name) -> Option<KnownSeal> {
-        known_seals::required(&self.state(), page, name)
+        known_seals::required_seal(&self.lock_state(), page, name)
     }
 
     fn note_unproved(&self, page: &Id, name: &Name, known: KnownSeal) {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let unproved = Some((name.clone(), known));
         if let Some(held) = state.pages.get_mut(page).filter(|held| held.unproved != unproved) {
             held.unproved = unproved;
@@ -289,37 +289,37 @@ impl Replica for Node {
     }
 
     fn note_wanted_seal(&self, page: &Id, height: u64) {
-        known_seals::recall::want(self, page, height);
+        known_seals::recall::request_milestone(self, page, height);
     }
 
     fn note_in_step(&self, page: &Id) {
-        self.note_compared(page);
+        self.on_source_exhausted(page);
     }
 
     fn note_peers_in_step(&self, page: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
-        self.note_peer_in_step(page, peers);
+        self.on_peers_in_sync(page, peers);
     }
 
     fn note_fetched_by(&self, page: &Id, peer: &PublicKey) {
-        self.note_newcomer(page, peer);
+        self.record_fetching_peer(page, peer);
     }
 }
 
 /// A page that is synced with peers: held, and no demonstration.
-fn synced<'s>(state: &'s State, page: &Id) -> Option<&'s Governance> {
+fn find_syncable_page<'s>(state: &'s NodeState, page: &Id) -> Option<&'s Governance> {
     state.page(page).filter(|page| !page.page().is_demonstration())
 }
 
-fn synced_note(from: &PublicKey, now: u64) -> Note {
+fn peer_origin_note(from: &PublicKey, now: u64) -> Note {
     Note { time: now, what: format!("synced from {}", from.stub()) }
 }
 
-fn not_held(page: &Id) -> Verdict {
+fn page_not_stored_verdict(page: &Id) -> Verdict {
     Verdict::NotNow(format!("the page {page} is not here"))
 }
 
 /// A decoded item of a peer, with its signature checked, or the verdict on an invalid one.
-enum Item {
+enum DecodedPeerItem {
     Statement(Statement),
     Attestation(Attestation),
     Rejected(Verdict),
@@ -327,7 +327,7 @@ enum Item {
 
 impl Node {
     /// The ids of everything open on a page (N3), computed once for each of its versions.
-    fn open_set(&self, state: &mut State, page: &Governance) -> Arc<Trie> {
+    fn open_id_trie(&self, state: &mut NodeState, page: &Governance) -> Arc<Trie> {
         let id = page.page().id();
         if let Some(open) = state.pages.get(&id).and_then(|held| held.open_set.clone()) {
             return open;
@@ -343,24 +343,24 @@ impl Node {
         let is_shown = |seal: &Id| self.store.find_in(&id, seal).is_ok_and(|found| found.is_some());
         let held = held.map(|head| head.seal).filter(is_shown);
         let open = Arc::new(ids_of(page, &attestations, &forks, held));
-        state.of(&id).open_set = Some(open.clone());
+        state.entry_or_default(&id).open_set = Some(open.clone());
         open
     }
 
     /// Decodes statements and checks their signatures, on all cores. Statements of keys that take
     /// no part are refused unchecked, since such keys cost nothing to make.
-    fn verify_items(&self, page: &Governance, all: &[Vec<u8>]) -> Vec<Item> {
-        let mut items: Vec<Item> = all.iter().map(|bytes| decode(page, bytes)).collect();
+    fn verify_items(&self, page: &Governance, all: &[Vec<u8>]) -> Vec<DecodedPeerItem> {
+        let mut items: Vec<DecodedPeerItem> = all.iter().map(|bytes| decode_item(page, bytes)).collect();
 
-        let is_wanted = |item: &Item| matches!(item, Item::Statement(_));
+        let is_wanted = |item: &DecodedPeerItem| matches!(item, DecodedPeerItem::Statement(_));
         let places: Vec<usize> = (0..all.len()).filter(|n| is_wanted(&items[*n])).collect();
         let bytes: Vec<&[u8]> = places.iter().map(|n| all[*n].as_slice()).collect();
 
         let admitted: Vec<Admitted> = admit_each(&self.known_keys(), &bytes, |each| each.collect());
         for (n, admitted) in places.into_iter().zip(admitted) {
             items[n] = match admitted {
-                Ok(statement) => Item::Statement(statement),
-                Err((_, refusal)) => Item::Rejected(Verdict::Fault(refusal.to_string())),
+                Ok(statement) => DecodedPeerItem::Statement(statement),
+                Err((_, refusal)) => DecodedPeerItem::Rejected(Verdict::Fault(refusal.to_string())),
             };
         }
         items
@@ -368,14 +368,14 @@ impl Node {
 
     fn store_items(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         id: &Id,
         from: &PublicKey,
-        items: Vec<Item>,
+        items: Vec<DecodedPeerItem>,
         now: u64,
     ) -> Vec<Verdict> {
-        let Some(page) = synced(state, id).cloned() else {
-            return vec![not_held(id); items.len()];
+        let Some(page) = find_syncable_page(state, id).cloned() else {
+            return vec![page_not_stored_verdict(id); items.len()];
         };
 
         let is_forked = state.is_forked(id);
@@ -389,11 +389,11 @@ impl Node {
         let mut has_refused = false;
         for item in items {
             verdicts.push(match item {
-                Item::Rejected(verdict) => verdict,
-                Item::Statement(_) if is_forked => Verdict::NotNow(
+                DecodedPeerItem::Rejected(verdict) => verdict,
+                DecodedPeerItem::Statement(_) if is_forked => Verdict::NotNow(
                     "the page is forked: it has two conflicting seals (T4)".to_owned(),
                 ),
-                Item::Statement(statement) => match pending.statement(&statement, false) {
+                DecodedPeerItem::Statement(statement) => match pending.add_statement(&statement, false) {
                     Ok(()) => {
                         stored.push(statement);
                         Verdict::New
@@ -405,7 +405,7 @@ impl Node {
                         Verdict::NotNow(refusal.to_string())
                     }
                 },
-                Item::Attestation(attestation) => {
+                DecodedPeerItem::Attestation(attestation) => {
                     let taken = attestations.take(&pending.page, &attestation, now);
                     let page = &pending.page;
                     // Evidence is taken as a pair, even if the node has attested something newer
@@ -423,52 +423,52 @@ impl Node {
             });
         }
 
-        if let Err(why) = self.write_synced(state, id, from, &pending, now) {
+        if let Err(why) = self.append_peer_records(state, id, from, &pending, now) {
             let lost = |verdict| match verdict {
                 Verdict::New => Verdict::NotNow(why.clone()),
                 verdict => verdict,
             };
             return verdicts.into_iter().map(lost).collect();
         }
-        flow::statements_stored(id, &stored);
+        flow::log_stored_statements(id, &stored);
 
-        self.learn_keys(&stored);
-        self.note_heard(state, id, &attested);
+        self.cache_author_keys(&stored);
+        self.record_last_seen(state, id, &attested);
 
         let has_records = !pending.records.is_empty();
         let PendingAppend { page, changed, .. } = pending;
         match verdicts.contains(&Verdict::New) {
             true if has_records => {
-                state.of(id).attestations = attestations;
-                self.replace(state, page, &changed);
+                state.entry_or_default(id).attestations = attestations;
+                self.publish_changed_page(state, page, &changed);
             }
             true => self.apply_attestations(state, page, attestations),
             // The page keeps refused statements that may become evidence with one of a later answer
             // (G11).
-            false if has_refused => state.of(id).governance = Some(page),
+            false if has_refused => state.entry_or_default(id).governance = Some(page),
             false => {}
         }
         verdicts
     }
 
     /// Takes in new attestations where no statement is new.
-    fn apply_attestations(&self, state: &mut State, page: Governance, attestations: Attestations) {
+    fn apply_attestations(&self, state: &mut NodeState, page: Governance, attestations: Attestations) {
         let id = page.page().id();
-        let held = state.of(&id);
+        let held = state.entry_or_default(&id);
         if let Some(open) = &mut held.open_set {
             *open = Arc::new(open_set_with(open, &held.attestations, &attestations));
         }
         held.attestations = attestations;
         held.governance = Some(page);
-        self.keep_fresh(state, &id, self.timestamp());
-        Features::page_touched(self, id);
+        self.maintain_freshness(state, &id, self.timestamp());
+        Features::on_page_retention_changed(self, id);
         self.notify_change(&id);
     }
 
     /// Appends statements of a peer to the log, durably.
-    fn write_synced(
+    fn append_peer_records(
         &self,
-        state: &State,
+        state: &NodeState,
         page: &Id,
         from: &PublicKey,
         pending: &PendingAppend,
@@ -478,7 +478,7 @@ impl Node {
             return Ok(());
         }
 
-        let note = synced_note(from, now);
+        let note = peer_origin_note(from, now);
         let records: Vec<Record> =
             [note.record()].into_iter().chain(pending.records.iter().cloned()).collect();
 
@@ -492,27 +492,27 @@ impl Node {
         let now = self.now();
         let record = SealRecord::decode(&sealed.record)
             .map_err(|refusal| Refused::Fault(format!("the seal: {refusal}")))?;
-        if let Some(why) = not_due(&record.seal, now) {
+        if let Some(why) = describe_future_seal(&record.seal, now) {
             return Err(Refused::NotNow(why));
         }
 
-        let received = self.admit_listed(id, &sealed.statements)?;
-        let mut state = self.state();
-        if synced(&state, id).is_none() {
+        let received = self.admit_seal_statements(id, &sealed.statements)?;
+        let mut state = self.lock_state();
+        if find_syncable_page(&state, id).is_none() {
             return Err(Refused::NotNow(AppendError::NoPage(*id).to_string()));
         }
 
         let origin = SealOrigin::Received(received);
-        let note = synced_note(from, now);
+        let note = peer_origin_note(from, now);
         self.append_seal(&mut state, id, &record, origin, &note).map_err(|error| match error {
-            AppendError::Refused(refusal) => seal_refusal(&refusal),
+            AppendError::Refused(refusal) => classify_seal_refusal(&refusal),
             AppendError::Disk(why) => Refused::Here(why),
             error => Refused::NotNow(error.to_string()),
         })
     }
 
     /// Admits the statements that came with a seal.
-    fn admit_listed(&self, page: &Id, statements: &[Vec<u8>]) -> Result<Vec<Statement>, Refused> {
+    fn admit_seal_statements(&self, page: &Id, statements: &[Vec<u8>]) -> Result<Vec<Statement>, Refused> {
         let bytes: Vec<&[u8]> = statements.iter().map(Vec::as_slice).collect();
         let admitted = admit_all_listed(&self.known_keys(), &bytes).map_err(|(_, refusal)| {
             Refused::Fault(format!(
@@ -529,9 +529,9 @@ impl Node {
     }
 
     /// Checks a seal of another history against the held one, and keeps it as evidence (T4).
-    pub(super) fn take_evidence(&self, id: &Id, record: &SealRecord) -> Verdict {
+    pub(super) fn accept_fork_evidence(&self, id: &Id, record: &SealRecord) -> Verdict {
         let Some(page) = self.page(id).filter(|page| !page.page().is_demonstration()) else {
-            return not_held(id);
+            return page_not_stored_verdict(id);
         };
 
         let height = record.seal.height;
@@ -552,14 +552,14 @@ impl Node {
         }
 
         // Former keys can sign any number of rivals, and each check replays the log.
-        let state = self.state();
-        if !state.forks_of(id).can_ignore_more() && is_ignored(self, &state, id, record) {
+        let state = self.lock_state();
+        if !state.forks_of(id).can_ignore_more() && would_ignore_rival(self, &state, id, record) {
             return Verdict::NotNow("its signers have lost their power".to_owned());
         }
         drop(state);
 
-        match self.contradicts(id, record) {
-            Ok(record) => match keep_evidence(self, &mut self.state(), id, &record) {
+        match self.verify_rival_seal(id, record) {
+            Ok(record) => match store_fork_evidence(self, &mut self.lock_state(), id, &record) {
                 Ok(true) => Verdict::New,
                 Ok(false) => Verdict::Known,
                 Err(failure) => Verdict::NotNow(failure.message),
@@ -570,7 +570,7 @@ impl Node {
 
     /// Whether a seal is in the log, in the evidence, or in the snapshot that the log begins with.
     pub(super) fn knows_seal(&self, id: &Id, seal: &Id) -> bool {
-        let state = self.state();
+        let state = self.lock_state();
         let is_kept = state.forks_of(id).record(seal).is_some();
         let window = state.pages.get(id).and_then(|page| page.window.as_deref());
         let mut shown = window.into_iter().flat_map(|window| &window.seals);
@@ -583,7 +583,7 @@ impl Node {
     /// height. This replays the page up to there, which is slow: a peer that sends an invalid seal
     /// is not served again. Heights that were jumped over cannot be judged, nor can a seal that
     /// follows another history. Returns it with all seats in its certificate.
-    fn contradicts(&self, id: &Id, record: &SealRecord) -> Result<SealRecord, Verdict> {
+    fn verify_rival_seal(&self, id: &Id, record: &SealRecord) -> Result<SealRecord, Verdict> {
         let page_log = self.read_whole(id).map_err(|why| Verdict::NotNow(why.to_string()))?;
         let fork = std::slice::from_ref(record);
         let height = record.seal.height;
@@ -621,17 +621,17 @@ fn fork_verdict(refusal: &WholeRefusal) -> Verdict {
 
 /// The verdict on an item before its signature is checked. A returned statement may still be
 /// forged.
-fn decode(page: &Governance, bytes: &[u8]) -> Item {
-    let fault = |why: &dyn std::fmt::Display| Item::Rejected(Verdict::Fault(why.to_string()));
+fn decode_item(page: &Governance, bytes: &[u8]) -> DecodedPeerItem {
+    let fault = |why: &dyn std::fmt::Display| DecodedPeerItem::Rejected(Verdict::Fault(why.to_string()));
     match Statement::reopen(bytes) {
         Ok(statement) if statement.page() != page.page().id() => {
             fault(&Refusal::OtherPage(statement.page()))
         }
         Ok(statement) if page.page().roster().power(&statement.author()).is_none() => {
             let refusal = Refusal::NotParticipant(statement.author());
-            Item::Rejected(Verdict::NotNow(refusal.to_string()))
+            DecodedPeerItem::Rejected(Verdict::NotNow(refusal.to_string()))
         }
-        Ok(statement) => Item::Statement(statement),
+        Ok(statement) => DecodedPeerItem::Statement(statement),
         Err(StatementRefusal::UnknownKind(kind)) if kind == Kind::Attestation as u8 => {
             decode_attestation(page, bytes).unwrap_or_else(|refusal| fault(&refusal))
         }
@@ -639,16 +639,16 @@ fn decode(page: &Governance, bytes: &[u8]) -> Item {
     }
 }
 
-fn decode_attestation(page: &Governance, bytes: &[u8]) -> Result<Item, AttestationRefusal> {
+fn decode_attestation(page: &Governance, bytes: &[u8]) -> Result<DecodedPeerItem, AttestationRefusal> {
     let attestation = Attestation::admit(bytes)?;
     Ok(match attestation.page() == page.page().id() {
-        true => Item::Attestation(attestation),
-        false => Item::Rejected(Verdict::Fault(Refusal::OtherPage(attestation.page()).to_string())),
+        true => DecodedPeerItem::Attestation(attestation),
+        false => DecodedPeerItem::Rejected(Verdict::Fault(Refusal::OtherPage(attestation.page()).to_string())),
     })
 }
 
 /// Decides whether a refused seal is the peer's fault.
-fn seal_refusal(refusal: &SealRefusal) -> Refused {
+fn classify_seal_refusal(refusal: &SealRefusal) -> Refused {
     let words = format!("the seal does not continue the page stored here: {refusal}");
     match refusal {
         SealRefusal::Height { .. }

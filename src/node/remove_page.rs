@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use super::{
-    State,
+    NodeState,
     alarm::StateGuard,
     hooks::NodeHooks,
-    recovery::damage::{self, Damage},
+    recovery::damage::{self, DamagedPage},
 };
 use crate::{
     api::{
@@ -25,8 +25,8 @@ impl Node {
     ///
     /// # Errors
     /// [`StoreError`], with nothing removed; [`StoreError::NoSuchPage`] if the disk holds nothing of it.
-    pub(crate) fn remove_page(&self, id: &Id) -> Result<Option<Damage>, StoreError> {
-        self.remove_page_locked(self.state(), id)
+    pub(crate) fn remove_page(&self, id: &Id) -> Result<Option<DamagedPage>, StoreError> {
+        self.remove_page_locked(self.lock_state(), id)
     }
 
     /// [`Node::remove_page`] for a caller that holds the state.
@@ -34,35 +34,35 @@ impl Node {
         &self,
         mut state: StateGuard<'_>,
         id: &Id,
-    ) -> Result<Option<Damage>, StoreError> {
+    ) -> Result<Option<DamagedPage>, StoreError> {
         let gone = self.store.forget(id);
         if !matches!(gone, Ok(()) | Err(StoreError::NoSuchPage(_))) {
             return gone.map(|()| None);
         }
-        let damage = state.remove(id).and_then(|page| page.recovery.into_damage());
-        self.hide_page(&state, id);
+        let damage = state.remove_page(id).and_then(|page| page.recovery.into_damage());
+        self.stop_serving_page(&state, id);
         self.notify_secondaries(id);
         // A thread that holds one of the locks below may wait for the state.
         drop(state);
         self.notify_change(id);
         self.inboxes.forget(id);
         self.outboxes.forget(id);
-        self.last_queried().forget(id);
+        self.lock_last_query_times().forget(id);
         let was_light = self.remove_light_copy(id);
         if was_light { Ok(None) } else { gone.map(|()| damage) }
     }
 
     /// Takes a page out of the view, and ends the admission of its participants to services.
-    pub(crate) fn hide_page(&self, state: &State, id: &Id) {
+    pub(crate) fn stop_serving_page(&self, state: &NodeState, id: &Id) {
         self.watchlists.add(*id);
-        Features::page_stored(self, state, id, None);
+        Features::on_page_stored(self, state, id, None);
         if state.is_shown {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         }
     }
 
     /// The page that a selector names: sound, damaged, or still being fetched.
-    pub(crate) fn select_stored(&self, selector: &PageSelector) -> Result<Id, Failure> {
+    pub(crate) fn select_stored_page(&self, selector: &PageSelector) -> Result<Id, Failure> {
         let failure = match self.select(selector) {
             Ok(page) => return Ok(page.page().id()),
             Err(failure) => failure,
@@ -74,10 +74,10 @@ impl Node {
             return Ok(copy.id());
         }
         // A page that is still being fetched is named by the name that it is trusted for, if any.
-        let state = self.state();
+        let state = self.lock_state();
         let trusted = Name::parse(selector).ok().and_then(|name| state.anchors.get(&name));
         let is_meant = |id: &&Id| {
-            trusted == Some(*id) || damage::is_prefix(selector) && id.has_hex_prefix(selector)
+            trusted == Some(*id) || damage::may_be_id_prefix(selector) && id.has_hex_prefix(selector)
         };
         let is_stored = |id: &Id| {
             let page = state.pages.get(id);

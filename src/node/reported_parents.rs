@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Node, name_path::link_in, select::parent_page};
+use super::{Node, name_path::next_link_towards, select::parent_page};
 use crate::{
     api::links::Parent,
     governance::Governance,
@@ -20,10 +20,10 @@ use crate::{
 
 /// The report for each page, once the file is read. The node's state may be locked before.
 #[derive(Default)]
-pub(super) struct ReportedParents(Mutex<Option<BTreeMap<Id, Reported>>>);
+pub(super) struct ReportedParents(Mutex<Option<BTreeMap<Id, ReportedParent>>>);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-struct Reported {
+struct ReportedParent {
     parent: Id,
     by: RawKey,
 }
@@ -35,7 +35,7 @@ fn may_report(sender: RawKey, earlier: Option<RawKey>, is_host: impl Fn(RawKey) 
 
 impl Node {
     /// Takes a peer's report. False: it may count later, once the peer is known as a host.
-    pub(crate) fn take_parent_report(&self, peer: &PublicKey, report: ParentReport) -> bool {
+    pub(crate) fn accept_parent_report(&self, peer: &PublicKey, report: ParentReport) -> bool {
         let is_shared = |page: &Governance| page.is_members_machine(peer) && self.is_hosted(page);
         let Some(page) = self.page(&report.page).filter(is_shared) else { return false };
         let name = page.page().name();
@@ -43,7 +43,7 @@ impl Node {
             return true;
         }
 
-        let new = Reported { parent: report.parent, by: peer.raw() };
+        let new = ReportedParent { parent: report.parent, by: peer.raw() };
         let is_host = |key| PublicKey::admit(key).is_ok_and(|key| page.is_members_machine(&key));
         self.with_reported_parents(|rows| {
             let earlier = rows.get(&report.page).copied();
@@ -51,7 +51,7 @@ impl Node {
                 return;
             }
 
-            self.store_report(rows, report.page, new);
+            self.store_parent_report(rows, report.page, new);
         });
         true
     }
@@ -60,12 +60,12 @@ impl Node {
     pub(super) fn inherit_reported_parent(&self, old: &Id, new: Id) {
         self.with_reported_parents(|rows| {
             if let Some(reported) = rows.get(old).copied().filter(|_| !rows.contains_key(&new)) {
-                self.store_report(rows, new, reported);
+                self.store_parent_report(rows, new, reported);
             }
         });
     }
 
-    fn store_report(&self, rows: &mut BTreeMap<Id, Reported>, page: Id, reported: Reported) {
+    fn store_parent_report(&self, rows: &mut BTreeMap<Id, ReportedParent>, page: Id, reported: ReportedParent) {
         rows.retain(|page, _| self.store.has(page));
         rows.insert(page, reported);
 
@@ -80,27 +80,27 @@ impl Node {
     }
 
     /// The trusted page above a page, or else the reported page.
-    pub(crate) fn watched_parent(&self, page: &Page) -> Parent {
+    pub(crate) fn trusted_or_reported_parent(&self, page: &Page) -> Parent {
         let trusted = parent_page(self, page.name());
         let Some(parent) = self.reported_parent(&page.id()).filter(|_| trusted == Parent::None)
         else {
             return trusted;
         };
 
-        let state = self.state();
-        if state.name_of(&parent) != page.name().parent().as_ref() {
+        let state = self.lock_state();
+        if state.page_name(&parent) != page.name().parent().as_ref() {
             return Parent::Unavailable;
         }
         Parent::Stored {
             page: parent,
-            linked: link_in(&state, &parent, page.name()).map(|link| link.page),
+            linked: next_link_towards(&state, &parent, page.name()).map(|link| link.page),
         }
     }
 
-    fn with_reported_parents<T>(&self, action: impl FnOnce(&mut BTreeMap<Id, Reported>) -> T) -> T {
+    fn with_reported_parents<T>(&self, action: impl FnOnce(&mut BTreeMap<Id, ReportedParent>) -> T) -> T {
         let load = || {
             let bytes = self.store.load(files::PARENTS);
-            let rows: Vec<(Id, Reported)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
+            let rows: Vec<(Id, ReportedParent)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
             rows.into_iter().collect_tree()
         };
         action(lock(&self.reported_parents.0).get_or_insert_with(load))

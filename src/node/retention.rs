@@ -11,7 +11,7 @@ use std::{
 };
 
 use super::{
-    Node, State,
+    Node, NodeState,
     follow_policy::USUAL,
     links::pages_above,
     log::replay::{Cause, Note},
@@ -34,70 +34,70 @@ pub(crate) mod policy;
 pub(super) mod subpages;
 pub(crate) mod trees;
 
-use choice::Choice;
-use last_queried::LastQueried;
-use policy::{Bounds, Row};
+use choice::PageChooser;
+use last_queried::LastQueryTimes;
+use policy::{RetentionLimits, PageRetentionInfo};
 
 /// How many pages and bytes may be kept only for queries.
-pub(crate) const DEFAULT_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
+pub(crate) const QUERIED_PAGE_LIMITS: RetentionLimits = RetentionLimits { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
 
 /// The pages that are removed last only because their seats name this node (choice: the pages of many friends, and most of
 /// the space stays free for queries).
-const SEALED_BOUNDS: Bounds = Bounds { pages: 64, bytes: ASKED_BYTES_MAX / 4 };
+const SEAL_ONLY_PAGE_LIMITS: RetentionLimits = RetentionLimits { pages: 64, bytes: ASKED_BYTES_MAX / 4 };
 
 impl Node {
     /// Why a page is kept.
     pub fn kept(&self, id: &Id) -> Option<Kept> {
-        let state = self.state();
+        let state = self.lock_state();
         let own = match state.page(id) {
-            Some(page) => self.reported_reason(&state, page),
-            None => state.light.copies.get(id).map(|_| self.light_reason(&state, id))?,
+            Some(page) => self.displayed_retention_reason(&state, page),
+            None => state.light.copies.get(id).map(|_| self.light_copy_retention_reason(&state, id))?,
         };
         let is_needed = || {
-            self.is_kept_subpage(id)
-                || self.is_in_tree(id)
-                || self.parent_pages(&state).contains(id)
+            self.is_retained_subpage(id)
+                || self.is_in_followed_tree(id)
+                || self.parents_of_chosen_pages(&state).contains(id)
         };
         Some(own.unwrap_or_else(|| if is_needed() { Kept::Way } else { Kept::Asked }))
     }
 
     /// Why each page is kept.
     pub fn all_kept(&self) -> BTreeMap<Id, Kept> {
-        let state = self.state();
-        let parents = self.parent_pages(&state);
+        let state = self.lock_state();
+        let parents = self.parents_of_chosen_pages(&state);
         let reason = |(id, page): (&Id, &Governance)| {
-            let is_needed = parents.contains(id) || self.is_kept_subpage(id) || self.is_in_tree(id);
+            let is_needed = parents.contains(id) || self.is_retained_subpage(id) || self.is_in_followed_tree(id);
             let other = if is_needed { Kept::Way } else { Kept::Asked };
-            (*id, self.reported_reason(&state, page).unwrap_or(other))
+            (*id, self.displayed_retention_reason(&state, page).unwrap_or(other))
         };
         let light = state.light.copies.keys().map(|id| {
             let other = if parents.contains(id) { Kept::Way } else { Kept::Asked };
-            (*id, self.light_reason(&state, id).unwrap_or(other))
+            (*id, self.light_copy_retention_reason(&state, id).unwrap_or(other))
         });
-        state.held().map(reason).chain(light).collect_tree()
+        state.stored_pages().map(reason).chain(light).collect_tree()
     }
 
     /// Why a light copy or an unfinished download is kept, apart from the pages below it.
-    fn light_reason(&self, state: &State, id: &Id) -> Option<Kept> {
+    fn light_copy_retention_reason(&self, state: &NodeState, id: &Id) -> Option<Kept> {
         let has_settings = self.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
         let is_trusted = state.anchors.values().any(|anchor| anchor == id);
         is_trusted.then_some(Kept::Trusted).or(has_settings.then_some(Kept::Wished))
     }
 
     /// Parents of the pages that the user chose.
-    fn parent_pages(&self, state: &State) -> BTreeSet<Id> {
+    fn parents_of_chosen_pages(&self, state: &NodeState) -> BTreeSet<Id> {
         let rows = self.retention_rows(state, &BTreeSet::new());
-        policy::parents_of(&rows, |row| row.stays || self.is_kept_subpage(&row.page))
+        policy::parents_of_retained_pages(&rows, |row| row.stays || self.is_retained_subpage(&row.page))
     }
 
     /// Why a page is kept, if not for queries or as the parent of another.
-    fn own_reason(&self, state: &State, page: &Governance) -> Option<Kept> {
-        let first = self.user_reasons(state, page).next();
+    fn direct_retention_reason(&self, state: &NodeState, page: &Governance) -> Option<Kept> {
+        let first = self.user_retention_reasons(state, page).next();
         first.or_else(|| page.is_named(&self.key()).then_some(Kept::Hosted))
     }
 
     /// The ways in which the user has chosen a page, the strongest first.
-    fn user_reasons(&self, state: &State, page: &Governance) -> impl Iterator<Item = Kept> + use<> {
+    fn user_retention_reasons(&self, state: &NodeState, page: &Governance) -> impl Iterator<Item = Kept> + use<> {
         let id = page.page().id();
         let held = state.pages.get(&id);
         let reasons = [
@@ -109,52 +109,52 @@ impl Node {
                 Kept::Wished,
                 self.wishes.of(&id) != USUAL
                     || state.light.choices.contains_key(&id)
-                    || state.history.has(&id)
+                    || state.history.has_setting(&id)
                     || self.announce_setting(&id) == Some(true),
             ),
         ];
         reasons.into_iter().filter(|(_, holds)| *holds).map(|(kept, _)| kept)
     }
 
-    /// [`Node::own_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
-    fn reported_reason(&self, state: &State, page: &Governance) -> Option<Kept> {
-        let is_subpage = || self.page_choice_in(state, &page.page().id()) == Choice::Subpage;
-        let reason = self.own_reason(state, page)?;
+    /// [`Node::direct_retention_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
+    fn displayed_retention_reason(&self, state: &NodeState, page: &Governance) -> Option<Kept> {
+        let is_subpage = || self.who_chose_page_locked(state, &page.page().id()) == PageChooser::Subpage;
+        let reason = self.direct_retention_reason(state, page)?;
         Some(if reason == Kept::Hosted && is_subpage() { Kept::Way } else { reason })
     }
 
     /// All pages, also unfinished ones, as [`policy`] needs them. Those in `sought` are being
     /// fetched.
-    fn retention_rows(&self, state: &State, sought: &BTreeSet<Id>) -> Vec<Row> {
-        let row = |id: &Id, name: &Name, own: Option<Kept>| Row {
+    fn retention_rows(&self, state: &NodeState, sought: &BTreeSet<Id>) -> Vec<PageRetentionInfo> {
+        let row = |id: &Id, name: &Name, own: Option<Kept>| PageRetentionInfo {
             page: *id,
             bytes: self.store.bytes(id).unwrap_or_default(),
-            stays: own.is_some_and(|kept| kept != Kept::Hosted) || self.is_in_tree(id),
-            is_hosted: own == Some(Kept::Hosted) || self.is_kept_subpage(id),
+            stays: own.is_some_and(|kept| kept != Kept::Hosted) || self.is_in_followed_tree(id),
+            is_hosted: own == Some(Kept::Hosted) || self.is_retained_subpage(id),
             is_fetched: sought.contains(id),
             queried_at: 0,
             parents: pages_above(state, name).into_iter().chain(self.reported_parent(id)).collect(),
         };
         let complete = state
-            .held()
-            .map(|(id, page)| row(id, page.page().name(), self.own_reason(state, page)));
+            .stored_pages()
+            .map(|(id, page)| row(id, page.page().name(), self.direct_retention_reason(state, page)));
         let unfinished = state.pages.iter().filter(|(_, page)| page.governance.is_none());
         let parts = unfinished.filter_map(|(id, page)| Some((id, page.download.as_ref()?)));
         let parts = parts.map(|(id, kept)| {
             let genesis = kept.genesis.as_deref().map(Genesis::decode);
             let name = genesis.and_then(Result::ok).map(|genesis| genesis.raw().name.clone());
-            row(id, &name.unwrap_or(Name::root()), self.light_reason(state, id))
+            row(id, &name.unwrap_or(Name::root()), self.light_copy_retention_reason(state, id))
         });
         // Buckets have their own limit.
-        let light = state.light.copies.iter().filter(|(id, _)| state.download(id).is_none());
-        let light = light.map(|(id, copy)| row(id, &copy.name, self.light_reason(state, id)));
+        let light = state.light.copies.iter().filter(|(id, _)| state.partial_download(id).is_none());
+        let light = light.map(|(id, copy)| row(id, &copy.name, self.light_copy_retention_reason(state, id)));
         complete.chain(parts).chain(light).collect()
     }
 
     /// Notes that a participant of this machine uses a page.
-    pub(crate) fn note_used(&self, id: &Id) {
-        self.state().update(id, |page| page.is_used = true);
-        self.choice_changed(id);
+    pub(crate) fn record_page_used(&self, id: &Id) {
+        self.lock_state().update_page(id, |page| page.is_used = true);
+        self.on_page_choice_changed(id);
     }
 
     /// Notes that the operator imported a page that was fetched for queries: it is kept from here
@@ -162,136 +162,136 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], and the page is kept as before.
-    pub(crate) fn note_imported(&self, state: &mut State, id: &Id) -> Result<(), Failure> {
+    pub(crate) fn record_page_imported(&self, state: &mut NodeState, id: &Id) -> Result<(), Failure> {
         if state.pages.get(id).is_some_and(|page| page.is_fetched) {
             let note = Note::new(self.now(), Cause::Carried);
             self.store.append(id, &[note.record()]).map_err(sentence)?;
-            state.of(id).is_fetched = false;
-            self.choice_changed(id);
+            state.entry_or_default(id).is_fetched = false;
+            self.on_page_choice_changed(id);
         }
-        if self.came_in_tree(id) {
+        if self.was_imported_with_tree(id) {
             self.store.set_page_file(id, PageFile::InTree, None).map_err(sentence)?;
         }
         Ok(())
     }
 
     /// Notes that the last import of a page was only a part of a tree's file, and that no earlier import was more.
-    pub(crate) fn note_in_tree(&self, id: &Id) -> Result<(), Failure> {
+    pub(crate) fn record_imported_with_tree(&self, id: &Id) -> Result<(), Failure> {
         self.store.set_page_file(id, PageFile::InTree, Some(&[])).map_err(sentence)?;
         self.notify_change(id);
         Ok(())
     }
 
-    /// Whether [`Node::note_in_tree`] holds for a page.
-    pub(crate) fn came_in_tree(&self, id: &Id) -> bool {
+    /// Whether [`Node::record_imported_with_tree`] holds for a page.
+    pub(crate) fn was_imported_with_tree(&self, id: &Id) -> bool {
         self.store.page_file(id, PageFile::InTree).is_some()
     }
 
     /// Whether a link decides which history of a page is stored (T9). Who imports a tree chooses its top page, and no history
     /// of the pages below it.
-    pub(crate) fn follows_link(&self, state: &State, id: &Id) -> bool {
+    pub(crate) fn is_history_decided_by_link(&self, state: &NodeState, id: &Id) -> bool {
         let Some(page) = state.page(id) else {
-            return self.page_choice_in(state, id) != Choice::User;
+            return self.who_chose_page_locked(state, id) != PageChooser::User;
         };
-        let is_of_tree = |reason: Kept| reason == Kept::Brought && self.came_in_tree(id);
+        let is_of_tree = |reason: Kept| reason == Kept::Brought && self.was_imported_with_tree(id);
 
-        self.user_reasons(state, page).all(is_of_tree) && !self.is_hosted_in(state, page)
+        self.user_retention_reasons(state, page).all(is_of_tree) && !self.is_hosted_locked(state, page)
     }
 
     /// Whether this machine sent a petition to a page. Petitions of other machines are no reason to
     /// keep a page.
-    pub(crate) fn has_petitioned(&self, id: &Id) -> bool {
+    pub(crate) fn has_sent_petition(&self, id: &Id) -> bool {
         self.store.letters(PetitionBox::Outbox, id).is_ok_and(|found| !found.sound.is_empty())
     }
 
     /// Notes which pages were queried, and removes the pages kept only for queries that exceed `bounds`. Pages in `sought` are
     /// being fetched, and stay. Returns the removed pages.
-    pub fn evict(&self, bounds: Bounds, sought: &BTreeSet<Id>) -> Vec<Id> {
-        self.evict_after(&self.view.load().take_asked(), bounds, sought)
+    pub fn evict(&self, bounds: RetentionLimits, sought: &BTreeSet<Id>) -> Vec<Id> {
+        self.evict_with_queried_pages(&self.view.load().take_asked(), bounds, sought)
     }
 
     /// [`Node::evict`] for a caller that has taken the queried pages from the view.
-    pub(crate) fn evict_after(
+    pub(crate) fn evict_with_queried_pages(
         &self,
         queried: &BTreeSet<Id>,
-        bounds: Bounds,
+        bounds: RetentionLimits,
         sought: &BTreeSet<Id>,
     ) -> Vec<Id> {
-        self.select_trees_once();
-        if !self.are_choices_known() {
+        self.ensure_initial_tree_selection();
+        if !self.are_page_choices_known() {
             return Vec::new();
         }
         let now = self.milliseconds();
-        let mut rows = self.retention_rows(&self.state(), sought);
+        let mut rows = self.retention_rows(&self.lock_state(), sought);
         let here = rows.iter().filter(|row| !row.stays).map(|row| row.page).collect_tree();
         {
-            let mut known = self.last_queried();
-            known.note(queried, &here, now);
+            let mut known = self.lock_last_query_times();
+            known.record_queries(queried, &here, now);
             for row in &mut rows {
-                row.queried_at = known.of(&row.page).unwrap_or_default();
+                row.queried_at = known.time_for_page(&row.page).unwrap_or_default();
             }
         }
         let sealed = rows.iter_mut().filter(|row| row.is_hosted && !row.stays);
-        limit_sealed(sealed.filter(|row| !self.is_kept_subpage(&row.page)).collect());
-        let mut gone = policy::to_remove(&rows, bounds);
-        gone.retain(|id| self.remove_unless_used(id));
+        demote_excess_seal_only_pages(sealed.filter(|row| !self.is_retained_subpage(&row.page)).collect());
+        let mut gone = policy::choose_pages_to_evict(&rows, bounds);
+        gone.retain(|id| self.remove_page_unless_used(id));
         self.save_query_times(false);
         gone
     }
 
     /// Makes space for more of a page's first download. A trusted page may use the reserve.
     pub(super) fn make_space_for_page(&self, id: &Id, bytes: usize) -> Result<(), Failure> {
-        let Some(highest) = self.displaced_by_page(id) else { return Ok(()) };
+        let Some(highest) = self.evictable_priority_for_page(id) else { return Ok(()) };
         self.make_space(bytes as u64, highest).map(drop).map_err(Failure::refused)
     }
 
     /// The bytes for which [`Node::make_space_for_page`] would succeed.
     pub(super) fn space_for_page(&self, id: &Id) -> u64 {
-        self.displaced_by_page(id).map_or(u64::MAX, |highest| self.space_for_download(highest))
+        self.evictable_priority_for_page(id).map_or(u64::MAX, |highest| self.space_for_download(highest))
     }
 
     /// The highest priority that gives way to a page's download. `None` if the page may use the reserve.
-    fn displaced_by_page(&self, id: &Id) -> Option<Priority> {
-        let state = self.state();
+    fn evictable_priority_for_page(&self, id: &Id) -> Option<Priority> {
+        let state = self.lock_state();
         if state.page(id).is_some() || state.anchors.values().any(|anchor| anchor == id) {
             return None;
         }
         drop(state);
 
         // Any query can start a download, so a page that the user did not ask to keep displaces only caches.
-        let is_needed = self.is_in_tree(id) || self.is_kept_subpage(id);
+        let is_needed = self.is_in_followed_tree(id) || self.is_retained_subpage(id);
         Some(if is_needed { Priority::Spare } else { Priority::Cached })
     }
 
     /// Writes the times of the last queries, if that is due or `at_once`.
     pub(crate) fn save_query_times(&self, at_once: bool) {
-        if let Err(error) = self.last_queried().save(&self.store, self.tick(), at_once) {
+        if let Err(error) = self.lock_last_query_times().save(&self.store, self.tick(), at_once) {
             let why = sentence(error).message;
             tracing::warn!("the times of the last queries could not be written: {why}");
         }
     }
 
     /// Whether no anchor or link leads to a page, and no user of this machine has used it. The page may be missing.
-    pub(crate) fn is_unused(&self, id: &Id) -> bool {
-        self.is_unused_in(&self.state(), id)
+    pub(crate) fn is_page_unused(&self, id: &Id) -> bool {
+        self.is_page_unused_locked(&self.lock_state(), id)
     }
 
-    fn is_unused_in(&self, state: &State, id: &Id) -> bool {
+    fn is_page_unused_locked(&self, state: &NodeState, id: &Id) -> bool {
         let Some(page) = state.page(id) else {
             let is_damaged = state.pages.get(id).is_some_and(|page| page.recovery.is_damaged());
             let is_linked = |name| pages_towards(state, name).contains(id);
             return !is_damaged
                 && !state.anchors.values().any(|anchor| anchor == id)
-                && !state.name_of(id).is_some_and(is_linked);
+                && !state.page_name(id).is_some_and(is_linked);
         };
-        self.own_reason(state, page).is_none_or(|kept| kept == Kept::Hosted)
+        self.direct_retention_reason(state, page).is_none_or(|kept| kept == Kept::Hosted)
             && !pages_towards(state, page.page().name()).contains(id)
     }
 
     /// Removes a page, or its unfinished download, that was fetched for a comparison and is still unused (T2).
-    pub(crate) fn remove_candidate(&self, id: &Id) {
-        let state = self.state();
-        if !self.is_unused_in(&state, id) {
+    pub(crate) fn remove_unused_comparison_page(&self, id: &Id) {
+        let state = self.lock_state();
+        if !self.is_page_unused_locked(&state, id) {
             return;
         }
         match self.remove_page_locked(state, id) {
@@ -303,12 +303,12 @@ impl Node {
         }
     }
 
-    pub(super) fn remove_unless_used(&self, id: &Id) -> bool {
-        let state = self.state();
+    pub(super) fn remove_page_unless_used(&self, id: &Id) -> bool {
+        let state = self.lock_state();
         let page = state.page(id);
         let name = page.map(|page| page.page().name().to_string());
         // A participant may have begun to use it meanwhile.
-        let reason = page.and_then(|page| self.own_reason(&state, page));
+        let reason = page.and_then(|page| self.direct_retention_reason(&state, page));
         if reason.is_some_and(|kept| kept != Kept::Hosted) {
             return false;
         }
@@ -326,18 +326,18 @@ impl Node {
         }
     }
 
-    pub(super) fn last_queried(&self) -> MutexGuard<'_, LastQueried> {
+    pub(super) fn lock_last_query_times(&self) -> MutexGuard<'_, LastQueryTimes> {
         lock(&self.last_queried)
     }
 }
 
-/// Ranks the pages that only name this node and exceed [`SEALED_BOUNDS`] like queried pages.
-fn limit_sealed(mut rows: Vec<&mut Row>) {
+/// Ranks the pages that only name this node and exceed [`SEAL_ONLY_PAGE_LIMITS`] like queried pages.
+fn demote_excess_seal_only_pages(mut rows: Vec<&mut PageRetentionInfo>) {
     rows.order_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
     let mut bytes = 0u64;
     for (n, row) in rows.into_iter().enumerate() {
         bytes = bytes.saturating_add(row.bytes);
-        if n >= SEALED_BOUNDS.pages || bytes > SEALED_BOUNDS.bytes {
+        if n >= SEAL_ONLY_PAGE_LIMITS.pages || bytes > SEAL_ONLY_PAGE_LIMITS.bytes {
             row.is_hosted = false;
         }
     }
@@ -350,7 +350,7 @@ mod tests {
     /// N2 refuses: pages that name this node, and would take all the space for queries.
     #[test]
     fn pages_that_name_this_node_leave_space_for_queries() {
-        let row = |n: usize, is_hosted, queried_at| Row {
+        let row = |n: usize, is_hosted, queried_at| PageRetentionInfo {
             page: Id::hash(&[&n.to_be_bytes()]),
             bytes: 10,
             stays: false,
@@ -359,14 +359,14 @@ mod tests {
             queried_at,
             parents: Vec::new(),
         };
-        let mut rows: Vec<Row> = (0..100).map(|n| row(n, true, 1)).collect();
-        rows[0].bytes = SEALED_BOUNDS.bytes;
-        limit_sealed(rows.iter_mut().collect());
-        assert_eq!(rows.iter().filter(|row| row.is_hosted).count(), SEALED_BOUNDS.pages);
+        let mut rows: Vec<PageRetentionInfo> = (0..100).map(|n| row(n, true, 1)).collect();
+        rows[0].bytes = SEAL_ONLY_PAGE_LIMITS.bytes;
+        demote_excess_seal_only_pages(rows.iter_mut().collect());
+        assert_eq!(rows.iter().filter(|row| row.is_hosted).count(), SEAL_ONLY_PAGE_LIMITS.pages);
         assert!(!rows[0].is_hosted);
-        assert_eq!(policy::to_remove(&rows, DEFAULT_BOUNDS), []);
+        assert_eq!(policy::choose_pages_to_evict(&rows, QUERIED_PAGE_LIMITS), []);
         rows.push(row(100, false, 9));
-        let gone = policy::to_remove(&rows, Bounds { pages: 100, ..DEFAULT_BOUNDS });
+        let gone = policy::choose_pages_to_evict(&rows, RetentionLimits { pages: 100, ..QUERIED_PAGE_LIMITS });
         assert!(matches!(gone[..], [page] if page != rows[100].page));
     }
 }

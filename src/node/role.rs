@@ -5,7 +5,7 @@ use crate::{governance::Governance, id::Id, node::Node, page::Page};
 
 /// What a stored page is to this machine. Every list and every advice goes by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Role {
+pub(crate) enum PageRole {
     Current,
     /// The user has switched to this renamed page, which has no seal yet. The club still decides on the old page.
     Leaving(Id),
@@ -14,48 +14,48 @@ pub(crate) enum Role {
     Candidate,
 }
 
-impl Role {
+impl PageRole {
     pub(crate) fn is_current(self) -> bool {
-        self == Role::Current
+        self == PageRole::Current
     }
 
     /// Whether the user is asked to vote there, and hears of decisions.
-    pub(crate) fn has_votes(self) -> bool {
-        matches!(self, Role::Current | Role::Leaving(_))
+    pub(crate) fn is_user_asked_to_vote(self) -> bool {
+        matches!(self, PageRole::Current | PageRole::Leaving(_))
     }
 
     pub(crate) fn successor(self) -> Option<Id> {
         match self {
-            Role::Leaving(page) | Role::Replaced(page) => Some(page),
-            Role::Current | Role::Candidate => None,
+            PageRole::Leaving(page) | PageRole::Replaced(page) => Some(page),
+            PageRole::Current | PageRole::Candidate => None,
         }
     }
 }
 
 impl Node {
-    pub(crate) fn role(&self, page: &Page) -> Role {
+    pub(crate) fn page_role(&self, page: &Page) -> PageRole {
         let id = page.id();
-        let Some(successor) = self.carried_successor(&id).or_else(|| self.successor_page(page))
+        let Some(successor) = self.active_migration_target(&id).or_else(|| self.successor_page(page))
         else {
             return if self.unchosen_successors().contains(&id) {
-                Role::Candidate
+                PageRole::Candidate
             } else {
-                Role::Current
+                PageRole::Current
             };
         };
 
         match self.page(&successor) {
             Some(new) if new.page().height() == 0 && new.page().name() != page.name() => {
-                Role::Leaving(successor)
+                PageRole::Leaving(successor)
             }
-            _ => Role::Replaced(successor),
+            _ => PageRole::Replaced(successor),
         }
     }
 
     /// The pages in use. Only these pages say who a member is.
     pub(crate) fn current_pages(&self) -> Vec<Governance> {
         let mut pages = self.pages();
-        pages.retain(|page| self.role(page.page()).is_current());
+        pages.retain(|page| self.page_role(page.page()).is_current());
         pages
     }
 
@@ -64,8 +64,8 @@ impl Node {
     /// That is the successor that the user has switched to, or the page that the old page's name leads to now. A page of other
     /// people that only has the same name replaces nothing.
     fn successor_page(&self, old: &Page) -> Option<Id> {
-        let state = self.state();
-        if let Some(id) = self.switched_to_in(&state, old).filter(|id| state.page(id).is_some()) {
+        let state = self.lock_state();
+        if let Some(id) = self.chosen_successor_locked(&state, old).filter(|id| state.page(id).is_some()) {
             return Some(id);
         }
 
@@ -77,7 +77,7 @@ impl Node {
         };
 
         // Version 0.4 endorses nothing.
-        Some(next.id()).filter(|_| is_other && (is_renewed(old, next, self.now()) || is_endorsed()))
+        Some(next.id()).filter(|_| is_other && (is_renewal_of(old, next, self.now()) || is_endorsed()))
     }
 
     /// The name of a page for commands.
@@ -93,7 +93,7 @@ impl Node {
 }
 
 /// Whether only participants of the old page founded the next one, and later. A date after `now` shows no order.
-pub(super) fn is_renewed(old: &Page, next: &Page, now: u64) -> bool {
+pub(super) fn is_renewal_of(old: &Page, next: &Page, now: u64) -> bool {
     let mut founders = next.genesis().roster().iter();
     let created = old.genesis().raw().created;
     let is_later = next.genesis().raw().created > created || created > now;
@@ -128,12 +128,12 @@ mod tests {
         };
         let old = page(&[1, 2, 3, 4, 5], 7);
         let check = |who: &[u8], created: u64, expect: bool| {
-            assert_eq!(is_renewed(&old, &page(who, created), 9), expect, "{who:?} {created}");
+            assert_eq!(is_renewal_of(&old, &page(who, created), 9), expect, "{who:?} {created}");
         };
         check(&[1, 2, 3], 8, true);
         check(&[1, 2, 3], 6, false);
         check(&[1, 2, 6], 8, false);
         check(&[6], 8, false);
-        assert!(is_renewed(&old, &page(&[1, 2, 3], 5), 6), "founded by a wrong clock");
+        assert!(is_renewal_of(&old, &page(&[1, 2, 3], 5), 6), "founded by a wrong clock");
     }
 }

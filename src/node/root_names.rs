@@ -18,23 +18,23 @@ use crate::{
 };
 
 /// The root page that the user has last answered for, and whether she agreed.
-fn stored_answer(node: &Node) -> Option<(Id, bool)> {
+fn stored_reverse_name_consent(node: &Node) -> Option<(Id, bool)> {
     let bytes = node.store.load(REVERSE_NAMES);
     codec::decode(&bytes, bytes.len()).ok()
 }
 
-pub(crate) fn set_answer(node: &Node, root: Id, agrees: bool) -> Result<(), Failure> {
+pub(crate) fn set_reverse_name_consent(node: &Node, root: Id, agrees: bool) -> Result<(), Failure> {
     node.store.save(REVERSE_NAMES, &codec::encode(&(root, agrees))).map_err(sentence)?;
-    publish(node);
+    publish_to_dns_view(node);
     Ok(())
 }
 
 /// Gives the DNS view the answer, and the networks that this machine is in now.
-pub(crate) fn publish(node: &Node) {
+pub(crate) fn publish_to_dns_view(node: &Node) {
     // The lock keeps other changes of the view out.
-    let _alone = node.state();
-    let consent = match stored_answer(node) {
-        Some((root, true)) => Some(Arc::new(ReverseConsent { root, own_networks: own_networks() })),
+    let _alone = node.lock_state();
+    let consent = match stored_reverse_name_consent(node) {
+        Some((root, true)) => Some(Arc::new(ReverseConsent { root, own_networks: local_networks() })),
         _ => None,
     };
     if node.view.load().reverse_consent() != consent.as_deref() {
@@ -43,7 +43,7 @@ pub(crate) fn publish(node: &Node) {
 }
 
 /// The networks of this machine's interfaces.
-pub(crate) fn own_networks() -> Vec<Network> {
+pub(crate) fn local_networks() -> Vec<Network> {
     let mut networks = Vec::new();
     for interface in if_addrs::get_if_addrs().unwrap_or_default() {
         networks.push(match interface.addr {
@@ -55,10 +55,10 @@ pub(crate) fn own_networks() -> Vec<Network> {
 }
 
 /// The entries of a root page that this machine does not serve, or would not if it trusted the page.
-pub(crate) fn unserved(node: &Node, root: Id) -> RootNames {
-    publish(node);
+pub(crate) fn find_unserved_entries(node: &Node, root: Id) -> RootNames {
+    publish_to_dns_view(node);
     let view = node.view.load().with_anchor(&Name::root(), root);
-    let answer = stored_answer(node).filter(|(page, _)| *page == root).map(|(_, agrees)| agrees);
+    let answer = stored_reverse_name_consent(node).filter(|(page, _)| *page == root).map(|(_, agrees)| agrees);
 
     let mut names = RootNames::default();
     for entry in view.entries_in_public_domains(&root) {

@@ -19,8 +19,8 @@ use crate::{
     util::collect::CollectTree as _,
 };
 
-const GAP_MAX: i64 = SEAL_CLOCK_GAP_MAX.as_secs() as i64;
-const STEP: i64 = CLOCK_STEP.as_secs() as i64;
+const GAP_SECONDS_MAX: i64 = SEAL_CLOCK_GAP_MAX.as_secs() as i64;
+const CLOCK_STEP_SECONDS: i64 = CLOCK_STEP.as_secs() as i64;
 
 /// The seal clocks of a node's pages.
 #[derive(Debug, Default)]
@@ -39,13 +39,13 @@ pub(crate) struct SealClock {
     saved: u64,
     /// Whether a lag has changed since then.
     is_changed: bool,
-    /// See [`SealClock::take_moved`].
+    /// See [`SealClock::take_jump_flag`].
     has_moved: bool,
 }
 
 /// The stored form. All times are seconds since 1970 (UTC).
 #[derive(Serialize, Deserialize)]
-struct Stored {
+struct StoredSealClock {
     wall: u64,
     /// None or one.
     confirmed: Vec<u64>,
@@ -66,8 +66,8 @@ impl SealClock {
         if stored.is_empty() {
             return Ok(SealClock::new(wall, ticks));
         }
-        let stored: Stored = codec::decode(stored, stored.len())?;
-        let lag = |time: u64| difference(stored.wall, time);
+        let stored: StoredSealClock = codec::decode(stored, stored.len())?;
+        let lag = |time: u64| signed_difference(stored.wall, time);
         let mut clock = SealClock {
             wall: stored.wall,
             ticks,
@@ -82,39 +82,39 @@ impl SealClock {
 
     /// Takes a reading of both clocks, in seconds.
     pub(crate) fn advance(&mut self, wall: u64, ticks: u64) {
-        let jump = difference(wall, self.wall.saturating_add(ticks.saturating_sub(self.ticks)));
+        let jump = signed_difference(wall, self.wall.saturating_add(ticks.saturating_sub(self.ticks)));
         (self.wall, self.ticks) = (wall, ticks);
-        if (-STEP..=GAP_MAX).contains(&jump) {
+        if (-CLOCK_STEP_SECONDS..=GAP_SECONDS_MAX).contains(&jump) {
             return;
         }
         for lag in self.lag.iter_mut().chain(self.page_lags.values_mut()) {
-            *lag = beyond_gap(lag.saturating_add(jump));
+            *lag = ignore_small_lag(lag.saturating_add(jump));
         }
         self.advanced = (jump > 0).then(BTreeSet::new);
         (self.is_changed, self.has_moved) = (true, true);
     }
 
     /// The last reading of the machine's clock.
-    pub(crate) fn wall(&self) -> u64 {
+    pub(crate) fn wall_time(&self) -> u64 {
         self.wall
     }
 
     /// The seconds by which seal time is behind the machine's clock, for a page with this time of its newest seal and this
     /// seal interval.
-    pub(crate) fn lag_of(&mut self, page: &Id, sealed: u64, interval: u32) -> u64 {
-        let since_seal = difference(self.wall, sealed);
+    pub(crate) fn lag_for_page(&mut self, page: &Id, sealed: u64, interval: u32) -> u64 {
+        let since_seal = signed_difference(self.wall, sealed);
         // The clock or the date of the seal is wrong, so nothing is learned from them.
-        if since_seal < -GAP_MAX {
+        if since_seal < -GAP_SECONDS_MAX {
             return 0;
         }
         let before = self.page_lags.get(page).into_iter().chain(&self.lag).min().copied();
         let mut lag = before.unwrap_or(i64::MAX).min(since_seal);
         // A command without a daemon runs for a moment, and would never reach the next seal.
         let is_new_leap = self.advanced.as_mut().is_some_and(|pages| pages.insert(*page));
-        if lag > GAP_MAX && (is_new_leap || before.is_none()) {
+        if lag > GAP_SECONDS_MAX && (is_new_leap || before.is_none()) {
             lag = lag.min(since_seal - i64::from(interval));
         }
-        let lag = beyond_gap(lag);
+        let lag = ignore_small_lag(lag);
         if before != Some(lag) {
             self.page_lags.insert(*page, lag);
             self.is_changed = true;
@@ -129,10 +129,10 @@ impl SealClock {
     }
 
     /// Takes the time of the peers. Both clocks agree that it is at least as late as the earlier of them says.
-    pub(crate) fn note_peer_time(&mut self, time: u64) {
-        match beyond_gap(difference(self.wall, time)) {
+    pub(crate) fn record_peer_time(&mut self, time: u64) {
+        match ignore_small_lag(signed_difference(self.wall, time)) {
             0 => self.confirm(),
-            lag if lag > 0 && self.lag.is_none_or(|before| lag < before.saturating_sub(STEP)) => {
+            lag if lag > 0 && self.lag.is_none_or(|before| lag < before.saturating_sub(CLOCK_STEP_SECONDS)) => {
                 self.set_lag(lag);
             }
             _ => {}
@@ -148,16 +148,16 @@ impl SealClock {
 
     /// The present time, counted from the last confirmation. None before the first confirmation.
     pub(crate) fn confirmed_time(&self) -> Option<u64> {
-        self.lag.map(|lag| self.time(lag.max(0)))
+        self.lag.map(|lag| self.time_with_lag(lag.max(0)))
     }
 
     /// Whether the machine's clock was set back, has leapt or was confirmed since the last call.
-    pub(crate) fn take_moved(&mut self) -> bool {
+    pub(crate) fn take_jump_flag(&mut self) -> bool {
         std::mem::take(&mut self.has_moved)
     }
 
-    /// Whether [`SealClock::take_moved`] or [`SealClock::take_unsaved`] would report a change.
-    pub(crate) fn has_news(&self) -> bool {
+    /// Whether [`SealClock::take_jump_flag`] or [`SealClock::take_unsaved`] would report a change.
+    pub(crate) fn has_pending_changes(&self) -> bool {
         self.has_moved || self.is_changed && !self.is_empty()
     }
 
@@ -179,24 +179,24 @@ impl SealClock {
 
     /// The bytes to store.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        codec::encode(&Stored {
+        codec::encode(&StoredSealClock {
             wall: self.wall,
-            confirmed: self.lag.iter().map(|lag| self.time(*lag)).collect(),
-            pages: self.page_lags.iter().map(|(page, lag)| (*page, self.time(*lag))).collect(),
+            confirmed: self.lag.iter().map(|lag| self.time_with_lag(*lag)).collect(),
+            pages: self.page_lags.iter().map(|(page, lag)| (*page, self.time_with_lag(*lag))).collect(),
         })
     }
 
-    fn time(&self, lag: i64) -> u64 {
+    fn time_with_lag(&self, lag: i64) -> u64 {
         self.wall.saturating_add_signed(lag.saturating_neg())
     }
 }
 
 /// The lag, or 0 if it is small enough for the machine's clock to be believed.
-fn beyond_gap(lag: i64) -> i64 {
-    if (-GAP_MAX..=GAP_MAX).contains(&lag) { 0 } else { lag }
+fn ignore_small_lag(lag: i64) -> i64 {
+    if (-GAP_SECONDS_MAX..=GAP_SECONDS_MAX).contains(&lag) { 0 } else { lag }
 }
 
-fn difference(time: u64, earlier: u64) -> i64 {
+fn signed_difference(time: u64, earlier: u64) -> i64 {
     time.checked_signed_diff(earlier).unwrap_or(if time > earlier { i64::MAX } else { i64::MIN })
 }
 
@@ -221,7 +221,7 @@ mod tests {
     }
 
     fn time(clock: &mut SealClock, sealed: u64) -> u64 {
-        clock.wall - clock.lag_of(&PAGE, sealed, 60)
+        clock.wall - clock.lag_for_page(&PAGE, sealed, 60)
     }
 
     /// S6 accepts: a gap of a day between two starts.
@@ -282,7 +282,7 @@ mod tests {
             (0, NOW + 60),
         ] {
             let mut clock = restarted(&started(), wall);
-            clock.note_peer_time(peer);
+            clock.record_peer_time(peer);
             assert_eq!(time(&mut clock, NOW), expect, "{peer}");
         }
     }
@@ -300,7 +300,7 @@ mod tests {
     #[test]
     fn a_page_dated_ahead_confirms_no_other_page() {
         let mut clock = restarted(&started(), NOW + LEAP);
-        assert_eq!(clock.lag_of(&Id::hash(&[b"other"]), NOW + LEAP, 60), 0);
+        assert_eq!(clock.lag_for_page(&Id::hash(&[b"other"]), NOW + LEAP, 60), 0);
         assert_eq!(time(&mut clock, NOW), NOW + 60);
     }
 

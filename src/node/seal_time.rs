@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Node, State, env::Environment, seal_clock::SealClock, sentence};
+use super::{Node, NodeState, env::Environment, seal_clock::SealClock, sentence};
 use crate::{
     api::{problem::StorageProblem, request::Failure},
     governance::Governance,
@@ -21,7 +21,7 @@ use crate::{
 /// The state of a node's clocks.
 pub(super) struct ClockState {
     /// How long the wall clock has run without a jump.
-    run: Mutex<ClockRun>,
+    run: Mutex<ClockJumpDetector>,
     /// When this clock was first found ahead of most peers' clocks, in seconds since 1970 by
     /// this clock; 0 if it is not ahead.
     ahead_since: AtomicU64,
@@ -32,7 +32,7 @@ pub(super) struct ClockState {
 impl ClockState {
     pub(super) fn new(seal_clock: SealClock, env: &Environment) -> ClockState {
         ClockState {
-            run: Mutex::new(ClockRun::since((env.milliseconds)(), Tick((env.ticks)()))),
+            run: Mutex::new(ClockJumpDetector::start((env.milliseconds)(), Tick((env.ticks)()))),
             ahead_since: AtomicU64::new(0),
             seal_clock: Mutex::new(seal_clock),
         }
@@ -41,35 +41,35 @@ impl ClockState {
 
 /// Measures how long the wall clock has run without a jump, by the monotonic clock.
 #[derive(Debug)]
-struct ClockRun {
+struct ClockJumpDetector {
     /// Milliseconds by which the wall clock is ahead of the monotonic one.
     ahead: i64,
     /// When that difference began.
     since: Tick,
 }
 
-impl ClockRun {
+impl ClockJumpDetector {
     /// Starts measuring. `wall` is in milliseconds since 1970.
-    fn since(wall: u64, ticks: Tick) -> ClockRun {
-        ClockRun { ahead: ahead(wall, ticks), since: ticks }
+    fn start(wall: u64, ticks: Tick) -> ClockJumpDetector {
+        ClockJumpDetector { ahead: wall_clock_offset(wall, ticks), since: ticks }
     }
 
     /// Compares the clocks again. Returns how long the wall clock has run without a jump.
-    fn measure(&mut self, wall: u64, ticks: Tick) -> Duration {
-        let moved = ahead(wall, ticks).abs_diff(self.ahead);
+    fn measure_steady_time(&mut self, wall: u64, ticks: Tick) -> Duration {
+        let moved = wall_clock_offset(wall, ticks).abs_diff(self.ahead);
         if u128::from(moved) >= SEAL_CLOCK_LEAP.as_millis() {
-            *self = ClockRun::since(wall, ticks);
+            *self = ClockJumpDetector::start(wall, ticks);
         }
         ticks.since(self.since)
     }
 }
 
-fn ahead(wall: u64, ticks: Tick) -> i64 {
+fn wall_clock_offset(wall: u64, ticks: Tick) -> i64 {
     wall as i64 - ticks.0 as i64
 }
 
 /// Reads the stored seal clock. If it is damaged, a new clock is returned with a message.
-pub(super) fn open(store: &Store, env: &Environment) -> (SealClock, Option<StorageProblem>) {
+pub(super) fn load_seal_clock(store: &Store, env: &Environment) -> (SealClock, Option<StorageProblem>) {
     let wall = env.now();
     let ticks = (env.ticks)() / 1000;
     if store.is_lost(files::CLOCK) {
@@ -94,7 +94,7 @@ impl Node {
     }
 
     /// The time by which data expires. It ignores a leap of the machine's clock that nothing has confirmed.
-    pub(crate) fn expiry_time(&self) -> Timestamp {
+    pub(crate) fn time_for_expiry(&self) -> Timestamp {
         let mut clock = lock(&self.clock.seal_clock);
         let now = self.now();
         clock.advance(now, self.tick().0 / 1000);
@@ -102,21 +102,21 @@ impl Node {
     }
 
     /// Whether the seal clock has a change that is not stored, or that seals are not scheduled by.
-    pub(super) fn clock_has_news(&self) -> bool {
-        lock(&self.clock.seal_clock).has_news()
+    pub(super) fn has_pending_clock_changes(&self) -> bool {
+        lock(&self.clock.seal_clock).has_pending_changes()
     }
 
     /// The time by which a page's seal clock is behind the machine's clock.
     pub(crate) fn clock_lag(&self, page: &Governance) -> Duration {
-        lag(&mut self.seal_clock(), page)
+        page_lag(&mut self.seal_clock(), page)
     }
 
     /// The time by which this node dates and judges seals of a page. It is never after `now`, the machine's time.
     pub(super) fn seal_time(&self, page: &Governance, now: Timestamp) -> Timestamp {
         // The machine's clock may have jumped since `now` was read, so the lag is not subtracted from `now`.
         let mut clock = self.seal_clock();
-        let lag = lag(&mut clock, page);
-        (Timestamp(clock.wall()) - lag).min(now)
+        let lag = page_lag(&mut clock, page);
+        (Timestamp(clock.wall_time()) - lag).min(now)
     }
 
     /// Believes the machine's clock, because the user says that it is right.
@@ -130,7 +130,7 @@ impl Node {
     }
 
     /// Stores the seal clock if that is due. After a failure the next start sees a longer gap, which is safe.
-    pub(super) fn save_clock(&self, state: &State) {
+    pub(super) fn save_clock(&self, state: &NodeState) {
         let mut clock = self.seal_clock();
         let Some(bytes) = clock.take_unsaved(|page| state.pages.contains_key(page)) else { return };
         if let Err(error) = self.store.save(files::CLOCK, &bytes) {
@@ -144,7 +144,7 @@ impl Node {
     /// Notes the difference between the clocks of most peers and this one, in seconds. The wait
     /// starts when this clock is first found ahead, so that peers cannot extend it by changing what
     /// they report.
-    pub(crate) fn note_peer_offset(&self, others: i64) {
+    pub(crate) fn record_peer_clock_offset(&self, others: i64) {
         let since = match self.clock.ahead_since.load(Ordering::Relaxed) {
             _ if others >= 0 => 0,
             0 => self.now().max(1),
@@ -156,7 +156,7 @@ impl Node {
     /// How long the wall clock has run without a jump since the node started.
     pub(super) fn clock_steady_for(&self) -> Duration {
         let mut run = lock(&self.clock.run);
-        run.measure(self.milliseconds(), self.tick())
+        run.measure_steady_time(self.milliseconds(), self.tick())
     }
 
     /// When this clock was first found ahead of most peers' clocks; 0 if it is not ahead.
@@ -167,13 +167,13 @@ impl Node {
     }
 }
 
-fn lag(clock: &mut SealClock, page: &Governance) -> Duration {
+fn page_lag(clock: &mut SealClock, page: &Governance) -> Duration {
     let page = page.page();
     // No peer ever gets a seal of a demonstration (P6).
     if page.is_demonstration() {
         return Duration::ZERO;
     }
-    Duration::from_secs(clock.lag_of(&page.id(), page.head().time, page.parameters().seal_interval))
+    Duration::from_secs(clock.lag_for_page(&page.id(), page.head().time, page.parameters().seal_interval))
 }
 
 #[cfg(test)]
@@ -187,9 +187,9 @@ mod tests {
         let wall = 1_800_000_000_000;
         let leap = 40 * 24 * 3_600_000;
         let wait = SEAL_LEAP_WAIT.as_millis() as u64;
-        let mut steady = ClockRun::since(wall, Tick(1000));
+        let mut steady = ClockJumpDetector::start(wall, Tick(1000));
         let mut check = |wall: u64, ticks: u64, expect: u64| {
-            assert_eq!(steady.measure(wall, Tick(ticks)), Duration::from_millis(expect), "{ticks}");
+            assert_eq!(steady.measure_steady_time(wall, Tick(ticks)), Duration::from_millis(expect), "{ticks}");
         };
         check(wall + 15_000, 16_000, 15_000);
         check(wall + 15_500 + leap, 16_500, 0);

@@ -1,6 +1,6 @@
 //! Takes part in deciding the next seal of each page, together with the other nodes of its seats (S3, S5).
 //!
-//! [`Sealing`] is the state of one page, and only this folder can change its fields. A [`Sealer`] works on that state while
+//! [`SealingState`] is the state of one page, and only this folder can change its fields. A [`Sealer`] works on that state while
 //! the node is locked. [`OpenHeight`] decides what to say. The sealer gives it the page, the clocks and a journal, and stores
 //! what it says before a peer can see it.
 //!
@@ -26,12 +26,12 @@ use std::{collections::BTreeMap, time::Duration};
 pub(super) use self::reports::wait_problem;
 pub(crate) use self::sealer::Sealer;
 use self::{
-    carrying::CarriedFile,
-    decision::{SealWait, Situation, decide},
+    carrying::RoundMessageFile,
+    decision::{SealWaitReason, SealSituation, decide_next_action},
     page_peers::PagePeers,
     replacement::ReplacementFile,
     sync_wait::SyncWait,
-    watch::SealWatch,
+    watch::OverdueSealTimer,
 };
 use super::flow;
 use crate::{
@@ -43,13 +43,13 @@ use crate::{
 
 /// A node's part in the next seal of one page.
 #[derive(Default)]
-pub(crate) struct Sealing {
+pub(crate) struct SealingState {
     /// When to try to seal the page. None if this node has no seat there.
     next_seal: Option<Timestamp>,
     /// Why this node did nothing at the last step. Only [`decide`] chooses a reason.
-    wait: Option<SealWait>,
+    wait: Option<SealWaitReason>,
     /// For how long the seal has been due with a quorum online (S8).
-    watch: SealWatch,
+    watch: OverdueSealTimer,
     /// The description that was last logged.
     logged_step: String,
     /// The votes of the nodes of the page's seats (S3). Peers may see all of it as soon as the node is unlocked.
@@ -57,7 +57,7 @@ pub(crate) struct Sealing {
     /// Whether the page has changed since `height` was last told.
     is_page_changed: bool,
     /// The stored part of `height` (S9).
-    carried: CarriedFile,
+    carried: RoundMessageFile,
     /// When `height` may be stored again.
     carried_pause: Tick,
     /// The stored state of this node as the replacement of a lost node (S5).
@@ -76,7 +76,7 @@ pub(crate) struct Sealing {
     contradicting: BTreeMap<PublicKey, u64>,
 }
 
-impl Sealing {
+impl SealingState {
     /// The height that was last opened. A seal of a peer may have ended it since.
     pub(crate) fn open_height(&self) -> Option<&OpenHeight> {
         self.height.as_ref()
@@ -98,7 +98,7 @@ impl Sealing {
     }
 
     /// Whether this node was allowed to vote on the page since it started (S5).
-    pub(super) fn has_recalled(&self) -> bool {
+    pub(super) fn was_cleared_to_vote(&self) -> bool {
         self.has_recalled
     }
 
@@ -107,12 +107,12 @@ impl Sealing {
         self.voted
     }
 
-    pub(super) fn note_voted_height(&mut self, height: u64) {
+    pub(super) fn record_voted_height(&mut self, height: u64) {
         self.voted = Some(height);
     }
 
     /// Notes a new version of the page. `is_named`: a seat names this node, so a seal may be due.
-    pub(super) fn note_page_changed(&mut self, is_named: bool) {
+    pub(super) fn on_page_changed(&mut self, is_named: bool) {
         self.is_page_changed = true;
         if is_named {
             self.next_seal = Some(Timestamp::EPOCH);
@@ -123,7 +123,7 @@ impl Sealing {
     }
 
     /// Notes that the page has new seals above this height.
-    pub(super) fn note_sealed_above(&mut self, height: Option<u64>) {
+    pub(super) fn on_new_seals_above(&mut self, height: Option<u64>) {
         // They may be seals that the log had lost (S5).
         if self.voted > height {
             self.clear_wait();
@@ -136,7 +136,7 @@ impl Sealing {
     }
 
     /// Sets when to try to seal the page. Nothing that this node knows holds it back until then.
-    pub(super) fn seal_at(&mut self, time: Option<Timestamp>) {
+    pub(super) fn schedule_seal(&mut self, time: Option<Timestamp>) {
         self.next_seal = time;
         self.clear_wait();
     }
@@ -160,22 +160,22 @@ impl Sealing {
 
     /// Returns whether these facts make the node wait, and notes why. Otherwise an earlier reason stays, since other facts
     /// may have caused it.
-    fn must_wait(&mut self, situation: &Situation) -> bool {
-        let Some(reason) = decide(situation).wait else { return false };
+    fn check_and_record_wait(&mut self, situation: &SealSituation) -> bool {
+        let Some(reason) = decide_next_action(situation).wait else { return false };
         self.wait = Some(reason);
         true
     }
 
     /// Logs the state of the next seal and whom it waits for, whenever that has changed.
     fn log_step(&mut self, id: &Id) {
-        if !tracing::enabled!(target: flow::TARGET, tracing::Level::DEBUG) {
+        if !tracing::enabled!(target: flow::LOG_TARGET, tracing::Level::DEBUG) {
             return;
         }
         let Some(description) = self.describe_next_seal() else { return };
 
         if description != self.logged_step {
             let _page = flow::page_span(id).entered();
-            tracing::debug!(target: flow::TARGET, "next seal: {description}");
+            tracing::debug!(target: flow::LOG_TARGET, "next seal: {description}");
             self.logged_step = description;
         }
     }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Node, State,
-    name_path::{link_in, pages_towards, responsible_page},
-    recovery::damage::is_prefix,
-    retention::choice::Choice,
+    Node, NodeState,
+    name_path::{next_link_towards, pages_towards, responsible_page},
+    recovery::damage::may_be_id_prefix,
+    retention::choice::PageChooser,
 };
 use crate::{
     api::{
@@ -37,7 +37,7 @@ impl Node {
         let name = Name::parse(selector).ok();
         // While the page of a name is missing or damaged, no other page stands in for it.
         let unavailable = name.as_ref().and_then(|name| self.unavailable_page(name));
-        let mut found = matching(&self.state(), selector);
+        let mut found = find_matching_pages(&self.lock_state(), selector);
         found.retain(|page| {
             Some(page.page().name()) != name.as_ref()
                 || !self.is_replaced_demonstration(page.page())
@@ -45,7 +45,7 @@ impl Node {
         let has_namesake = found.iter().any(|page| Some(page.page().name()) == name.as_ref());
         found.retain(|page| {
             unavailable.is_none()
-                || is_prefix(selector) && page.page().id().has_hex_prefix(selector)
+                || may_be_id_prefix(selector) && page.page().id().has_hex_prefix(selector)
         });
         if found.len() > 1
             && let Some(linked) = found.iter().position(|page| self.is_linked(page.page()))
@@ -72,11 +72,11 @@ impl Node {
                 None if let Some(page) = unavailable.filter(|_| has_namesake) => {
                     PageError::OnlyNamesake { selector: selector.to_owned(), page }.into()
                 }
-                None if let Some((name, page)) = self.awaited_anchor(selector) => {
+                None if let Some((name, page)) = self.find_missing_trusted_page(selector) => {
                     PageError::NotArrived { name, page }.into()
                 }
                 None if let Some(name) = name.filter(|name| {
-                    !is_prefix(selector) && parent_page(self, name) != Parent::None
+                    !may_be_id_prefix(selector) && parent_page(self, name) != Parent::None
                 }) =>
                 {
                     PageError::NotLinked { name }.into()
@@ -104,24 +104,24 @@ impl Node {
             return false;
         }
 
-        let state = self.state();
+        let state = self.lock_state();
         let is_trusted = responsible_page(&state, page.name())
             .is_some_and(|(id, source)| source != NameSource::Records && !demo::has_page(&id));
 
         let light = state.light.copies.iter().filter(|(_, copy)| copy.name == *page.name());
-        let mut namesakes = state.directory.named(page.name()).chain(light.map(|(id, _)| id));
+        let mut namesakes = state.directory.pages_named(page.name()).chain(light.map(|(id, _)| id));
         let has_real_root = state.anchors.get(&Name::root()).is_some_and(|id| !demo::has_page(id));
-        let is_chosen = |id: &Id| has_real_root || self.page_choice_in(&state, id) == Choice::User;
+        let is_chosen = |id: &Id| has_real_root || self.who_chose_page_locked(&state, id) == PageChooser::User;
 
         is_trusted || namesakes.any(|id| !demo::has_page(id) && is_chosen(id))
     }
 
     /// The trusted page with this name or these first digits, if it is missing.
-    fn awaited_anchor(&self, selector: &PageSelector) -> Option<(Name, Id)> {
-        let state = self.state();
+    fn find_missing_trusted_page(&self, selector: &PageSelector) -> Option<(Name, Id)> {
+        let state = self.lock_state();
         let name = Name::parse(selector).ok();
         let named = name.and_then(|name| state.anchors.get_key_value(&name));
-        let all = is_prefix(selector).then_some(&state.anchors).into_iter().flatten();
+        let all = may_be_id_prefix(selector).then_some(&state.anchors).into_iter().flatten();
         let prefixed = all.filter(|(_, id)| id.has_hex_prefix(selector));
         let meant = named.into_iter().chain(prefixed).find(|(_, id)| state.page(id).is_none());
         meant.map(|(name, id)| (name.clone(), *id))
@@ -129,7 +129,7 @@ impl Node {
 
     /// The page that is trusted or linked for a name, if it is missing or damaged.
     fn unavailable_page(&self, name: &Name) -> Option<Id> {
-        let state = self.state();
+        let state = self.lock_state();
         let (id, source) = responsible_page(&state, name)?;
         let has_name = matches!(source, NameSource::Anchor | NameSource::Link);
         (has_name && state.page(&id).is_none()).then_some(id)
@@ -138,34 +138,34 @@ impl Node {
     /// Whether the page's name resolves to this page: from the deepest anchor at or above it down
     /// through the links (T2).
     pub fn is_linked(&self, page: &Page) -> bool {
-        pages_towards(&self.state(), page.name()).last() == Some(&page.id())
+        pages_towards(&self.lock_state(), page.name()).last() == Some(&page.id())
     }
 }
 
 /// Whether the name of a page resolves to another page of that name.
 pub(crate) fn is_shadowed(node: &Node, page: &Page) -> bool {
-    let state = node.state();
+    let state = node.lock_state();
     let resolved = pages_towards(&state, page.name()).last().copied();
-    let namesakes: Vec<Id> = state.directory.named(page.name()).copied().collect();
+    let namesakes: Vec<Id> = state.directory.pages_named(page.name()).copied().collect();
     resolved.is_some_and(|id| id != page.id() && namesakes.contains(&id))
 }
 
 /// The name of a stored page or light copy.
 pub(crate) fn stored_name(node: &Node, page: &Id) -> Option<Name> {
-    node.state().name_of(page).cloned()
+    node.lock_state().page_name(page).cloned()
 }
 
 /// The real, trusted page directly above a name. An anchor for the name itself does not hide it.
 pub(crate) fn parent_page(node: &Node, name: &Name) -> Parent {
     let Some(above) = name.parent() else { return Parent::None };
 
-    let state = node.state();
+    let state = node.lock_state();
     let responsible = responsible_page(&state, &above).filter(|(id, _)| !demo::has_page(id));
     let Some((page, _)) = responsible else { return Parent::None };
 
-    match state.name_of(&page) {
+    match state.page_name(&page) {
         Some(stored) if *stored == above => {
-            Parent::Stored { page, linked: link_in(&state, &page, name).map(|link| link.page) }
+            Parent::Stored { page, linked: next_link_towards(&state, &page, name).map(|link| link.page) }
         }
         Some(_) => Parent::None,
         None => Parent::Unavailable,
@@ -173,17 +173,17 @@ pub(crate) fn parent_page(node: &Node, name: &Name) -> Parent {
 }
 
 /// The held pages that have this name, or whose id starts with these digits, in the order of their ids.
-fn matching(state: &State, selector: &PageSelector) -> Vec<Governance> {
+fn find_matching_pages(state: &NodeState, selector: &PageSelector) -> Vec<Governance> {
     let name = Name::parse(selector).ok();
-    let named = name.iter().flat_map(|name| state.directory.named(name));
-    let range = Id::with_hex_prefix(selector).filter(|_| is_prefix(selector));
+    let named = name.iter().flat_map(|name| state.directory.pages_named(name));
+    let range = Id::with_hex_prefix(selector).filter(|_| may_be_id_prefix(selector));
     let prefixed = range.into_iter().flat_map(|range| state.pages.range(range)).map(|(id, _)| id);
     let ids: BTreeSet<&Id> = named.chain(prefixed).collect_tree();
     ids.into_iter().filter_map(|id| state.page(id)).cloned().collect()
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub(crate) fn locate(node: &Node, view: &View, name: &Name) -> Option<(Governance, Owner)> {
+pub(crate) fn find_answering_page(node: &Node, view: &View, name: &Name) -> Option<(Governance, Owner)> {
     let id = view.walk(name).last()?.meta().id;
     let page = node.page(&id)?;
     let owner = name.relative_to(page.page().name()).ok()?;

@@ -25,11 +25,11 @@ impl Node {
 
     pub(crate) fn space_report(&self, always_measures: bool) -> SpaceReport {
         let disk = (always_measures || !self.has_ample_space(0)).then(|| self.disk_use());
-        SpaceReport { disk, copies: Features::copy_notes(self) }
+        SpaceReport { disk, copies: Features::under_replicated_pages(self) }
     }
 
     fn disk_use(&self) -> DiskUse {
-        let logs: u64 = self.state().pages.keys().filter_map(|id| self.store.bytes(id)).sum();
+        let logs: u64 = self.lock_state().pages.keys().filter_map(|id| self.store.bytes(id)).sum();
         let pages = logs + self.store.index_bytes();
         let music = self.content().map_or(0, ContentStore::disk_bytes);
         let sites = Features::stored_bytes(self);
@@ -75,7 +75,7 @@ impl Node {
     /// Frees as much of the reserve as caches can, after the user or another program has used it.
     ///
     /// Released files stay, because they may be last copies.
-    pub(crate) fn restore_reserve(&self) {
+    pub(crate) fn restore_disk_reserve(&self) {
         if self.has_ample_space(0) || self.store.is_read_only() {
             return;
         }
@@ -121,7 +121,7 @@ impl Node {
 
         for item in items {
             match item.kind {
-                ItemKind::SitePart => Features::evict(self, &item.id),
+                ItemKind::SitePart => Features::evict_item(self, &item.id),
                 ItemKind::Content => {
                     if let Ok(Err(error)) = self.content().map(|store| store.evict(&item.id)) {
                         tracing::warn!(%error, "a downloaded file could not be removed");

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    NodeNotice, anchors::Anchors, directory::Directory, doubts::Doubts, light::state::LightState,
-    partial_state::PartialState, recovery::Recovery, sealing::Sealing,
+    NodeNotice, anchors::Anchors, directory::PageDirectory, doubts::DataLossDoubts, light::state::LightCopyTable,
+    partial_state::PartialState, recovery::PageRecoveryState, sealing::SealingState,
 };
 use crate::{
     api::trust::{FalseSeal, Hole, HoleCause},
@@ -26,22 +26,22 @@ use crate::{
 };
 
 #[derive(Default)]
-pub(crate) struct State {
+pub(crate) struct NodeState {
     pub pages: BTreeMap<Id, PageState>,
     /// Indexes over the held pages.
-    pub directory: Directory,
+    pub directory: PageDirectory,
     pub anchors: Anchors,
-    pub known_seals: super::known_seals::table::KnownSeals,
-    pub light: LightState,
+    pub known_seals: super::known_seals::table::KnownSealTable,
+    pub light: LightCopyTable,
     pub notices: Vec<NodeNotice>,
     /// When the freshness of all pages was checked last.
     pub freshness_checked: Timestamp,
     /// Whether the view is built, and follows every change.
     pub is_shown: bool,
     /// What this node may have forgotten about its pages (S5).
-    pub doubts: Doubts,
+    pub doubts: DataLossDoubts,
     /// Which pages keep their whole history (N13).
-    pub history: super::history::settings::Settings,
+    pub history: super::history::settings::HistorySettings,
     /// The page of the last download that was checked, if it does not fit in memory.
     pub oversized_download: Option<Id>,
 }
@@ -54,7 +54,7 @@ pub(crate) struct PageState {
     /// The page before the last seals that were applied. It shares all but their changes with the present one.
     pub below: Option<Page>,
     /// Its damage, repair and forks (T3, T4).
-    pub recovery: Recovery,
+    pub recovery: PageRecoveryState,
     /// The nodes' attestations of the newest seal (T6).
     pub attestations: Attestations,
     /// The attestations, added up.
@@ -62,7 +62,7 @@ pub(crate) struct PageState {
     /// Ids of everything open, since a peer asked for them after the last change (N3).
     pub open_set: Option<Arc<Trie>>,
     /// This node's part in its next seal (S3, S5).
-    pub sealing: Sealing,
+    pub sealing: SealingState,
     /// When its nodes were last online (S8). None until it is needed.
     pub heard: Option<LastSeenTable>,
     pub is_heard_unsaved: bool,
@@ -91,7 +91,7 @@ pub(crate) struct PageState {
     /// Its own known seal when the floor for repairs was last checked (T9).
     pub floor_checked: Option<KnownSeal>,
     /// The dropped milestone that a peer has asked for (T9).
-    pub recall: super::known_seals::recall::Recall,
+    pub recall: super::known_seals::recall::MilestoneRebuildState,
     /// Whether it came from peers, and no bundle brought it by hand.
     pub is_fetched: bool,
     /// Whether a participant or petitioner of this machine uses it.
@@ -104,25 +104,25 @@ pub(crate) struct PageState {
     pub image: Option<PageView>,
 }
 
-impl State {
+impl NodeState {
     /// A page that is held and sound.
     pub(crate) fn page(&self, id: &Id) -> Option<&Governance> {
         self.pages.get(id)?.governance.as_ref()
     }
 
     /// The damage, repair and forks of a page.
-    pub(crate) fn recovery(&self, id: &Id) -> Option<&Recovery> {
+    pub(crate) fn recovery(&self, id: &Id) -> Option<&PageRecoveryState> {
         self.pages.get(id).map(|page| &page.recovery)
     }
 
     /// This node's part in the next seal of a page.
-    pub(crate) fn sealing(&self, id: &Id) -> Option<&Sealing> {
+    pub(crate) fn sealing_state(&self, id: &Id) -> Option<&SealingState> {
         self.pages.get(id).map(|page| &page.sealing)
     }
 
-    /// See [`Sealing::open_height`].
+    /// See [`SealingState::open_height`].
     pub(crate) fn open_height(&self, id: &Id) -> Option<&OpenHeight> {
-        self.sealing(id)?.open_height()
+        self.sealing_state(id)?.open_height()
     }
 
     /// Whether a page is trusted for any name.
@@ -133,35 +133,35 @@ impl State {
     }
 
     /// The name of a page that is held and sound, or of a light copy.
-    pub(crate) fn name_of(&self, id: &Id) -> Option<&Name> {
+    pub(crate) fn page_name(&self, id: &Id) -> Option<&Name> {
         let light = || self.light.copies.get(id).map(|copy| &copy.name);
         self.page(id).map(|page| page.page().name()).or_else(light)
     }
 
     /// All pages that are held and sound, in the order of their ids.
-    pub(crate) fn held(&self) -> impl Iterator<Item = (&Id, &Governance)> {
+    pub(crate) fn stored_pages(&self) -> impl Iterator<Item = (&Id, &Governance)> {
         self.pages.iter().filter_map(|(id, page)| Some((id, page.governance.as_ref()?)))
     }
 
     /// The held pages with this name, in the order of their ids.
-    pub(crate) fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Governance> {
-        self.directory.named(name).filter_map(|id| self.page(id))
+    pub(crate) fn pages_named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Governance> {
+        self.directory.pages_named(name).filter_map(|id| self.page(id))
     }
 
     /// Removes a page from memory, and returns its state.
-    pub(crate) fn remove(&mut self, id: &Id) -> Option<PageState> {
+    pub(crate) fn remove_page(&mut self, id: &Id) -> Option<PageState> {
         self.directory.remove(id);
         self.known_seals.compared.remove(id);
         self.pages.remove(id)
     }
 
     /// State of a page, which begins here if there is none.
-    pub(crate) fn of(&mut self, id: &Id) -> &mut PageState {
+    pub(crate) fn entry_or_default(&mut self, id: &Id) -> &mut PageState {
         self.pages.entry(*id).or_default()
     }
 
     /// Changes the state of a page, if there is any.
-    pub(crate) fn update(&mut self, id: &Id, change: impl FnOnce(&mut PageState)) {
+    pub(crate) fn update_page(&mut self, id: &Id, change: impl FnOnce(&mut PageState)) {
         if let Some(page) = self.pages.get_mut(id) {
             change(page);
         }
@@ -174,8 +174,8 @@ impl State {
     }
 
     /// Forgets what is computed from the open statements of a page.
-    pub(crate) fn open_set_changed(&mut self, id: &Id) {
-        self.update(id, |page| page.open_set = None);
+    pub(crate) fn invalidate_open_set(&mut self, id: &Id) {
+        self.update_page(id, |page| page.open_set = None);
     }
 
     /// Certificates that lead to the newest seal of a page that is held (T1).
@@ -189,7 +189,7 @@ impl State {
         self.pages.get(id).map(|page| page.attestations.clone()).unwrap_or_default()
     }
 
-    pub(crate) fn download(&self, id: &Id) -> Option<&PartialState> {
+    pub(crate) fn partial_download(&self, id: &Id) -> Option<&PartialState> {
         self.pages.get(id)?.download.as_ref()
     }
 
@@ -201,7 +201,7 @@ impl State {
             && !page.recovery.is_damaged_or_in_repair()
             && page.image.is_none()
         {
-            self.remove(id);
+            self.remove_page(id);
         }
         download
     }

@@ -21,7 +21,7 @@ impl Node {
     }
 
     /// Whether it is known which pages the user chose. Otherwise nothing may be deleted for being unwanted.
-    pub(crate) fn are_choices_known(&self) -> bool {
+    pub(crate) fn are_page_choices_known(&self) -> bool {
         let choices = [
             files::ANCHORS,
             files::FOLLOW_POLICIES,
@@ -34,11 +34,11 @@ impl Node {
     }
 
     /// The set-up of the machine of a restored backup, until all of it works here or the user dismisses it.
-    pub(crate) fn old_machine(&self) -> Option<OldMachine> {
+    pub(crate) fn restored_machine_setup(&self) -> Option<OldMachine> {
         OldMachine::stored(&self.store)
     }
 
-    /// Repeats a failed [`Node::save_closing`], after its change has freed space.
+    /// Repeats a failed [`Node::save_restrictive_change`], after its change has freed space.
     pub(crate) fn retry_saving(&self, saved: Result<(), Failure>) -> Result<(), Failure> {
         if saved.is_err() && self.store.save_pending().is_empty() { Ok(()) } else { saved }
     }
@@ -47,7 +47,7 @@ impl Node {
     ///
     /// # Errors
     /// The change is not stored yet. It is written when the disk allows.
-    pub(crate) fn save_closing(
+    pub(crate) fn save_restrictive_change(
         &self,
         file: &'static Declared,
         content: &[u8],
@@ -66,12 +66,12 @@ impl Node {
     ///
     /// # Errors
     /// If no such file is lost, or the disk fails.
-    pub(crate) fn reset_file(&self, name: &str) -> Result<(), Failure> {
+    pub(crate) fn reset_lost_file(&self, name: &str) -> Result<(), Failure> {
         let lost = self.store.lost_files().into_iter().find(|lost| lost.file.name == name);
         let lost = lost.ok_or_else(|| DaemonError::FileNotLost { name: name.to_owned() })?;
         self.store.reset_file(lost.file).map_err(sentence)?;
         if lost.file == files::ANCHORS {
-            let _state = self.state();
+            let _state = self.lock_state();
             self.view.store(self.view.load().with_lost_anchors(false).into());
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Admits statements of this machine's participants: all of a request, or none.
 
 use super::{
-    Node, State, flow,
+    Node, NodeState, flow,
     log::{
         append::PendingAppend,
         replay::{Cause, Note},
@@ -27,7 +27,7 @@ use crate::{
     text::people::People,
 };
 
-pub(crate) type Submitted = Result<(), SubmitError>;
+pub(crate) type SubmitResult = Result<(), SubmitError>;
 
 impl Node {
     /// Admits statements about one page: all of them, durably, or none. A due seal is made first.
@@ -40,10 +40,10 @@ impl Node {
     }
 
     /// [`Node::submit`], which keeps a refusal as data if it may name a person.
-    pub(crate) fn try_submit(&self, statements: &[Statement]) -> Result<Submitted, Failure> {
+    pub(crate) fn try_submit(&self, statements: &[Statement]) -> Result<SubmitResult, Failure> {
         let Some(first) = statements.first() else { return Ok(Ok(())) };
         let id = first.page();
-        let mut state = self.state();
+        let mut state = self.lock_state();
 
         check_not_forked(&state, &id)?;
         // A statement that is lost here may have the slot or the sequence of a new one (G11).
@@ -52,7 +52,7 @@ impl Node {
         }
 
         if Sealer::new(self, &mut state, id).seal_if_due(self.timestamp()) {
-            return Err(overtaken("a new seal arrived meanwhile: try again"));
+            return Err(outdated_draft_error("a new seal arrived meanwhile: try again"));
         }
         let Some(current) = state.page(&id) else {
             return Err(Failure::not_found(format!("there is no page {id} here")));
@@ -64,11 +64,11 @@ impl Node {
         {
             return Err(Failure::refused(message));
         }
-        check_not_overtaken(current, statements)?;
+        check_draft_not_outdated(current, statements)?;
 
         let mut pending = PendingAppend::new(current.clone(), state.certificates(current));
         for statement in statements {
-            match pending.statement(statement, false) {
+            match pending.add_statement(statement, false) {
                 Ok(()) => {}
                 Err(refusal @ Refusal::Entry(_)) => return Err(Failure::refused(refusal)),
                 Err(refusal) => return Ok(Err(SubmitError::Refused(refusal))),
@@ -85,22 +85,22 @@ impl Node {
         let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
         self.check_memory_for_change(&state, page.page(), &records)?;
         self.store.append(&id, &records).map_err(sentence)?;
-        flow::statements_stored(&id, statements);
+        flow::log_stored_statements(&id, statements);
 
-        state.of(&id).is_used = true;
-        self.replace(&mut state, page, &changed);
+        state.entry_or_default(&id).is_used = true;
+        self.publish_changed_page(&mut state, page, &changed);
         Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());
         self.save_clock(&state);
         drop(state);
 
-        self.learn_keys(statements);
+        self.cache_author_keys(statements);
         Ok(Ok(()))
     }
 }
 
 /// Refuses statements drafted on an older state: an operation whose slot is taken, or a ballot
 /// whose sequence is used. They would make their honest author an equivocator (G11).
-fn check_not_overtaken(page: &Governance, statements: &[Statement]) -> Result<(), Failure> {
+fn check_draft_not_outdated(page: &Governance, statements: &[Statement]) -> Result<(), Failure> {
     for statement in statements {
         let author = statement.author();
         let is_new =
@@ -120,7 +120,7 @@ fn check_not_overtaken(page: &Governance, statements: &[Statement]) -> Result<()
         };
 
         if is_taken || is_used {
-            return Err(overtaken(
+            return Err(outdated_draft_error(
                 "another proposal or vote signed with the same key arrived first: try again",
             ));
         }
@@ -129,20 +129,20 @@ fn check_not_overtaken(page: &Governance, statements: &[Statement]) -> Result<()
 }
 
 /// Refuses statements on a forked page (T4), since they may be invalid in one of its histories.
-pub(crate) fn check_not_forked(state: &State, id: &Id) -> Result<(), Failure> {
+pub(crate) fn check_not_forked(state: &NodeState, id: &Id) -> Result<(), Failure> {
     let Some(page) = state.page(id) else { return Ok(()) };
     let message = fork_message(page.page().name(), id, &state.forks_of(id));
     message.map_or(Ok(()), |message| Err(Failure::refused(message)))
 }
 
-fn overtaken(message: &str) -> Failure {
+fn outdated_draft_error(message: &str) -> Failure {
     Failure { kind: FailureKind::Overtaken, message: message.to_owned() }
 }
 
 /// Refuses an operation that can never count, or that would change nothing. Peers may send such an
 /// operation, but from a participant of this machine it is a mistake. An operation above the limit
 /// of a chain would count later, unexpectedly.
-fn check_can_count(page: &Governance, statement: &Statement) -> Result<Submitted, Failure> {
+fn check_can_count(page: &Governance, statement: &Statement) -> Result<SubmitResult, Failure> {
     let Some(proposal) = page.proposal(&statement.id()) else { return Ok(Ok(())) };
     let operation = proposal.operation();
 

@@ -6,7 +6,7 @@ use std::{
     sync::Mutex,
 };
 
-use super::{Node, State, pages_towards, retention::choice::Choice};
+use super::{Node, NodeState, pages_towards, retention::choice::PageChooser};
 use crate::{
     api::request::Failure,
     governance::{
@@ -29,23 +29,23 @@ pub(crate) const SUCCESSORS_MAX: usize = 4;
 /// The most successors of all pages that are fetched unasked (choice: a person is in a few clubs).
 const FETCHED_MAX: usize = 16;
 /// The bytes by which a successor may exceed twice the size of the old page (choice: a small club's growth in a year).
-const GROWTH_BYTES: u64 = 1 << 20;
+const SIZE_SLACK_BYTES: u64 = 1 << 20;
 /// The bytes by which its log may exceed twice that limit (choice: as for a kept subpage).
-const LOG_GROWTH_BYTES: u64 = 32 << 20;
+const LOG_SLACK_BYTES: u64 = 32 << 20;
 
 /// The state of a node for successors. Its locks may be taken while the node is locked, and nothing is locked after them.
 #[derive(Default)]
-pub(super) struct Successors {
+pub(super) struct SuccessorState {
     /// The strongest successors of each page that the user chose.
     endorsed: Mutex<BTreeMap<Id, Vec<Id>>>,
     decisions: decisions::DecisionFile,
     readers: readers::ReaderState,
     /// The last count of missed changes for each old page. A count reads both pages.
-    counted: Mutex<BTreeMap<Id, MissedCount>>,
+    counted: Mutex<BTreeMap<Id, MissedChangeCount>>,
 }
 
 #[derive(Clone, Copy)]
-struct MissedCount {
+struct MissedChangeCount {
     count: usize,
     old_contents: Id,
     /// With the number of open proposals.
@@ -55,7 +55,7 @@ struct MissedCount {
 impl Node {
     /// The pages that the user chose, and that have endorsed successors or were replaced here.
     pub(crate) fn pages_with_successors(&self) -> Vec<Governance> {
-        let mut ids = self.switched_pages();
+        let mut ids = self.pages_switched_from();
         ids.extend(self.endorsed_successors().into_keys());
 
         ids.iter().filter_map(|id| self.page(id)).collect()
@@ -81,7 +81,7 @@ impl Node {
 
     /// The successors of a page that are declined or oversized.
     fn unwanted_successors(&self, old: &Governance) -> Vec<Id> {
-        let decision = self.decision(&old.page().id());
+        let decision = self.successor_decision(&old.page().id());
         let total = old.page().roster().total();
 
         let mut endorsed = if decision.declined.is_empty() { Vec::new() } else { old.endorsed_successors() };
@@ -99,21 +99,21 @@ impl Node {
         }
 
         for (id, old_pages) in old_pages {
-            let Some(new) = self.page(&id).filter(|_| self.is_unused(&id)) else { continue };
+            let Some(new) = self.page(&id).filter(|_| self.is_page_unused(&id)) else { continue };
             let log_bytes = self.store.bytes(&id).unwrap_or_default();
             let fits = |old: &Governance| {
-                let limit = size_limit(old.page());
+                let limit = successor_size_limit(old.page());
                 state_bytes(new.page()) <= limit
-                    && log_bytes <= limit.saturating_mul(2).saturating_add(LOG_GROWTH_BYTES)
+                    && log_bytes <= limit.saturating_mul(2).saturating_add(LOG_SLACK_BYTES)
             };
             if old_pages.iter().any(fits) {
                 continue;
             }
 
             tracing::info!(page = %id.short(), "removed a successor that has outgrown its limit");
-            self.remove_candidate(&id);
+            self.remove_unused_comparison_page(&id);
             for old in old_pages {
-                if let Err(failure) = self.decide(old.page().id(), |decision| decision.note_oversized(id)) {
+                if let Err(failure) = self.update_successor_decision(old.page().id(), |decision| decision.record_oversized(id)) {
                     tracing::warn!("an oversized successor may be fetched again: {failure}");
                 }
             }
@@ -123,7 +123,7 @@ impl Node {
     /// The pages that are stored only to be compared with the pages that they would replace.
     pub(crate) fn unchosen_successors(&self) -> BTreeSet<Id> {
         let endorsed = self.endorsed_successors().into_values().flatten();
-        endorsed.filter(|id| self.is_unused(id)).collect_tree()
+        endorsed.filter(|id| self.is_page_unused(id)).collect_tree()
     }
 
     /// Any participant can make this node fetch a page by endorsing it, so such a page must not say who a person is.
@@ -137,13 +137,13 @@ impl Node {
 
     /// Reads the endorsements of the pages that have changed since the last call.
     fn endorsed_successors(&self) -> BTreeMap<Id, Vec<Id>> {
-        let state = self.state();
+        let state = self.lock_state();
         let is_chosen = |page: &&Governance| {
             !page.page().is_demonstration()
-                && self.page_choice_in(&state, &page.page().id()) == Choice::User
+                && self.who_chose_page_locked(&state, &page.page().id()) == PageChooser::User
         };
 
-        for id in self.watchlists.successors.take(&state) {
+        for id in self.watchlists.successors.take_pending_pages(&state) {
             let endorsed =
                 state.page(&id).filter(is_chosen).map(Governance::endorsed_successors).unwrap_or_default();
             let strongest: Vec<Id> =
@@ -160,13 +160,13 @@ impl Node {
     }
 
     /// The successor that the user has switched to. A user who trusts the old page again in its place has switched back.
-    pub(crate) fn switched_to(&self, old: &Page) -> Option<Id> {
-        self.switched_to_in(&self.state(), old)
+    pub(crate) fn chosen_successor(&self, old: &Page) -> Option<Id> {
+        self.chosen_successor_locked(&self.lock_state(), old)
     }
 
-    pub(super) fn switched_to_in(&self, state: &State, old: &Page) -> Option<Id> {
-        let id = self.decision(&old.id()).switched_to?;
-        let is_namesake = state.name_of(&id).is_none_or(|name| name == old.name());
+    pub(super) fn chosen_successor_locked(&self, state: &NodeState, old: &Page) -> Option<Id> {
+        let id = self.successor_decision(&old.id()).switched_to?;
+        let is_namesake = state.page_name(&id).is_none_or(|name| name == old.name());
         let is_back = is_namesake && pages_towards(state, old.name()).last() == Some(&old.id());
 
         Some(id).filter(|_| !is_back)
@@ -174,8 +174,8 @@ impl Node {
 
     /// The stored page that the user has left for this page.
     pub(crate) fn predecessor(&self, new: &Id) -> Option<Governance> {
-        let pages = self.switched_pages().into_iter().filter_map(|id| self.page(&id));
-        let left = pages.filter(|old| self.switched_to(old.page()) == Some(*new));
+        let pages = self.pages_switched_from().into_iter().filter_map(|id| self.page(&id));
+        let left = pages.filter(|old| self.chosen_successor(old.page()) == Some(*new));
 
         // A rival that the user had switched to first has no endorsements of this page.
         left.max_by_key(|old| old.endorsed_successors().iter().any(|endorsed| endorsed.page == *new))
@@ -185,10 +185,10 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails. The call can be repeated.
-    pub(crate) fn switch_page(&self, old: &Page, new: &Page) -> Result<(), Failure> {
+    pub(crate) fn switch_to_successor(&self, old: &Page, new: &Page) -> Result<(), Failure> {
         // The anchor may be all that keeps the old page, whose history stays readable.
-        self.note_imported(&mut self.state(), &old.id())?;
-        let rival = self.switched_to(old).filter(|id| *id != new.id());
+        self.record_page_imported(&mut self.lock_state(), &old.id())?;
+        let rival = self.chosen_successor(old).filter(|id| *id != new.id());
         let is_interim = self.needs_interim_anchor(old.name(), new.name());
         self.join(new.name(), &new.id())?;
         if old.name() == new.name() {
@@ -196,13 +196,13 @@ impl Node {
         }
 
         if let Some(rival) = rival {
-            self.decide(rival, |decision| decision.switched_to = Some(new.id()))?;
+            self.update_successor_decision(rival, |decision| decision.switched_to = Some(new.id()))?;
         }
-        if self.decision(&new.id()).switched_to.is_some_and(|id| Some(id) == rival) {
-            self.decide(new.id(), |decision| decision.switched_to = None)?;
+        if self.successor_decision(&new.id()).switched_to.is_some_and(|id| Some(id) == rival) {
+            self.update_successor_decision(new.id(), |decision| decision.switched_to = None)?;
         }
 
-        self.decide(old.id(), |decision| {
+        self.update_successor_decision(old.id(), |decision| {
             decision.switched_to = Some(new.id());
             decision.has_interim_anchor |= is_interim;
             decision.declined.retain(|(page, _)| *page != new.id());
@@ -213,11 +213,11 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn switch_back(&self, old: &Page) -> Result<(), Failure> {
+    pub(crate) fn switch_back_to_old_page(&self, old: &Page) -> Result<(), Failure> {
         if !self.is_linked(old) {
             self.join(old.name(), &old.id())?;
         }
-        self.decide(old.id(), |decision| decision.switched_to = None)
+        self.update_successor_decision(old.id(), |decision| decision.switched_to = None)
     }
 
     /// Stops offering a successor, whose endorsers have this power now.
@@ -230,12 +230,12 @@ impl Node {
         successor: Id,
         power: u64,
     ) -> Result<(), Failure> {
-        self.decide(old, |decision| decision.decline(successor, power))
+        self.update_successor_decision(old, |decision| decision.decline(successor, power))
     }
 
     /// Whether the user has declined a successor whose endorsers have this power now.
-    pub(crate) fn is_declined(&self, old: &Page, successor: &Id, power: u64) -> bool {
-        self.decision(&old.id()).is_declined(successor, power, old.roster().total())
+    pub(crate) fn is_successor_declined(&self, old: &Page, successor: &Id, power: u64) -> bool {
+        self.successor_decision(&old.id()).is_declined(successor, power, old.roster().total())
     }
 
     /// The changes of a replaced page that its successor lacks. `None` if there are none, or the user has dismissed them.
@@ -245,20 +245,20 @@ impl Node {
         limit: usize,
     ) -> Option<TruncatedList<RecordDifference>> {
         let id = old.page().id();
-        let new = self.page(&self.switched_to(old.page())?)?;
+        let new = self.page(&self.chosen_successor(old.page())?)?;
 
-        let old_contents = contents_id(old, &new.page().id());
-        if self.decision(&id).dismissed == Some(old_contents) {
+        let old_contents = contents_fingerprint(old, &new.page().id());
+        if self.successor_decision(&id).dismissed == Some(old_contents) {
             return None;
         }
 
         // A change is missed again once its proposal on the successor has expired.
-        let new_contents = (contents_id(&new, &id), new.operation_count());
+        let new_contents = (contents_fingerprint(&new, &id), new.operation_count());
         let known = lock(&self.successors.counted).get(&id).copied();
         let is_current =
-            |missed: &MissedCount| missed.old_contents == old_contents && missed.new_contents == new_contents;
+            |missed: &MissedChangeCount| missed.old_contents == old_contents && missed.new_contents == new_contents;
         match known.filter(is_current) {
-            Some(MissedCount { count: 0, .. }) => return None,
+            Some(MissedChangeCount { count: 0, .. }) => return None,
             Some(known) if limit == 0 => {
                 return Some(TruncatedList { first: Vec::new(), count: known.count });
             }
@@ -267,19 +267,19 @@ impl Node {
 
         let changes = comparison::missed_changes(old, &new, limit);
         lock(&self.successors.counted)
-            .insert(id, MissedCount { count: changes.count, old_contents, new_contents });
+            .insert(id, MissedChangeCount { count: changes.count, old_contents, new_contents });
         Some(changes).filter(|changes| changes.count > 0)
     }
 
     /// The members whom a replaced page has lost, and its successor still has. Empty if the user has dismissed the changes.
     pub(crate) fn missed_removals(&self, old: &Governance) -> Vec<PublicKey> {
-        let new = self.switched_to(old.page()).and_then(|id| self.page(&id));
+        let new = self.chosen_successor(old.page()).and_then(|id| self.page(&id));
         let Some(new) = new else { return Vec::new() };
 
         let members = comparison::missed_removals(old, &new);
         let is_dismissed = !members.is_empty()
-            && self.decision(&old.page().id()).dismissed
-                == Some(contents_id(old, &new.page().id()));
+            && self.successor_decision(&old.page().id()).dismissed
+                == Some(contents_fingerprint(old, &new.page().id()));
         if is_dismissed { Vec::new() } else { members }
     }
 
@@ -288,14 +288,14 @@ impl Node {
     /// # Errors
     /// If the disk fails.
     pub(crate) fn dismiss_missed_changes(&self, old: &Governance) -> Result<(), Failure> {
-        self.decide(old.page().id(), |decision| {
-            decision.dismissed = decision.switched_to.map(|new| contents_id(old, &new));
+        self.update_successor_decision(old.page().id(), |decision| {
+            decision.dismissed = decision.switched_to.map(|new| contents_fingerprint(old, &new));
         })
     }
 
     /// Whether all seats of this node endorse a sealed successor that has most of the power. The node then signs no more seals, or
     /// returning members could make changes final for the readers of the old page.
-    pub(super) fn has_stopped_signing(&self, state: &State, page: &Governance) -> bool {
+    pub(super) fn has_stopped_signing(&self, state: &NodeState, page: &Governance) -> bool {
         let Some(id) = page.endorsed_by_seats_of(&self.key()) else { return false };
         let half = page.page().roster().total() / 2;
 
@@ -304,8 +304,8 @@ impl Node {
     }
 
     /// Whether this node has left a page for a successor that has a seal. It then no longer attests the page (T6).
-    pub(super) fn has_left_for_successor(&self, state: &State, page: &Governance) -> bool {
-        let chosen = self.switched_to_in(state, page.page());
+    pub(super) fn has_left_for_successor(&self, state: &NodeState, page: &Governance) -> bool {
+        let chosen = self.chosen_successor_locked(state, page.page());
         // At the start, the old page may be read first. One attestation would keep it fresh for a day.
         if chosen.is_some_and(|id| state.page(&id).is_none() && self.store.has(&id)) {
             return true;
@@ -317,8 +317,8 @@ impl Node {
 }
 
 /// The largest successor that is fetched and kept unasked.
-pub(crate) fn size_limit(old: &Page) -> u64 {
-    state_bytes(old).saturating_mul(2).saturating_add(GROWTH_BYTES)
+pub(crate) fn successor_size_limit(old: &Page) -> u64 {
+    state_bytes(old).saturating_mul(2).saturating_add(SIZE_SLACK_BYTES)
 }
 
 /// The size of a page, as a download counts it.
@@ -328,7 +328,7 @@ fn state_bytes(page: &Page) -> u64 {
 }
 
 /// Identifies the ratified contents of a page, for the comparison with one successor.
-fn contents_id(page: &Governance, successor: &Id) -> Id {
+fn contents_fingerprint(page: &Governance, successor: &Id) -> Id {
     let sealed = Id::hash(&[successor.as_bytes(), page.page().seal().as_bytes()]);
     let versions = page.soft_owners().map(|owner| page.version(&Register::Entry(owner.clone())));
 

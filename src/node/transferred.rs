@@ -1,6 +1,6 @@
 //! Decides which page secondaries get under a name. Anyone can found a page of any name, and queries can bring it here.
 
-use super::{Node, name_path::responsible_page, retention::choice::Choice, role::is_renewed};
+use super::{Node, name_path::responsible_page, retention::choice::PageChooser, role::is_renewal_of};
 use crate::{
     api::report::replacement::NameSource,
     governance::Governance,
@@ -10,7 +10,7 @@ use crate::{
 
 /// The page that the user means by a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Meant {
+pub(crate) enum IntendedPage {
     /// It may be missing or damaged.
     Page(Id),
     /// Pages of this name are stored, but the user chose none of them, or several.
@@ -21,38 +21,38 @@ pub(crate) enum Meant {
 impl Node {
     /// The page that the name leads to (T2), or else the page of this name that the user chose. While the public DNS
     /// hides the name, a link from the root page comes last.
-    pub(crate) fn meant_page(&self, name: &Name) -> Meant {
+    pub(crate) fn find_intended_page(&self, name: &Name) -> IntendedPage {
         let is_hidden = self.view.load().collides(name);
-        let state = self.state();
+        let state = self.lock_state();
         let has_name = |source| matches!(source, NameSource::Anchor | NameSource::Link);
         let linked = responsible_page(&state, name).filter(|(_, source)| has_name(*source));
-        let linked = linked.map(|(id, _)| Meant::Page(id));
+        let linked = linked.map(|(id, _)| IntendedPage::Page(id));
         if let Some(linked) = linked.filter(|_| !is_hidden) {
             return linked;
         }
         let is_chosen =
-            |page: &&Governance| self.page_choice_in(&state, &page.page().id()) == Choice::User;
-        let chosen: Vec<&Governance> = state.named(name).filter(is_chosen).collect();
+            |page: &&Governance| self.who_chose_page_locked(&state, &page.page().id()) == PageChooser::User;
+        let chosen: Vec<&Governance> = state.pages_named(name).filter(is_chosen).collect();
         let is_replaced = |old: &Page| {
             let mut others = chosen.iter().map(|next| next.page());
-            others.any(|next| next.id() != old.id() && is_renewed(old, next, self.now()))
+            others.any(|next| next.id() != old.id() && is_renewal_of(old, next, self.now()))
         };
         let mut left = chosen.clone();
         left.retain(|page| !is_replaced(page.page()));
         if left.len() > 1 {
-            left.retain(|page| self.is_hosted_in(&state, page));
+            left.retain(|page| self.is_hosted_locked(&state, page));
         }
         match left[..] {
-            [page] => Meant::Page(page.page().id()),
-            _ if state.named(name).next().is_none() => linked.unwrap_or(Meant::Nothing),
-            _ => linked.filter(|_| chosen.is_empty()).unwrap_or(Meant::Unclear),
+            [page] => IntendedPage::Page(page.page().id()),
+            _ if state.pages_named(name).next().is_none() => linked.unwrap_or(IntendedPage::Nothing),
+            _ => linked.filter(|_| chosen.is_empty()).unwrap_or(IntendedPage::Unclear),
         }
     }
 
     /// A page, unless secondaries may have a later seal of it from this node: it is being repaired, or was restored and
     /// has not been compared with a peer. Later seals of a history that the user has rejected do not count.
-    pub(crate) fn current_page(&self, id: &Id) -> Option<Page> {
-        let state = self.state();
+    pub(crate) fn page_if_up_to_date(&self, id: &Id) -> Option<Page> {
+        let state = self.lock_state();
         let page = state.page(id)?;
         let is_rolled_back =
             || state.forks_of(id).decisions().any(|decision| decision.stood > page.page().height());

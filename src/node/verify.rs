@@ -24,7 +24,7 @@ use crate::{
     store::Cursor,
 };
 
-fn unsound(page: &Governance, error: &Reopening) -> Failure {
+fn damaged_log_error(page: &Governance, error: &Reopening) -> Failure {
     Failure::refused(format!("the log of {} is damaged: {error}", page.page().name()))
 }
 
@@ -34,7 +34,7 @@ fn unsound(page: &Governance, error: &Reopening) -> Failure {
 ///
 /// # Errors
 /// [`Failure`], naming the first fault.
-pub(crate) fn verify(
+pub(crate) fn verify_page(
     node: &Node,
     page: &Governance,
     full: bool,
@@ -77,7 +77,7 @@ fn verify_once(
 ) -> Result<Verified, Failure> {
     let id = page.page().id();
     let (mut page_log, end) =
-        node.read_from(&id, Cursor::START).map_err(|error| unsound(page, &error))?;
+        node.read_from(&id, Cursor::START).map_err(|error| damaged_log_error(page, &error))?;
     let entries = page_log.raw.entries.len();
     let check = if full { Check::Full } else { Check::Chained };
     let fault = |refusal: &dyn std::fmt::Display| {
@@ -89,7 +89,7 @@ fn verify_once(
         return Err(fault(&format!("its log holds another page: {}", founded.id())));
     }
     // Statements admitted meanwhile, with the state that they led to.
-    let rest = node.read_rest(&id, end).map_err(|error| unsound(page, &error))?;
+    let rest = node.read_rest(&id, end).map_err(|error| damaged_log_error(page, &error))?;
     let (rest, served) = rest.ok_or_else(|| fault(&"the page was removed meanwhile"))?;
     let rest_said = rest.said.len();
     page_log.said.extend(rest.said);
@@ -98,7 +98,7 @@ fn verify_once(
     let at = page_log.said.len() - rest_said;
     let jumps = rest.jumps.into_iter().map(|jump| SnapshotRecord { at: at + jump.at, ..jump });
     page_log.jumps.extend(jumps);
-    let mut certificates = Certificates::of(&founded, full);
+    let mut certificates = CertificateVerifier::new(&founded, full);
     // The certificates of the snapshot were checked with it.
     certificates.checked = start.snapshot.map_or(0, |snapshot| snapshot.proofs.len());
     let evidence: Vec<SealRecord> = page_log.forks.evidence().cloned().collect();
@@ -107,17 +107,17 @@ fn verify_once(
             Step::Sealed(below, record, page) => {
                 check_forks(&evidence, below, record)?;
                 let record = below.with_seats(record);
-                certificates.seal(&record, page.page()).map_err(Box::new)?;
+                certificates.on_seal(&record, page.page()).map_err(Box::new)?;
             }
             Step::Jumped(_, snapshot, page) => {
-                certificates.jump(snapshot, page.page()).map_err(Box::new)?;
+                certificates.on_snapshot(snapshot, page.page()).map_err(Box::new)?;
             }
         }
         Ok(())
     });
     let mut replayed = replayed.map_err(|refusal| fault(&refusal))?;
-    node.apply_late(&mut replayed);
-    let certificates = certificates.end().map_err(|refusal| fault(&refusal))?;
+    node.apply_late_operations(&mut replayed);
+    let certificates = certificates.finish().map_err(|refusal| fault(&refusal))?;
     let height = replayed.page().height();
     let mut forks = evidence.iter().map(|fork| fork.seal.height);
     // The seal that the operator chose may not be here yet.
@@ -126,7 +126,7 @@ fn verify_once(
     if let Some(at) = out {
         return Err(fault(&WholeRefusal::NoFork(at)));
     }
-    compare(&replayed, &served).map_err(|what| fault(&what))?;
+    compare_with_served_state(&replayed, &served).map_err(|what| fault(&what))?;
     let seals = page_log.seals();
     let statements = page_log.said.len() - seals;
     let signed = page_log.said.iter().filter(|(_, bytes)| !is_covered(bytes));
@@ -149,7 +149,7 @@ fn verify_once(
 }
 
 /// Compares the replayed state with the served one.
-fn compare(replayed: &Governance, served: &Governance) -> Result<(), &'static str> {
+fn compare_with_served_state(replayed: &Governance, served: &Governance) -> Result<(), &'static str> {
     if replayed.page().head() != served.page().head()
         || replayed.page().state_root() != served.page().state_root()
     {
@@ -192,7 +192,7 @@ pub(crate) fn check_forks(
 
 /// Checks the certificates of a page during its replay. It skips as many as it can, some hundred
 /// seals at a time; the pages of these share everything that did not change.
-struct Certificates {
+struct CertificateVerifier {
     /// Whether the replay itself checks every certificate.
     all: bool,
     known: Known,
@@ -203,44 +203,44 @@ struct Certificates {
     checked: usize,
 }
 
-impl Certificates {
-    fn of(page: &Page, all: bool) -> Certificates {
+impl CertificateVerifier {
+    fn new(page: &Page, all: bool) -> CertificateVerifier {
         let head = page.head();
         let state_root = page.state_root();
         let known = Known { page: page.id(), head, state_root };
-        Certificates { all, known, page: page.clone(), since: Vec::new(), seals: 0, checked: 0 }
+        CertificateVerifier { all, known, page: page.clone(), since: Vec::new(), seals: 0, checked: 0 }
     }
 
-    fn seal(&mut self, record: &SealRecord, page: &Page) -> Result<(), ChainRefusal> {
+    fn on_seal(&mut self, record: &SealRecord, page: &Page) -> Result<(), ChainRefusal> {
         self.seals += 1;
         if self.all {
             return Ok(());
         }
         self.since.push((record.clone(), page.clone()));
-        if self.since.len() >= CHAIN_WINDOW_SEALS { self.check() } else { Ok(()) }
+        if self.since.len() >= CHAIN_WINDOW_SEALS { self.verify_pending() } else { Ok(()) }
     }
 
     /// Goes on from a snapshot, whose certificates were checked with it.
-    fn jump(&mut self, snapshot: &Snapshot, page: &Page) -> Result<(), ChainRefusal> {
+    fn on_snapshot(&mut self, snapshot: &Snapshot, page: &Page) -> Result<(), ChainRefusal> {
         if !self.all {
-            self.check()?;
+            self.verify_pending()?;
         }
         let seals = self.seals;
         let checked = self.checked + snapshot.proofs.len();
-        *self = Certificates { seals, checked, ..Certificates::of(page, self.all) };
+        *self = CertificateVerifier { seals, checked, ..CertificateVerifier::new(page, self.all) };
         Ok(())
     }
 
     /// The number of checked certificates.
-    fn end(mut self) -> Result<usize, ChainRefusal> {
+    fn finish(mut self) -> Result<usize, ChainRefusal> {
         if self.all {
             return Ok(self.seals + self.checked);
         }
-        self.check()?;
+        self.verify_pending()?;
         Ok(self.checked)
     }
 
-    fn check(&mut self) -> Result<(), ChainRefusal> {
+    fn verify_pending(&mut self) -> Result<(), ChainRefusal> {
         let start = self.known.head.height;
         let page = &self.page;
         let since = &self.since;

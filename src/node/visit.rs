@@ -9,10 +9,10 @@ mod seals;
 use std::collections::HashSet;
 
 use super::{
-    Node, State,
+    Node, NodeState,
     append_seal::{AppendError, SealOrigin},
     flow,
-    import::{not_due, store_new},
+    import::{describe_future_seal, store_new_records},
     log::{
         append::PendingAppend,
         replay::{Cause, Note},
@@ -54,29 +54,29 @@ const PASSES_MAX: usize = 8;
 ///
 /// # Errors
 /// If the file is invalid or does not fit the page, or the disk fails. Valid seals before an invalid seal are kept.
-pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
+pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
     let increment = IncrementalBundle::decode(file).map_err(IncrementError::from)?;
     let id = increment.page();
     let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
     let verified = increment.verify(&node.known_keys()).map_err(IncrementError::from)?;
-    check_fit(node, &page, &increment, &verified)?;
+    check_continues_page(node, &page, &increment, &verified)?;
 
     // Other nodes have the page, so a restored node that seals alone has to wait for them (S5).
-    node.note_any_peer();
+    node.record_has_had_peer();
     let is_own = increment.writer == node.key().raw();
     if !is_own {
         // A machine that was off for days would find every new proposal dated ahead of its seal clock (S6).
-        node.seal_clock().note_peer_time(increment.time.0);
+        node.seal_clock().record_peer_time(increment.time.0);
     }
 
-    let mut state = node.state();
-    let mut visit = Visitor::begin(node, &mut state, id)?;
+    let mut state = node.lock_state();
+    let mut visit = BundleVisitSession::begin(node, &mut state, id)?;
     let seals = visit.add_seals(&verified.seals);
-    let added = seals.and_then(|seals| Ok((seals, visit.add_open(&verified.open)?)));
+    let added = seals.and_then(|seals| Ok((seals, visit.add_open_statements(&verified.open)?)));
 
     // A refused file may also have left valid seals that name this node.
     if !page.is_named(&node.key()) {
-        node.recall_arrived_seat(visit.state, &id);
+        node.on_seat_arrived(visit.state, &id);
     }
     let (seals, statements) = added?;
 
@@ -85,7 +85,7 @@ pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
 
     // A proposed seal may list a statement that is open for the writer, and replaced here.
     let brought = [verified.open, verified.listed].concat();
-    let signatures = visit.sign(is_meeting, Some((&increment.messages, &brought[..])))?;
+    let signatures = visit.run_consensus_steps(is_meeting, Some((&increment.messages, &brought[..])))?;
 
     let page = visit.page()?;
     visit.visits.merge_and_record_visit(&increment.visits, &page, &node.key(), visit.now);
@@ -97,52 +97,52 @@ pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
 
     let received = Received { height: increment.height(), seals, statements, signatures };
     tracing::debug!(page = %id, is_meeting, ?received, "read an incremental bundle");
-    let report = visit.report(increment.since, Some(received))?;
+    let report = visit.build_report(increment.since, Some(received))?;
     let start_height = visit.start_height;
     drop(state);
 
     node.continue_repair(&id);
-    complete(node, &page, start_height, report)
+    complete_report(node, &page, start_height, report)
 }
 
 /// Writes what follows the height `since`. During a visit, the node first signs what new votes of its members have made possible.
 ///
 /// # Errors
 /// If the node lacks these seals, the file would be too large, or the disk fails.
-pub(crate) fn export(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, VisitReport), Failure> {
+pub(crate) fn export_increment(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, VisitReport), Failure> {
     let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
     let name = page.page().name().clone();
     if since > page.page().height() {
         return Err(IncrementError::NoSuchHeight { name, height: page.page().height() }.into());
     }
-    node.note_any_peer();
+    node.record_has_had_peer();
 
-    let mut state = node.state();
-    let mut visit = Visitor::begin(node, &mut state, id)?;
+    let mut state = node.lock_state();
+    let mut visit = BundleVisitSession::begin(node, &mut state, id)?;
     let is_meeting = visit.visits.is_visit_ongoing(&page, visit.now);
-    visit.sign(is_meeting, None)?;
+    visit.run_consensus_steps(is_meeting, None)?;
 
     let page = visit.page()?;
     visit.visits.merge_and_record_visit(&[], &page, &node.key(), visit.now);
-    let mut increment = visit.unsealed_part(&page, since);
-    let report = visit.report(since, None)?;
+    let mut increment = visit.build_bundle_without_seals(&page, since);
+    let report = visit.build_report(since, None)?;
     let start_height = visit.start_height;
     drop(state);
 
     // The log may be long, so it is read without the lock.
-    for (record, listed) in seals::above(node, &page, since)? {
+    for (record, listed) in seals::read_seals_above(node, &page, since)? {
         increment
             .seals
-            .push((Rdata(record.encode().into()), listed.iter().map(bytes_of).collect()));
+            .push((Rdata(record.encode().into()), listed.iter().map(statement_bytes).collect()));
     }
     let file = increment.encode().ok_or(IncrementError::TooLarge { name })?;
 
     tracing::debug!(page = %id, is_meeting, since, bytes = file.len(), "wrote an incremental bundle");
-    Ok((file, complete(node, &page, start_height, report)?))
+    Ok((file, complete_report(node, &page, start_height, report)?))
 }
 
 /// Refuses a file that does not continue the page.
-fn check_fit(
+fn check_continues_page(
     node: &Node,
     page: &Governance,
     increment: &IncrementalBundle,
@@ -164,12 +164,12 @@ fn check_fit(
         }
         if has_other_seal(page, seal.height, seal.id()) {
             // With a valid certificate the seal proves a fork, and is kept (T4).
-            return Err(match node.take_evidence(&seal.page, record) {
+            return Err(match node.accept_fork_evidence(&seal.page, record) {
                 Verdict::Fault(cause) => IncrementError::Forged { cause }.into(),
                 _ => IncrementError::OtherHistory { name }.into(),
             });
         }
-        if let Some(why) = not_due(seal, node.now()) {
+        if let Some(why) = describe_future_seal(seal, node.now()) {
             return Err(Failure::refused(format!(
                 "{why}\nSet the clock, or import the file again when the seal is due"
             )));
@@ -183,7 +183,7 @@ fn check_fit(
 }
 
 /// Adds the parts of a report that need the node unlocked.
-fn complete(
+fn complete_report(
     node: &Node,
     page: &Governance,
     start_height: u64,
@@ -193,19 +193,19 @@ fn complete(
     report.is_named = named.is_ok_and(|named| named.page().id() == report.page);
 
     if page.page().height() > start_height {
-        report.sealed = Some(seals::changes(page, &seals::above(node, page, start_height)?));
+        report.sealed = Some(seals::summarize_changes(page, &seals::read_seals_above(node, page, start_height)?));
     }
     Ok(report)
 }
 
-fn bytes_of(statement: &Statement) -> Rdata {
+fn statement_bytes(statement: &Statement) -> Rdata {
     Rdata(statement.bytes().into())
 }
 
 /// The visit of a file at one page of a locked node.
-struct Visitor<'a> {
+struct BundleVisitSession<'a> {
     node: &'a Node,
-    state: &'a mut State,
+    state: &'a mut NodeState,
     id: Id,
     now: Timestamp,
     start_height: u64,
@@ -214,15 +214,15 @@ struct Visitor<'a> {
     signed: Option<OwnVote>,
 }
 
-impl<'a> Visitor<'a> {
-    fn begin(node: &'a Node, state: &'a mut State, id: Id) -> Result<Visitor<'a>, Failure> {
+impl<'a> BundleVisitSession<'a> {
+    fn begin(node: &'a Node, state: &'a mut NodeState, id: Id) -> Result<BundleVisitSession<'a>, Failure> {
         check_not_forked(state, &id)?;
         let page = state.page(&id).ok_or(IncrementError::NoPage { page: id })?;
         let start_height = page.page().height();
 
         let stored = node.store.page_file(&id, PageFile::Visits);
         let visits = stored.as_deref().map(BundleVisitLog::decode).unwrap_or_default();
-        Ok(Visitor { node, state, id, now: node.timestamp(), start_height, visits, signed: None })
+        Ok(BundleVisitSession { node, state, id, now: node.timestamp(), start_height, visits, signed: None })
     }
 
     fn page(&self) -> Result<Governance, Failure> {
@@ -253,7 +253,7 @@ impl<'a> Visitor<'a> {
     }
 
     /// Stores the open statements that count here, and returns their number.
-    fn add_open(&mut self, open: &[Statement]) -> Result<usize, Failure> {
+    fn add_open_statements(&mut self, open: &[Statement]) -> Result<usize, Failure> {
         let page = self.page()?;
         let certificates = self.state.certificates(&page);
         let mut pending = PendingAppend::new(page, certificates);
@@ -261,24 +261,24 @@ impl<'a> Visitor<'a> {
         let mut stored = Vec::new();
         let mut refused = Vec::new();
         for statement in open {
-            match pending.statement(statement, false) {
+            match pending.add_statement(statement, false) {
                 Ok(()) => stored.push(statement.clone()),
                 Err(_) => refused.push(statement.bytes()),
             }
         }
 
         if !pending.records.is_empty() {
-            store_new(self.node, self.state, pending)?;
-            flow::statements_stored(&self.id, &stored);
+            store_new_records(self.node, self.state, pending)?;
+            flow::log_stored_statements(&self.id, &stored);
         }
-        self.node.take_late(self.state, &self.id, refused.into_iter());
+        self.node.admit_late_operations(self.state, &self.id, refused.into_iter());
         Ok(stored.len())
     }
 
     /// Records the messages of a file, and takes every step that is possible then. Returns the number of new messages.
     ///
     /// `is_meeting`: the file counts as a peer that has responded and is in sync.
-    fn sign(
+    fn run_consensus_steps(
         &mut self,
         is_meeting: bool,
         file: Option<(&RoundMessages, &[Statement])>,
@@ -291,7 +291,7 @@ impl<'a> Visitor<'a> {
         let mut must_step = true;
         for _ in 0..PASSES_MAX {
             let page = self.page()?;
-            let Some(taken) = self.sealer().take_file(&page, file, is_meeting) else { break };
+            let Some(taken) = self.sealer().import_bundle_messages(&page, file, is_meeting) else { break };
 
             let vote_before = self.open_height().and_then(OpenHeight::last_own_vote);
             signatures += taken;
@@ -299,7 +299,7 @@ impl<'a> Visitor<'a> {
                 break;
             }
 
-            let is_sealed = self.sealer().advance_by_file(&page, is_meeting, now);
+            let is_sealed = self.sealer().advance_after_bundle(&page, is_meeting, now);
 
             // The seal above a new seal may be due at once.
             must_step = is_sealed;
@@ -319,7 +319,7 @@ impl<'a> Visitor<'a> {
         }
 
         // A command ends before the daemon's next tick would store these.
-        self.sealer().store_carried();
+        self.sealer().store_round_messages();
         node.save_clock(self.state);
         node.notify_change(&id);
         Ok(signatures)
@@ -334,7 +334,7 @@ impl<'a> Visitor<'a> {
     }
 
     /// A file with everything but its seals.
-    fn unsealed_part(&self, page: &Governance, since: u64) -> IncrementalBundle {
+    fn build_bundle_without_seals(&self, page: &Governance, since: u64) -> IncrementalBundle {
         let me = self.node.key();
         let messages = match self.open_height() {
             Some(height) => height.all_messages(),
@@ -343,15 +343,15 @@ impl<'a> Visitor<'a> {
 
         let mut written = HashSet::new();
         let open = page.open_set().into_iter().filter(|statement| written.insert(statement.id()));
-        let open = open.map(bytes_of).collect();
+        let open = open.map(statement_bytes).collect();
 
         // A proposed seal may list a ballot that a newer ballot has replaced since (S4).
-        let logged = self.node.logged_statements(page);
+        let logged = self.node.statement_lookup(page);
         let mut listed = Vec::new();
         for wanted in messages.values.iter().flat_map(|value| value.contents.ids()) {
             if written.insert(*wanted) {
-                let statement = self.state.unlogged(&self.id, wanted).or_else(|| logged(wanted));
-                listed.extend(statement.as_ref().map(bytes_of));
+                let statement = self.state.find_in_memory_statement(&self.id, wanted).or_else(|| logged(wanted));
+                listed.extend(statement.as_ref().map(statement_bytes));
             }
         }
 
@@ -369,8 +369,8 @@ impl<'a> Visitor<'a> {
         }
     }
 
-    /// The report, without the parts that [`complete`] adds.
-    fn report(&mut self, since: u64, received: Option<Received>) -> Result<VisitReport, Failure> {
+    /// The report, without the parts that [`complete_report`] adds.
+    fn build_report(&mut self, since: u64, received: Option<Received>) -> Result<VisitReport, Failure> {
         let witness_problem = self.sealer().witness_problem();
 
         let page = self.page()?;
@@ -413,17 +413,17 @@ impl<'a> Visitor<'a> {
             sealed: None,
             signed: self.signed,
             next_seal,
-            silence: self.silence(height, witness_problem),
+            silence: self.reason_for_not_signing(height, witness_problem),
             route,
         })
     }
 
-    fn silence(&self, height: &OpenHeight, witness_problem: Option<Problem>) -> Option<Silence> {
+    fn reason_for_not_signing(&self, height: &OpenHeight, witness_problem: Option<Problem>) -> Option<Silence> {
         let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
-        if has_seat && !height.may_vote() && self.state.doubts.has(&self.id) {
+        if has_seat && !height.may_vote() && self.state.doubts.is_page_doubted(&self.id) {
             let is_assumed = Platform::CURRENT == Platform::Windows
                 && !self.state.doubts.is_restored(&self.id)
-                && !self.state.doubts.has_log(&self.id);
+                && !self.state.doubts.is_log_doubted(&self.id);
             return Some(if is_assumed { Silence::MayBeCopy } else { Silence::Restored });
         }
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Mutex};
 
-use super::State;
+use super::NodeState;
 use crate::{
     id::Id,
     util::{collect::CollectTree as _, mutex::lock},
@@ -23,9 +23,9 @@ impl Watchlist {
 
     /// Begins a pass. The first has all pages, and later passes have the pages that were added since, which may be gone.
     /// The task adds each page again that it has to see even without a change.
-    pub(crate) fn take(&self, state: &State) -> BTreeSet<Id> {
+    pub(crate) fn take_pending_pages(&self, state: &NodeState) -> BTreeSet<Id> {
         let added = lock(&self.0).replace(BTreeSet::new());
-        added.unwrap_or_else(|| state.held().map(|(id, _)| *id).collect_tree())
+        added.unwrap_or_else(|| state.stored_pages().map(|(id, _)| *id).collect_tree())
     }
 }
 

@@ -1,15 +1,15 @@
 //! Collects what other machines say about this node's public address, for followed names (U1).
 
 use super::Peers;
-use crate::{limits::PEERS_LOOK_PATIENCE, node::addresses::Evidence};
+use crate::{limits::PEERS_LOOK_PATIENCE, node::addresses::AddressEvidence};
 
 impl Peers {
     /// The evidence without the addresses of interfaces. It asks the sync engine, so it may block.
-    pub(crate) fn address_evidence(&self) -> Evidence {
+    pub(crate) fn address_evidence(&self) -> AddressEvidence {
         let shared = &self.shared;
         let peers = shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let peers = peers.iter().flatten();
-        Evidence {
+        AddressEvidence {
             interfaces: Vec::new(),
             configured: shared.configured_ip(),
             dht: shared.confirmed_ip(),

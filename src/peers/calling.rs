@@ -14,7 +14,7 @@ use crate::{
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_HANDSHAKE_TIME},
     network::{ConnectError, Network, Peer, PeerLook},
-    node::root_names::own_networks,
+    node::root_names::local_networks,
     page::reverse_name,
     peers::{call_pauses::CallPauses, lock, reachability::is_global},
     random,
@@ -111,7 +111,7 @@ impl Shared {
         let source = network.source_towards(address);
         let is_likely = is_global(&address)
             || source != network.source_towards(ANY_PUBLIC)
-            || reverse_name::Network::new(address.ip(), 128).is_within(&own_networks());
+            || reverse_name::Network::new(address.ip(), 128).is_within(&local_networks());
         is_likely && !self.dht.is_findable()
             || lock(&self.call_pauses).take(address, is_likely, clock::tick())
     }

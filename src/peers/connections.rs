@@ -13,7 +13,7 @@ use crate::{
     network::{CloseReason, ConnectionHandler, Misbehaviour, Peer},
     node::{
         flow,
-        history::backfill::founding_part,
+        history::backfill::read_genesis_entries,
         petitions::{outbox, polls},
     },
     sync::{self, Input, parent_report::ParentReport, request_kind::RequestKind},
@@ -37,7 +37,7 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn joined(&self, peer: &Peer) {
-        tracing::debug!(target: flow::TARGET, peer = %peer.key, address = %peer.address, "connected");
+        tracing::debug!(target: flow::LOG_TARGET, peer = %peer.key, address = %peer.address, "connected");
         let Peer { key: peer, address, outbound } = *peer;
         self.0.queue.push(Input::Joined { peer, address, outbound });
         let elapsed = clock::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
@@ -68,7 +68,7 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn closed(&self, key: &PublicKey, why: &CloseReason) {
-        tracing::debug!(target: flow::TARGET, peer = %key, %why, "disconnected");
+        tracing::debug!(target: flow::LOG_TARGET, peer = %key, %why, "disconnected");
         self.0.queue.push(Input::Left { peer: *key });
 
         self.0.dht.wake();
@@ -118,15 +118,15 @@ impl ConnectionHandler for PeerConnections {
             RequestKind::SmallPage => sync::small_page_response(&peer.key, &request, &*shared.node),
             RequestKind::WebAddresses => super::web::exchange::respond(shared, &peer.key, &request),
             RequestKind::Proofs => {
-                let founding = |page: &_, position| founding_part(&shared.node, page, position);
+                let founding = |page: &_, position| read_genesis_entries(&shared.node, page, position);
                 sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
             }
             RequestKind::Ladder => sync::respond_to_ladder(&request, &*shared.node),
             RequestKind::Report => super::calls::receive_report(shared, peer.key, &request),
             RequestKind::Relay => None,
-            RequestKind::LastHeard => shared.node.serve_heard(&request),
+            RequestKind::LastHeard => shared.node.serve_last_seen_request(&request),
             RequestKind::Endorsements => shared.node.serve_endorsements(&request),
-            RequestKind::PetitionStages => polls::answer(&shared.node, &request),
+            RequestKind::PetitionStages => polls::serve_status_request(&shared.node, &request),
             RequestKind::ParentReport => {
                 let report = ParentReport::decode(&request)?;
                 Some(shared.serve_parent_report(&peer.key, report))

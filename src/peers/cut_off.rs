@@ -28,7 +28,7 @@ fn verdict(shared: &Shared) -> Option<PeerProblem> {
 /// [`verdict`] if the user needs a node on the internet. A person alone and a club on one LAN have no problem.
 fn machine_problem(shared: &Shared) -> Option<PeerProblem> {
     let verdict = verdict(shared)?;
-    let is_own = shared.node.own_nodes();
+    let is_own = shared.node.own_node_predicate();
     let has_remote_node = shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
         let mut needed = engine
             .book()
@@ -57,7 +57,7 @@ pub(super) fn problems(shared: &Shared) -> Vec<PeerProblem> {
             .collect::<Vec<_>>()
     });
     for (id, web_failure) in pages.unwrap_or_default() {
-        let name = shared.node.state().name_of(&id).cloned();
+        let name = shared.node.lock_state().page_name(&id).cloned();
         problems.extend(name.map(|page| PeerProblem::PageCutOff { page, web_failure }));
     }
     problems

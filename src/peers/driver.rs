@@ -210,7 +210,7 @@ impl Driver {
                 && let Some(bytes_max) = self.engine.take_exceeded_limit(page)
                 && self.shared.wanted().is_searching(page, Reason::Tree)
             {
-                self.shared.node.note_too_large_for_tree(*page, bytes_max);
+                self.shared.node.on_tree_download_too_large(*page, bytes_max);
             }
             self.shared.clone().execute(output, &self.engine);
         }
@@ -224,8 +224,8 @@ impl Driver {
             progress.is_some_and(|progress| !progress.peers.is_empty() && progress.is_in_step)
         };
 
-        for page in node.delayed_seals().iter().filter(|page| is_synced(page)) {
-            node.note_in_sync(page);
+        for page in node.pages_with_delayed_seals().iter().filter(|page| is_synced(page)) {
+            node.on_page_in_sync(page);
         }
     }
 
@@ -245,7 +245,7 @@ impl Driver {
 
         let is_served = self.shared.view.load().page(&page).is_some();
         if !is_served && self.arriving.insert(page) {
-            self.shared.node.set_arriving(&page, true);
+            self.shared.node.set_awaiting_open_statements(&page, true);
             self.search_log.begin(page);
         }
 
@@ -266,7 +266,7 @@ impl Driver {
     }
 
     fn find_parent(&mut self, page: &Id) {
-        let name = self.shared.node.state().name_of(page).cloned();
+        let name = self.shared.node.lock_state().page_name(page).cloned();
         if let Some(name) = name {
             self.engine.set_parent_page(page, self.shared.node.parent_of(&name, page));
         }
@@ -275,7 +275,7 @@ impl Driver {
     /// Serves the pages that have their open statements now, and wakes the queries that wait for them.
     fn release_arrived(&mut self) {
         for page in self.arriving.extract_if(.., |page| !self.engine.is_page_arriving(page)) {
-            self.shared.node.set_arriving(&page, false);
+            self.shared.node.set_awaiting_open_statements(&page, false);
             self.search_log.end(&page, self.shared.view.load().page(&page).is_some());
             self.shared.arrived.notify_waiters();
         }

@@ -212,6 +212,6 @@ impl Shared {
 
         let node = self.node.clone();
         // Fails only while the daemon stops.
-        let _ = spawn_blocking(move || node.take_endorsements(&request.page, &response)).await;
+        let _ = spawn_blocking(move || node.on_endorsements_response(&request.page, &response)).await;
     }
 }

@@ -17,7 +17,7 @@ use crate::{
         ASKED_PAGE_BYTES_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX,
         MISS_PATIENCE, PEERS_LOOK_PATIENCE,
     },
-    node::{Progress, known_seals, successors::size_limit},
+    node::{Progress, known_seals, successors::successor_size_limit},
     page::Page,
     sync::{self, Input},
     time::Tick,
@@ -121,7 +121,7 @@ impl Peers {
     pub(crate) fn fetch_successor(&self, old: &Page, successor: Id) -> bool {
         let shared = &self.shared;
         let demand =
-            selection::successor(old, successor).within(size_limit(old).max(ASKED_PAGE_BYTES_MAX));
+            selection::successor(old, successor).within(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
         shared.change_wanted(|wanted| wanted.urge(Reason::Comparison, demand, clock::tick()));
 
         let deadline = clock::tick() + JOIN_PATIENCE;
@@ -215,7 +215,7 @@ impl Peers {
 
     /// How far a page is whose fetch has not failed.
     fn arrival(&self, page: &Id) -> FetchProgress {
-        let unproved = known_seals::unproved_problem(&self.shared.node.state(), page);
+        let unproved = known_seals::unproved_seal_problem(&self.shared.node.lock_state(), page);
         match self.progress(page) {
             Some(sync::Progress {
                 fetched_bytes: bytes @ 1..,

@@ -99,7 +99,7 @@ impl Peers {
         let (running, ended) = mpsc::channel::<()>();
 
         for link in links.into_iter().filter(is_due).take(LOOKUPS_MAX) {
-            let hosts = beacons_of_link(&link, &mut self.shared.node.verified());
+            let hosts = beacons_of_link(&link, &mut self.shared.node.verified_beacons());
             let lookup = self.shared.clone().look_up_name(link.page, hosts, purpose);
             let running = running.clone();
             self.shared.runtime.spawn(async move {

@@ -6,7 +6,7 @@ use crate::{
     clock,
     id::Id,
     limits::{INTRODUCERS_PATIENCE, INVITATION_PATIENCE, JOIN_LOOKED_EVERY, MEETINGS_MAX},
-    node::dht_memory::Accepted,
+    node::dht_memory::AcceptedInvitation,
     sync::{How, Input},
     time::Timestamp,
 };
@@ -46,7 +46,7 @@ impl Peers {
             let page = invitation.page;
             shared.remember_dht(|memory| {
                 memory.invitations.retain(|known| (known.page, known.inviter) != (page, inviter));
-                memory.invitations.insert(0, Accepted { page, inviter, ticket });
+                memory.invitations.insert(0, AcceptedInvitation { page, inviter, ticket });
                 memory.invitations.truncate(MEETINGS_MAX);
             });
             // The inviter rings back if a port search is needed (D10).

@@ -43,7 +43,7 @@ impl Shared {
             let Some(response) = asked.await else { return };
             let node = self.node.clone();
             // Fails only while the daemon stops.
-            let _ = spawn_blocking(move || node.take_heard(&request.page, &response)).await;
+            let _ = spawn_blocking(move || node.on_last_seen_response(&request.page, &response)).await;
         }
     }
 
@@ -53,7 +53,7 @@ impl Shared {
         });
         let pages = pages.flatten().into_iter().flatten();
         pages
-            .filter_map(|page| self.node.heard_request(&page, &peer))
+            .filter_map(|page| self.node.build_last_seen_request(&page, &peer))
             .take(HEARD_ASKED_MAX)
             .collect()
     }

@@ -244,7 +244,7 @@ impl Shared {
             discovery.set_beacon(beacon.clone());
         }
         self.queue.run(move |engine| engine.set_beacon(beacon));
-        Features::beacon_changed(&self.node);
+        Features::on_beacon_changed(&self.node);
         // The machine may be in another network.
         self.dht.wake();
         self.outside.wake();

@@ -53,7 +53,7 @@ impl Peers {
             page_id: page.to_string(),
             key: key.to_string(),
             peers,
-            replaces: self.shared.node.replaced_by(&name, &page).map(|id| id.to_string()),
+            replaces: self.shared.node.page_replaced_by(&name, &page).map(|id| id.to_string()),
         };
         offered.map(report).take(MEMBERSHIPS_OFFERED_MAX).collect()
     }

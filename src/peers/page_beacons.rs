@@ -6,7 +6,7 @@ use crate::{
     beacon::{Beacon, beacons_at, beacons_of, beacons_of_link},
     dns::{Answer, answer::Part, query_name::QueryName},
     id::Id,
-    node::{Node, select::locate},
+    node::{Node, select::find_answering_page},
     page::{
         name::{Name, Owner},
         record::RecordType,
@@ -19,12 +19,12 @@ use crate::{
 pub(super) fn beacons_towards(node: &Node, name: &Name, page: &Id) -> Vec<Beacon> {
     let view = node.view().load_full();
     let above = view.walk(name).last().and_then(|above| node.page(&above.meta().id));
-    let Some(above) = above else { return node.beacons_towards(name, page) };
+    let Some(above) = above else { return node.beacons_for_light_copy(name, page) };
     let owner = name.relative_to(above.page().name()).ok();
     let labels = std::iter::successors(owner, Owner::parent);
     let links = labels.filter_map(|owner| above.ratified(&owner).0.page_link());
     let link = links.into_iter().find(|link| link.page == *page);
-    let verified = &mut node.verified();
+    let verified = &mut node.verified_beacons();
     let mut beacons = link.map_or_else(Vec::new, |link| beacons_of_link(&link, verified));
     beacons.extend(beacons_of(&above, verified));
     beacons
@@ -51,7 +51,7 @@ pub(super) fn addresses_at_name(node: &Node, name: &Name) -> Result<Vec<IpAddr>,
 /// The beacons in BEACON records at a name.
 pub(super) fn beacons_at_name(node: &Node, name: &Name) -> Vec<Beacon> {
     let view = node.view().load_full();
-    let found = locate(node, &view, name);
-    let verified = &mut node.verified();
+    let found = find_answering_page(node, &view, name);
+    let verified = &mut node.verified_beacons();
     found.map_or_else(Vec::new, |(page, owner)| beacons_at(&page, &owner, verified))
 }

@@ -38,7 +38,7 @@ impl Shared {
         let mut missing = Vec::new();
         let mut reports = Vec::new();
 
-        for (above, pages) in self.node.hosted_by_parent() {
+        for (above, pages) in self.node.hosted_pages_by_parent_name() {
             let Some(name) = pages.first().and_then(|page| stored_name(&self.node, page)) else {
                 continue;
             };
@@ -82,7 +82,7 @@ impl Shared {
     }
 
     fn report_parent(self: &Arc<Self>, report: ParentReport, peers: &[PublicKey]) {
-        let seating = self.node.state().page(&report.page).map(|page| page.seating().clone());
+        let seating = self.node.lock_state().page(&report.page).map(|page| page.seating().clone());
         let hosts =
             peers.iter().filter(|peer| seating.as_ref().is_some_and(|seating| seating.includes_node(peer)));
 
@@ -134,7 +134,7 @@ impl Shared {
     }
 
     pub(super) fn serve_parent_report(&self, peer: &PublicKey, report: ParentReport) -> Vec<u8> {
-        let is_taken = self.node.take_parent_report(peer, report);
+        let is_taken = self.node.accept_parent_report(peer, report);
         if is_taken {
             self.selection_due.notify_one();
         }

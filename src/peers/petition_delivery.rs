@@ -116,7 +116,7 @@ impl Shared {
             let looking = self.clone();
             let busy = tasks.busy();
             let due = move || {
-                early::release(&looking.node, looking.node.timestamp());
+                early::move_ready_to_outboxes(&looking.node, looking.node.timestamp());
                 outbox::due(&looking.node, &busy, looking.node.now())
             };
             let due = spawn_blocking(due).await.unwrap_or_default();
@@ -145,7 +145,7 @@ impl Shared {
             let shared = self.clone();
             let pages = std::mem::take(&mut *lock(&self.changed_pages.pages));
             let has_any = move || {
-                early::release(&shared.node, shared.node.timestamp())
+                early::move_ready_to_outboxes(&shared.node, shared.node.timestamp())
                     || pages.iter().any(|page| shared.has_own_petition(page))
             };
             if spawn_blocking(has_any).await.unwrap_or(true) {
@@ -158,8 +158,8 @@ impl Shared {
     fn has_own_petition(&self, page: &Id) -> bool {
         let node = &self.node;
         let now = self.node.timestamp();
-        let sent = || outbox::rows(node, page, false, now).unwrap_or_default();
-        let received = || inbox::rows(node, page, false, now).unwrap_or_default();
+        let sent = || outbox::list_rows(node, page, false, now).unwrap_or_default();
+        let received = || inbox::list_rows(node, page, false, now).unwrap_or_default();
         node.page(page).is_some()
             && (!sent().is_empty() || received().iter().any(|row| row.source == Source::Local))
     }

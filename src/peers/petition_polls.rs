@@ -18,7 +18,7 @@ use crate::{
     limits::{PETITION_ANSWER_PATIENCE, PETITION_HOSTS_MAX},
     node::petitions::{
         outbox,
-        polls::{self, Poll},
+        polls::{self, PetitionPoll},
     },
     page::entry::Rdata,
     runtime::spawn_blocking,
@@ -52,7 +52,7 @@ impl Shared {
         let delivered = Delivered::default();
         for round in 0_u64.. {
             let node = self.node.clone();
-            let due = spawn_blocking(move || polls::due(&node, node.timestamp())).await;
+            let due = spawn_blocking(move || polls::list_due_polls(&node, node.timestamp())).await;
             let due = due.unwrap_or_default();
             lock(&marks).retain(|(host, page), _| {
                 due.iter().any(|poll| poll.page.id() == *page && poll.hosts.contains(host))
@@ -64,7 +64,7 @@ impl Shared {
                 self.node.outboxes.undecided.notified().await;
                 continue;
             }
-            let mut by_host: BTreeMap<PublicKey, Vec<Poll>> = BTreeMap::new();
+            let mut by_host: BTreeMap<PublicKey, Vec<PetitionPoll>> = BTreeMap::new();
             let peers = self.connected_peers();
             let is_connected = |host: &PublicKey| peers.iter().any(|peer| peer.key == *host);
             for poll in &due {
@@ -94,7 +94,7 @@ impl Shared {
     async fn poll_host(
         self: Arc<Self>,
         host: PublicKey,
-        polls: Vec<Poll>,
+        polls: Vec<PetitionPoll>,
         marks: Marks,
         delivered: Delivered,
     ) {
@@ -148,14 +148,14 @@ impl Shared {
     async fn poll_page(
         self: &Arc<Self>,
         host: PublicKey,
-        poll: &Poll,
+        poll: &PetitionPoll,
         marks: &Marks,
     ) -> Option<()> {
         let page = poll.page.id();
         let StagesResponse { mark, stages } = self.ask_stages(host, page, &poll.sent).await?;
         let node = self.node.clone();
         let stages: Vec<(Id, PetitionStage)> = poll.sent.iter().copied().zip(stages).collect();
-        let changed = spawn_blocking(move || outbox::staged(&node, &page, &host, &stages)).await;
+        let changed = spawn_blocking(move || outbox::record_host_stages(&node, &page, &host, &stages)).await;
         self.ask_fates(host, page, changed.unwrap_or_default()).await;
 
         let ids = poll.received.iter().chain([&mark]);

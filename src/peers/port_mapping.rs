@@ -198,7 +198,7 @@ mod tests {
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
         let port = socket.local_addr().unwrap().port();
-        let asked_max = crate::node::retention::DEFAULT_BOUNDS;
+        let asked_max = crate::node::retention::QUERIED_PAGE_LIMITS;
         let node = node();
         let contacts = Vec::new();
         let known = remembered(&node);

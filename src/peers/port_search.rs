@@ -86,7 +86,7 @@ impl Shared {
         let has_seat = held.any(|held| held.seating().includes_node(other));
         let mut invitations = self.node.dht_memory().invitations.into_iter();
         let is_wanted =
-            |page: &Id| self.dht.is_joining(page) || self.node.page_choice(page).is_chosen();
+            |page: &Id| self.dht.is_joining(page) || self.node.who_chose_page(page).is_chosen();
         let accepted = invitations.find(|invitation| invitation.inviter == *other && is_wanted(&invitation.page));
         let ticket = accepted.map(|invitation| invitation.ticket);
         Ties { pages, has_seat, ticket }

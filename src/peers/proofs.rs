@@ -89,8 +89,8 @@ pub(super) async fn run(shared: Arc<Shared>) {
 }
 
 fn start_tasks(shared: &Arc<Shared>, scans_all: bool) {
-    for page in known_seals::take_changed(&shared.node, scans_all) {
-        if let Err(failure) = known_seals::raise_floor(&shared.node, &page) {
+    for page in known_seals::take_changed_pages(&shared.node, scans_all) {
+        if let Err(failure) = known_seals::raise_repair_floor(&shared.node, &page) {
             tracing::debug!(%page, %failure, "the known seal was not stored");
         }
         let Some(work) = Work::of(&shared.node, &page) else { continue };

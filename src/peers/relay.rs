@@ -47,6 +47,6 @@ impl Shared {
     }
 
     fn refresh_own_nodes(&self) {
-        self.network().inspect(|network| network.set_own_nodes(self.node.own_nodes()));
+        self.network().inspect(|network| network.set_own_nodes(self.node.own_node_predicate()));
     }
 }

@@ -113,7 +113,7 @@ impl Peers {
         let known = known.saturating_sub(reports.len());
         let mut problems = self.connection_problems(&reports);
         problems.extend(self.lacks_ipv4().then(|| PeerProblem::NoIpv4.into()));
-        problems.extend(shared.node.voting_problems());
+        problems.extend(shared.node.double_vote_problems());
         let beacon = shared.own_beacon().map(|beacon| beacon.short().to_string());
         let node = shared.node.key();
         let network = self.network_state();
@@ -163,7 +163,7 @@ impl Peers {
         let postponed = beside.iter().filter_map(|(page, comparison)| Some((page, comparison.postponed?)));
         let node = &self.shared.node;
         let is_renewed =
-            |id: &Id| node.page(id).and_then(|old| node.role(old.page()).successor()).is_some();
+            |id: &Id| node.page(id).and_then(|old| node.page_role(old.page()).successor()).is_some();
         let postponed = postponed.filter(|(page, _)| !is_renewed(page));
         let now = node.now();
         problems.extend(

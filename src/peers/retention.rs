@@ -6,13 +6,13 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::Shared;
 use crate::{
-    clock, id::Id, limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds,
+    clock, id::Id, limits::EVICTION_LOOKED_EVERY, node::retention::policy::RetentionLimits,
     runtime::spawn_blocking, util::collect::CollectTree as _,
 };
 
 impl Shared {
     /// Checks the limits at intervals, and after each new page.
-    pub(crate) async fn limit_pages(self: Arc<Self>, bounds: Bounds) {
+    pub(crate) async fn limit_pages(self: Arc<Self>, bounds: RetentionLimits) {
         loop {
             let added = self.page_added.notified();
             let _ = tokio::time::timeout(clock::until_next(EVICTION_LOOKED_EVERY), added).await;
@@ -22,8 +22,8 @@ impl Shared {
         }
     }
 
-    fn evict(&self, bounds: Bounds) {
-        self.node.restore_reserve();
+    fn evict(&self, bounds: RetentionLimits) {
+        self.node.restore_disk_reserve();
 
         let mut searching = BTreeSet::new();
         searching.extend(self.node.wanted_successors().into_iter().map(|(_, successor)| successor));
@@ -33,12 +33,12 @@ impl Shared {
         searching.extend(self.wanted().searched());
         for page in uncompared.iter().filter(|page| !searching.contains(page)) {
             self.forget_failure(page);
-            self.node.remove_candidate(page);
+            self.node.remove_unused_comparison_page(page);
         }
 
         searching.extend(self.wanted().compared());
         let queried = self.view.load().take_asked();
-        for page in self.node.evict_after(&queried, bounds, &searching) {
+        for page in self.node.evict_with_queried_pages(&queried, bounds, &searching) {
             self.update_facts(|facts| {
                 facts.stuck.remove(&page);
             });

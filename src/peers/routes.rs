@@ -53,7 +53,7 @@ impl Peers {
             {
                 continue;
             }
-            if self.shared.node.is_only_subpage(&page) {
+            if self.shared.node.is_stored_only_as_subpage(&page) {
                 continue;
             }
             let further = nodes.iter().flat_map(|node| {

@@ -15,9 +15,9 @@ pub(super) struct SearchLog(BTreeMap<Id, BTreeSet<PublicKey>>);
 
 impl SearchLog {
     pub(crate) fn begin(&mut self, page: Id) {
-        if tracing::enabled!(target: flow::TARGET, Level::DEBUG) {
+        if tracing::enabled!(target: flow::LOG_TARGET, Level::DEBUG) {
             let _page = flow::page_span(&page).entered();
-            debug!(target: flow::TARGET, "searching for the page");
+            debug!(target: flow::LOG_TARGET, "searching for the page");
             self.0.entry(page).or_default();
         }
     }
@@ -38,7 +38,7 @@ impl SearchLog {
             let Some(asked) = self.0.get_mut(&page) else { continue };
             if asked.len() < PEERS_MAX && asked.insert(*peer) {
                 let _page = flow::page_span(&page).entered();
-                debug!(target: flow::TARGET, "asking for the page");
+                debug!(target: flow::LOG_TARGET, "asking for the page");
             }
         }
     }
@@ -48,6 +48,6 @@ impl SearchLog {
         let asked: Vec<String> = asked.iter().map(PublicKey::stub).collect();
 
         let _page = flow::page_span(page).entered();
-        debug!(target: flow::TARGET, has_arrived, ?asked, "the search has ended");
+        debug!(target: flow::LOG_TARGET, has_arrived, ?asked, "the search has ended");
     }
 }

@@ -12,7 +12,7 @@ use crate::{
         Node,
         log::replay::Check,
         publish::{built, with_page},
-        verify::verify,
+        verify::verify_page,
     },
     page::name::Owner,
     sync::Replica,
@@ -138,7 +138,7 @@ pub(crate) fn query(name: &[u8]) -> Vec<u8> {
 pub(crate) fn invariant_what_is_served_was_signed(member: &Member) -> Result<(), String> {
     let Some(node) = &member.node else { return Ok(()) };
     node.pages().iter().try_for_each(|page| {
-        let verified = verify(node, page, true, &mut |_, _, _| {});
+        let verified = verify_page(node, page, true, &mut |_, _, _| {});
         verified.map(drop).map_err(|failure| format!("{}: {}", member.name, failure.message))
     })
 }

@@ -295,7 +295,7 @@ impl Life<'_> {
     /// Stops a machine as its daemon would. That also ends the faults of its disk.
     fn switch_off(&mut self, machine: usize) {
         if let Some(node) = self.world.members[machine].node.clone() {
-            node.store_pending_carried();
+            node.flush_round_messages();
             self.world.halt(machine, Some(kept()));
         }
     }

@@ -264,7 +264,7 @@ pub(crate) fn invariant_steps_keep_the_rules(member: &Member) -> Result<(), Stri
 /// The damage that a node found at its start.
 pub(crate) fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
     let damaged = node.damaged().into_iter().map(|damage| damage.sentence);
-    let has_gaps = |id: &Id| !node.missing_for_repair(id).is_empty();
+    let has_gaps = |id: &Id| !node.statements_missing_for_repair(id).is_empty();
     let gaps = Replica::pages(node).into_iter().filter(has_gaps);
     let gaps =
         gaps.map(|id| format!("the log of page {id} is missing statements that its seals list"));

@@ -40,7 +40,7 @@ impl World<'_> {
 }
 
 fn is_deciding(node: &Node, page: &Id) -> bool {
-    node.state().open_height(page).is_some_and(OpenHeight::is_open)
+    node.lock_state().open_height(page).is_some_and(OpenHeight::is_open)
 }
 
 /// The unsealed presence of a participant and its ballots on open operations, signed again with a newer sequence.

@@ -38,13 +38,13 @@ impl FeatureSettings for Settings {
         sites.into_iter().chain(public).collect()
     }
 
-    fn pending(&self, at_start: &Settings) -> Vec<&'static str> {
+    fn settings_needing_restart(&self, at_start: &Settings) -> Vec<&'static str> {
         let [now, before] = [self, at_start].map(|settings| settings.public.as_ref().map(|public| public.listen));
         let web = (self.web != at_start.web).then_some(gateway::config::NAME);
         web.into_iter().chain((now != before).then_some("gateway.listen")).collect()
     }
 
-    fn rows(&self, config: &Config) -> Vec<SettingRow> {
+    fn top_level_rows(&self, config: &Config) -> Vec<SettingRow> {
         vec![gateway::config::row(self.web, config.http.unwrap_or_default())]
     }
 

@@ -7,7 +7,7 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
-    node::{Node, hooks::NodeHooks, state::State},
+    node::{Node, hooks::NodeHooks, state::NodeState},
     page::{Page, change::Change},
     store::Store,
 };
@@ -21,19 +21,19 @@ impl NodeHooks for Features {
         state
     }
 
-    fn page_stored(node: &Node, state: &State, id: &Id, page: Option<&Governance>) {
+    fn on_page_stored(node: &Node, state: &NodeState, id: &Id, page: Option<&Governance>) {
         node.note_site_change(*id);
         node.copy_state().page_changed.notify_one();
         node.services().note_page(id, page);
         node.services().note_successors(node, &|other| {
             if other == id { page } else { state.page(other) }.cloned()
         });
-        if let Some(successor) = node.carried_directly_to(id) {
+        if let Some(successor) = node.direct_migration_target(id) {
             node.services().note_earlier_page(successor, page);
         }
     }
 
-    fn page_touched(node: &Node, id: Id) {
+    fn on_page_retention_changed(node: &Node, id: Id) {
         node.note_site_change(id);
         node.copy_state().page_changed.notify_one();
     }
@@ -46,20 +46,20 @@ impl NodeHooks for Features {
         node.site_store().items()
     }
 
-    fn evict(node: &Node, id: &Id) {
+    fn evict_item(node: &Node, id: &Id) {
         node.site_store().evict(id);
     }
 
-    fn copy_notes(node: &Node) -> Vec<CopyNote> {
+    fn under_replicated_pages(node: &Node) -> Vec<CopyNote> {
         node.music_copy_notes()
     }
 
-    fn beacon_changed(node: &Node) {
+    fn on_beacon_changed(node: &Node) {
         // The cards of agents name the beacon.
         node.agent_state().mail.notify_one();
     }
 
-    fn clock_jumped(node: &Node) {
+    fn on_clock_jumped(node: &Node) {
         node.agent_state().wake();
     }
 

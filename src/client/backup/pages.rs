@@ -11,7 +11,7 @@ use crate::{
     key::PublicKey,
     node::{
         anchors,
-        log::{repair::Repair, replay::REPAIR, rewrite::height_of},
+        log::{repair::RepairState, replay::REPAIR_RECORD_KIND, rewrite::height_after_record},
         name_keys,
     },
     page::bundle,
@@ -35,14 +35,14 @@ pub(super) fn check(
     let mut newest = None;
     let mut repair = None;
     let read = store.read(page, Cursor::START, &mut |record| {
-        if record.kind == REPAIR {
-            Repair::read(&mut repair, &record.bytes);
+        if record.kind == REPAIR_RECORD_KIND {
+            RepairState::apply_record(&mut repair, &record.bytes);
         } else if record.kind == Kind::Seal as u8 || record.kind == bundle::JUMP {
             newest = Some(record);
         }
     });
     let verified = read.and_then(|_| store.verify(page));
-    let height = newest.as_ref().and_then(height_of).unwrap_or(0);
+    let height = newest.as_ref().and_then(height_after_record).unwrap_or(0);
     match verified {
         Err(error) => (size, Some(format!("a damaged page is in the backup, unrepaired: {error}"))),
         Ok(verified) => {
@@ -62,8 +62,8 @@ pub(super) fn check(
 pub(super) fn missing(store: &Store, node: Option<PublicKey>) -> Vec<String> {
     let has_sealed =
         |page: &Id| node.is_some_and(|node| matches!(store.vote(page, &node.raw()), Ok(Some(_))));
-    let trusted = anchors::read(&store.load(ANCHORS)).unwrap_or_default().into_values();
-    let claimed = name_keys::pages_in(&store.load_secret(NAME_KEYS).unwrap_or_default());
+    let trusted = anchors::parse_anchors(&store.load(ANCHORS)).unwrap_or_default().into_values();
+    let claimed = name_keys::parse_page_ids(&store.load_secret(NAME_KEYS).unwrap_or_default());
     let own: BTreeSet<Id> = trusted.filter(has_sealed).chain(claimed).collect_tree();
     let gone = own
         .iter()

@@ -136,7 +136,7 @@ impl Client {
         let key = if self.daemon_runs().ok()? {
             PublicKey::parse(&self.node_key()?).ok()?
         } else {
-            node::key::existing(&self.location().ok()?.data_dir)?
+            node::key::read_existing_public_key(&self.location().ok()?.data_dir)?
         };
         Some(key.raw())
     }

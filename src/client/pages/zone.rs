@@ -9,7 +9,7 @@ use crate::{
         input::{self, Limit},
     },
     limits::{MEMORY_PER_LOG_BYTE, PAGE_FILE_BYTES_MAX, PAGES_MEMORY_MAX, TOO_LARGE},
-    node::memory::{self, Budget},
+    node::memory::{self, MemoryBudget},
     page::{
         entry::Rdata,
         name::Name,
@@ -113,8 +113,8 @@ fn refusal(file: &Path, text: &[u8], name: &Name, first: ZoneError) -> String {
 /// Refuses a zone file whose parsed records would need more than `memory_max`. Each line may be a name.
 fn check_size(file: &Path, text: &[u8], memory_max: u64) -> Result<()> {
     let lines = text.iter().filter(|byte| **byte == b'\n').count();
-    Budget::whole(memory_max).check(memory::for_leaves(lines, text.len())).map_err(|refusal| {
-        ClientError::refused(format!("{} is {TOO_LARGE}\n{}", file.display(), refusal.advice()))
+    MemoryBudget::for_single_page(memory_max).check(memory::estimate_for_leaves(lines, text.len())).map_err(|refusal| {
+        ClientError::refused(format!("{} is {TOO_LARGE}\n{}", file.display(), refusal.memory_limit()))
     })
 }
 

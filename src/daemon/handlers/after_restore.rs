@@ -19,7 +19,7 @@ use crate::{
 /// The steps that are left. The old machine is forgotten when none is left.
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let api = survey.api;
-    let Some(old) = api.node.old_machine() else { return Vec::new() };
+    let Some(old) = api.node.restored_machine_setup() else { return Vec::new() };
     let mut problems = old_node_problems(survey);
     problems.extend(steps(api, &old));
     match problems.last_mut().map(|last| &mut last.kind) {
@@ -33,7 +33,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 
 /// The pages whose participants still name the node of the backup, or the node that has replaced it.
 pub(super) fn old_node_problems(survey: &Survey<'_>) -> Vec<Problem> {
-    let Some(old) = survey.node.old_machine() else { return Vec::new() };
+    let Some(old) = survey.node.restored_machine_setup() else { return Vec::new() };
     survey.pages.iter().filter_map(|page| hosting(survey, &old, page)).collect()
 }
 
@@ -120,7 +120,7 @@ fn hosting(survey: &Survey<'_>, old: &OldMachine, page: &Governance) -> Option<P
     // A claimed name has a notice of its own.
     if old.is_empty()
         || page.page().is_demonstration()
-        || !api.node.role(page.page()).is_current()
+        || !api.node.page_role(page.page()).is_current()
         || api.node.name_key(&page.page().id()).is_some()
     {
         return None;

@@ -87,7 +87,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let mut in_trees = 0;
     for page in &survey.served {
         match problem(page) {
-            Some(_) if node.is_only_in_tree(&page.page().id()) => in_trees += 1,
+            Some(_) if node.is_chosen_only_by_tree(&page.page().id()) => in_trees += 1,
             found => problems.extend(found),
         }
     }

@@ -26,7 +26,7 @@ use crate::{
         Node,
         log::{
             replay::{self, Cause, Note},
-            snapshot::leaves_of,
+            snapshot::decode_leaves,
         },
         sentence,
     },
@@ -137,7 +137,7 @@ impl Reader {
             (replay::FORK, _) => self.seal(bytes, true),
             (replay::DECISION, _) => self.decision(bytes),
             (bundle::LEAVES | bundle::PART, _) => {
-                let leaves = leaves_of(kind, bytes);
+                let leaves = decode_leaves(kind, bytes);
                 self.leaves += leaves.len();
                 leaves.iter().for_each(|(_, value)| self.nodes.leaf(&value.0));
             }

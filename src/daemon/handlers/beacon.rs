@@ -51,9 +51,9 @@ impl Api<'_> {
 /// The beacons at a name. For the name of a page these are the beacons of all its hosts.
 pub fn named(node: &Node, name: &Name) -> Vec<Beacon> {
     let view = node.view().load_full();
-    match select::locate(node, &view, name) {
-        Some((page, owner)) if owner.wire().is_empty() => beacons_of(&page, &mut node.verified()),
-        Some((page, owner)) => beacons_at(&page, &owner, &mut node.verified()),
+    match select::find_answering_page(node, &view, name) {
+        Some((page, owner)) if owner.wire().is_empty() => beacons_of(&page, &mut node.verified_beacons()),
+        Some((page, owner)) => beacons_at(&page, &owner, &mut node.verified_beacons()),
         None => Vec::new(),
     }
 }
@@ -64,9 +64,9 @@ pub(crate) fn problems(node: &Node) -> Vec<Problem> {
     let (Some(key), now) = (node.nameable_key(), node.now()) else { return Vec::new() };
     let mut problems = Vec::new();
     // Any page can copy a beacon.
-    let is_chosen = |page: &Governance| node.page_choice(&page.page().id()).is_chosen();
+    let is_chosen = |page: &Governance| node.who_chose_page(&page.page().id()).is_chosen();
     for page in node.pages().into_iter().filter(is_chosen) {
-        let beacons = beacons_of_node(&page, &key, &mut node.verified());
+        let beacons = beacons_of_node(&page, &key, &mut node.verified_beacons());
         for (owner, beacon) in beacons {
             // The beacons of a link are only a first hint, and need no renewal.
             if page.ratified(&owner).0.get(RecordType::BEACON).is_none() {

@@ -42,7 +42,7 @@ pub(super) fn handle(
     Ok(match request {
         CarryRequest::Carry { old, new } => {
             let carried =
-                carry(api, node.select_stored(&old)?, node.select_stored(&new)?, progress)?;
+                carry(api, node.select_stored_page(&old)?, node.select_stored_page(&new)?, progress)?;
             CarryAnswer::Carried(Some(Box::new(carried)))
         }
         CarryRequest::CarryIfRenewed { old, new } => {
@@ -51,8 +51,8 @@ pub(super) fn handle(
             CarryAnswer::Carried(carried.map(Box::new))
         }
         CarryRequest::Neighbors { page } => CarryAnswer::Neighbors(Neighbors {
-            predecessor: node.carried_predecessor(&page).map(|(old, _)| old.page().id()),
-            successor: node.carried_successor(&page).and_then(|new| named(node, new)),
+            predecessor: node.migrated_from(&page).map(|(old, _)| old.page().id()),
+            successor: node.active_migration_target(&page).and_then(|new| named(node, new)),
         }),
         CarryRequest::EarlierPresence { page, member } => {
             CarryAnswer::EarlierPresence(earlier_presence(api, &page, &member).map(Box::new))
@@ -70,7 +70,7 @@ fn carry(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarriedOv
     if demo::has_page(&new) {
         return Err(Failure::refused("the new page is a demonstration, whose keys are public"));
     }
-    if !node.is_in_use(&new) {
+    if !node.is_page_in_use(&new) {
         return Err(Failure::refused(format!(
             "the name {} does not lead to the new page on this machine",
             pages.new.name
@@ -78,21 +78,21 @@ fn carry(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarriedOv
     }
 
     // The user may have changed to a rival of the new page first.
-    let rival = node.carried_to(&old).filter(|page| *page != new);
+    let rival = node.final_migration_target(&old).filter(|page| *page != new);
     let rival = rival.and_then(|rival| replacement(node, rival, new));
     let mut before = bindings(api, &pages);
     if let Some(from_rival) = &rival {
         before.extend(bindings(api, from_rival));
         Features::carry_over(api, from_rival)?;
-        node.note_predecessor(from_rival.old.id, new, false)?;
+        node.record_predecessor(from_rival.old.id, new, false)?;
     }
 
     let of_features = Features::carry_over(api, &pages);
     // A repetition must not undo what the user has set for the new page since.
-    let is_first = !node.is_carried_over(&old, &new);
+    let is_first = !node.has_migrated(&old, &new);
     let has_settings = is_first && copy_settings(api, &pages, progress)?;
     if is_first {
-        node.note_predecessor(old, new, true)?;
+        node.record_predecessor(old, new, true)?;
     }
     of_features?;
 
@@ -170,11 +170,11 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let problem = |page: &Governance| {
         let old = page.page().id();
         let returned = || {
-            node.carried_predecessor(&old).filter(|(earlier, _)| {
+            node.migrated_from(&old).filter(|(earlier, _)| {
                 earlier.page().name() == page.page().name() && node.is_linked(earlier.page())
             })
         };
-        let new = node.role(page.page()).successor().or_else(|| Some(returned()?.0.page().id()))?;
+        let new = node.page_role(page.page()).successor().or_else(|| Some(returned()?.0.page().id()))?;
         let pages = replacement(node, old, new)?;
 
         let mut left = bindings(survey.api, &pages);
@@ -199,7 +199,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 /// A member's name and machines on the predecessor of a page. Loans are signed for one page, and do not move.
 fn earlier_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<EarlierPresence> {
     let node = api.node;
-    let (old, _) = node.carried_predecessor(page)?;
+    let (old, _) = node.migrated_from(page)?;
     let new = node.page(page)?;
     let earlier = grants::presence_of(&old, member)?;
 

@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::CONTROL_PART_BYTES,
-    node::{Node, Progress, log::versions::Versions, sentence},
+    node::{Node, Progress, log::versions::EntryVersionLog, sentence},
     page::{Page, entry::RecordSets},
 };
 
@@ -43,7 +43,7 @@ pub(crate) fn of(
     progress: Progress,
 ) -> Result<Effect, Failure> {
     let versions = versions(node, page, prefix)?;
-    if versions.with_prefix(prefix).is_empty()
+    if versions.ids_with_prefix(prefix).is_empty()
         && let Some(version) = site_version::find(node, page, prefix)?
     {
         return match version {
@@ -54,7 +54,7 @@ pub(crate) fn of(
 
     let sealed_at = |id: &Id| match page.outcome(id) {
         Some(Outcome::Sealed(height)) => Some(height),
-        _ => versions.sealed_at(id),
+        _ => versions.sealed_height(id),
     };
     let id = find(page, &versions, prefix)?;
     let batch = versions.statement(&id).and_then(|statement| statement.as_batch());
@@ -87,7 +87,7 @@ pub(crate) fn of(
         }
         // A link of a subpage is made like a change of names, but ends like a change of its owner.
         let links = |sets: &RecordSets| sets.page_link().map(|link| link.page);
-        let changed = versions.changed(id).filter(|changed| {
+        let changed = versions.entry_change(id).filter(|changed| {
             let before = changed.before.as_ref().map(links);
             matches!(change, Change::SetEntry(_))
                 && before.is_none_or(|before| before == links(&changed.after))
@@ -96,7 +96,7 @@ pub(crate) fn of(
             let before = sealed_at(id).and_then(|height| height.checked_sub(1));
             let before = before.and_then(|height| node.page_at(page, height, progress).ok());
             let before = before.as_ref().map(Governance::page);
-            let entry = versions.changed(id).and_then(|changed| changed.before);
+            let entry = versions.entry_change(id).and_then(|changed| changed.before);
             let previous = Box::new(previous(change, before, entry.as_ref()));
             let why =
                 subject(&versions, id).map(|subject| Irreversible::NotNames(subject, previous));
@@ -119,25 +119,25 @@ pub(crate) fn of(
 /// The statements with this prefix, the operations of their batches, and the newest changes of the same entries.
 ///
 /// Reads the whole log for a large batch, and for an operation whose outcome is no longer in memory.
-fn versions(node: &Node, page: &Governance, prefix: &str) -> Result<Versions, Failure> {
+fn versions(node: &Node, page: &Governance, prefix: &str) -> Result<EntryVersionLog, Failure> {
     let stored = |id: &Id| node.stored_statement(&page.page().id(), id);
     let mut ids = node.store.ids_with_prefix(prefix).map_err(sentence)?;
     ids.truncate(LOOKED_UP_MAX + 1);
     let found: Vec<Statement> = ids.iter().filter_map(stored).collect();
     ids.extend(found.iter().filter_map(Statement::as_batch).flat_map(|batch| &batch.operations));
     if ids.len() > LOOKED_UP_MAX {
-        return Versions::read(node, page.page());
+        return EntryVersionLog::read(node, page.page());
     }
     for statement in ids.clone().iter().filter_map(stored) {
         let Some(operation) = statement.as_operation() else { continue };
         if page.proposal(&statement.id()).is_none() && page.outcome(&statement.id()).is_none() {
-            return Versions::read(node, page.page());
+            return EntryVersionLog::read(node, page.page());
         }
         let newest = page.version(&operation.change.register());
         let parent = |id: &Id| Some(stored(id)?.as_operation()?.change.parent());
         ids.extend(std::iter::successors(Some(newest), parent).take(LATER_MAX));
     }
-    Versions::of(node, page.page(), &ids)
+    EntryVersionLog::read_for_operations(node, page.page(), &ids)
 }
 
 /// Bytes of an entry in a message (about).
@@ -146,8 +146,8 @@ fn size(sets: &RecordSets) -> usize {
     records.map(|rdata| rdata.0.len() + 16).sum::<usize>() + 64
 }
 
-fn find(page: &Governance, versions: &Versions, prefix: &str) -> Result<Id, Failure> {
-    match &versions.with_prefix(prefix)[..] {
+fn find(page: &Governance, versions: &EntryVersionLog, prefix: &str) -> Result<Id, Failure> {
+    match &versions.ids_with_prefix(prefix)[..] {
         [id] => Ok(*id),
         [] => Err(ProposalError::NotInHistory {
             page: page.page().name().clone(),
@@ -160,9 +160,9 @@ fn find(page: &Governance, versions: &Versions, prefix: &str) -> Result<Id, Fail
     }
 }
 
-fn subject(versions: &Versions, id: &Id) -> Option<Subject> {
+fn subject(versions: &EntryVersionLog, id: &Id) -> Option<Subject> {
     let change = &versions.operation(id)?.change;
-    let changed = versions.changed(id).filter(|_| matches!(change, Change::SetEntry(_)));
+    let changed = versions.entry_change(id).filter(|_| matches!(change, Change::SetEntry(_)));
     Some(changed.map_or_else(|| Subject::of(change, None), |changed| Subject::of_entry(&changed)))
 }
 
@@ -184,7 +184,7 @@ fn previous(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) 
 }
 
 /// Why there is nothing to undo, and what to do instead.
-fn without_effect(page: &Governance, versions: &Versions, id: &Id) -> String {
+fn without_effect(page: &Governance, versions: &EntryVersionLog, id: &Id) -> String {
     let short = id.short();
     let change = subject(versions, id).map(|subject| subject.to_string()).unwrap_or_default();
     if let Some(outcome) = page.outcome(id) {
@@ -202,7 +202,7 @@ fn without_effect(page: &Governance, versions: &Versions, id: &Id) -> String {
 }
 
 /// The newest changes of a value since an operation, newest first.
-fn later(page: &Governance, versions: &Versions, register: &Register, id: &Id) -> Vec<LaterChange> {
+fn later(page: &Governance, versions: &EntryVersionLog, register: &Register, id: &Id) -> Vec<LaterChange> {
     let mut later = Vec::new();
     let mut version = page.version(register);
     while version != *id

@@ -143,7 +143,7 @@ fn row(owner: Owner, entry: &Ratified) -> NameRow {
 
 /// Some of the participants whose seats signed the newest seal, and their number.
 fn signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
-    let certificates = node.state().certificates(page);
+    let certificates = node.lock_state().certificates(page);
     let newest = certificates.newest_seal_signers().filter(|(seal, _)| seal.id() == page.page().seal());
     let signers = newest.map_or(&[][..], |(_, signers)| signers);
 

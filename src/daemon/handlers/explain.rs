@@ -24,7 +24,7 @@ use crate::{
     },
     governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register},
     hooks::Features,
-    node::{Node, recovery::forks, root_names, select::locate},
+    node::{Node, recovery::forks, root_names, select::find_answering_page},
     page::{
         name::{Name, Owner},
         origin_version,
@@ -98,7 +98,7 @@ fn explain_hidden(node: &Node, explained: &mut Explained) {
     let mut names = node.view().load().entries_in_public_domains(&root);
     names.retain(|entry| explained.name.is_at_or_below(entry));
     let Some(entry) = names.first() else { return };
-    let problem = Problem::from(if root_names::unserved(node, root).offered.contains(entry) {
+    let problem = Problem::from(if root_names::find_unserved_entries(node, root).offered.contains(entry) {
         InternalProblem::ReverseNamesOffered { names }
     } else {
         InternalProblem::RootNamesHidden { names }
@@ -158,7 +158,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
     let is_special = answer.source == Source::Special
         && !answer.errors.is_empty()
         && suffix::strip(&path).is_none();
-    let place = locate(node, &view, &explained.name).filter(|_| has_answer(&answer) && !is_special);
+    let place = find_answering_page(node, &view, &explained.name).filter(|_| has_answer(&answer) && !is_special);
     let Some((governance, owner)) = place else {
         let missing = answer.lacking.as_ref().and_then(|lacking| missing_page(api, lacking));
         return Explained { reasons: errors.chain(missing).collect(), ..explained };
@@ -177,7 +177,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
 fn missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason> {
     api.node.parent_of(name, page)?;
 
-    let stored_as = api.node.state().name_of(page).cloned();
+    let stored_as = api.node.lock_state().page_name(page).cloned();
     let progress = match stored_as {
         None => api.peers().map(|peers| peers.fetch_progress(page)),
         Some(stored_as) if stored_as == *name => return None,
@@ -227,7 +227,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
             Some(ProblemKind::SealBlocked(Box::new(seats.obstacle(page))))
         };
         let here =
-            forks::missing_seal(page, &node.decisions(&id)).or_else(|| node.held_back_problem(&id));
+            forks::missing_chosen_seal_problem(page, &node.decisions(&id)).or_else(|| node.seal_held_back_problem(&id));
         reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(Reason::Problem));
     }
     Features::complete_lines(api, operations.iter_mut().map(|operation| (page, operation)).collect());

@@ -15,7 +15,7 @@ pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport,
     node.check_files();
     match request {
         FilesRequest::Check => {}
-        FilesRequest::Reset { name } => node.reset_file(&name)?,
+        FilesRequest::Reset { name } => node.reset_lost_file(&name)?,
         FilesRequest::Restored { machine } => {
             node.store.save(OLD_MACHINE, machine.as_bytes()).map_err(sentence)?;
         }
@@ -24,13 +24,13 @@ pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport,
     let mut steps = Vec::new();
     let lost = node.store.lost_files().into_iter().map(|lost| (lost.file, lost.fingerprint));
     let mut wanted: Vec<_> = lost.collect();
-    if let Some(old) = node.old_machine() {
+    if let Some(old) = node.restored_machine_setup() {
         wanted.extend(after_restore::missing_secrets(api, &old).map(|file| (file, None)));
         steps = after_restore::steps(api, &old);
         steps.extend(super::names::problems(node));
         let pages = node.pages();
         let pages = pages.iter().filter(|page| super::survey::concerns_user(node, page));
-        steps.extend(pages.filter_map(|page| node.behind_problem(&node.state(), page)));
+        steps.extend(pages.filter_map(|page| node.behind_problem(&node.lock_state(), page)));
     }
     let wanted = wanted.into_iter().map(|(file, hash)| (file.name.to_owned(), hash)).collect();
     let [troubles, steps] =

@@ -20,7 +20,7 @@ use crate::{
 /// [`Failure`] when there is no such page, or the disk fails.
 pub(crate) fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Forgotten, Failure> {
     let node = api.node;
-    let stored = node.select_stored(selector);
+    let stored = node.select_stored_page(selector);
     let is_sound = |id: &&Id| node.page(id).is_some();
     if let Some(key) = stored.as_ref().ok().filter(is_sound).and_then(|id| node.name_key(id)) {
         return Err(ClaimError::StillClaimed { name: key.name().clone() }.into());
@@ -40,7 +40,7 @@ pub(crate) fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Re
     }
     let linked = page.as_ref().is_some_and(|page| node.is_linked(page.page()))
         || light.as_ref().is_some_and(|copy| node.is_linked_by_light_copy(copy));
-    known_seals::start_again(node, &id)?;
+    known_seals::reset_to_last_user_seal(node, &id)?;
     let damaged = match node.remove_page(&id) {
         // The download was given up in the meantime.
         Err(StoreError::NoSuchPage(_)) if unfinished => None,
@@ -53,8 +53,8 @@ pub(crate) fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Re
     let trusted = trusted.map(|(name, _)| name);
     // A page that stays trusted is fetched again as the user chose.
     if trusted.is_none() {
-        node.choose_light(&id, None)?;
-        known_seals::set_required(node, &id, None)?;
+        node.set_light_choice(&id, None)?;
+        known_seals::set_required_seal(node, &id, None)?;
     }
     if let Some(peers) = peers.filter(|_| unfinished || trusted.is_some()) {
         peers.fetch_anchors();
@@ -91,8 +91,8 @@ fn remove_anchors(
         node.set_anchor(&name, None)?;
         node.stop_announcing(&page)?;
         if stored.is_none() {
-            node.choose_light(&page, None)?;
-            known_seals::set_required(node, &page, None)?;
+            node.set_light_choice(&page, None)?;
+            known_seals::set_required_seal(node, &page, None)?;
         }
         if let Some(peers) = api.peers() {
             peers.cancel_fetch(&page);

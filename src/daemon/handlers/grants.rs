@@ -92,7 +92,7 @@ pub(crate) struct GrantSearch<'a> {
 impl<'a> GrantSearch<'a> {
     fn new(node: &'a Node, of: &'a GrantsOf, size_max: usize) -> GrantSearch<'a> {
         let unchosen = node.unchosen_successors();
-        let counts = |id: Id| !unchosen.contains(&id) && node.carried_successor(&id).is_none();
+        let counts = |id: Id| !unchosen.contains(&id) && node.active_migration_target(&id).is_none();
 
         let mut pages = node.pages();
         pages.retain(|page| {
@@ -273,7 +273,7 @@ impl<'a> GrantSearch<'a> {
                 continue;
             }
 
-            let node = presence_of(&page, &key.public()).and_then(Presence::node);
+            let node = presence_of(&page, &key.public_key()).and_then(Presence::node);
             let right = Right::ClaimedName { name: key.name().clone(), subpage: key.page() };
             let people = self.people_of(&self.node.key());
             let holder = node.map_or(Holder::Unknown, Holder::Node);
@@ -323,7 +323,7 @@ impl<'a> GrantSearch<'a> {
         let id = page.page().id();
         let version = page.version(&Register::Entry(owner.clone()));
         let author = if version == origin_version(&id, owner) {
-            let (old, _) = self.node.carried_predecessor(&id)?;
+            let (old, _) = self.node.migrated_from(&id)?;
             if old.ratified(owner).0 != page.ratified(owner).0 {
                 return None;
             }

@@ -15,7 +15,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::CONTROL_PART_BYTES,
-    node::{Node, log::versions::Versions, sentence},
+    node::{Node, log::versions::EntryVersionLog, sentence},
     store::Cursor,
     text::{change::diff, people::People},
     util::{collect::CollectTree as _, plural::texts},
@@ -28,7 +28,7 @@ use crate::{
 pub(crate) fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
     let id = page.page().id();
     let rows = audit_log::of(node, &id)?;
-    let contradicting = node.contradicting_at(&id);
+    let contradicting = node.double_voters(&id);
     Ok(rows.into_iter().rev().map(|row| completed(row, &contradicting, None).into()).collect())
 }
 
@@ -38,8 +38,8 @@ pub(crate) fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> 
 /// [`Failure`] when the log cannot be read.
 pub(crate) fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
     let id = page.page().id();
-    let versions = Versions::read(node, page.page())?;
-    let contradicting = node.contradicting_at(&id);
+    let versions = EntryVersionLog::read(node, page.page())?;
+    let contradicting = node.double_voters(&id);
     let mut rows = audit_log::of(node, &id)?.into_iter().skip(after).peekable();
     let mut events = Vec::new();
     let mut bytes = 0;
@@ -71,10 +71,10 @@ pub(crate) fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Row
     let rows = rows_from(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
     let versions = of.diff.then(|| {
         let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect_tree();
-        Versions::of(node, page.page(), &Vec::from_iter(ids))
+        EntryVersionLog::read_for_operations(node, page.page(), &Vec::from_iter(ids))
     });
     let versions = versions.transpose()?;
-    let contradicting = node.contradicting_at(&id);
+    let contradicting = node.double_voters(&id);
     let mut part = Rows { rows: Vec::new(), next: None };
     let mut bytes = 0;
     for (row, next) in rows {
@@ -120,8 +120,8 @@ fn operations_in(row: &Row) -> impl Iterator<Item = Id> {
 }
 
 /// Adds the nodes that voted twice, and with `versions` the records that an operation removes and adds.
-fn completed(mut row: Row, contradicting: &[(PublicKey, u64)], versions: Option<&Versions>) -> Row {
-    let changed = |id: &Id| versions?.changed(id);
+fn completed(mut row: Row, contradicting: &[(PublicKey, u64)], versions: Option<&EntryVersionLog>) -> Row {
+    let changed = |id: &Id| versions?.entry_change(id);
     let with_types = |changed: &EntryChange| Contents::Operation {
         subject: Subject::of_entry(changed),
         records: String::new(),

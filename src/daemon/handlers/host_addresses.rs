@@ -43,7 +43,7 @@ fn has_addresses(node: &Node, presence: &Presence, configured: &[String]) -> boo
     updated.set_addresses(configured);
 
     let meaning = |entry: String| {
-        node.verified().read(&entry).map(|beacon| beacon.addresses().to_vec()).ok_or(entry)
+        node.verified_beacons().read(&entry).map(|beacon| beacon.addresses().to_vec()).ok_or(entry)
     };
     presence.addresses().into_iter().map(meaning).eq(updated.addresses().into_iter().map(meaning))
 }

@@ -6,7 +6,7 @@ use crate::{
     beacon::{Invitation, hints::Hints, web_address::WebAddress},
     id::Id,
     limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
-    node::{dht_memory::Permission, known_seals},
+    node::{dht_memory::PublicDhtPermission, known_seals},
 };
 
 /// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
@@ -22,7 +22,7 @@ pub(crate) fn enter_dht(api: Api<'_>, page: Option<Id>, is_shared: bool) -> Resu
         node.announce_by_default(&page)?;
     }
     let Some(peers) = api.peers() else {
-        node.update_dht_memory(|own| own.permission = own.permission.max(Permission::Given))?;
+        node.update_dht_memory(|own| own.permission = own.permission.max(PublicDhtPermission::Given))?;
         return Ok(Answer::EnteredDht { notice: None, is_joined: false });
     };
     let notice = peers.permit_dht()?.map(str::to_owned);
@@ -47,7 +47,7 @@ pub(crate) fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failur
         Invitation { name: held.page().name().clone(), page: held.page().id(), beacon };
     let mut line =
         if hints.is_empty() { invitation.to_string() } else { format!("{invitation} {hints}") };
-    if let Some(known) = known_seals::own(api.node, &invitation.page) {
+    if let Some(known) = known_seals::advertised_seal(api.node, &invitation.page) {
         line = format!("{line} {}", known.word());
     }
     if let Some(address) = api.peers().and_then(|peers| peers.web_address_for(&held)) {
@@ -61,7 +61,7 @@ pub(crate) fn accept(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
     let invitation: Invitation = line.parse().map_err(Failure::refused)?;
     // Participants need the whole page.
     if api.node.light_choice(&invitation.page) == Some(true) {
-        api.node.choose_light(&invitation.page, None)?;
+        api.node.set_light_choice(&invitation.page, None)?;
     }
     let Some(peers) = api.peers() else { return Ok(Answer::Accepted { is_searching: false }) };
 

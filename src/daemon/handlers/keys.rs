@@ -26,7 +26,7 @@ pub(crate) fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
         let meant = participants.chain(nodes).filter(|key| has_prefix(key, prefix));
         found.extend(meant.take(FOUND_MAX));
         let asking =
-            inbox::rows(node, &page.page().id(), false, node.timestamp()).unwrap_or_default();
+            inbox::list_rows(node, &page.page().id(), false, node.timestamp()).unwrap_or_default();
         let asking = asking.iter().map(|row| row.petition.author());
         found.extend(asking.filter(|key| has_prefix(key, prefix)).take(FOUND_MAX));
     }

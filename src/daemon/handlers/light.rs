@@ -47,11 +47,11 @@ pub(super) fn handle(
             return api.node.add_own_keys(&keys).map(|()| Answer::Light(LightAnswer::KeysStored));
         }
         LightRequest::Restore { page, is_light } => {
-            api.node.choose_light(&page, is_light)?;
+            api.node.set_light_choice(&page, is_light)?;
             (page, None)
         }
         LightRequest::Follow { page, is_light } => {
-            let (id, name) = follow_policy::meant(api.node, &page)?;
+            let (id, name) = follow_policy::resolve_page_selector(api.node, &page)?;
             let copy = match is_light {
                 true => make_light(api, &id, name.as_ref())?,
                 false => make_whole(api, &id, name, progress)?,
@@ -59,7 +59,7 @@ pub(super) fn handle(
             (id, Some(copy))
         }
     };
-    api.node.choice_changed(&id);
+    api.node.on_page_choice_changed(&id);
     Ok(PageAnswer::CopyChosen { before: api.node.light_choice(&id), copy }.into())
 }
 
@@ -79,7 +79,7 @@ fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
 
 /// Stores the choice, and ends a download of the whole page that would replace a light copy.
 fn choose_light(api: Api<'_>, id: &Id) -> Result<(), Failure> {
-    api.node.choose_light(id, Some(true))?;
+    api.node.set_light_choice(id, Some(true))?;
     if api.node.has_light_copy(id) {
         api.peers().into_iter().for_each(|peers| peers.cancel_fetch(id));
         api.node.drop_download(id);
@@ -104,7 +104,7 @@ fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<CopyState, F
 fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason> {
     let node = api.node;
     let id = whole.page().id();
-    let state = node.state();
+    let state = node.lock_state();
     let (is_fetched, is_used) =
         state.pages.get(&id).map_or((false, false), |page| (page.is_fetched, page.is_used));
     let has_trouble = state.is_forked(&id) || state.is_in_repair(&id);
@@ -137,7 +137,7 @@ fn make_whole(
     progress: Progress,
 ) -> Result<CopyState, Failure> {
     let before = api.node.light_choice(id);
-    api.node.choose_light(id, Some(false))?;
+    api.node.set_light_choice(id, Some(false))?;
     if api.node.page(id).is_some() {
         return Ok(CopyState::Whole);
     }
@@ -148,7 +148,7 @@ fn make_whole(
         Ok(joining) if joining.state() == JoinState::Fetched => Ok(CopyState::Whole),
         Ok(joining) => Ok(CopyState::WholeOnceFetched(Some(joining))),
         Err(why) => {
-            api.node.choose_light(id, before)?;
+            api.node.set_light_choice(id, before)?;
             Err(Failure::refused(format!("the page stays a light copy: {why}")))
         }
     }
@@ -194,7 +194,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     let copies = api.node.light_copies();
     // Any query can bring a copy of a stranger's page, whose peers do not concern the user.
-    let chosen = copies.iter().map(LightCopy::id).filter(|id| api.node.page_choice(id).is_chosen());
+    let chosen = copies.iter().map(LightCopy::id).filter(|id| api.node.who_chose_page(id).is_chosen());
     let without_peer = match (api.peers(), api.daemon) {
         (Some(peers), _) => peers.without_peer(chosen.collect()),
         (None, Some(_)) => chosen.collect(),

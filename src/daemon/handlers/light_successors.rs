@@ -75,7 +75,7 @@ pub(super) fn news(node: &Node, id: &Id) -> Option<ReaderNews> {
 
     let is_news = |candidate: &Candidate| {
         news.support(candidate) != SuccessorSupport::Few
-            && !node.is_declined_in_copy(id, &candidate.page, candidate.power, report.total_power())
+            && !node.is_declined_for_light_copy(id, &candidate.page, candidate.power, report.total_power())
     };
     news.successors.iter().any(is_news).then_some(news)
 }
@@ -88,7 +88,7 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
     let total_power = report.map_or(copy.seal.signed().1, EndorsementReport::total_power);
     let parameters = report.map_or(&copy.seal.parameters, EndorsementReport::parameters);
     let unknown = || MemberActivity::unknown(total_power, parameters);
-    let hearing = report.map_or_else(unknown, |report| node.light_hearing(copy, report));
+    let hearing = report.map_or_else(unknown, |report| node.light_copy_member_activity(copy, report));
 
     let endorsed = hearing.rank(report.map(|report| report.endorsed_successors(&id)).unwrap_or_default());
     let successor = |endorsed: &EndorsedPage| Successor {
@@ -96,7 +96,7 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
         endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), ITEMS_MAX),
         power: endorsed.power,
         is_endorsed_by_user: false,
-        is_declined: node.is_declined_in_copy(&id, &endorsed.page, endorsed.power, total_power),
+        is_declined: node.is_declined_for_light_copy(&id, &endorsed.page, endorsed.power, total_power),
         stored: report.and_then(|report| stored(node, copy, report, &endorsed.page)),
     };
     let first = endorsed.iter().take(SUCCESSORS_MAX).map(successor).collect();
@@ -128,7 +128,7 @@ fn stored(node: &Node, copy: &LightCopy, report: &EndorsementReport, id: &Id) ->
     let comparison = comparison(report, genesis);
     let left_out = comparison.iter().flat_map(|comparison| &comparison.left_out.first);
     let last_seen = left_out.map(|(key, _)| report.last_attested(key)).collect();
-    let current = node.replaced_by(name, id);
+    let current = node.page_replaced_by(name, id);
 
     Some(StoredSuccessor {
         founding: None,

@@ -19,7 +19,7 @@ pub(super) fn due(node: &Node) -> Result<Vec<(Id, NewLink)>, Failure> {
     pages.retain(|page| {
         !page.page().is_demonstration()
             && link_seals::weakness(node, page).is_some()
-            && node.role(page.page()).is_current()
+            && node.page_role(page.page()).is_current()
     });
     if pages.is_empty() {
         return Ok(Vec::new());

@@ -14,7 +14,7 @@ use crate::{
         known_seal::{KnownSealAgreement, KnownSeal, has_former_quorum},
     },
     id::Id,
-    node::{Node, history::holes::last_snapshot, known_seals},
+    node::{Node, history::holes::last_snapshot_seal, known_seals},
     page::{Roll, record::PageLink},
 };
 
@@ -23,14 +23,14 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parent that links a page, and its link.
 pub(super) fn present_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
-    let Parent::Stored { page: parent, .. } = node.watched_parent(page.page()) else { return None };
-    Some((parent, known_seals::link(&node.state(), &parent, &page.page().id())?))
+    let Parent::Stored { page: parent, .. } = node.trusted_or_reported_parent(page.page()) else { return None };
+    Some((parent, known_seals::served_link(&node.lock_state(), &parent, &page.page().id())?))
 }
 
 /// The link keeps its beacons, so that all members ask for the same change.
 pub(super) fn newer_link(node: &Node, page: &Governance) -> Option<(Id, NewLink)> {
     let (parent, mut link) = present_link(node, page)?;
-    let own = known_seals::own(node, &link.page)?;
+    let own = known_seals::advertised_seal(node, &link.page)?;
     if KnownSeal::in_link(&link.beacons) == Some(own) {
         return None;
     }
@@ -57,7 +57,7 @@ pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
         if has_former_quorum(&Roll::of_genesis(page.page().genesis()), page) {
             return Some(LinkWeakness::FormerQuorum);
         }
-        return node.carried_predecessor(&id).map(|_| LinkWeakness::Relinked);
+        return node.migrated_from(&id).map(|_| LinkWeakness::Relinked);
     };
     if linked == own {
         return None;
@@ -69,14 +69,14 @@ pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
         let roll = ladder.seats_changed_since(excerpt, page.page())?;
         return has_former_quorum(&roll, page).then_some(LinkWeakness::FormerQuorum);
     }
-    if ladder.may_have_dropped_milestone(linked.height) && known_seals::is_proved_here(node, &id, linked) {
-        known_seals::recall::want(node, &id, linked.height);
+    if ladder.may_have_dropped_milestone(linked.height) && known_seals::is_proved_locally(node, &id, linked) {
+        known_seals::recall::request_milestone(node, &id, linked.height);
         return None;
     }
 
     // This machine may only be behind, or lack the history.
-    let would_know = linked.height <= page.page().height() && last_snapshot(node, &id).is_none();
-    let by_peers = known_seals::agreement(node, &id, linked);
+    let would_know = linked.height <= page.page().height() && last_snapshot_seal(node, &id).is_none();
+    let by_peers = known_seals::compare_with_stored_copy(node, &id, linked);
     let is_unprovable = matches!(by_peers, Some(KnownSealAgreement::Unproved | KnownSealAgreement::Contradicts));
     (would_know || is_unprovable).then_some(LinkWeakness::Unprovable)
 }
@@ -107,7 +107,7 @@ pub(super) fn check_change(
     }
     let seals: Vec<KnownSeal> = old.into_iter().chain([new]).collect();
     let is_proved_here =
-        |seal: &KnownSeal| known_seals::is_proved_here(api.node, &link.page, *seal);
+        |seal: &KnownSeal| known_seals::is_proved_locally(api.node, &link.page, *seal);
 
     // Without an earlier seal, a peer's proof would start at the founders. Only the stored copy says more than that.
     // A former member can prove her own history from the earlier seal too, so the stored copy has to agree.

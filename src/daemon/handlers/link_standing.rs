@@ -91,7 +91,7 @@ fn highest_seals(
     for (proposal, link) in proposals {
         let Some(known) = KnownSeal::in_link(&link.beacons) else { continue };
 
-        if known_seals::is_proved_here(node, &link.page, known) {
+        if known_seals::is_proved_locally(node, &link.page, known) {
             let proposed = (known.height, proposal);
             let best = highest.entry(link.page).or_insert(proposed);
             *best = proposed.max(*best);
@@ -123,8 +123,8 @@ impl NewSeal {
         if node.page(&self.page).is_none() {
             return false;
         }
-        let is_independent = node.page_choice(&self.page).is_chosen()
-            || known_seals::stored_since(node, &self.page).is_some_and(|stored_at| stored_at < request.received);
+        let is_independent = node.who_chose_page(&self.page).is_chosen()
+            || known_seals::log_created_at(node, &self.page).is_some_and(|stored_at| stored_at < request.received);
 
         // The link's present seal already rules out the histories that branch off below it.
         let old_height = self.old.map_or(0, |old| old.height);
@@ -191,7 +191,7 @@ fn was_member(node: &Node, page: &Governance, key: &PublicKey) -> bool {
         let other = other.page();
         other.roster().power(key).or(other.genesis().roster().power(key)).is_some()
     };
-    if node.state().named(page.page().name()).any(has_key) {
+    if node.lock_state().pages_named(page.page().name()).any(has_key) {
         return true;
     }
 

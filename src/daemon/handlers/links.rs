@@ -37,7 +37,7 @@ pub(super) fn handle(
     Ok(match request {
         LinksRequest::Parent { name } => LinksAnswer::Parent(fetch_parent(api, &name, progress)),
         LinksRequest::WatchedParent { page } => {
-            let parent = api.node.page(&page).map(|page| api.node.watched_parent(page.page()));
+            let parent = api.node.page(&page).map(|page| api.node.trusted_or_reported_parent(page.page()));
             LinksAnswer::Parent(parent.unwrap_or(Parent::None))
         }
         LinksRequest::Beacons { parent, page, invitation } => {
@@ -75,7 +75,7 @@ fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> Parent {
 fn beacons(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Failure> {
     let stored = api.node.page(&page);
     let mut texts = Vec::new();
-    let mut known = known_seals::own(api.node, &page);
+    let mut known = known_seals::advertised_seal(api.node, &page);
 
     if let Some(line) = line {
         let invitation: Invitation = line.parse().map_err(Failure::refused)?;
@@ -95,7 +95,7 @@ fn beacons(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Fa
         texts.extend(of_hosts.take(BEACON_TEXTS_READ_MAX));
     }
 
-    let beacons = beacons_among(texts, &mut api.node.verified());
+    let beacons = beacons_among(texts, &mut api.node.verified_beacons());
     let strings = beacons.iter().take(LINK_HOSTS_MAX).flat_map(link_strings);
     Ok(strings.chain(known.map(KnownSeal::word)).collect())
 }
@@ -104,7 +104,7 @@ fn beacons(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Fa
 fn has_foreign_seal(api: Api<'_>, page: Id, proposed: &[String], own: &[String]) -> bool {
     let seals = KnownSeal::in_link(proposed).zip(KnownSeal::in_link(own));
     seals.is_some_and(|(proposed, own)| {
-        proposed != own && !known_seals::is_proved_here(api.node, &page, proposed)
+        proposed != own && !known_seals::is_proved_locally(api.node, &page, proposed)
     })
 }
 

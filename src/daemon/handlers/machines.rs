@@ -40,7 +40,7 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
                 (takes_part || node.is_hosted(page))
                     && !is_claimed
                     && !page.page().is_demonstration()
-                    && node.role(page.page()).is_current()
+                    && node.page_role(page.page()).is_current()
             };
             let pages = status::in_order(node).into_iter().filter(is_own);
             (pages.take(PAGES_MAX).collect(), PARTICIPANTS_MAX)

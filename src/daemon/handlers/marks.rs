@@ -35,16 +35,16 @@ pub(super) fn marked(
     if !requests.iter().any(is_marked) {
         return Ok(requests);
     }
-    let rows = inbox::rows(node, &page.page().id(), true, now)?;
+    let rows = inbox::list_rows(node, &page.page().id(), true, now)?;
     let signed: HashMap<_, _> = rows.iter().map(|row| (row.petition.id(), &row.petition)).collect();
     let parts = requests.iter().filter(|request| is_marked(request)).flat_map(|request| &request.parts);
     let registry = OwnerRegistry::load_for_names(page, parts.map(|part| &part.owner));
-    let job = zone_sender::last_granted(page, &rows);
+    let job = zone_sender::last_granted_author(page, &rows);
     for request in requests.iter_mut().filter(|request| is_marked(request)) {
         let mut parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
         request.standing = registry.relation_for_request(parts.clone());
         request.rejected_in = parts.find_map(|part| rejection(&registry, part));
-        request.zone_sender = zone_sender::of(&request.message, request.author, job);
+        request.zone_sender = zone_sender::classify_sender(&request.message, request.author, job);
     }
     Ok(together(requests))
 }

@@ -120,7 +120,7 @@ fn share_of(page: &Governance, member: PublicKey, of: &GrantsOf, found: &Grants)
 /// What the members who were removed lately still hold.
 fn left(api: Api<'_>, page: &Governance) -> Vec<LeftGrants> {
     let begin = api.node.now().saturating_sub(LEFT_GRANTS_DAYS * 86_400);
-    let renewed = api.node.carried_predecessor(&page.page().id()).map(|(_, since)| since.0);
+    let renewed = api.node.migrated_from(&page.page().id()).map(|(_, since)| since.0);
     let is_recent = |former: &FormerMember| match former.height {
         Some(0) => renewed.is_some_and(|since| since >= begin),
         height => page.known_seals().any(|seal| Some(seal.height) == height && seal.time >= begin),

@@ -17,7 +17,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     let pages = survey::in_order(node).into_iter().filter(|page| {
         !page.page().is_demonstration()
             && survey::concerns_user(node, page)
-            && node.role(page.page()).is_current()
+            && node.page_role(page.page()).is_current()
     });
 
     let news = pages.take(PAGES_MAX).filter_map(|page| {

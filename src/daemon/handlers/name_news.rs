@@ -101,7 +101,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
     for page in chosen.iter().chain(linked).take(PAGES_MAX) {
         report(page.page().name(), page.page().id(), owned::losses(node, page, keys, &requests));
     }
-    for copy in hosts::petitioned_copies(node).iter().take(PAGES_MAX) {
+    for copy in hosts::light_copies_with_outbox(node).iter().take(PAGES_MAX) {
         report(&copy.name, copy.id(), owned::losses_in_light_copy(copy, &requests));
     }
 
@@ -112,7 +112,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
 fn decided_at(node: &Node, page: &Governance, operation: &Id) -> Option<Timestamp> {
     let height = page.outcome(operation).map(Outcome::height);
     let sealed = page.known_seals().find(|head| Some(head.height) == height).map(|head| head.time);
-    let stored = requested::stored_at(node, &page.page().id(), operation);
+    let stored = requested::statement_stored_at(node, &page.page().id(), operation);
 
     sealed.max(stored).map(Timestamp)
 }

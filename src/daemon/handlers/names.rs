@@ -18,7 +18,7 @@ use crate::{
         addresses::{self, OutdatedName},
         follower,
         hooks::NodeHooks,
-        name_keys::{NameKey, named_node},
+        name_keys::{NameKey, sealing_node},
         sentence,
     },
     page::{
@@ -47,7 +47,7 @@ pub(super) fn handle(api: Api<'_>, request: NameRequest) -> Result<Answer, Failu
 }
 
 fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<ClaimReport, Failure> {
-    let _one_at_a_time = node.name_key_claiming();
+    let _one_at_a_time = node.lock_name_claims();
     if name.is_root() || name.labels().any(|label| label == b"*") {
         return Err(Failure::refused(format!(
             "{name} cannot be claimed: a page needs a name without `*`, such as `home.ourclub`"
@@ -69,7 +69,7 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
     let own = earlier.as_ref().map_or(Id::ZERO, |key| key.page());
     let records = match parent {
         Some(parent) => records_to_move(node, &node.select(parent)?, name, &own)?,
-        None if node.replaced_by(name, &own).is_some() => {
+        None if node.page_replaced_by(name, &own).is_some() => {
             return Err(ClaimError::HidesPage { name: name.clone() }.into());
         }
         None => RecordSets::default(),
@@ -122,16 +122,16 @@ fn records_to_move(
 
 /// Deletes a name key. A subpage is emptied first, because its link stays until the participants remove it.
 fn release(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
-    let _one_at_a_time = node.name_key_claiming();
+    let _one_at_a_time = node.lock_name_claims();
     let key = node
         .name_key_covering(name)?
         .filter(|key| key.name() == name)
         .ok_or_else(|| unclaimed(name))?;
     let before = report(node, &key);
-    if before.state != ClaimState::Trusted && node.own_name_page(&key).is_ok() {
-        key.followed().keys().try_for_each(|name| node.follow_name(&key.page(), name, None))?;
+    if before.state != ClaimState::Trusted && node.require_hosted_name_page(&key).is_ok() {
+        key.followed_names().keys().try_for_each(|name| node.follow_name(&key.page(), name, None))?;
         // Waits for a pass that has read the followed names already.
-        follower::wait_for_pass(node);
+        follower::wait_for_running_update(node);
         empty(node, &key)?;
     }
     node.remove_name_key(&key.page())?;
@@ -162,15 +162,15 @@ fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport
     let node = api.node;
     let key = node.name_key_covering(name)?.ok_or_else(|| unclaimed(name))?;
     match scope {
-        Some(_) => check_can_follow(&node.own_name_page(&key).map_err(Failure::refused)?, name)?,
-        None if key.followed().contains_key(name) => {}
+        Some(_) => check_can_follow(&node.require_hosted_name_page(&key).map_err(Failure::refused)?, name)?,
+        None if key.followed_names().contains_key(name) => {}
         None => {
             return Err(ClaimError::NotFollowed { name: name.clone() }.into());
         }
     }
     node.follow_name(&key.page(), name, scope)?;
     if api.daemon.is_some() {
-        follower::follow(node, &|| evidence(api.peers()));
+        follower::update_followed_names(node, &|| evidence(api.peers()));
         // The daemon's task sets the timers.
         node.follower.due.notify_one();
     }
@@ -221,25 +221,25 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
         () => ClaimState::NotGranted,
     };
     let page = node.page(&id);
-    let followed = key.followed().iter().map(|(followed, scope)| {
+    let followed = key.followed_names().iter().map(|(followed, scope)| {
         let entry = page.as_ref().zip(followed.relative_to(name).ok());
         let sets = entry.map(|(page, owner)| page.ratified(&owner).0).unwrap_or_default();
         FollowedName {
             name: followed.clone(),
             scope: *scope,
-            addresses: addresses::in_records(&sets).collect(),
-            trouble: follower::trouble(node, followed).map(|problem| problem.to_string()),
+            addresses: addresses::addresses_in_records(&sets).collect(),
+            trouble: follower::find_name_problem(node, followed).map(|problem| problem.to_string()),
         }
     });
     ClaimReport {
         name: name.clone(),
         page: id,
-        key: key.public().raw(),
+        key: key.public_key().raw(),
         state,
         parent: parent.as_ref().map(|parent| parent.page().id()),
         proposal,
         followed: followed.collect(),
-        trouble: node.own_name_page(key).err().map(|problem| problem.to_string()),
+        trouble: node.require_hosted_name_page(key).err().map(|problem| problem.to_string()),
     }
 }
 
@@ -259,17 +259,17 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
             problems.push(NameProblem::KeysUnreadable { cause: failure.message }.into());
         }
         Ok(keys) => {
-            for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {
-                if let Err(why) = node.own_name_page(key) {
+            for key in keys.iter().filter(|key| !node.loading.is_pending(&key.page())) {
+                if let Err(why) = node.require_hosted_name_page(key) {
                     // The user chose to leave the name with the machine that this one was copied from.
-                    let sealer = node.page(&key.page()).and_then(|page| named_node(&page, key));
+                    let sealer = node.page(&key.page()).and_then(|page| sealing_node(&page, key));
                     if sealer.is_none() || sealer != node.original_node() {
                         problems.push(why.into());
                     }
                     continue;
                 }
-                problems.extend(key.followed().keys().filter_map(|name| {
-                    let reason = follower::trouble(node, name)?;
+                problems.extend(key.followed_names().keys().filter_map(|name| {
+                    let reason = follower::find_name_problem(node, name)?;
                     Some(Problem::new(ProblemKind::NameNotUpdated { name: name.clone(), reason }))
                 }));
             }

@@ -12,7 +12,7 @@ use crate::{
     },
     id::{Id, Kind},
     key::{PublicKey, RawKey},
-    node::{Node, log::rewrite::seal_of, petitions::inbox},
+    node::{Node, log::rewrite::decode_seal_record, petitions::inbox},
     store::Cursor,
     util::collect::CollectTree as _,
 };
@@ -43,7 +43,7 @@ pub(super) fn names(
     // A proposal that adds a member again must not rename that member.
     names.retain(|key, _| PublicKey::admit(*key).is_ok_and(|key| page.presence(&key).is_none()));
     let now = node.timestamp();
-    for row in inbox::rows(node, &page.page().id(), true, now).unwrap_or_default() {
+    for row in inbox::list_rows(node, &page.page().id(), true, now).unwrap_or_default() {
         let author = row.petition.author();
         let is_coming = if page.page().roster().power(&author).is_some() {
             page.presence(&author).is_none()
@@ -75,7 +75,7 @@ fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
         };
         PublicKey::admit(key).ok().filter(is_nameless)?;
         let head = page.known_seals().find(|head| Some(head.height) == sealed.height)?;
-        let ballots = seal_of(&node.store.find_in(&id, &head.seal).ok()??)?.contents.ballots;
+        let ballots = decode_seal_record(&node.store.find_in(&id, &head.seal).ok()??)?.contents.ballots;
         let mut ballots = ballots
             .iter()
             .take(BALLOTS_READ_MAX)

@@ -53,7 +53,7 @@ const OFFLINE_MAX: usize = 4;
 
 /// Waits until the count of changes differs from `known`, and returns the count.
 pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -> u64 {
-    node.change_counter.wait(known, Duration::from_millis(milliseconds).min(WAIT_MAX))
+    node.change_counter.wait_for_change(known, Duration::from_millis(milliseconds).min(WAIT_MAX))
 }
 
 /// The news for these keys. Without keys, the news for all members.
@@ -68,7 +68,7 @@ pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
         if own.is_empty() && !keys.is_empty()
             || page.page().is_demonstration()
             || !survey::concerns_user(node, &page)
-            || !node.role(page.page()).has_votes()
+            || !node.page_role(page.page()).is_user_asked_to_vote()
             || node.name_key(&id).is_some()
         {
             continue;
@@ -304,7 +304,7 @@ fn needed_machine(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<
     let attendance = Attendance::of(api);
     let online = node.online_sealers(&page.page().id());
     let is_settled = online.as_ref().is_some_and(|online| online.is_settled);
-    let is_searching = !is_settled && node.timestamp() < node.started() + PEER_SEARCH;
+    let is_searching = !is_settled && node.timestamp() < node.started_at() + PEER_SEARCH;
     if is_searching || Seats::of(page, &attendance).has_quorum_online {
         return None;
     }

@@ -69,7 +69,7 @@ fn clubs_of(node: &Node, keys: &[PublicKey]) -> Vec<Governance> {
     let mut pages = survey::in_order(node);
     pages.retain(|page| {
         let is_member = keys.iter().any(|key| page.page().roster().power(key).is_some());
-        is_member && node.role(page.page()).has_votes()
+        is_member && node.page_role(page.page()).is_user_asked_to_vote()
     });
     pages
 }

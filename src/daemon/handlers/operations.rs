@@ -24,7 +24,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::{OPERATION_LIFE, POWER_UNITS},
-    node::{Node, recovery::forks, sealing::decision::SealWait},
+    node::{Node, recovery::forks, sealing::decision::SealWaitReason},
     page::entry::RecordSets,
     text::change::diff::full,
     time::Timestamp,
@@ -107,7 +107,7 @@ pub(super) fn add_seal_delay(
         Delay::NotDue(due.since(now).as_secs())
     } else if !is_due {
         return;
-    } else if seats.own > 0 && node.seal_wait(&page.page().id()) == Some(SealWait::AwaitsResponses)
+    } else if seats.own > 0 && node.seal_wait_reason(&page.page().id()) == Some(SealWaitReason::AwaitsResponses)
     {
         Delay::Recalling
     } else {
@@ -119,7 +119,7 @@ pub(super) fn add_seal_delay(
 /// Why this node does not seal a page although it could.
 pub(crate) fn unsealed(node: &Node, page: &Governance) -> Option<Problem> {
     let id = page.page().id();
-    forks::missing_seal(page, &node.decisions(&id)).or_else(|| node.held_back_problem(&id))
+    forks::missing_chosen_seal_problem(page, &node.decisions(&id)).or_else(|| node.seal_held_back_problem(&id))
 }
 
 /// The earliest time of the page's next seal.

@@ -19,7 +19,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    node::{Node, log::rewrite::seal_of},
+    node::{Node, log::rewrite::decode_seal_record},
     time::Timestamp,
     util::collect::CollectTree as _,
 };
@@ -37,7 +37,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     for page in survey::in_order(node) {
         let is_member = |key: &&PublicKey| page.page().roster().power(key).is_some();
         let voters: Vec<&PublicKey> = keys.iter().filter(is_member).collect();
-        if voters.is_empty() || !node.role(page.page()).has_votes() {
+        if voters.is_empty() || !node.page_role(page.page()).is_user_asked_to_vote() {
             continue;
         }
 
@@ -134,7 +134,7 @@ fn overridden(
 fn listed_approvals(node: &Node, page: &Id, seal: &Id, voter: &PublicKey) -> BTreeMap<Id, Vec<Id>> {
     let mut approvals = BTreeMap::new();
     let stored = node.store.find_in(page, seal).ok().flatten();
-    let Some(SealRecord { contents, .. }) = stored.as_ref().and_then(seal_of) else {
+    let Some(SealRecord { contents, .. }) = stored.as_ref().and_then(decode_seal_record) else {
         return approvals;
     };
 

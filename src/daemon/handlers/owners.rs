@@ -61,12 +61,12 @@ fn undecided(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> 
         Fate::TakenUp(id) => page.proposal(&id).is_some_and(|open| page.state(open) == State::Open),
         Fate::Refused(_) | Fate::Expired => false,
     };
-    let objections = objections::all(node, page, Timestamp(now));
+    let objections = objections::list_open(node, page, Timestamp(now));
     let objected: HashSet<Id> = objections.iter().map(|objection| objection.petition.id()).collect();
     let is_refused = |row: &Row| row.refusal().is_some() || objected.contains(&row.petition.id());
     let is_from_owner =
         |row: &Row| nearest_owner_key(page, &row.petition.asking().owner) == Some(row.petition.author());
-    let rows: Vec<Row> = inbox::requests(node, page, true, Timestamp(now))?
+    let rows: Vec<Row> = inbox::list_requests(node, page, true, Timestamp(now))?
         .into_iter()
         .map(|request| request.parts)
         .filter(|parts| parts.iter().any(is_undecided) && !parts.iter().any(is_refused))
@@ -81,7 +81,7 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
     let page = node.select(&page.to_string())?;
     let now = node.timestamp();
 
-    let objections = objections::all(node, &page, now);
+    let objections = objections::list_open(node, &page, now);
     let is_withdrawn = |row: &Row| {
         let withdraws = |refusal: &Refusal| refusal.withdraws(&row.petition);
         row.refusal().is_some_and(withdraws) || objections.iter().any(|objection| withdraws(&objection.refusal))
@@ -94,7 +94,7 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
             })
     };
 
-    let rows: Vec<Row> = inbox::requests(node, &page, true, now)?
+    let rows: Vec<Row> = inbox::list_requests(node, &page, true, now)?
         .into_iter()
         .map(|request| request.parts)
         .filter(|parts| parts.iter().any(is_handover) && parts.iter().any(is_withdrawn))
@@ -106,7 +106,7 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
 /// These petitions, with what the rule needs to know of the page.
 fn for_rule(node: &Node, page: &Governance, rows: &[Row]) -> OwnersRequests {
     let signed =
-        |row: &Row| Some((Rdata(row.petition.bytes().into()), requested::edit(node, page, row)?));
+        |row: &Row| Some((Rdata(row.petition.bytes().into()), requested::find_requested_edit(node, page, row)?));
     let names: Vec<Owner> = rows.iter().map(|row| row.petition.asking().owner.clone()).collect();
 
     OwnersRequests {

@@ -77,10 +77,10 @@ pub(super) fn other_parts(
     if matches!(key, RequestKey::Single(_)) {
         return Ok(Vec::new());
     }
-    let parts: Vec<Petition> = match inbox::request_of(node, page, &first.id(), now)? {
+    let parts: Vec<Petition> = match inbox::find_request(node, page, &first.id(), now)? {
         Some(request) => request.parts.into_iter().map(|row| row.petition).collect(),
         None => {
-            let sent = outbox::rows(node, &page.page().id(), true, now)?;
+            let sent = outbox::list_rows(node, &page.page().id(), true, now)?;
             sent.into_iter()
                 .map(|row| row.petition)
                 .filter(|sibling| RequestKey::from_petition(sibling) == key)
@@ -112,17 +112,17 @@ impl Stored {
 pub(super) fn find(node: &Node, page: &Governance, id: &Id) -> Result<Option<Stored>, Failure> {
     let page_id = page.page().id();
     let now = node.timestamp();
-    let sent = outbox::row(node, &page_id, id)?;
-    let Some(row) = inbox::with_prefix(node, &page_id, &id.to_string())?.pop() else {
+    let sent = outbox::find_row(node, &page_id, id)?;
+    let Some(row) = inbox::find_by_prefix(node, &page_id, &id.to_string())?.pop() else {
         return Ok(sent.map(|sent| Stored {
             edit: Edit::split_from_message(sent.petition.asking()).1,
             operation: if let SentFate::TakenUp(id) = sent.fate(now.0) { Some(id) } else { None },
             petition: sent.petition,
         }));
     };
-    let fate = outbox::fate(&row, sent.as_ref(), now);
+    let fate = outbox::effective_outcome(&row, sent.as_ref(), now);
     Ok(Some(Stored {
-        edit: requested::edit(node, page, &row),
+        edit: requested::find_requested_edit(node, page, &row),
         operation: if let Fate::TakenUp(id) = fate { Some(id) } else { None },
         petition: row.petition,
     }))

@@ -45,7 +45,7 @@ use crate::{
     node::{
         Node,
         petitions::{
-            addressee::Addressee,
+            addressee::TargetPage,
             decided,
             hosts::{self, is_elsewhere, other_hosts},
             inbox::{
@@ -91,14 +91,14 @@ pub(crate) fn draft(
                 newest: applied.max().unwrap_or_default(),
                 is_demonstration: page.page().is_demonstration(),
             };
-            (draft, inbox::rows(node, &page.page().id(), true, now)?)
+            (draft, inbox::list_rows(node, &page.page().id(), true, now)?)
         }
         Err(failure) => {
             let copy = node.select_light_copy(page).ok_or(failure)?;
             (light::draft(api, copy, &author, owners)?, Vec::new())
         }
     };
-    let sent = outbox::rows(node, &draft.page, true, now)?;
+    let sent = outbox::list_rows(node, &draft.page, true, now)?;
     let known =
         sent.iter().map(|row| &row.petition).chain(received.iter().map(|row| &row.petition));
     let dates =
@@ -114,23 +114,23 @@ pub(crate) fn submit(
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
     if let Ok(petition) = Petition::admit(&petition.0)
-        && let Some(Addressee::Light(copy)) = Addressee::of(node, &petition.page())
+        && let Some(TargetPage::Light(copy)) = TargetPage::find(node, &petition.page())
     {
         light::send(node, &copy, &petition, now)?;
-        return answer_of_sent(node, &Addressee::Light(copy), &petition, now);
+        return answer_of_sent(node, &TargetPage::Light(copy), &petition, now);
     }
-    let (page, petition) = inbox::judged(node, &petition.0)?;
-    node.note_used(&petition.page());
+    let (page, petition) = inbox::validate_petition(node, &petition.0)?;
+    node.record_page_used(&petition.page());
     if is_elsewhere(node, &page) {
         return send(node, &page, &petition, now);
     }
-    inbox::put(node, &page, &petition, now)?;
+    inbox::add_local_petition(node, &page, &petition, now)?;
     // A host may have been named meanwhile, and the inbox searched before this petition was in it.
     let page = node.page(&petition.page()).unwrap_or(page);
     if !other_hosts(node, &page).is_empty()
-        && let Err(failure) = outbox::share(node, &petition, now)
+        && let Err(failure) = outbox::send_to_other_hosts(node, &petition, now)
     {
-        inbox::take_back(node, &petition)?;
+        inbox::remove_petition(node, &petition)?;
         return Err(failure);
     }
     answer(node, &page, &petition, now)
@@ -143,22 +143,22 @@ pub(crate) fn send(
     petition: &Petition,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
-    outbox::put(node, petition, now)?;
-    answer_of_sent(node, &Addressee::Whole(Box::new(page.clone())), petition, now)
+    outbox::enqueue_petition(node, petition, now)?;
+    answer_of_sent(node, &TargetPage::Whole(Box::new(page.clone())), petition, now)
 }
 
 /// The petition whose id starts with `prefix`, on any page.
 pub(crate) fn find(node: &Node, prefix: &str, now: Timestamp) -> Result<ProposalAnswer, Failure> {
     let mut found = Vec::new();
     for page in node.pages() {
-        let rows = inbox::with_prefix(node, &page.page().id(), prefix)?;
+        let rows = inbox::find_by_prefix(node, &page.page().id(), prefix)?;
         for row in &rows {
             found.push(answer(node, &page, &row.petition, now)?);
         }
         found.extend(find_sent(node, &page, prefix, now)?);
     }
-    for page in hosts::petitioned_copies(node).into_iter().map(Addressee::Light) {
-        for row in outbox::hurried(node, &page.id(), prefix)? {
+    for page in hosts::light_copies_with_outbox(node).into_iter().map(TargetPage::Light) {
+        for row in outbox::find_and_poll_soon(node, &page.id(), prefix)? {
             found.push(answer_of_sent(node, &page, &row.petition, now)?);
         }
     }
@@ -189,14 +189,14 @@ pub(crate) fn find_sent(
     prefix: &str,
     now: Timestamp,
 ) -> Result<Vec<ProposalAnswer>, Failure> {
-    let rows = sent_only(node, outbox::hurried(node, &page.page().id(), prefix)?)?;
-    let page = Addressee::Whole(Box::new(page.clone()));
+    let rows = sent_only(node, outbox::find_and_poll_soon(node, &page.page().id(), prefix)?)?;
+    let page = TargetPage::Whole(Box::new(page.clone()));
     rows.iter().map(|row| answer_of_sent(node, &page, &row.petition, now)).collect()
 }
 
 /// The sent petitions that are not in an inbox here as well.
 fn sent_only(node: &Node, rows: Vec<Sent>) -> Result<Vec<Sent>, Failure> {
-    let rows = rows.into_iter().map(|row| Ok((inbox::has(node, &row.petition)?, row)));
+    let rows = rows.into_iter().map(|row| Ok((inbox::contains_petition(node, &row.petition)?, row)));
     let rows = rows.filter(|row| !matches!(row, Ok((true, _))));
     rows.map(|row| row.map(|(_, row)| row)).collect()
 }
@@ -220,7 +220,7 @@ pub(crate) fn list_sent(
     all: bool,
     now: Timestamp,
 ) -> Result<Vec<Reported>, Failure> {
-    let rows = sent_only(node, outbox::rows(node, &page.page().id(), true, now)?)?;
+    let rows = sent_only(node, outbox::list_rows(node, &page.page().id(), true, now)?)?;
     let is_listed =
         |row: &Sent| all || !row.is_final(now) && !inbox::has_joined(page, &row.petition);
     let mut requests = request::group_petitions(rows, |row| &row.petition);
@@ -233,9 +233,9 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
     let mut own = Vec::new();
     for page in survey::in_order(node) {
         // Most inboxes have only the petitions of other machines.
-        let rows = inbox::rows(node, &page.page().id(), true, now)?;
+        let rows = inbox::list_rows(node, &page.page().id(), true, now)?;
         if rows.iter().any(|row| row.source == Source::Local) {
-            for request in inbox::requests(node, &page, true, now)? {
+            for request in inbox::list_requests(node, &page, true, now)? {
                 if request.parts.iter().any(|row| row.source == Source::Local) {
                     own.push(report(node, &page, &request, now)?);
                 }
@@ -243,9 +243,9 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
         }
         own.extend(list_sent(node, &page, true, now)?);
     }
-    for copy in hosts::petitioned_copies(node) {
+    for copy in hosts::light_copies_with_outbox(node) {
         let requests =
-            request::group_petitions(outbox::rows(node, &copy.id(), true, now)?, |sent| &sent.petition);
+            request::group_petitions(outbox::list_rows(node, &copy.id(), true, now)?, |sent| &sent.petition);
         own.extend(requests.iter().map(|request| light::report(&copy, request, now)));
     }
     own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
@@ -258,7 +258,7 @@ pub(crate) fn decline(
     refusal: &Rdata,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
-    let (page, row) = inbox::decline(node, &refusal.0, now)?;
+    let (page, row) = inbox::record_refusal(node, &refusal.0, now)?;
     answer(node, &page, &row.petition, now)
 }
 
@@ -273,9 +273,9 @@ pub(crate) fn withdraw(node: &Node, withdrawals: &[Rdata]) -> Result<ProposalAns
 
         outbox::withdraw(node, &withdrawal, now)?;
         if node.page(&withdrawal.page()).is_some()
-            && !inbox::with_prefix(node, &withdrawal.page(), &id)?.is_empty()
+            && !inbox::find_by_prefix(node, &withdrawal.page(), &id)?.is_empty()
         {
-            objections::receive(node, &withdrawal, now)?;
+            objections::record_objection(node, &withdrawal, now)?;
         }
         last = Some(id);
     }
@@ -295,7 +295,7 @@ impl Api<'_> {
             <(Vec<_>, Vec<_>, Vec<_>, Vec<_>)>::default();
         let attendance = Attendance::of(self);
         for page in survey::in_order(node) {
-            if !node.role(page.page()).has_votes() {
+            if !node.page_role(page.page()).is_user_asked_to_vote() {
                 continue;
             }
             if page.page().roster().power(&key).is_none() {
@@ -349,7 +349,7 @@ pub(super) fn petitions(
     all: bool,
     now: Timestamp,
 ) -> Result<Vec<Reported>, Failure> {
-    let requests = inbox::requests(node, page, all, now)?;
+    let requests = inbox::list_requests(node, page, all, now)?;
     let reports = requests.iter().map(|request| report(node, page, request, now));
     let mut reports = reports.collect::<Result<Vec<Reported>, Failure>>()?;
     // Another host may have reported a decision.
@@ -364,7 +364,7 @@ fn answer(
     petition: &Petition,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
-    let request = inbox::request_of(node, page, &petition.id(), now)?;
+    let request = inbox::find_request(node, page, &petition.id(), now)?;
     let report = report(node, page, &request.ok_or_else(|| gone(petition))?, now)?;
     Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
 }
@@ -372,14 +372,14 @@ fn answer(
 /// The same for a petition in an outbox.
 fn answer_of_sent(
     node: &Node,
-    page: &Addressee,
+    page: &TargetPage,
     petition: &Petition,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
-    let request = outbox::request_of(node, petition)?.ok_or_else(|| gone(petition))?;
+    let request = outbox::find_request(node, petition)?.ok_or_else(|| gone(petition))?;
     let report = match page {
-        Addressee::Whole(page) => report_of_sent(page, &request, now),
-        Addressee::Light(copy) => light::report(copy, &request, now),
+        TargetPage::Whole(page) => report_of_sent(page, &request, now),
+        TargetPage::Light(copy) => light::report(copy, &request, now),
     };
     Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
 }
@@ -437,12 +437,12 @@ fn row_report(
 ) -> Result<Reported, Failure> {
     let (origin, sent) = match row.source {
         Source::Local => {
-            (Origin::Local, outbox::row(node, &row.petition.page(), &row.petition.id())?)
+            (Origin::Local, outbox::find_row(node, &row.petition.page(), &row.petition.id())?)
         }
         Source::Address(address) => (Origin::Peer(address), None),
     };
-    let fate = outbox::fate(row, sent.as_ref(), now);
-    let objection = objections::find(node, &row.petition)?;
+    let fate = outbox::effective_outcome(row, sent.as_ref(), now);
+    let objection = objections::find_for_petition(node, &row.petition)?;
     let objection = objection.as_ref().or(sent.as_ref().and_then(Sent::withdrawal));
     let (state, operation, refusal) = match &fate {
         Fate::Waiting => (PetitionState::Waiting, None, None),
@@ -454,13 +454,13 @@ fn row_report(
     let expires = Timestamp(row.expires());
     let responses = sent.iter().flat_map(responses).collect();
     let progress = Progress { origin, state, received, operation, refusal, expires, responses };
-    let edit = requested::edit(node, page, row);
+    let edit = requested::find_requested_edit(node, page, row);
     let mut report = with_progress(page, &row.petition, edit.as_ref(), progress, now);
     let is_undecided =
-        inbox::proposed(page, &row.petition).is_none() && !inbox::has_joined(page, &row.petition);
+        inbox::find_admitting_operation(page, &row.petition).is_none() && !inbox::has_joined(page, &row.petition);
     // A rejected proposal ends as superseded or expired, which would offer the request again.
     if let Some(rejected) =
-        is_undecided.then(|| decided::rejection(node, page, &row.petition)).flatten()
+        is_undecided.then(|| decided::find_rejected_admission(node, page, &row.petition)).flatten()
     {
         report.state = PetitionState::TakenUp;
         (report.proposal, report.proposal_state) = (Some(rejected), Some(ProposalState::Defeated));
@@ -473,9 +473,9 @@ fn report_of_sent(page: &Governance, request: &PetitionGroup<Sent>, now: Timesta
         let mut fate = row.fate(now.0);
         // Two participants may have proposed it. The page shows that before a host reports the other operation.
         if let SentFate::TakenUp(operation) = &mut fate
-            && taken_up::has_lost(page, operation)
+            && taken_up::has_failed_or_been_dropped(page, operation)
             && let Some(other) = taken_up::citing_operation(page, &request.id, &row.petition)
-            && !taken_up::has_lost(page, &other)
+            && !taken_up::has_failed_or_been_dropped(page, &other)
         {
             *operation = other;
         }
@@ -488,7 +488,7 @@ fn report_of_sent(page: &Governance, request: &PetitionGroup<Sent>, now: Timesta
             // The operation that was sealed in its place may grant the request too. Its hosts know that.
             (Some(ProposalState::Superseded), Some(claimed))
                 if claimed == ProposalState::Sealed
-                    || !claimed.has_failed() && taken_up::is_present(page, &row.petition) =>
+                    || !claimed.has_failed() && taken_up::is_already_in_effect(page, &row.petition) =>
             {
                 Some(claimed)
             }
@@ -562,7 +562,7 @@ pub(crate) fn with_progress(
     let asking = petition.asking();
     let refusal = status.refusal;
     // Another participant may have proposed it, also on another node.
-    let proposed = inbox::proposed(page, petition);
+    let proposed = inbox::find_admitting_operation(page, petition);
     // After a failed proposal, a second proposal may have admitted the author.
     let is_current = |id: &Id| {
         matches!(page.outcome(id), None | Some(Outcome::Sealed(_)))

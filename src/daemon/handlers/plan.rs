@@ -16,7 +16,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     node::{
-        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant, select::locate,
+        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant, select::find_answering_page,
     },
     page::{
         change::Change,
@@ -76,7 +76,7 @@ fn stored(node: &Node, page: &Id) -> Result<Governance, Failure> {
 
 /// The page that answers for a name, and the name's owner in it.
 pub(crate) fn answering_page(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
-    let Some((page, owner)) = locate(node, &node.view().load(), name) else {
+    let Some((page, owner)) = find_answering_page(node, &node.view().load(), name) else {
         return Err(PlanError::NoPage { name: name.clone() }.into());
     };
 
@@ -117,7 +117,7 @@ fn place(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKe
         id,
         name: page.page().name().clone(),
         selector,
-        is_claimed: name_key.is_some_and(|key| roster.power(&key.public()).is_some()),
+        is_claimed: name_key.is_some_and(|key| roster.power(&key.public_key()).is_some()),
         takes_part: key.is_some_and(|key| roster.power(&key).is_some()),
         lacks_daemon: api.daemon.is_none()
             && !page.page().is_demonstration()

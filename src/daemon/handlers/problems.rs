@@ -37,7 +37,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     super::seats::problems,
     super::carry_over::problems,
     |survey| survey.node.view_problems(),
-    |survey| survey.node.memory_problems(&survey.node.state()),
+    |survey| survey.node.memory_problems(&survey.node.lock_state()),
     |survey| beacon::problems(survey.node),
     super::host_addresses::problems,
     |survey| names::problems(survey.node),
@@ -51,7 +51,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     super::absences::problems,
     super::silent_voters::problems,
     super::reader_news::problems,
-    |survey| survey.node.voting_problems(),
+    |survey| survey.node.double_vote_problems(),
     |survey| survey.node.fork_problems(),
     super::proofs::problems,
     unchosen::only_sealed,
@@ -114,7 +114,7 @@ fn storage(survey: &Survey<'_>) -> Vec<Problem> {
 /// Settings that have no effect.
 fn settings(survey: &Survey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
-    let mut names = survey.node.own_names_in_pages();
+    let mut names = survey.node.local_names_shadowed_by_pages();
     names.sort();
     if !names.is_empty() {
         problems.push(Problem::new(ProblemKind::AddressesOverridden { names }));
@@ -152,19 +152,19 @@ fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
 fn behind(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let pages = survey.pages.iter().filter(|page| concerns_user(node, page));
-    pages.filter_map(|page| node.behind_problem(&node.state(), page)).collect()
+    pages.filter_map(|page| node.behind_problem(&node.lock_state(), page)).collect()
 }
 
 /// Why changes do not become final, and the seals that are not expected within seconds (S8).
 fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
     let Survey { node, own, attendance, .. } = survey;
     let blocked = own.iter().filter_map(|page| obstacle(page, attendance).map(Box::new));
-    let held_back = own.iter().filter_map(|page| node.held_back_problem(&page.page().id()));
+    let held_back = own.iter().filter_map(|page| node.seal_held_back_problem(&page.page().id()));
     // `behind` reports that problem.
     let held_back =
         held_back.filter(|problem| !matches!(problem.kind, ProblemKind::PageBehind { .. }));
     let chosen =
-        own.iter().filter_map(|page| forks::missing_seal(page, &node.decisions(&page.page().id())));
+        own.iter().filter_map(|page| forks::missing_chosen_seal_problem(page, &node.decisions(&page.page().id())));
     let pending = own.iter().filter(|page| waits_for_a_seal(page));
     let pending = pending.filter_map(|page| {
         Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)

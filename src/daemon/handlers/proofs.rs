@@ -20,10 +20,10 @@ use crate::{
     limits::{ASK_PATIENCE, JOIN_PATIENCE},
     node::{
         Node, Progress,
-        history::{backfill, holes::Holes},
+        history::{backfill, holes::LogHoles},
         known_seals,
         recovery::{forks, resolve_fork::resolve_fork},
-        retention::choice::Choice,
+        retention::choice::PageChooser,
         select::stored_name,
         sentence,
     },
@@ -41,7 +41,7 @@ pub(super) fn handle(
     let node = api.node;
     Ok(match request {
         TrustRequest::KnownSeal(page) => {
-            TrustAnswer::KnownSeal(known_seals::own(node, &node.select(&page)?.page().id()))
+            TrustAnswer::KnownSeal(known_seals::advertised_seal(node, &node.select(&page)?.page().id()))
         }
         TrustRequest::Offer(page, known) => {
             TrustAnswer::Offered(offer(api, &page, known, progress)?)
@@ -51,7 +51,7 @@ pub(super) fn handle(
             TrustAnswer::Switched
         }
         TrustRequest::Holes(page) => {
-            TrustAnswer::Holes(Holes::read(node, &node.select(&page)?.page().id())?.list)
+            TrustAnswer::Holes(LogHoles::read(node, &node.select(&page)?.page().id())?.list)
         }
         TrustRequest::NewerLink(page) => {
             TrustAnswer::NewerLink(link_seals::newer_link(node, &node.select(&page)?))
@@ -73,31 +73,31 @@ fn offer(
     let node = api.node;
     let trusted = || node.anchors().get(&Name::parse(selector).ok()?).copied();
     let page = Id::from_hex(selector).or_else(trusted);
-    let page = page.map_or_else(|| node.select_stored(selector), Ok)?;
+    let page = page.map_or_else(|| node.select_stored_page(selector), Ok)?;
 
     if stored_name(node, &page).is_none() {
         // A false seal must not keep a damaged page from being fetched again.
         if node.is_damaged(&page) {
-            return known_seals::set_offered(node, &page, known).map(|()| None);
+            return known_seals::set_offered_seal(node, &page, known).map(|()| None);
         }
-        known_seals::set_required(node, &page, Some(known))?;
+        known_seals::set_required_seal(node, &page, Some(known))?;
     }
     // A download that began without the seal may just have ended.
     let Some(name) = stored_name(node, &page) else { return Ok(None) };
 
     let agreement = compare(api, page, known, progress);
     match agreement {
-        KnownSealAgreement::Agrees => known_seals::confirm(node, &page, known)?,
-        KnownSealAgreement::Behind | KnownSealAgreement::Unproved => known_seals::set_offered(node, &page, known)?,
+        KnownSealAgreement::Agrees => known_seals::store_confirmed_seal(node, &page, known)?,
+        KnownSealAgreement::Behind | KnownSealAgreement::Unproved => known_seals::set_offered_seal(node, &page, known)?,
         KnownSealAgreement::Contradicts => {}
     }
-    Ok(Some(Compared { page, name, agreement, is_in_use: node.is_in_use(&page) }))
+    Ok(Some(Compared { page, name, agreement, is_in_use: node.is_page_in_use(&page) }))
 }
 
 /// Waits some seconds for a peer with the proof, and for a copy that is catching up.
 fn compare(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> KnownSealAgreement {
     let Some(peers) = api.peers() else {
-        return known_seals::agreement(api.node, &page, known).unwrap_or(KnownSealAgreement::Unproved);
+        return known_seals::compare_with_stored_copy(api.node, &page, known).unwrap_or(KnownSealAgreement::Unproved);
     };
 
     let deadline = clock::tick() + JOIN_PATIENCE;
@@ -117,11 +117,11 @@ fn compare(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Know
 fn switch(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Result<(), Failure> {
     let node = api.node;
     let Some(name) = stored_name(node, &page) else {
-        return known_seals::set_required(node, &page, Some(known));
+        return known_seals::set_required_seal(node, &page, Some(known));
     };
 
     let is_hosted = node.page(&page).is_some_and(|page| node.is_hosted(&page));
-    let peers = match (known_seals::agreement(node, &page, known), api.peers()) {
+    let peers = match (known_seals::compare_with_stored_copy(node, &page, known), api.peers()) {
         (Some(KnownSealAgreement::Agrees), _) => return keep_history(node, &page, known),
         (Some(KnownSealAgreement::Contradicts), Some(peers)) => peers,
         // A host that is only slow would lose its requests and its unsent votes.
@@ -133,7 +133,7 @@ fn switch(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Resul
     }
 
     // The seal comes first, so that a crash cannot let the old history return.
-    known_seals::set_required(node, &page, Some(known))?;
+    known_seals::set_required_seal(node, &page, Some(known))?;
     node.remove_page(&page).map_err(sentence)?;
     peers.join(&Lacking { page, name }, progress).map(drop).map_err(Failure::refused)
 }
@@ -143,14 +143,14 @@ fn keep_history(node: &Node, id: &Id, known: KnownSeal) -> Result<(), Failure> {
     let Some(page) = node.page(id) else { return Ok(()) };
     forks::dismiss_other_histories(node, id, known)?;
 
-    let rivals = node.state().forks_of(id);
+    let rivals = node.lock_state().forks_of(id);
     for rival in rivals.open().filter(|rival| rival.seal.height <= known.height) {
         if let Some(own) = page.seal_at(rival.seal.height) {
             resolve_fork(node, &id.to_string(), &own.seal.to_string())?;
         }
     }
 
-    let left = node.state().forks_of(id);
+    let left = node.lock_state().forks_of(id);
     let message = forks::fork_message(page.page().name(), id, &left);
     message.map_or(Ok(()), |message| Err(Failure::refused(message)))
 }
@@ -162,25 +162,25 @@ pub(super) fn check_history(api: Api<'_>, page: &Governance, is_full: bool) -> R
     let fails =
         |fault| Err(TrustProblem { page: id, name: page.page().name().clone(), fault }.into());
     let needs_votes =
-        is_full && node.page_choice(&id) == Choice::User && node.keeps_whole_history(&id);
+        is_full && node.who_chose_page(&id) == PageChooser::User && node.keeps_full_history(&id);
 
-    let mut holes = if needs_votes { Holes::read(node, &id)?.list } else { Vec::new() };
-    if holes.iter().any(|hole| hole.follows_replay || node.counts_all_votes(&id)) {
+    let mut holes = if needs_votes { LogHoles::read(node, &id)?.list } else { Vec::new() };
+    if holes.iter().any(|hole| hole.follows_replay || node.backfills_skipped_seals(&id)) {
         // The user may have freed only a little space.
-        node.state().update(&id, |held| held.too_little_space = None);
+        node.lock_state().update_page(&id, |held| held.too_little_space = None);
 
         match api.peers() {
             Some(peers) => peers.of_page(id, ASK_PATIENCE).fill_holes(),
             None => backfill::Backfill::new(node, page.clone())?.fill_from_snapshots(),
         }
-        holes = Holes::read(node, &id)?.list;
+        holes = LogHoles::read(node, &id)?.list;
     }
 
-    if let Some(found) = backfill::false_seal(node, &id) {
+    if let Some(found) = backfill::find_false_seal(node, &id) {
         return fails(TrustFault::FalseSeal(found));
     }
     if holes.iter().any(|hole| hole.follows_replay) {
-        let noted = node.state().pages.get(&id).and_then(|held| Some(held.holes.as_ref()?.1));
+        let noted = node.lock_state().pages.get(&id).and_then(|held| Some(held.holes.as_ref()?.1));
         return fails(TrustFault::Holes { holes, cause: noted.unwrap_or(HoleCause::NoSource) });
     }
     Ok(())
@@ -195,7 +195,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         let weakness = link_seals::weakness(node, page).map(TrustFault::WeakLink);
         let faults = [
             history_fault(node, &id),
-            forks::other_history(node, &id),
+            forks::find_undecided_rival(node, &id),
             disagreement(node, &id),
             weakness,
         ];
@@ -213,9 +213,9 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     }
 
     // A trusted page that is missing has a problem already.
-    let state = node.state();
+    let state = node.lock_state();
     let unproved =
-        state.pages.keys().filter_map(|page| known_seals::unproved_problem(&state, page));
+        state.pages.keys().filter_map(|page| known_seals::unproved_seal_problem(&state, page));
     problems
         .extend(unproved.filter(|problem| state.anchors.get(&problem.name) != Some(&problem.page)));
 
@@ -223,24 +223,24 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 fn history_fault(node: &Node, page: &Id) -> Option<TrustFault> {
-    if let Some(found) = backfill::false_seal(node, page) {
+    if let Some(found) = backfill::find_false_seal(node, page) {
         return Some(TrustFault::FalseSeal(found));
     }
 
-    let (holes, cause) = node.state().pages.get(page)?.holes.clone()?;
-    (!holes.is_empty() && node.counts_all_votes(page)).then_some(TrustFault::Holes { holes, cause })
+    let (holes, cause) = node.lock_state().pages.get(page)?.holes.clone()?;
+    (!holes.is_empty() && node.backfills_skipped_seals(page)).then_some(TrustFault::Holes { holes, cause })
 }
 
 /// What keeps a stored copy from agreeing with the known seals of the user and of its link.
 fn disagreement(node: &Node, page: &Id) -> Option<TrustFault> {
-    let linked = known_seals::of_sealed_link(&node.state(), page);
-    let offered = node.state().known_seals.row(page).offered;
+    let linked = known_seals::seal_in_sealed_link(&node.lock_state(), page);
+    let offered = node.lock_state().known_seals.row(page).offered;
 
-    known_seals::to_compare(node, page).into_iter().find_map(|known| {
+    known_seals::seals_to_compare(node, page).into_iter().find_map(|known| {
         let is_from_link = linked == Some(known);
         let contradicted = TrustFault::Contradicted { known, is_from_link };
 
-        match known_seals::agreement(node, page, known) {
+        match known_seals::compare_with_stored_copy(node, page, known) {
             Some(KnownSealAgreement::Agrees) => None,
             Some(KnownSealAgreement::Contradicts) => Some(contradicted),
             _ if is_from_link || offered != Some(known) => {

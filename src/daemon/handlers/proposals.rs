@@ -66,7 +66,7 @@ pub(super) fn with_changes(
     let (ended, open): (Vec<&mut Proposal>, Vec<&mut Proposal>) =
         all_mut(&mut list.batches, &mut list.proposals).partition(|proposal| proposal.ended_at().is_some());
     let ids: Vec<Id> = ended.iter().map(|proposal| proposal.id).collect();
-    for (one, changed) in ended.into_iter().zip(api.node.page_changes(page.page(), &ids)?) {
+    for (one, changed) in ended.into_iter().zip(api.node.find_entry_changes(page.page(), &ids)?) {
         if let Some(changed) = changed {
             (one.subject, one.lines) =
                 (Subject::of_entry(&changed), diff::records(&changed, false, true));

@@ -17,7 +17,7 @@ use crate::{
     id::{Id, Kind},
     key::PublicKey,
     limits::{ABSENCE_LONG_AFTER, NODE_LOST_AFTER},
-    node::{Node, liveness::Liveness},
+    node::{Node, liveness::NodeLiveness},
     page::genesis::Roster,
     peers::Peers,
     store::Cursor,
@@ -42,7 +42,7 @@ pub struct Attendance<'n> {
     /// This node, if other nodes' signatures can arrive because a peer is connected.
     connected: Option<&'n Node>,
     /// The recent signatures of the nodes of each page. Read when a node of the page is not connected.
-    liveness: RefCell<BTreeMap<Id, Liveness>>,
+    liveness: RefCell<BTreeMap<Id, NodeLiveness>>,
     /// This node, if it has a daemon that looks for peers.
     node: Option<&'n Node>,
     /// When the nodes of each page were last online. None while this node has not listened for them.
@@ -70,7 +70,7 @@ impl Attendance<'_> {
         let met = peers.map(Peers::all_met);
         let own = node.key();
         let now = node.timestamp();
-        let new_pages = node.new_pages();
+        let new_pages = node.recently_added_pages();
         let connected = peers.filter(|peers| peers.stats().connected > 0).map(|_| node);
         let liveness = RefCell::default();
         let heard = RefCell::default();
@@ -103,7 +103,7 @@ impl Attendance<'_> {
             let signed = liveness.last_signed(node)?;
             // Otherwise the node signed while it was connected, and has left since.
             let is_indirect = met.is_none_or(|met| signed >= met + RECENT);
-            Some(self.now.since(signed) < RECENT || is_indirect && liveness.keeps_up(node))
+            Some(self.now.since(signed) < RECENT || is_indirect && liveness.is_signing_on_time(node))
         });
         Some(indirect == Some(true))
     }
@@ -111,7 +111,7 @@ impl Attendance<'_> {
     fn with_liveness<T>(
         &self,
         page: &Governance,
-        read: impl FnOnce(&Liveness) -> Option<T>,
+        read: impl FnOnce(&NodeLiveness) -> Option<T>,
     ) -> Option<T> {
         let node = self.connected?;
         let mut pages = self.liveness.borrow_mut();
@@ -169,7 +169,7 @@ impl Attendance<'_> {
     ) -> Option<T> {
         let id = page.page().id();
         let mut pages = self.stored.borrow_mut();
-        read(pages.entry(id).or_insert_with(|| self.local?.last_heard(&id)).as_ref()?)
+        read(pages.entry(id).or_insert_with(|| self.local?.last_seen_times(&id)).as_ref()?)
     }
 
     fn with_heard<T>(
@@ -179,7 +179,7 @@ impl Attendance<'_> {
     ) -> Option<T> {
         let id = page.page().id();
         let mut pages = self.heard.borrow_mut();
-        let listened = || self.node.filter(|node| node.has_listened(&id))?.last_heard(&id);
+        let listened = || self.node.filter(|node| node.has_listened_long_enough(&id))?.last_seen_times(&id);
         read(pages.entry(id).or_insert_with(listened).as_ref()?)
     }
 
@@ -211,7 +211,7 @@ impl Attendance<'_> {
         let id = page.page().id();
 
         let presumed = self.clone();
-        presumed.heard.borrow_mut().insert(id, node.last_heard(&id));
+        presumed.heard.borrow_mut().insert(id, node.last_seen_times(&id));
         Some(presumed)
     }
 
@@ -362,7 +362,7 @@ impl Seats<'_> {
     /// The progress of the next seal. None if it is expected within seconds, or nothing is known of other nodes.
     pub(crate) fn progress(&self, page: &Governance) -> Option<SealProgress> {
         let node = self.attendance.node.filter(|_| self.own < self.quorum)?;
-        if self.has_quorum_online && !node.liveness(page).is_overdue() {
+        if self.has_quorum_online && !node.liveness(page).is_seal_overdue() {
             return None;
         }
         let progress = node.seal_progress(&page.page().id())?;

@@ -25,12 +25,12 @@ pub(super) fn list(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
         let page = old.page();
         let is_member = keys.iter().any(|key| page.roster().power(key).is_some());
         let is_anchored = anchors.get(page.name()) == Some(&page.id());
-        if is_member || !is_anchored || !node.role(page).is_current() {
+        if is_member || !is_anchored || !node.page_role(page).is_current() {
             continue;
         }
 
-        let is_declined = |endorsed: &EndorsedPage| node.is_declined(page, &endorsed.page, endorsed.power);
-        let hearing = node.hearing(&old);
+        let is_declined = |endorsed: &EndorsedPage| node.is_successor_declined(page, &endorsed.page, endorsed.power);
+        let hearing = node.member_activity(&old);
         let is_news =
             |successor: &EndorsedPage| hearing.classify_support(successor.page, successor.power) != SuccessorSupport::Few && !is_declined(successor);
         if old.endorsed_successors().iter().any(is_news) {
@@ -69,13 +69,13 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 /// Only the hosts of the successor are told, because its readers cannot ask for the link.
 fn outdated_link(node: &Node, old: &Governance) -> Option<OutdatedLink> {
     let page = old.page();
-    let new = node.page(&node.switched_to(page)?)?;
+    let new = node.page(&node.chosen_successor(page)?)?;
     let successor = new.page().id();
     if new.page().name() != page.name() || !node.is_hosted(&new) {
         return None;
     }
 
-    let Parent::Stored { page: parent, linked } = node.watched_parent(page) else { return None };
+    let Parent::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else { return None };
     if linked != Some(page.id()) {
         return None;
     }

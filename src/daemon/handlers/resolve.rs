@@ -14,7 +14,7 @@ use crate::{
     },
     governance::{Governance, operation::Register},
     limits::MISS_PATIENCE,
-    node::select::locate,
+    node::select::find_answering_page,
     page::{
         entry_key,
         name::{Name, Owner},
@@ -170,7 +170,7 @@ fn records<'a>(
 fn is_soft(api: Api<'_>, view: &View, answer: &Answer, name: &Name) -> bool {
     let owners = answer.answer.iter().filter_map(|part| part.owner.as_ref());
     let names = owners.filter_map(|wire| Name::from_wire(wire).ok());
-    let mut entries = names.chain([name.clone()]).filter_map(|name| locate(api.node, view, &name));
+    let mut entries = names.chain([name.clone()]).filter_map(|name| find_answering_page(api.node, view, &name));
     entries
         .any(|(page, owner)| !page.chain(&Register::Entry(source(view, &page, &owner))).is_empty())
 }

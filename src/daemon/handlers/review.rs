@@ -54,7 +54,7 @@ use crate::{
     limits::{CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
     node::{
         Node,
-        log::versions::Versions,
+        log::versions::EntryVersionLog,
         petitions::{inbox, requested},
     },
     peers::genesis_lookup::LookupPurpose,
@@ -122,10 +122,10 @@ pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Fa
         }
         ReviewRequest::Requested { page, petition } => {
             let page = api.node.select(&page.to_string())?;
-            let row = inbox::with_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
+            let row = inbox::find_by_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
             let row = row.ok_or_else(|| Failure::not_found("this node has no such request"))?;
-            let edit = requested::edit(api.node, &page, &row);
-            ReviewAnswer::Requested(edit.ok_or_else(|| requested::unclear(&row).message))
+            let edit = requested::find_requested_edit(api.node, &page, &row);
+            ReviewAnswer::Requested(edit.ok_or_else(|| requested::ambiguous_petition_error(&row).message))
         }
     })
 }
@@ -135,7 +135,7 @@ fn pages_of(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKe
     let with_keys = |page: Governance| {
         let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
         let keys: Vec<PublicKey> = viewers.iter().filter(takes_part).copied().collect();
-        let is_meant = !keys.is_empty() && node.role(page.page()).has_votes();
+        let is_meant = !keys.is_empty() && node.page_role(page.page()).is_user_asked_to_vote();
         is_meant.then_some((page, keys))
     };
     node.pages().into_iter().filter_map(with_keys).collect()
@@ -178,7 +178,7 @@ struct Reviewer<'a> {
     needed: RefCell<BTreeMap<votes::Ballots, votes::Outlook>>,
     absences: OnceCell<Absences>,
     /// The ended operations that [`Reviewer::load`] has read.
-    versions: Option<Versions>,
+    versions: Option<EntryVersionLog>,
     held: OnceCell<requests::Held>,
     references: OnceCell<References>,
     replaced_keys: OnceCell<Vec<ReplacedKey>>,
@@ -312,7 +312,7 @@ impl<'a> Reviewer<'a> {
         if let Some(proposal) = self.page.proposal(&id) {
             return operations::diff(self.page, id, proposal.operation());
         }
-        let entry = self.versions.as_ref()?.changed(&id)?;
+        let entry = self.versions.as_ref()?.entry_change(&id)?;
         Some(Diff { id, entry, lists_unchanged: false, grant: None, site: None })
     }
 
@@ -357,7 +357,7 @@ impl<'a> Reviewer<'a> {
     fn load(&mut self, mut ids: Vec<Id>) -> Result<(), Failure> {
         ids.retain(|id| self.page.proposal(id).is_none());
         if !ids.is_empty() {
-            self.versions = Some(Versions::of(self.api.node, self.page.page(), &ids)?);
+            self.versions = Some(EntryVersionLog::read_for_operations(self.api.node, self.page.page(), &ids)?);
         }
         Ok(())
     }
@@ -368,7 +368,7 @@ impl<'a> Reviewer<'a> {
             let statement = versions.statement(id);
             return match (statement, versions.operation(id).map(|operation| &operation.change)) {
                 (_, Some(operation::Change::SetEntry(_))) => {
-                    versions.changed(id).map_or(Found::Unknown, Found::Entry)
+                    versions.entry_change(id).map_or(Found::Unknown, Found::Entry)
                 }
                 (Some(statement), Some(_)) => Found::Other(statement.clone()),
                 _ => Found::Unknown,
@@ -519,7 +519,7 @@ impl<'a> Reviewer<'a> {
                 Some(lost) => Content::Rejoin { lost: lost.raw() },
                 None => Content::Join {
                     thresholds: roster::with_newcomer(self, &petition.author()),
-                    taken_name: inbox::taken_name(page, &petition),
+                    taken_name: inbox::conflicting_member_name(page, &petition),
                 },
             })));
         }

@@ -33,18 +33,18 @@ use crate::{
     limits::{CONTROL_PART_BYTES, FOUNDING_ENTRIES_MAX, LOG_WAIT},
     node::{
         Node, Progress,
-        export_snapshot::Records,
+        export_snapshot::RecordIterator,
         follow_policy,
-        import::{self, Imported},
+        import::{self, BundleImportResult},
         log::{
             replay::{self, PageLog},
-            snapshot::bundled,
+            snapshot::to_bundle_record,
         },
         memory,
         petitions::inbox,
-        recovery::resolve_fork::{self, Resolved},
+        recovery::resolve_fork::{self, ForkResolution},
         root_names, sentence,
-        submit::Submitted,
+        submit::SubmitResult,
         verify,
     },
     os::{control_socket, users},
@@ -60,7 +60,7 @@ pub(crate) struct NodeSession {
     staged: PageLog,
     reading: Option<Reading>,
     /// The rest of a snapshot that is being exported.
-    exporting: Option<Records>,
+    exporting: Option<RecordIterator>,
     /// The log that is being exported as a bundle, by its id.
     bundled_log: Option<u64>,
     features: FeatureSession,
@@ -111,7 +111,7 @@ impl NodeSession {
             }
             Request::Files(request) => Answer::Files(super::files::handle(api, request)?),
             Request::KeepHistory { page, is_whole } => {
-                Answer::KeepsHistory(node.set_history(&page, is_whole)?)
+                Answer::KeepsHistory(node.set_keep_full_history(&page, is_whole)?)
             }
             Request::Confirm { page } => {
                 Answer::Confirmed(node.confirm_not_behind(&node.select(&page)?)?)
@@ -158,9 +158,9 @@ impl NodeSession {
             Request::Verify { page, full } => {
                 let page = node.select(&page)?;
                 super::proofs::check_history(api, &page, full)?;
-                let report = Box::new(verify::verify(&node, &page, full, progress)?);
+                let report = Box::new(verify::verify_page(&node, &page, full, progress)?);
                 let id = page.page().id();
-                let cut = node.torn_end(&id);
+                let cut = node.torn_log_notice(&id);
                 let fork = node.fork_problem(&id).map(Box::new);
                 PageAnswer::Verified { report, cut, fork }.into()
             }
@@ -193,7 +193,7 @@ impl NodeSession {
                 let statements = statements::verify(&node, &statements)?;
                 submitted(
                     &statements,
-                    inbox::try_take_up(&node, &petition, &statements, node.now())?,
+                    inbox::try_propose_petition(&node, &petition, &statements, node.now())?,
                 )
             }
             Request::Beacon { port, letters } => Answer::Beacon(api.beacon_report(port, letters)?),
@@ -203,7 +203,7 @@ impl NodeSession {
                 Answer::Admissions(super::admissions::of(&node.select(&page)?))
             }
             Request::AskOnArrival { petition } => {
-                crate::node::petitions::early::put(&node, &petition.0)?;
+                crate::node::petitions::early::store_join_request(&node, &petition.0)?;
                 Answer::Staged
             }
             Request::Name(request) => super::names::handle(api, request)?,
@@ -313,7 +313,7 @@ fn respond_internal(
         }
         InternalRequest::Connections => InternalAnswer::Connections(api.peers().map(connections)),
         InternalRequest::Copy(request) => {
-            InternalAnswer::Copy(CopyAnswer(api.node.answer_copy(request)?))
+            InternalAnswer::Copy(CopyAnswer(api.node.apply_copy_answer(request)?))
         }
         InternalRequest::Drafts(authors) => {
             InternalAnswer::Drafts(statements::drafts(api, authors))
@@ -348,9 +348,9 @@ fn respond_internal(
         InternalRequest::Tree(request) => InternalAnswer::Tree(super::tree::handle(api, request)?),
         InternalRequest::RootNames(root, agrees) => {
             if let Some(agrees) = agrees {
-                root_names::set_answer(api.node, root, agrees)?;
+                root_names::set_reverse_name_consent(api.node, root, agrees)?;
             }
-            InternalAnswer::RootNames(root_names::unserved(api.node, root))
+            InternalAnswer::RootNames(root_names::find_unserved_entries(api.node, root))
         }
         InternalRequest::Validates => {
             InternalAnswer::Validates(api.daemon.is_some_and(DaemonHandle::validates))
@@ -369,7 +369,7 @@ pub(crate) fn carry(
     progress: Progress,
 ) -> Result<(Carried, Condition), Failure> {
     let imported = import::import_bundle(api.node, whole, progress)?;
-    let Imported { page, outcome, statements, seals, bundle_height: brought } = imported;
+    let BundleImportResult { page, outcome, statements, seals, bundle_height: brought } = imported;
     let PageRow { summary: page, condition } = api.page_row(&page);
     Ok((Carried { page, outcome: outcome.into(), statements, seals, brought }, condition))
 }
@@ -380,7 +380,7 @@ pub(crate) fn choose(
     page: &PageSelector,
     digits: &str,
 ) -> Result<ChosenPage, Failure> {
-    let Resolved { page, decision, gone } = resolve_fork::resolve_fork(api.node, page, digits)?;
+    let ForkResolution { page, decision, gone } = resolve_fork::resolve_fork(api.node, page, digits)?;
     Ok(ChosenPage { page: api.page_row(&page), at: history::decided(&decision), gone })
 }
 
@@ -450,7 +450,7 @@ impl NodeSession {
                 "a page is founded with at most {FOUNDING_ENTRIES_MAX} entries"
             )));
         }
-        if let Err(refusal) = memory::check_staged(&self.node, staged) {
+        if let Err(refusal) = memory::check_staged_page_fits(&self.node, staged) {
             self.staged = PageLog::default();
             return Err(refusal.into());
         }
@@ -548,7 +548,7 @@ fn bundle(node: &Node, page: &Governance, from: u64) -> Result<Answer, Failure> 
                 let next = Some(change.offset() << RECORD_BITS | n as u64);
                 return Ok(Answer::Bundle { records, next });
             }
-            let record = bundled(record);
+            let record = to_bundle_record(record);
             bytes += record.bytes.len();
             records.push((record.kind, Rdata(record.bytes.into())));
         }
@@ -557,7 +557,7 @@ fn bundle(node: &Node, page: &Governance, from: u64) -> Result<Answer, Failure> 
     Ok(Answer::Bundle { records, next: None })
 }
 
-fn submitted(statements: &[Statement], result: Submitted) -> Answer {
+fn submitted(statements: &[Statement], result: SubmitResult) -> Answer {
     match result {
         Ok(()) => Answer::Submitted { ids: statements.iter().map(Statement::id).collect() },
         Err(error) => Answer::NotSubmitted(Box::new(error)),

@@ -27,7 +27,7 @@ pub(crate) fn stats(node: &Node, running: &DaemonHandle) -> Stats {
     let day_sources =
         counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect_tree();
     let now = node.now();
-    let started = node.started().0;
+    let started = node.started_at().0;
     Stats {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         process: std::process::id(),

@@ -22,7 +22,7 @@ use crate::{
     governance::{Governance, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
     limits::LARGE_PAGE_MEMBERS,
-    node::{follow_policy, recovery::damage::Damage},
+    node::{follow_policy, recovery::damage::DamagedPage},
     page::name::Name,
     peers::Peers,
     util::sort::Order as _,
@@ -95,7 +95,7 @@ impl Api<'_> {
         });
         let damaged = node.damaged();
         // A page whose name cannot be read is sorted like the root.
-        let name = |damage: &Damage| damage.name.clone().unwrap_or(Name::root());
+        let name = |damage: &DamagedPage| damage.name.clone().unwrap_or(Name::root());
         let damaged = damaged.iter().map(|damage| (name(damage), damage.row()));
         let mut rows: Vec<(Name, PageRow)> = sound.chain(damaged).collect();
         rows.sort_by_cached_key(|(name, row)| (labels(name), row.summary.page_id.clone()));

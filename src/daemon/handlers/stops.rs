@@ -47,7 +47,7 @@ pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
         // A page that does not catch up cannot seal either.
         if let Some((_, stall)) = stalls.iter().find(|(stalled, _)| *stalled == id) {
             problems.push(problem(describe_stall(page, *stall)).with(Remedy::ShowPeers));
-        } else if let Some(duration) = survey.node.seal_overdue(&id)
+        } else if let Some(duration) = survey.node.seal_overdue_for(&id)
             && !awaits_witnesses
             && !has_cause(stops_sealing)
         {
@@ -66,7 +66,7 @@ pub(super) fn is_seal_overdue(node: &Node, page: &Governance) -> bool {
     let now = node.timestamp() - node.clock_lag(page);
     let has_waited_long = |since: u64| now.since(Timestamp(since)) >= ROUND_LONG_TIME;
 
-    node.seal_overdue(&page.page().id()).is_some()
+    node.seal_overdue_for(&page.page().id()).is_some()
         || page.unsealed_since().is_some_and(has_waited_long)
 }
 

@@ -20,11 +20,11 @@ pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
     let page = old.page();
     let candidate = |endorsed: &EndorsedPage| {
         let new = node.page(&endorsed.page).filter(|new| !new.page().is_demonstration());
-        let compared = new.map(|new| (new.page().name().clone(), node.differences(old, &new)));
+        let compared = new.map(|new| (new.page().name().clone(), node.successor_differences(old, &new)));
         Candidate { page: endorsed.page, power: endorsed.power, compared }
     };
 
-    let hearing = node.hearing(old);
+    let hearing = node.member_activity(old);
     ReaderNews {
         page: page.id(),
         name: page.name().clone(),
@@ -50,7 +50,7 @@ pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementR
         Candidate { page: endorsed.page, power: endorsed.power, compared }
     };
 
-    let hearing = node.light_hearing(copy, report);
+    let hearing = node.light_copy_member_activity(copy, report);
     ReaderNews {
         page: copy.id(),
         name: copy.name.clone(),

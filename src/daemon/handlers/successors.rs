@@ -93,10 +93,10 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
             ));
         }
         SuccessorRequest::Switch { page, successor: Some(successor) } => {
-            node.switch_page(stored(node, page)?.page(), stored(node, successor)?.page())?;
+            node.switch_to_successor(stored(node, page)?.page(), stored(node, successor)?.page())?;
         }
         SuccessorRequest::Switch { page, successor: None } => {
-            node.switch_back(stored(node, page)?.page())?;
+            node.switch_back_to_old_page(stored(node, page)?.page())?;
         }
         SuccessorRequest::Decline { page, successor } => {
             let endorsed =
@@ -134,7 +134,7 @@ fn equal_successor(node: &Node, old: &Governance, renewal: &Governance) -> Optio
 
 fn unlisted(node: &Node) -> Vec<Id> {
     let mut pages = node.pages();
-    pages.retain(|page| !node.role(page.page()).is_current());
+    pages.retain(|page| !node.page_role(page.page()).is_current());
     pages.iter().map(|page| page.page().id()).collect()
 }
 
@@ -144,14 +144,14 @@ fn stored(node: &Node, page: Id) -> Result<Governance, Failure> {
 
 /// The page itself if it has successors or was left. Otherwise the page that it has replaced here, or whose name it has taken.
 fn old_page(node: &Node, page: Governance) -> Governance {
-    if !page.endorsed_successors().is_empty() || node.switched_to(page.page()).is_some() {
+    if !page.endorsed_successors().is_empty() || node.chosen_successor(page.page()).is_some() {
         return page;
     }
 
     let id = page.page().id();
     let namesake = || {
         let mut pages = node.pages_with_successors().into_iter();
-        pages.find(|old| node.role(old.page()).successor() == Some(id))
+        pages.find(|old| node.page_role(old.page()).successor() == Some(id))
     };
     node.predecessor(&id).or_else(namesake).unwrap_or(page)
 }
@@ -173,7 +173,7 @@ pub(crate) fn succession(
     let page = old.page();
     let roster = page.roster();
     let own_keys = members_among(old, keys);
-    let switched_to = node.switched_to(page);
+    let switched_to = node.chosen_successor(page);
 
     let mut endorsed = old.endorsed_successors();
     if let Some(id) = switched_to.filter(|id| endorsed.iter().all(|endorsed| endorsed.page != *id)) {
@@ -188,7 +188,7 @@ pub(crate) fn succession(
         heard: heard_members(api, old),
         attendance: Attendance::of(api),
     };
-    let hearing = node.hearing(old);
+    let hearing = node.member_activity(old);
     let shown = endorsed.iter().enumerate().filter(|(rank, new)| {
         *rank < SUCCESSORS_MAX
             || switched_to == Some(new.page)
@@ -301,7 +301,7 @@ impl Reader<'_> {
                 .keys
                 .iter()
                 .any(|key| endorsed.endorsers.binary_search(key).is_ok()),
-            is_declined: self.node.is_declined(self.old.page(), &endorsed.page, endorsed.power),
+            is_declined: self.node.is_successor_declined(self.old.page(), &endorsed.page, endorsed.power),
             stored: new.map(|new| self.stored(&new)),
         }
     }
@@ -363,7 +363,7 @@ impl Reader<'_> {
         let expected = [
             Some(self.old.page().id()),
             Some(new.page().id()),
-            self.node.switched_to(self.old.page()),
+            self.node.chosen_successor(self.old.page()),
         ];
 
         let is_kept =

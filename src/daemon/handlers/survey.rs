@@ -8,7 +8,7 @@ use crate::{
     api::{peers::PeerSummary, problem::Problem, quorum::Obstacle},
     governance::{Governance, State},
     id::Id,
-    node::{Node, retention::choice::Choice},
+    node::{Node, retention::choice::PageChooser},
     page::name::Name,
     peers::Peers,
     text,
@@ -33,7 +33,7 @@ impl<'a> Survey<'a> {
         let node = api.node;
         let pages = api.node.pages();
         let mut served = pages.clone();
-        served.retain(|page| node.role(page.page()).is_current() && !node.is_only_subpage(page));
+        served.retain(|page| node.page_role(page.page()).is_current() && !node.is_stored_only_as_subpage(page));
         let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
         let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
         let attendance = Attendance::of(api);
@@ -45,7 +45,7 @@ impl<'a> Survey<'a> {
     pub(crate) fn missing_anchors(&self) -> impl Iterator<Item = (Name, Id)> {
         self.node.anchors().into_iter().filter(|(_, id)| {
             self.pages.iter().all(|page| page.page().id() != *id)
-                && !self.node.loading.has(id)
+                && !self.node.loading.is_pending(id)
                 && !self.node.has_light_copy(id)
         })
     }
@@ -58,7 +58,7 @@ impl<'a> Survey<'a> {
 
 /// Whether the votes, petitions and seals of a page concern this machine's user.
 pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
-    node.page_choice(&page.page().id()) == Choice::User || node.is_hosted(page)
+    node.who_chose_page(&page.page().id()) == PageChooser::User || node.is_hosted(page)
 }
 
 /// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only

@@ -8,7 +8,7 @@ use crate::{
     },
     daemon::handlers::Api,
     id::Id,
-    node::{known_seals, links::all_links, visit},
+    node::{known_seals, links::scan_linked_pages, visit},
     page::entry::Rdata,
     peers::Peers,
     sync::Replica as _,
@@ -27,8 +27,8 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
         TransferRequest::IsUnsent(id) => TransferAnswer::IsUnsent(is_unsent(api, id)),
         TransferRequest::Branch(id) => {
             let mut links = Vec::new();
-            for link in all_links(&node.select(&id.to_string())?) {
-                links.push((link.page, node.storage(&link) == Storage::Whole));
+            for link in scan_linked_pages(&node.select(&id.to_string())?) {
+                links.push((link.page, node.linked_page_storage(&link) == Storage::Whole));
             }
 
             let mut attestations = Vec::new();
@@ -38,17 +38,17 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
             TransferAnswer::Branch(links, attestations)
         }
         TransferRequest::UnprovedSubpages { parent, as_snapshots } => {
-            let mut links = all_links(&node.select(&parent.to_string())?);
+            let mut links = scan_linked_pages(&node.select(&parent.to_string())?);
             links.retain(|link| {
                 !known_seals::export_proves_link(node, &parent, &link.page, as_snapshots)
             });
             TransferAnswer::UnprovedSubpages(links.into_iter().map(|link| link.name).collect())
         }
         TransferRequest::FollowsLink(id) => {
-            TransferAnswer::FollowsLink(node.follows_link(&node.state(), &id))
+            TransferAnswer::FollowsLink(node.is_history_decided_by_link(&node.lock_state(), &id))
         }
         TransferRequest::NoteInTree(id) => {
-            node.note_in_tree(&id)?;
+            node.record_imported_with_tree(&id)?;
             TransferAnswer::Added
         }
         TransferRequest::AddAttestations(id, signed) => {
@@ -57,11 +57,11 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
             TransferAnswer::Added
         }
         TransferRequest::ExportIncrement(page, since) => {
-            let (file, report) = visit::export(node, node.select(&page)?.page().id(), since)?;
+            let (file, report) = visit::export_increment(node, node.select(&page)?.page().id(), since)?;
             TransferAnswer::Exported(Rdata(file.into()), Box::new(report))
         }
         TransferRequest::ImportIncrement(file) => {
-            TransferAnswer::Imported(Box::new(visit::import(node, &file.0)?))
+            TransferAnswer::Imported(Box::new(visit::import_increment(node, &file.0)?))
         }
     })
 }

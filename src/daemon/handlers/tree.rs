@@ -11,7 +11,7 @@ use crate::{
     limits::{LEFT_OUT_SUBPAGES_NAMED, TREE_DEFAULT_BYTES, TREE_LINKS_MAX},
     node::{
         Node, follow_policy, pages_towards,
-        retention::trees::{TreePlan, selection::Branch},
+        retention::trees::{TreePlan, selection::PageSubtree},
     },
     page::name::Name,
     time::Timestamp,
@@ -69,9 +69,9 @@ fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
     }
     fetched?;
 
-    let (page, name) = follow_policy::meant(api.node, selector)?;
+    let (page, name) = follow_policy::resolve_page_selector(api.node, selector)?;
     let name = name.ok_or_else(|| PageError::Unknown { selector: selector.to_owned() })?;
-    if pages_towards(&api.node.state(), &name).last() != Some(&page) {
+    if pages_towards(&api.node.lock_state(), &name).last() != Some(&page) {
         return Err(PageError::NoTree { name }.into());
     }
     Ok(name)
@@ -79,10 +79,10 @@ fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
 
 fn set_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<Hierarchy, Failure> {
     // A lower limit removes only pages that the tree has kept.
-    api.node.select_trees_once();
+    api.node.ensure_initial_tree_selection();
     api.node.set_tree_limit(name, bytes_max)?;
 
-    let mut trees = api.node.select_trees().trees;
+    let mut trees = api.node.select_tree_pages().trees;
     trees.retain(|tree| tree.name == *name);
     if let Some(peers) = api.peers() {
         peers.on_trees_changed();
@@ -95,7 +95,7 @@ fn list(api: Api<'_>) -> Hierarchy {
     let tops = api.node.branches_at(&Name::root());
 
     let mut pages = Vec::new();
-    let mut stack: Vec<(usize, &Branch)> = tops.iter().rev().map(|top| (0, top)).collect();
+    let mut stack: Vec<(usize, &PageSubtree)> = tops.iter().rev().map(|top| (0, top)).collect();
     while let Some((depth, branch)) = stack.pop() {
         // Stored pages have limits of their own.
         if (pages.len() as u64) < TREE_LINKS_MAX || api.node.store.has(&branch.link.page) {
@@ -106,14 +106,14 @@ fn list(api: Api<'_>) -> Hierarchy {
     Hierarchy { pages, trees: plan.trees }
 }
 
-fn row(api: Api<'_>, branch: &Branch, depth: usize, plan: &TreePlan) -> TreeRow {
+fn row(api: Api<'_>, branch: &PageSubtree, depth: usize, plan: &TreePlan) -> TreeRow {
     let node = api.node;
     let id = branch.link.page;
     let mut row = TreeRow {
         name: branch.link.name.clone(),
         page: id,
         depth,
-        storage: node.storage(&branch.link),
+        storage: node.linked_page_storage(&branch.link),
         bytes: None,
         is_fresh: None,
         sealed_at: None,

@@ -32,7 +32,7 @@ const KEYS_SHOWN: usize = 12;
 /// Trusts a page, and fetches it if it is missing.
 pub(crate) fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
     let node = api.node;
-    node.keep_anchor(&name, page)?;
+    node.make_anchor_permanent(&name, page)?;
 
     if awaits_file(api, &page) {
         node.set_anchor(&name, Some(page))?;
@@ -87,7 +87,7 @@ pub(crate) fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -
         _ => None,
     };
     let peers = api.peers();
-    let is_temporary = peers.is_some_and(|all| all.is_candidate(&page)) && node.is_unused(&page);
+    let is_temporary = peers.is_some_and(|all| all.is_candidate(&page)) && node.is_page_unused(&page);
     let comparison =
         Comparison { current, source, needs_consent, fetch: None, is_temporary, rosters };
     Ok(PageAnswer::Compared(Box::new(comparison), fetch).into())
@@ -103,7 +103,7 @@ pub(crate) fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Resul
              {name} now comes from the page {other}\nRun the command again"
         )));
     }
-    node.keep_anchor(name, page)?;
+    node.make_anchor_permanent(name, page)?;
 
     let Some(peers) = peers_to_fetch_from(api, name, &page)? else {
         return node.join(name, &page);
@@ -115,9 +115,9 @@ pub(crate) fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Resul
 
 /// Whether the user has given the known seal of a missing page that cannot be fetched now. A file can then bring the page (T9).
 fn awaits_file(api: Api<'_>, page: &Id) -> bool {
-    let state = api.node.state();
+    let state = api.node.lock_state();
     let has_seal = state.known_seals.row(page).required.is_some();
-    has_seal && state.name_of(page).is_none() && api.peers().is_none()
+    has_seal && state.page_name(page).is_none() && api.peers().is_none()
 }
 
 /// The peers, if a page has to be fetched. `None` if it is stored and can be trusted for the name.
@@ -135,7 +135,7 @@ fn peers_to_fetch_from<'n>(
         Some(None) => {
             Err(PageError::MissingWithoutPeers { name: name.clone(), page: *page }.into())
         }
-        None => node.check_bound(name, page).map(|()| None),
+        None => node.check_page_has_name(name, page).map(|()| None),
     }
 }
 

@@ -13,8 +13,8 @@ use crate::{
 /// One problem for all pages that name this node, and that the user did not choose.
 pub(super) fn only_sealed(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
-    let mut pages = node.only_sealed();
-    pages.retain(|page| node.role(page.page()).is_current());
+    let mut pages = node.seal_only_pages();
+    pages.retain(|page| node.page_role(page.page()).is_current());
     let first = pages.iter().map(Governance::page).min_by_key(|page| page.name().to_string());
     Vec::from_iter(first.map(|first| {
         Problem::new(ProblemKind::PagesOnlySealed {

@@ -41,7 +41,7 @@ pub(super) fn latest(
     let node = api.node;
     let pages = match page {
         Some(page) => vec![node.select(&page.to_owned())?],
-        None => node.pages().into_iter().filter(|page| node.role(page.page()).has_votes()).collect(),
+        None => node.pages().into_iter().filter(|page| node.page_role(page.page()).is_user_asked_to_vote()).collect(),
     };
     let mut found = Vec::new();
     for page in &pages {

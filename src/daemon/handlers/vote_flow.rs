@@ -50,7 +50,7 @@ fn standings(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
         (keys.is_empty() || keys.iter().any(|key| page.page().roster().power(key).is_some()))
             && !page.page().is_demonstration()
             && survey::concerns_user(node, page)
-            && node.role(page.page()).is_current()
+            && node.page_role(page.page()).is_current()
             && node.name_key(&page.page().id()).is_none()
     });
 

@@ -18,7 +18,7 @@ use crate::{
         },
     },
     limits::{NOTE_BYTES_MAX, PUBLIC_FETCHES_MAX, PUBLIC_SAVED_BYTES_MAX},
-    node::{Node, sentence, transferred::Meant},
+    node::{Node, sentence, transferred::IntendedPage},
     page::{apex::Nameservers, codec, entry::Rdata, name::Name},
     store::files::{self, Declared},
 };
@@ -146,16 +146,16 @@ impl Domain {
 
     /// Takes the newest seals into the zone. A zone that is not offered yet counts as changed.
     fn read(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::ZoneChangeScope {
-        let meant = node.meant_page(name);
+        let meant = node.find_intended_page(name);
         let domain = name.clone();
-        let Meant::Page(id) = meant else {
+        let IntendedPage::Page(id) = meant else {
             self.problem =
-                (meant == Meant::Unclear).then_some(DaemonProblem::DomainAmbiguous { domain });
+                (meant == IntendedPage::Unclear).then_some(DaemonProblem::DomainAmbiguous { domain });
             self.offered = None;
             notifier.withdraw(name);
             return public_zone::ZoneChangeScope::Nothing;
         };
-        let Some(page) = node.current_page(&id).filter(|page| page.name() == name) else {
+        let Some(page) = node.page_if_up_to_date(&id).filter(|page| page.name() == name) else {
             if self.offered.is_none() {
                 // Before a reload the name may have been offered as an ordinary page.
                 notifier.withdraw(name);
@@ -164,7 +164,7 @@ impl Domain {
             return public_zone::ZoneChangeScope::Nothing;
         };
         self.problem = None;
-        let change = self.zone.update(&page, &|id| node.current_page(id));
+        let change = self.zone.update(&page, &|id| node.page_if_up_to_date(id));
         if self.offered.is_some() { change } else { change.max(public_zone::ZoneChangeScope::Page) }
     }
 

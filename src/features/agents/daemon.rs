@@ -315,7 +315,7 @@ fn attach(node: &Node, path: &PathBuf) -> io::Result<Attachment> {
     let key = Zeroizing::new(node.random());
     let mut chunks = Chunks::seal(&key);
     let mut part = vec![0; CONTENT_PIECE_BYTES];
-    let mut incoming = store.add(node.nonce()).map_err(io::Error::other)?;
+    let mut incoming = store.add(node.new_log_nonce()).map_err(io::Error::other)?;
     loop {
         let count = file.read(&mut part)?;
         if count == 0 {

@@ -107,7 +107,7 @@ impl Node {
         *agents = after;
         if log.is_mostly_old() || changes.contains(&Change::Erase) {
             let records = agents.rows().map(|(row, id, bytes)| record(row, id, bytes));
-            match self.store.rewrite_mail(self.nonce(), records) {
+            match self.store.rewrite_mail(self.new_log_nonce(), records) {
                 Ok(new) => *log = new,
                 Err(error) => tracing::warn!(%error, "the message log could not be compacted"),
             }
@@ -149,7 +149,7 @@ impl Node {
     fn read_mail(&self, agents: &mut Agents) -> Result<MailLog, StoreError> {
         // The last record with an id counts.
         let mut rows: BTreeMap<(Row, Id), Vec<u8>> = BTreeMap::new();
-        let log = self.store.open_mail(self.nonce(), &mut |record| {
+        let log = self.store.open_mail(self.new_log_nonce(), &mut |record| {
             let Some(row) = Row::from_tag(record.kind & !REMOVED) else { return };
             match record.kind & REMOVED {
                 0 => _ = rows.insert((row, record.id), record.bytes),
@@ -232,7 +232,7 @@ impl Node {
     fn remove_stray_task_files(&self) -> Result<(), Failure> {
         let Ok(store) = self.content() else { return Ok(()) };
         let named = self.with_agents(|agents| agents.task_files())?;
-        let now = self.expiry_time();
+        let now = self.time_for_expiry();
         for (content, stored) in store.all() {
             // A file is stored a moment before its task names it.
             let is_old = now.since(Timestamp(stored.used)) > STRAY_FILE_KEPT;
@@ -347,7 +347,7 @@ impl Node {
         if page.page().is_demonstration() {
             return Vec::new();
         }
-        let beacons = beacons_of(page, &mut self.verified());
+        let beacons = beacons_of(page, &mut self.verified_beacons());
         let place = |key: PublicKey| {
             let beacon = beacons.iter().find(|beacon| beacon.key() == key).cloned();
             NodeContact { key, beacon }

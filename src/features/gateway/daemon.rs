@@ -234,7 +234,7 @@ impl Backend for NodeBackend {
     }
 
     fn is_successor(&self, old: &Id, new: &Id) -> bool {
-        self.node.is_carried_over(old, new)
+        self.node.has_migrated(old, new)
     }
 
     fn save_owners(&self, owners: &Owners) {

@@ -57,7 +57,7 @@ pub(crate) fn handle(
             ContentAnswer::Proposed(albums::proposed(&page, store, &user, after.as_ref()))
         }
         ContentRequest::Add => {
-            importing.incoming = Some(store.add(node.nonce()).map_err(Failure::refused)?);
+            importing.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
             ContentAnswer::Done
         }
         ContentRequest::Part(bytes) => {
@@ -76,7 +76,7 @@ pub(crate) fn handle(
             ContentAnswer::Stored(Stored { content: stored.content, size, root })
         }
         ContentRequest::Import(request) => {
-            node.restore_reserve();
+            node.restore_disk_reserve();
             importing.handle(node, request)?
         }
         ContentRequest::Fetch { content, pin } => {

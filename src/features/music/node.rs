@@ -152,7 +152,7 @@ impl Node {
 
     /// A file that an open proposal would list.
     pub(crate) fn proposed_music(&self, content: &Id) -> Option<Listed> {
-        let pages = self.listing_pages(|page| page.proposals().next().is_some());
+        let pages = self.pages_for_features(|page| page.proposals().next().is_some());
         pages.iter().find_map(|page| {
             page.proposals().filter(|proposal| !proposal.is_taken_back()).find_map(|proposal| {
                 let records = proposal.sets()?.get(RecordType::TRACK)?.rdata.iter();
@@ -189,7 +189,7 @@ impl Node {
         let mut listings = lock(&self.music_state().listings);
         let Listings { pages: known, shelf, selection } = &mut *listings;
         let mut skipped = Vec::new();
-        let pages = self.listing_pages(|page| {
+        let pages = self.pages_for_features(|page| {
             let id = page.page().id();
             let stays_empty = known.get(&id).is_some_and(|listing| listing.stays_empty(page));
             skipped.extend(stays_empty.then_some(id));

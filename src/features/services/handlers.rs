@@ -96,7 +96,7 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if let Lookup::PageMissing { name: page, .. } = look_up(node, &name) {
         return Err(ShareError::PageMissing(page));
     }
-    let Some((page, _)) = select::locate(node, &node.view().load(), &name) else {
+    let Some((page, _)) = select::find_answering_page(node, &node.view().load(), &name) else {
         return Err(ShareError::NoPage(name));
     };
     if page.page().is_demonstration() && !share.is_public {
@@ -112,7 +112,7 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
         return Err(ShareError::InvalidGateway);
     }
     let is_foreign = |origin: &&Name| {
-        let found = select::locate(node, &node.view().load(), origin);
+        let found = select::find_answering_page(node, &node.view().load(), origin);
         origin.labels().any(|label| label == b"*")
             || found.is_none_or(|(other, _)| other.page().id() != page.page().id())
     };

@@ -239,7 +239,7 @@ fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
     successors.first()?;
 
     let mut members = members_with(page, &node.key().raw());
-    if let Some(old) = node.old_machine().and_then(|old| PublicKey::parse(&old.node?).ok()) {
+    if let Some(old) = node.restored_machine_setup().and_then(|old| PublicKey::parse(&old.node?).ok()) {
         members.extend(members_with(page, &old.raw()));
     }
     for successor in successors {
@@ -373,7 +373,7 @@ impl SharedServices {
         let text = [write(&shares), write_owners(&owners)].concat();
         let mut stored = Ok(());
         if closes {
-            stored = node.save_closing(SERVICES, &text);
+            stored = node.save_restrictive_change(SERVICES, &text);
         } else if previous != share || owners != old_owners {
             node.store.save(SERVICES, &text).map_err(sentence)?;
         }
@@ -418,8 +418,8 @@ impl SharedServices {
             return Ok(());
         }
 
-        let stored = node.save_closing(SERVICES, &[write(&shares), write_owners(&owners)].concat());
-        self.note_earlier_page(pages.new.id, node.state().page(&pages.old.id));
+        let stored = node.save_restrictive_change(SERVICES, &[write(&shares), write_owners(&owners)].concat());
+        self.note_earlier_page(pages.new.id, node.lock_state().page(&pages.old.id));
         self.publish(node, shares, owners);
         for name in &moved {
             self.visits.forget(name);
@@ -428,7 +428,7 @@ impl SharedServices {
     }
 
     fn publish(&self, node: &Node, shares: BTreeMap<Name, Share>, owners: GatewayOwners) {
-        let state = node.state();
+        let state = node.lock_state();
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect_tree();
         let earlier = self.table.borrow().earlier.clone();

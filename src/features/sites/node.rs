@@ -158,13 +158,13 @@ impl Node {
             sites.listed = list(&page, &sites.listing);
             with_sites.extend((!sites.listed.is_empty()).then_some(id));
         }
-        let listing = self.listing_pages_among(with_sites);
+        let listing = self.pages_for_features_among(with_sites);
         let mut all = Vec::new();
         for page in &listing {
             // The user's choice can change while the page stays the same.
             let is_hosted = self.is_hosted(page) || Features::serves_publicly(self, page.page());
             let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
-            let is_subpage = !is_hosted && self.is_kept_subpage(&page.page().id());
+            let is_subpage = !is_hosted && self.is_retained_subpage(&page.page().id());
             all.extend(listed.map(|version| {
                 let is_of_subpage = is_subpage && version.proposal.is_none();
                 Listed { is_hosted, is_of_subpage, ..version.clone() }
@@ -237,13 +237,13 @@ impl Node {
         // A page that is still loading would look as if it had no sites.
         self.wait_until_loaded();
         // Without these files it is unknown which sites the user wants.
-        let keeps_all = self.store.is_lost(SITE_VERSIONS) || !self.are_choices_known();
+        let keeps_all = self.store.is_lost(SITE_VERSIONS) || !self.are_page_choices_known();
         let mut kept = self.kept_sites();
         let mut listed = self.listed_sites();
         // The program has these files, and a restore replaces only a data directory without sites.
         listed
             .retain(|version| version.proposal.is_some() || !is_demonstration_site(&version.page, &version.record));
-        let now = self.expiry_time();
+        let now = self.time_for_expiry();
         let settings = self.site_settings();
         let hosted =
             retention::to_fetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
@@ -304,7 +304,7 @@ impl Node {
                 |version: &Version| (version.page, &version.owner, version.record) == (page, &owner, record);
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
             let was_served = old.is_some_and(|old| old.was_served);
-            let unused_since = self.expiry_time();
+            let unused_since = self.time_for_expiry();
             let is_own = true;
             versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
             *priorities = None;
@@ -322,7 +322,7 @@ impl Node {
     pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
         let part = Part::of(bytes).filter(|part| self.site_store().is_kept(&part.root));
         let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
-        self.restore_reserve();
+        self.restore_disk_reserve();
         self.write_site_part(part, bytes).map_err(Failure::refused)
     }
 }

@@ -29,11 +29,11 @@ use crate::{
             append::PendingAppend,
             replay::{Cause, Note},
         },
-        name_keys::{NameKey, named_node},
+        name_keys::{NameKey, sealing_node},
         name_path::pages_towards,
         sealing::Sealer,
         sentence,
-        state::State,
+        state::NodeState,
         submit::check_not_forked,
     },
     page::{
@@ -91,7 +91,7 @@ impl Node {
         credential: &Credential,
         zone: &Name,
     ) -> Result<Page, UpdateRefusal> {
-        let state = self.state();
+        let state = self.lock_state();
         self.check_credential(&state, credential, zone)?;
         if credential.name != *zone {
             let name = zone.clone();
@@ -146,7 +146,7 @@ impl Node {
     fn try_commit_update(&self, id: &Id, jobs: &[Job]) -> Result<Vec<Applied>, WriteError> {
         let key = self.name_key(id);
         let key = key.ok_or(WriteError::Refused(UpdateRefusal::Revoked))?;
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let page = self.updatable_page(&state, &key)?;
         let slots = page.page().parameters().open_operations_max as usize;
         let max = slots.min(BATCH_ROWS_MAX);
@@ -195,7 +195,7 @@ impl Node {
     /// The page of a name key, if the key can change it now and alone.
     fn updatable_page<'s>(
         &self,
-        state: &'s State,
+        state: &'s NodeState,
         key: &NameKey,
     ) -> Result<&'s Governance, WriteError> {
         let id = key.page();
@@ -211,11 +211,11 @@ impl Node {
             });
         };
         let roster = page.page().roster();
-        if roster.len() != 1 || roster.power(&key.public()).is_none() {
+        if roster.len() != 1 || roster.power(&key.public_key()).is_none() {
             return Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));
         }
         // After a restore two machines may have the key, and would sign conflicting statements (G11).
-        match named_node(page, key) == Some(self.key()) {
+        match sealing_node(page, key) == Some(self.key()) {
             true => Ok(page),
             false => Err(WriteError::Refused(UpdateRefusal::SealedElsewhere(name.clone()))),
         }
@@ -224,7 +224,7 @@ impl Node {
     /// Checks that a credential is still valid, and is for the page that this node serves as `zone`.
     fn check_credential(
         &self,
-        state: &State,
+        state: &NodeState,
         credential: &Credential,
         zone: &Name,
     ) -> Result<(), UpdateRefusal> {
@@ -232,7 +232,7 @@ impl Node {
             return Err(UpdateRefusal::Revoked);
         }
         let served = pages_towards(state, zone).pop();
-        let served = served.filter(|id| state.name_of(id) == Some(zone));
+        let served = served.filter(|id| state.page_name(id) == Some(zone));
         match served {
             Some(id) if id == credential.page => Ok(()),
             _ if *zone == credential.zone => Err(UpdateRefusal::NotServed(zone.clone())),
@@ -254,7 +254,7 @@ impl Node {
     /// they are made at half of it, which leaves capacity for the time after a start, when sealing is delayed (S5).
     fn seal_if_needed(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         key: &NameKey,
         entries: &Entries,
     ) -> Result<(), WriteError> {
@@ -290,7 +290,7 @@ impl Node {
     /// Signs the entries, appends them to the log as one change, and serves them.
     fn write_update(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         key: &NameKey,
         entries: Entries,
     ) -> Result<(), WriteError> {
@@ -299,7 +299,7 @@ impl Node {
         let page = self.updatable_page(state, key)?;
         let mut pending = PendingAppend::new(page.clone(), state.certificates(page));
         for statement in self.sign_update(page, key, entries)? {
-            pending.statement(&statement, false).map_err(|refusal| refusal.to_string())?;
+            pending.add_statement(&statement, false).map_err(|refusal| refusal.to_string())?;
         }
         let PendingAppend { page, changed, records, .. } = pending;
         if changed.len() != count {
@@ -312,8 +312,8 @@ impl Node {
         let fits = self.check_memory_for_change(state, page.page(), &records);
         fits.map_err(|refusal| refusal.to_string())?;
         self.store.append(&id, &records).map_err(|error| sentence(error).message)?;
-        state.of(&id).is_used = true;
-        self.replace(state, page, &changed);
+        state.entry_or_default(&id).is_used = true;
+        self.publish_changed_page(state, page, &changed);
         Ok(())
     }
 
@@ -325,8 +325,8 @@ impl Node {
         entries: Entries,
     ) -> Result<Vec<Statement>, String> {
         let sign = |body: Body| key.sign(body).map_err(|refusal| refusal.to_string());
-        let author = key.public();
-        let base = page.base(&key.public(), self.now());
+        let author = key.public_key();
+        let base = page.base(&key.public_key(), self.now());
         // From a random slot on, the search seldom passes a taken one.
         let [a, b, c, d, ..] = self.random();
         let free = |kind| page.free_slots_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));

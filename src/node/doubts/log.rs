@@ -13,15 +13,15 @@ use crate::{
     governance::{Governance, height::OpenHeight},
     id::Id,
     key::PublicKey,
-    node::{Node, State, sealing::Sealer, sentence},
+    node::{Node, NodeState, sealing::Sealer, sentence},
     store::{StoreError, Vote, files},
     time::Timestamp,
 };
 
 impl Node {
     /// Notes for good that this node has, or learns of, a peer.
-    pub(crate) fn note_any_peer(&self) {
-        if !std::mem::replace(&mut self.state().doubts.has_had_peer, true)
+    pub(crate) fn record_has_had_peer(&self) {
+        if !std::mem::replace(&mut self.lock_state().doubts.has_had_peer, true)
             && let Err(error) = self.store.save(files::MET, &[])
         {
             tracing::debug!("cannot save that this node has had a peer: {}", sentence(error));
@@ -30,25 +30,25 @@ impl Node {
     }
 
     /// Ends the state on all pages if no other node can have more, so that a first peer does not stop them later.
-    pub(crate) fn continue_if_always_alone(&self) {
-        let doubts = &mut self.state().doubts;
-        let pages: Vec<Id> = doubts.pages.keys().copied().filter(|id| doubts.has_log(id)).collect();
+    pub(crate) fn clear_doubts_if_always_alone(&self) {
+        let doubts = &mut self.lock_state().doubts;
+        let pages: Vec<Id> = doubts.pages.keys().copied().filter(|id| doubts.is_log_doubted(id)).collect();
         if doubts.has_had_peer || pages.is_empty() {
             return;
         }
 
         for page in pages {
-            doubts.set_log(page, None);
+            doubts.set_log_doubt(page, None);
         }
-        doubts.save_logs(&self.store);
+        doubts.save_log_doubts(&self.store);
     }
 
     /// Reads the vote journal of a page when the page first names this node.
-    pub(in crate::node) fn compare_journal(&self, state: &mut State, page: &Governance) {
+    pub(in crate::node) fn compare_log_with_journal(&self, state: &mut NodeState, page: &Governance) {
         let id = page.page().id();
         let key = self.key();
         let store = &self.store;
-        if state.of(&id).sealing.voted_height().is_some() || !page.is_named(&key) {
+        if state.entry_or_default(&id).sealing.voted_height().is_some() || !page.is_named(&key) {
             return;
         }
         // Sealing reports a damaged journal.
@@ -56,26 +56,26 @@ impl Node {
         let open = store.open_height(&id, &key.raw()).ok().flatten();
         let open = open.as_deref().and_then(OpenHeight::read_journal_height);
         let voted = sealed.max(open.map(|open| open.saturating_sub(1))).unwrap_or(0);
-        state.of(&id).sealing.note_voted_height(voted);
-        if self.lost_seal(state, page).is_some() && state.doubts.doubt_log(id) {
-            state.doubts.save_logs(&self.store);
+        state.entry_or_default(&id).sealing.record_voted_height(voted);
+        if self.lost_seal_height(state, page).is_some() && state.doubts.doubt_log(id) {
+            state.doubts.save_log_doubts(&self.store);
         }
     }
 
     /// Why this node neither seals a page nor takes changes of it.
-    pub(crate) fn behind_message(&self, state: &State, page: &Governance) -> Option<String> {
+    pub(crate) fn behind_message(&self, state: &NodeState, page: &Governance) -> Option<String> {
         self.behind_problem(state, page).map(|problem| problem.to_string())
     }
 
     /// The same as data.
-    pub(crate) fn behind_problem(&self, state: &State, page: &Governance) -> Option<Problem> {
+    pub(crate) fn behind_problem(&self, state: &NodeState, page: &Governance) -> Option<Problem> {
         let id = page.page().id();
         let name = page.page().name();
         let held = state.pages.get(&id)?;
-        let is_short = self.lost_seal(state, page);
+        let is_short = self.lost_seal_height(state, page);
         // Enough nodes of the page have answered before a node votes with them.
         let is_uncompared =
-            state.doubts.has_had_peer && state.doubts.has_log(&id) && !held.sealing.has_recalled();
+            state.doubts.has_had_peer && state.doubts.is_log_doubted(&id) && !held.sealing.was_cleared_to_vote();
         if is_short.is_none() && !is_uncompared
             || page.page().is_demonstration()
             || !page.is_named(&self.key())
@@ -95,30 +95,30 @@ impl Node {
     }
 
     /// Notes that a peer fetches a page from this node.
-    pub(in crate::node) fn note_newcomer(&self, id: &Id, peer: &PublicKey) {
-        let doubts = &mut self.state().doubts;
-        if doubts.note_newcomer(id, *peer) {
-            doubts.save_logs(&self.store);
+    pub(in crate::node) fn record_fetching_peer(&self, id: &Id, peer: &PublicKey) {
+        let doubts = &mut self.lock_state().doubts;
+        if doubts.record_fetching_peer(id, *peer) {
+            doubts.save_log_doubts(&self.store);
         }
     }
 
     /// Ends the state if one of these peers, which have nothing more for the page, has a copy of its own.
-    pub(in crate::node) fn note_peer_in_step(
+    pub(in crate::node) fn on_peers_in_sync(
         &self,
         id: &Id,
         peers: &mut dyn Iterator<Item = &PublicKey>,
     ) {
-        let mut state = self.state();
-        let Some(page) = state.page(id).filter(|_| state.doubts.has_log(id)) else { return };
-        let counts = |peer: &&PublicKey| state.doubts.is_witness(id, peer, page.is_named(peer));
+        let mut state = self.lock_state();
+        let Some(page) = state.page(id).filter(|_| state.doubts.is_log_doubted(id)) else { return };
+        let counts = |peer: &&PublicKey| state.doubts.is_independent_witness(id, peer, page.is_named(peer));
         if peers.filter(counts).count() > 0
-            && self.lost_seal(&state, page).is_none()
-            && self.update_journal(page).is_ok()
+            && self.lost_seal_height(&state, page).is_none()
+            && self.journal_newest_seal(page).is_ok()
         {
-            state.doubts.set_log(*id, None);
-            state.of(id).sealing.clear_wait();
+            state.doubts.set_log_doubt(*id, None);
+            state.entry_or_default(id).sealing.clear_wait();
             self.notify_secondaries(id);
-            state.doubts.save_logs(&self.store);
+            state.doubts.save_log_doubts(&self.store);
         }
     }
 
@@ -127,11 +127,11 @@ impl Node {
     /// # Errors
     /// If the journal knows better, or other nodes seal the page too.
     pub(crate) fn confirm_not_behind(&self, page: &Governance) -> Result<bool, Failure> {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let id = page.page().id();
         let message = self.behind_message(&state, page);
         match &message {
-            Some(message) if self.lost_seal(&state, page).is_some() => {
+            Some(message) if self.lost_seal_height(&state, page).is_some() => {
                 return Err(Failure::refused(message));
             }
             Some(_) if !self.seals_alone(page) => {
@@ -142,11 +142,11 @@ impl Node {
                 )));
             }
             Some(_) => {
-                self.update_journal(page).map_err(Failure::refused)?;
-                state.doubts.set_log(id, None);
-                state.doubts.save_logs(&self.store);
+                self.journal_newest_seal(page).map_err(Failure::refused)?;
+                state.doubts.set_log_doubt(id, None);
+                state.doubts.save_log_doubts(&self.store);
                 self.notify_secondaries(&id);
-                state.of(&id).sealing.seal_at(Some(Timestamp::EPOCH));
+                state.entry_or_default(&id).sealing.schedule_seal(Some(Timestamp::EPOCH));
                 Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());
             }
             None => {}
@@ -156,7 +156,7 @@ impl Node {
 
     /// Adds the newest seal to the vote journal of a sole sealer. A restored journal lacks the seals that came back from
     /// peers, and would not show it if the log lost them again. Other sealers store their open height before they vote.
-    fn update_journal(&self, page: &Governance) -> Result<(), StoreError> {
+    fn journal_newest_seal(&self, page: &Governance) -> Result<(), StoreError> {
         let id = page.page().id();
         let key = self.key().raw();
         let head = page.page().head();
@@ -169,10 +169,10 @@ impl Node {
     }
 
     /// The height of a seal that the vote journal knows of and the log lacks.
-    fn lost_seal(&self, state: &State, page: &Governance) -> Option<u64> {
+    fn lost_seal_height(&self, state: &NodeState, page: &Governance) -> Option<u64> {
         let id = page.page().id();
         let height = page.page().height();
-        let voted = state.sealing(&id)?.voted_height().filter(|voted| *voted > height)?;
+        let voted = state.sealing_state(&id)?.voted_height().filter(|voted| *voted > height)?;
         // The vote may belong to a history that the user has rejected (T4). Then other nodes seal the page.
         let forks = state.forks_of(&id);
         let is_rejected = forks.decisions().any(|decision| decision.height <= voted)

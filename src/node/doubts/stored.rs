@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Doubts, KeyStamp, VoteDoubt, votes::is_copy};
+use super::{DataLossDoubts, KeyFileChangeTime, VoteDoubt, votes::looks_like_copied_file};
 use crate::{
     id::Id,
     key::PublicKey,
@@ -17,34 +17,34 @@ use crate::{
 
 impl Node {
     /// Reads the stored doubts, and finds out whether the data directory was restored or copied since it was last open.
-    pub(in crate::node) fn open_doubts(&self) -> Result<(), StoreError> {
+    pub(in crate::node) fn load_doubts(&self) -> Result<(), StoreError> {
         let pages = self.store.pages()?;
-        let (mut doubts, is_copied) = self.open_vote_doubts(&pages);
+        let (mut doubts, is_copied) = self.load_vote_doubts(&pages);
 
         let stored = self.store.load(files::BEHIND);
-        doubts.read_logs(&stored);
+        doubts.parse_log_doubts(&stored);
         if is_copied || stored == BEHIND_ON_ALL || self.store.is_lost(files::BEHIND) {
             for page in pages {
                 doubts.doubt_log(page);
             }
-            doubts.save_logs(&self.store);
+            doubts.save_log_doubts(&self.store);
         }
 
         let has_had_peer = self.store.has_file(files::MET);
-        self.state().doubts = Doubts { has_had_peer, ..doubts };
+        self.lock_state().doubts = DataLossDoubts { has_had_peer, ..doubts };
         if !has_had_peer && self.may_have_had_peer() {
-            self.note_any_peer();
+            self.record_has_had_peer();
         }
         Ok(())
     }
 
     /// The doubts about votes, and whether the directory is restored or copied.
-    fn open_vote_doubts(&self, pages: &[Id]) -> (Doubts, bool) {
+    fn load_vote_doubts(&self, pages: &[Id]) -> (DataLossDoubts, bool) {
         let store = &self.store;
         let now = self.timestamp();
 
         // A disk in memory has no such times.
-        let key_file = self.env.disk.on_host(&self.data_dir.join(key::FILE));
+        let key_file = self.env.disk.on_host(&self.data_dir.join(key::KEY_FILE_NAME));
         let changed = key_file.as_ref().and_then(|path| file_system::changed_at(path).ok());
         let (seconds, nanoseconds) = changed.unwrap_or_default();
         let stamp = (seconds as u64, nanoseconds as u64);
@@ -55,27 +55,27 @@ impl Node {
         } else {
             store.has_file(files::RECALL).then(|| store.load(files::RECALL))
         };
-        let stored_stamp = stored.as_deref().and_then(decode_votes).map(|(stamp, _)| stamp);
+        let stored_stamp = stored.as_deref().and_then(decode_vote_doubts).map(|(stamp, _)| stamp);
         let is_copied = stored.is_some() && stored_stamp != Some(stamp);
 
         // Before the new stamp is saved, so that a crash cannot hide the copy. A restore leaves no stamp.
         if let Some(path) = &key_file {
-            self.open_origin(path, is_copied && stored_stamp.is_some());
+            self.detect_copied_directory(path, is_copied && stored_stamp.is_some());
         }
 
-        let mut doubts = Doubts::with_stored_votes(stored.as_deref(), stamp, pages, now);
+        let mut doubts = DataLossDoubts::from_stored_vote_doubts(stored.as_deref(), stamp, pages, now);
         for page in pages {
-            if self.journal_on_host(page).is_some_and(|path| is_copy(&path)) {
-                doubts.note_copied(*page, now);
+            if self.journal_host_path(page).is_some_and(|path| looks_like_copied_file(&path)) {
+                doubts.on_page_files_copied(*page, now);
             }
         }
-        if (changed.is_some() || is_copied) && stored != Some(doubts.encode_votes()) {
-            doubts.save_votes(store);
+        if (changed.is_some() || is_copied) && stored != Some(doubts.encode_vote_doubts()) {
+            doubts.save_vote_doubts(store);
         }
 
         // Every start does this, so it need not be saved.
         if key_file.is_some() {
-            doubts.note_undetectable_copy(Platform::CURRENT, pages, now);
+            doubts.doubt_all_votes_on_windows(Platform::CURRENT, pages, now);
         }
         (doubts, is_copied)
     }
@@ -91,22 +91,22 @@ impl Node {
     }
 }
 
-impl Doubts {
+impl DataLossDoubts {
     /// The doubts about votes at a start. `stored` is none in a directory that never had the file, and empty after
     /// `djdns restore`.
-    pub(super) fn with_stored_votes(
+    pub(super) fn from_stored_vote_doubts(
         stored: Option<&[u8]>,
-        stamp: KeyStamp,
+        stamp: KeyFileChangeTime,
         pages: &[Id],
         now: Timestamp,
-    ) -> Doubts {
-        let mut doubts = Doubts { stamp, ..Doubts::default() };
+    ) -> DataLossDoubts {
+        let mut doubts = DataLossDoubts { stamp, ..DataLossDoubts::default() };
         let Some(stored) = stored else { return doubts };
 
-        let known = decode_votes(stored);
+        let known = decode_vote_doubts(stored);
         let is_unchanged = known.as_ref().is_some_and(|(known, _)| *known == stamp);
         for (page, doubt) in known.map(|(_, pages)| pages).unwrap_or_default() {
-            doubts.set_votes(page, Some(doubt));
+            doubts.set_vote_doubt(page, Some(doubt));
         }
 
         if !is_unchanged {
@@ -115,7 +115,7 @@ impl Doubts {
         doubts
     }
 
-    pub(super) fn encode_votes(&self) -> Vec<u8> {
+    pub(super) fn encode_vote_doubts(&self) -> Vec<u8> {
         let mut pages: Vec<(&Id, &VoteDoubt)> = Vec::new();
         for (page, doubt) in &self.pages {
             pages.extend(doubt.votes.as_ref().map(|votes| (page, votes)));
@@ -123,9 +123,9 @@ impl Doubts {
         codec::encode(&(self.stamp, pages))
     }
 
-    pub(super) fn save_votes(&self, store: &Store) {
+    pub(super) fn save_vote_doubts(&self, store: &Store) {
         // The node only waits longer for peers if this is lost.
-        if let Err(error) = store.save(files::RECALL, &self.encode_votes()) {
+        if let Err(error) = store.save(files::RECALL, &self.encode_vote_doubts()) {
             tracing::info!(
                 "cannot save whether this node's record of its own votes is complete: {error}"
             );
@@ -133,18 +133,18 @@ impl Doubts {
     }
 
     /// Each line has a page, and the peers that have fetched it from this node.
-    fn read_logs(&mut self, stored: &[u8]) {
+    fn parse_log_doubts(&mut self, stored: &[u8]) {
         for line in String::from_utf8_lossy(stored).lines() {
             let mut words = line.split(' ');
             let Some(page) = words.next().and_then(Id::from_hex) else { continue };
 
             let newcomers: BTreeSet<PublicKey> =
                 words.filter_map(|key| PublicKey::parse(key).ok()).collect_tree();
-            self.set_log(page, Some(newcomers));
+            self.set_log_doubt(page, Some(newcomers));
         }
     }
 
-    pub(super) fn save_logs(&self, store: &Store) {
+    pub(super) fn save_log_doubts(&self, store: &Store) {
         let mut lines = String::new();
         for (page, doubt) in &self.pages {
             let Some(newcomers) = &doubt.log else { continue };
@@ -161,6 +161,6 @@ impl Doubts {
     }
 }
 
-fn decode_votes(stored: &[u8]) -> Option<(KeyStamp, Vec<(Id, VoteDoubt)>)> {
+fn decode_vote_doubts(stored: &[u8]) -> Option<(KeyFileChangeTime, Vec<(Id, VoteDoubt)>)> {
     codec::decode(stored, usize::MAX).ok()
 }

@@ -12,12 +12,12 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use super::{Doubts, VoteDoubt};
+use super::{DataLossDoubts, VoteDoubt};
 use crate::{
     governance::{Governance, height::OpenHeight},
     id::Id,
     key::RawKey,
-    node::{Node, State},
+    node::{Node, NodeState},
     os::file_system,
     store::StoreError,
 };
@@ -26,7 +26,7 @@ use crate::{
 const TIMES_DIFFER_SECONDS_MAX: i64 = 1;
 
 /// Whether a file was written by a program that kept its old modification time, as `cp -a` and `rsync -a` do.
-pub(super) fn is_copy(path: &Path) -> bool {
+pub(super) fn looks_like_copied_file(path: &Path) -> bool {
     let (Ok((changed, _)), Ok(file)) = (file_system::changed_at(path), path.metadata()) else {
         return false;
     };
@@ -43,7 +43,7 @@ impl Node {
         self.store.note_open_height(page, &self.key().raw(), &height.journal())?;
 
         // After a slow sync, the file was renamed long after it was written, and looks like a copy.
-        if let Some(path) = self.journal_on_host(page).filter(|path| is_copy(path)) {
+        if let Some(path) = self.journal_host_path(page).filter(|path| looks_like_copied_file(path)) {
             let now = UNIX_EPOCH + Duration::from_millis(self.milliseconds());
             let file = File::options().write(true).open(&path);
             if let Err(error) = file.and_then(|file| file.set_modified(now)) {
@@ -53,23 +53,23 @@ impl Node {
         Ok(())
     }
 
-    pub(super) fn journal_on_host(&self, page: &Id) -> Option<PathBuf> {
+    pub(super) fn journal_host_path(&self, page: &Id) -> Option<PathBuf> {
         self.env.disk.on_host(&self.store.open_height_path(page, &self.key().raw()))
     }
 
     /// Sets, in the open height of a page, whose answers this node needs before it votes, and stores
     /// the answers that it has after a restore.
-    pub(in crate::node) fn recall_votes(
+    pub(in crate::node) fn require_peer_vote_check(
         &self,
-        doubts: &mut Doubts,
+        doubts: &mut DataLossDoubts,
         page: &Governance,
         open: &mut OpenHeight,
     ) {
         let id = page.page().id();
         let head = page.page().head();
 
-        let Some(doubt) = doubts.votes(&id) else { return open.note_waited() };
-        if doubt.is_over(&head) || doubt.trusts_one_peer(self.uptime()) {
+        let Some(doubt) = doubts.vote_doubt(&id) else { return open.note_waited() };
+        if doubt.is_obsolete_at(&head) || doubt.trusts_one_peer(self.uptime()) {
             open.note_waited();
         }
         if doubt.height == head.height + 1 {
@@ -84,20 +84,20 @@ impl Node {
 
         // The votes that these peers showed have to survive a restart with their names.
         if self.store_journal(&id, open).is_ok() {
-            doubts.set_votes(id, Some(updated).filter(|_| !open.may_vote()));
-            doubts.save_votes(&self.store);
+            doubts.set_vote_doubt(id, Some(updated).filter(|_| !open.may_vote()));
+            doubts.save_vote_doubts(&self.store);
         }
     }
 
     /// Call this after a file or a peer has changed a page that did not name this node before. If it does now, a restore may have
     /// lost the node's seat, and its votes with it.
-    pub(in crate::node) fn recall_arrived_seat(&self, state: &mut State, id: &Id) {
-        if self.is_named_in(state, id) && state.doubts.note_later_page(*id) {
-            state.doubts.save_votes(&self.store);
+    pub(in crate::node) fn on_seat_arrived(&self, state: &mut NodeState, id: &Id) {
+        if self.is_named_in_page(state, id) && state.doubts.doubt_later_page(*id) {
+            state.doubts.save_vote_doubts(&self.store);
         }
     }
 
-    pub(in crate::node) fn is_named_in(&self, state: &State, id: &Id) -> bool {
+    pub(in crate::node) fn is_named_in_page(&self, state: &NodeState, id: &Id) -> bool {
         state.page(id).is_some_and(|page| page.is_named(&self.key()))
     }
 }

@@ -7,8 +7,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use anyhow::{Context, anyhow};
 
 use super::{
-    holes::{Holes, last_snapshot},
-    rebuild::{Rebuild, RebuildError},
+    holes::{LogHoles, last_snapshot_seal},
+    rebuild::{LogRebuilder, RebuildError},
 };
 use crate::{
     api::{
@@ -23,7 +23,7 @@ use crate::{
         Node,
         log::{
             replay::{self, Cause, Check, Note, PageLog},
-            snapshot::leaves_of,
+            snapshot::decode_leaves,
         },
         memory,
     },
@@ -39,13 +39,13 @@ use crate::{
 };
 
 /// The part by which the space has to grow before a history that did not fit is fetched again (choice: an eighth).
-const SPACE_GROWTH_PARTS: u64 = 8;
+const SPACE_GROWTH_DIVISOR: u64 = 8;
 
 /// The holes of one page, while sources are tried.
 pub(crate) struct Backfill<'n> {
     node: &'n Node,
     page: Governance,
-    holes: Holes,
+    holes: LogHoles,
     /// Why the holes are still there.
     cause: HoleCause,
     /// The seals that were added to the log.
@@ -54,13 +54,13 @@ pub(crate) struct Backfill<'n> {
 
 impl<'n> Backfill<'n> {
     pub(crate) fn new(node: &'n Node, page: Governance) -> Result<Backfill<'n>, Failure> {
-        let holes = Holes::read(node, &page.page().id())?;
+        let holes = LogHoles::read(node, &page.page().id())?;
         Ok(Backfill { node, page, holes, cause: HoleCause::NoSource, seals: 0 })
     }
 
     /// Whether another source could help.
     pub(crate) fn needs_source(&self) -> bool {
-        !self.holes.list.is_empty() && false_seal(self.node, &self.page.page().id()).is_none()
+        !self.holes.list.is_empty() && find_false_seal(self.node, &self.page.page().id()).is_none()
     }
 
     /// Whether a hole is left because the disk is too full.
@@ -70,17 +70,17 @@ impl<'n> Backfill<'n> {
 
     pub(crate) fn fill_from_peer(&mut self, source: PeerRequestFn) {
         let id = self.page.page().id();
-        let too_little = self.node.state().pages.get(&id).and_then(|held| held.too_little_space);
+        let too_little = self.node.lock_state().pages.get(&id).and_then(|held| held.too_little_space);
         let is_hopeless = |(hole, space): (Hole, u64)| {
-            let needed = space.saturating_add(space / SPACE_GROWTH_PARTS);
-            self.holes.list.last() == Some(&hole) && self.space() <= needed
+            let needed = space.saturating_add(space / SPACE_GROWTH_DIVISOR);
+            self.holes.list.last() == Some(&hole) && self.available_bytes() <= needed
         };
         if too_little.is_some_and(is_hopeless) {
             self.cause = HoleCause::NoSpace;
             return;
         }
 
-        self.fill(&|_| None, &self.page.page().state().clone(), source);
+        self.fill_holes(&|_| None, &self.page.page().state().clone(), source);
     }
 
     /// A snapshot may itself have all that a short hole needs.
@@ -94,32 +94,32 @@ impl<'n> Backfill<'n> {
         for (kind, bytes) in &bundle.said {
             records.insert(replay::record(*kind, bytes.clone()).id, bytes);
         }
-        self.fill(&|id| records.get(id).copied().cloned(), first, &mut |_, _| None);
+        self.fill_holes(&|id| records.get(id).copied().cloned(), first, &mut |_, _| None);
     }
 
     /// Notes the remaining holes for `status`. A first snapshot is no fault until a peer has been asked.
-    pub(crate) fn report(self, has_asked: bool) {
+    pub(crate) fn record_remaining_holes(self, has_asked: bool) {
         if !has_asked && !self.holes.list.iter().any(|hole| hole.follows_replay) {
             return;
         }
 
         let left = (self.holes.list, self.cause);
-        self.node.state().update(&self.page.page().id(), |held| held.holes = Some(left));
+        self.node.lock_state().update_page(&self.page.page().id(), |held| held.holes = Some(left));
     }
 
-    fn space(&self) -> u64 {
+    fn available_bytes(&self) -> u64 {
         self.node.space_for_download(Priority::Spare)
     }
 
     /// Keeps the history from being fetched again and again, only to be discarded.
-    fn note_no_space(&mut self) {
+    fn record_out_of_space(&mut self) {
         self.cause = HoleCause::NoSpace;
 
-        let too_little = self.holes.list.last().map(|hole| (*hole, self.space()));
-        self.node.state().update(&self.page.page().id(), |held| held.too_little_space = too_little);
+        let too_little = self.holes.list.last().map(|hole| (*hole, self.available_bytes()));
+        self.node.lock_state().update_page(&self.page.page().id(), |held| held.too_little_space = too_little);
     }
 
-    fn fill(&mut self, given: &dyn Fn(&Id) -> Option<Vec<u8>>, state: &Trie, source: PeerRequestFn) {
+    fn fill_holes(&mut self, given: &dyn Fn(&Id) -> Option<Vec<u8>>, state: &Trie, source: PeerRequestFn) {
         let node = self.node;
         let id = self.page.page().id();
         let logged = |wanted: &Id| Some(node.store.find_in(&id, wanted).ok()??.bytes);
@@ -131,9 +131,9 @@ impl<'n> Backfill<'n> {
             },
             source,
             seal_ids: &self.holes.seal_ids,
-            free_bytes: bytes_max(node, &id),
+            free_bytes: fetch_bytes_max(node, &id),
             // The new log is written beside the old log, and has its records too.
-            free_space: self.space().saturating_sub(node.store.bytes(&id).unwrap_or(0)),
+            free_space: self.available_bytes().saturating_sub(node.store.bytes(&id).unwrap_or(0)),
         };
 
         let mut founding = None;
@@ -143,7 +143,7 @@ impl<'n> Backfill<'n> {
         // The newest holes matter most if the size limit does not allow all.
         for hole in self.holes.list.iter().rev() {
             let mut collect = || {
-                let needs_founding = hole.above == 0 && !has_founding(node, &id);
+                let needs_founding = hole.above == 0 && !log_starts_at_genesis(node, &id);
                 let raw = needs_founding.then(|| collector.collect_genesis_page(state)).transpose()?;
                 segments.push(collector.collect_segment(hole.above, hole.top)?);
                 founding = raw;
@@ -160,30 +160,30 @@ impl<'n> Backfill<'n> {
         }
 
         if !segments.is_empty() {
-            self.store(founding, segments, left);
+            self.write_rebuilt_log(founding, segments, left);
         }
         if lacks_space {
-            self.note_no_space();
+            self.record_out_of_space();
         }
     }
 
     /// Writes the new log. `left` are the holes that it still has.
-    fn store(&mut self, founding: Option<RawPage>, segments: Vec<HistorySegment>, left: Vec<Hole>) {
+    fn write_rebuilt_log(&mut self, founding: Option<RawPage>, segments: Vec<HistorySegment>, left: Vec<Hole>) {
         let node = self.node;
         let id = self.page.page().id();
 
         let seals: usize = segments.iter().map(|segment| segment.seals.len()).sum();
-        match rewrite(node, &id, founding, segments) {
+        match rewrite_log(node, &id, founding, segments) {
             Ok(()) => {
                 tracing::info!(page = %id.short(), seals, "counted the votes of skipped seals");
                 self.holes.list = left;
                 self.seals += seals;
             }
-            Err(RebuildError::FalseSeal(found)) => raise_alarm(node, &id, *found),
+            Err(RebuildError::FalseSeal(found)) => record_false_seal(node, &id, *found),
             Err(RebuildError::Other(error)) => {
                 tracing::warn!(page = %id.short(), "the skipped seals were not stored: {error:#}");
                 if error.is::<NoSpace>() {
-                    self.note_no_space();
+                    self.record_out_of_space();
                 } else if node.store.is_full() {
                     self.cause = HoleCause::NoSpace;
                 }
@@ -193,21 +193,21 @@ impl<'n> Backfill<'n> {
 }
 
 /// The bytes of history that may be fetched for a page. The history is held in memory until it is replayed.
-fn bytes_max(node: &Node, page: &Id) -> u64 {
+fn fetch_bytes_max(node: &Node, page: &Id) -> u64 {
     let stored = node.store.disk_bytes(page);
     let by_user = node.wishes.of(page).bytes_max.map(|max| max.saturating_sub(stored) / 2);
-    let budget = node.memory_budget(&node.state(), None);
-    let by_memory = budget.map(|budget| budget.free() / (2 * memory::for_log(1).max(1)));
+    let budget = node.memory_budget(&node.lock_state(), None);
+    let by_memory = budget.map(|budget| budget.free_bytes() / (2 * memory::estimate_for_log(1).max(1)));
 
     by_user.into_iter().chain(by_memory).fold(BACKFILL_BYTES_MAX, u64::min)
 }
 
 /// Whether the log of a page begins with the state of its genesis.
-fn has_founding(node: &Node, page: &Id) -> bool {
+fn log_starts_at_genesis(node: &Node, page: &Id) -> bool {
     node.read_whole(page).is_ok_and(|log| !log.raw.entries.is_empty())
 }
 
-fn rewrite(
+fn rewrite_log(
     node: &Node,
     id: &Id,
     founding: Option<RawPage>,
@@ -228,40 +228,40 @@ fn rewrite(
     for record in &records {
         old.take(record.kind, record.bytes.clone())?;
     }
-    let mut rebuild = Rebuild::new(old.start(Check::Trusted, &mut |_, _, _| {})?, segments);
+    let mut rebuild = LogRebuilder::new(old.start(Check::Trusted, &mut |_, _, _| {})?, segments);
     drop(old);
-    rebuild.extend(records)?;
+    rebuild.add_records(records)?;
 
     let bytes = rebuild.log.records.iter().map(Record::disk_bytes).sum();
     let _space = node.make_space(bytes, Priority::Spare)?;
 
-    let mut state = node.state();
+    let mut state = node.lock_state();
     let served = state.page(id).filter(|_| !state.is_in_repair(id)).context("the page is busy")?;
     let mut later = Vec::new();
     let end = node.store.read_after(id, Some(&mark), &mut |record| later.push(record))?;
-    rebuild.extend(later)?;
+    rebuild.add_records(later)?;
 
     // The parts of a download are appended without the node's lock.
-    let Rebuild { log, window, parts, .. } = rebuild;
+    let LogRebuilder { log, window, parts, .. } = rebuild;
     if log.page.page().head() != served.page().head() || node.store.mark(id)? != end {
         return Err(anyhow!("the page has changed meanwhile").into());
     }
     let changed: Vec<_> = served.soft_owners().chain(log.page.soft_owners()).cloned().collect();
-    node.store.replace(id, node.nonce(), log.records.into_iter().chain(parts))?;
+    node.store.replace(id, node.new_log_nonce(), log.records.into_iter().chain(parts))?;
 
-    let held = state.of(id);
+    let held = state.entry_or_default(id);
     held.certificates = Some(log.certificates);
     held.window = window.map(Arc::new);
     held.below = None;
     held.former_members = None;
     held.holes = None;
     held.too_little_space = None;
-    node.replace(&mut state, log.page, &changed);
-    node.restore_late(&mut state, id);
+    node.publish_changed_page(&mut state, log.page, &changed);
+    node.restore_late_operations(&mut state, id);
     Ok(())
 }
 
-fn raise_alarm(node: &Node, page: &Id, found: FalseSeal) {
+fn record_false_seal(node: &Node, page: &Id, found: FalseSeal) {
     let height = found.seal.height;
     tracing::error!(page = %page, height, "a seal does not follow from its votes: {}", found.cause);
 
@@ -270,14 +270,14 @@ fn raise_alarm(node: &Node, page: &Id, found: FalseSeal) {
     if let Err(error) = node.store.set_page_file(page, PageFile::FalseSeal, Some(&encoded)) {
         tracing::warn!(page = %page, %error, "the alarm could not be saved");
     }
-    node.state().update(page, |held| held.false_seal = Some(found));
-    node.change_counter.raise();
+    node.lock_state().update_page(page, |held| held.false_seal = Some(found));
+    node.change_counter.increment();
 }
 
 /// The skipped seal of a page that does not follow from its votes.
-pub(crate) fn false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
-    last_snapshot(node, page)?;
-    let found = node.state().pages.get(page)?.false_seal.clone();
+pub(crate) fn find_false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
+    last_snapshot_seal(node, page)?;
+    let found = node.lock_state().pages.get(page)?.false_seal.clone();
 
     found.or_else(|| {
         let bytes = node.store.page_file(page, PageFile::FalseSeal)?;
@@ -286,27 +286,27 @@ pub(crate) fn false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
 }
 
 /// The history of a missing page up to its known seal, from a source that has no ladder through that seal (T9).
-pub(crate) fn fetch_up_to(
+pub(crate) fn fetch_history_up_to(
     node: &Node,
     page: &Id,
     known: KnownSeal,
     source: PeerRequestFn,
 ) -> Option<(replay::Reopened, PageLog)> {
-    let genesis = node.state().download(page)?.genesis.clone()?;
-    let limit = if node.page_choice(page).is_chosen() { u64::MAX } else { LIGHT_ABOVE_BYTES };
+    let genesis = node.lock_state().partial_download(page)?.genesis.clone()?;
+    let limit = if node.who_chose_page(page).is_chosen() { u64::MAX } else { LIGHT_ABOVE_BYTES };
     let mut collector = HistoryCollector {
         genesis: &Genesis::decode(&genesis).ok()?,
         local: &|_| None,
         source,
         seal_ids: &BTreeMap::new(),
-        free_bytes: bytes_max(node, page).min(limit),
+        free_bytes: fetch_bytes_max(node, page).min(limit),
         free_space: node.space_for_page(page),
     };
     let segment = collector.collect_segment(0, known).ok()?;
     let mut log = PageLog { raw: collector.collect_genesis_page(&Trie::default()).ok()?, ..PageLog::default() };
 
-    let mut rebuild = Rebuild::new(log.start(Check::Trusted, &mut |_, _, _| {}).ok()?, Vec::new());
-    rebuild.replay(&segment).ok()?;
+    let mut rebuild = LogRebuilder::new(log.start(Check::Trusted, &mut |_, _, _| {}).ok()?, Vec::new());
+    rebuild.replay_segment(&segment).ok()?;
     let mut bytes = log.raw.entries.iter().map(|entry| entry.len()).sum();
     for record in rebuild.log.records {
         bytes += record.disk_bytes() as usize;
@@ -315,7 +315,7 @@ pub(crate) fn fetch_up_to(
 
     let top = &segment.seals.last()?.seal;
     if is_seal_due(top.time, node.now())
-        && memory::check_new(node, &log).is_ok()
+        && memory::check_new_page_fits(node, &log).is_ok()
         && node.make_space_for_page(page, bytes).is_ok()
     {
         let ladder = rebuild.log.certificates;
@@ -325,7 +325,7 @@ pub(crate) fn fetch_up_to(
 }
 
 /// The next founding entries in a log, for a peer. A log that begins with a snapshot may have only some of them.
-pub(crate) fn founding_part(node: &Node, page: &Id, position: u64) -> GenesisEntriesChunk {
+pub(crate) fn read_genesis_entries(node: &Node, page: &Id, position: u64) -> GenesisEntriesChunk {
     let mut entries = Vec::new();
     let mut cursor = Cursor::at(position);
 
@@ -340,7 +340,7 @@ pub(crate) fn founding_part(node: &Node, page: &Id, position: u64) -> GenesisEnt
             if kind == bundle::ENTRIES {
                 entries.extend(bundle::read_entries(&bytes).unwrap_or_default());
             }
-            for (_, value) in leaves_of(kind, &bytes) {
+            for (_, value) in decode_leaves(kind, &bytes) {
                 entries.extend(founding_entry(&value.0).map(|entry| Rdata(entry.into())));
             }
         }

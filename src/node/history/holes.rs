@@ -8,7 +8,7 @@ use crate::{
     id::Id,
     node::{
         Node,
-        log::{rewrite::height_of, snapshot::Download},
+        log::{rewrite::height_after_record, snapshot::PartialSnapshot},
         sentence,
     },
     page::{bundle, trie::Trie},
@@ -17,7 +17,7 @@ use crate::{
 
 /// The holes of a log, and what its snapshots show of the skipped seals.
 #[derive(Default)]
-pub(crate) struct Holes {
+pub(crate) struct LogHoles {
     /// Lowest first.
     pub list: Vec<Hole>,
     /// The ids of the seals in the snapshots' windows.
@@ -27,28 +27,28 @@ pub(crate) struct Holes {
 }
 
 /// The newest seal that a page has from a snapshot. `None` if its log has no hole.
-pub(crate) fn last_snapshot(node: &Node, page: &Id) -> Option<Id> {
-    let state = node.state();
+pub(crate) fn last_snapshot_seal(node: &Node, page: &Id) -> Option<Id> {
+    let state = node.lock_state();
     let (seal, _) = state.pages.get(page)?.window.as_ref()?.seals.first()?;
     Some(seal.id())
 }
 
-impl Holes {
-    pub(crate) fn read(node: &Node, page: &Id) -> Result<Holes, Failure> {
-        let mut holes = Holes::default();
-        if last_snapshot(node, page).is_none() {
+impl LogHoles {
+    pub(crate) fn read(node: &Node, page: &Id) -> Result<LogHoles, Failure> {
+        let mut holes = LogHoles::default();
+        if last_snapshot_seal(node, page).is_none() {
             return Ok(holes);
         }
 
         let mut height = 0;
         let mut has_replayed = false;
-        let mut download = Download::default();
+        let mut download = PartialSnapshot::default();
         let read = node.store.read(page, Cursor::START, &mut |record| {
             if record.kind == bundle::PASSAGE {
                 // The log was replayed when the page was loaded, so its passages are valid.
                 let _ = download.take_passage(&record.bytes);
             }
-            let Some(next) = height_of(&record) else { return };
+            let Some(next) = height_after_record(&record) else { return };
 
             if record.kind != bundle::JUMP {
                 has_replayed = true;

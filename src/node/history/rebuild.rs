@@ -19,8 +19,8 @@ use crate::{
     node::log::{
         append::PendingAppend,
         replay::{self, Cause, Note, Start},
-        rewrite::seal_of,
-        snapshot::Download,
+        rewrite::decode_seal_record,
+        snapshot::PartialSnapshot,
     },
     page::{bundle, trie::Trie},
     store::Record,
@@ -39,7 +39,7 @@ impl<E: Into<anyhow::Error>> From<E> for RebuildError {
     }
 }
 
-pub(super) struct Rebuild {
+pub(super) struct LogRebuilder {
     /// The new log, and the page at its end.
     pub log: PendingAppend,
     /// The window of the last snapshot that stays.
@@ -53,12 +53,12 @@ pub(super) struct Rebuild {
     listed: HashSet<Id>,
 }
 
-impl Rebuild {
-    pub(crate) fn new(Start { page, snapshot }: Start, segments: Vec<HistorySegment>) -> Rebuild {
+impl LogRebuilder {
+    pub(crate) fn new(Start { page, snapshot }: Start, segments: Vec<HistorySegment>) -> LogRebuilder {
         let proofs = snapshot.as_ref().map_or(&[][..], |snapshot| &snapshot.proofs);
         let ladder = CertificateChain::of_snapshot(page.page().genesis(), proofs, page.page());
 
-        Rebuild {
+        LogRebuilder {
             log: PendingAppend::new(page, ladder),
             window: snapshot.map(|snapshot| snapshot.window),
             parts: Vec::new(),
@@ -69,8 +69,8 @@ impl Rebuild {
     }
 
     /// Takes the next records of the old log.
-    pub(crate) fn extend(&mut self, records: Vec<Record>) -> Result<(), RebuildError> {
-        for seal in records.iter().filter_map(seal_of) {
+    pub(crate) fn add_records(&mut self, records: Vec<Record>) -> Result<(), RebuildError> {
+        for seal in records.iter().filter_map(decode_seal_record) {
             self.listed.extend(seal.contents.ids());
         }
 
@@ -93,19 +93,19 @@ impl Rebuild {
         let is_needed = is_listed && !self.written.contains_key(&statement.id());
 
         // A statement that only seemed open after a snapshot is left out.
-        if self.log.statement(statement, is_needed).is_ok() || is_needed {
+        if self.log.add_statement(statement, is_needed).is_ok() || is_needed {
             self.written.insert(statement.id(), statement.clone());
         }
     }
 
     fn add_seal(&mut self, record: &SealRecord) -> Result<(), SealRefusal> {
-        self.log.seal(record, &|id| self.written.get(id).cloned())
+        self.log.add_seal(record, &|id| self.written.get(id).cloned())
     }
 
     /// Replaces a snapshot by its segment, or keeps it.
     fn end_snapshot(&mut self, end: Record) -> Result<(), RebuildError> {
         let parts = std::mem::take(&mut self.parts);
-        let mut download = Download::default();
+        let mut download = PartialSnapshot::default();
         for part in &parts {
             match part.kind {
                 bundle::LEAVES => download.take_leaves(&part.bytes)?,
@@ -126,7 +126,7 @@ impl Rebuild {
                 |segment: &HistorySegment| segment.seals.last().is_some_and(|last| last.seal == top.seal);
             if let Some(position) = self.segments.iter().position(ends_here) {
                 let segment = self.segments.swap_remove(position);
-                return self.fill(&segment);
+                return self.write_segment(&segment);
             }
 
             let (page, _) = own.jumped_by(&snapshot, Trust::Checked)?;
@@ -142,7 +142,7 @@ impl Rebuild {
     }
 
     /// Writes a segment in place of its snapshot. Its note tells `audit --check` which rows an earlier export lacks.
-    fn fill(&mut self, segment: &HistorySegment) -> Result<(), RebuildError> {
+    fn write_segment(&mut self, segment: &HistorySegment) -> Result<(), RebuildError> {
         let last = self.log.records.iter().rfind(|record| record.kind == replay::NOTE);
         let note = last.and_then(|record| Note::read(&record.bytes));
         let note = note.filter(|note| note.cause() != Some(Cause::Fetched));
@@ -150,13 +150,13 @@ impl Rebuild {
         self.log
             .records
             .extend(note.as_ref().map(|note| Note::new(note.time, Cause::Fetched).record()));
-        self.replay(segment)?;
+        self.replay_segment(segment)?;
         self.log.records.extend(note.map(|note| note.record()));
         Ok(())
     }
 
     /// Checks the certificates of a segment, and counts its votes.
-    pub(crate) fn replay(&mut self, segment: &HistorySegment) -> Result<(), RebuildError> {
+    pub(crate) fn replay_segment(&mut self, segment: &HistorySegment) -> Result<(), RebuildError> {
         for record in &segment.seals {
             for statement in record.contents.ids().filter_map(|id| segment.statements.get(id)) {
                 if !self.written.contains_key(&statement.id()) {
@@ -165,13 +165,13 @@ impl Rebuild {
             }
 
             if let Err(refusal) = self.add_seal(record) {
-                return Err(self.blame(record, &refusal));
+                return Err(self.classify_seal_refusal(record, &refusal));
             }
         }
         Ok(())
     }
 
-    fn blame(&self, record: &SealRecord, refusal: &SealRefusal) -> RebuildError {
+    fn classify_seal_refusal(&self, record: &SealRecord, refusal: &SealRefusal) -> RebuildError {
         // A seal's id does not cover its certificate, so the source may have changed the certificate.
         if let Err(invalid) = self.log.page.check_certificate(record) {
             return invalid.into();

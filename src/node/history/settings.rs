@@ -10,7 +10,7 @@ use crate::{
 
 /// The user's settings for the history of pages, and which logs have grown.
 #[derive(Default)]
-pub(crate) struct Settings {
+pub(crate) struct HistorySettings {
     /// Whether each page keeps its whole history.
     pub(super) is_whole: BTreeMap<Id, bool>,
     /// The pages that have changed since their logs were measured.
@@ -19,9 +19,9 @@ pub(crate) struct Settings {
     pub(super) is_busy: bool,
 }
 
-impl Settings {
+impl HistorySettings {
     /// Reads lines of page id and `whole` or `recent`.
-    pub(crate) fn open(store: &Store) -> Settings {
+    pub(crate) fn open(store: &Store) -> HistorySettings {
         let line = |line: &str| {
             let (page, word) = line.split_once(' ')?;
             Some((Id::from_hex(page)?, word != "recent"))
@@ -30,14 +30,14 @@ impl Settings {
             .lines()
             .filter_map(line)
             .collect_tree();
-        Settings { is_whole, ..Settings::default() }
+        HistorySettings { is_whole, ..HistorySettings::default() }
     }
 
-    pub(crate) fn has(&self, page: &Id) -> bool {
+    pub(crate) fn has_setting(&self, page: &Id) -> bool {
         self.is_whole.contains_key(page)
     }
 
-    pub(crate) fn note_change(&mut self, page: Id) {
+    pub(crate) fn record_log_growth(&mut self, page: Id) {
         self.changed.insert(page);
     }
 }

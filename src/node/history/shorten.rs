@@ -10,63 +10,63 @@ use crate::{
     governance::{Governance, chain::certificate_chain::CertificateChain, statement::Statement},
     id::{Id, Kind},
     node::{
-        Node, State,
+        Node, NodeState,
         log::{
             replay::{self, Cause, NOTE, Note},
-            rewrite::{reopened, seal_of},
+            rewrite::{replay_records, decode_seal_record},
         },
     },
     store::{Mark, Record},
 };
 
 /// A page, and the end of its log at that moment.
-pub(crate) struct Cut {
+pub(crate) struct LogCutPoint {
     page: Governance,
     certificates: CertificateChain,
     mark: Mark,
 }
 
-impl Cut {
-    pub(super) fn id(&self) -> Id {
+impl LogCutPoint {
+    pub(super) fn page_id(&self) -> Id {
         self.page.page().id()
     }
 }
 
 impl Node {
     /// Notes where a log can be cut now.
-    pub(crate) fn history_cut(&self, id: &Id) -> Option<Cut> {
-        let state = self.state();
-        let page = settled(&state, id).filter(|page| page.page().height() > 0)?.clone();
-        Some(Cut { certificates: state.certificates(&page), page, mark: self.store.mark(id).ok()? })
+    pub(crate) fn capture_cut_point(&self, id: &Id) -> Option<LogCutPoint> {
+        let state = self.lock_state();
+        let page = idle_page(&state, id).filter(|page| page.page().height() > 0)?.clone();
+        Some(LogCutPoint { certificates: state.certificates(&page), page, mark: self.store.mark(id).ok()? })
     }
 
     /// Drops the history before a cut. The node is locked only while the last records are read and the new log is written.
     ///
     /// # Errors
     /// The log is unchanged then.
-    pub(crate) fn shorten_log(&self, cut: Cut) -> anyhow::Result<()> {
-        let id = cut.id();
+    pub(crate) fn shorten_log(&self, cut: LogCutPoint) -> anyhow::Result<()> {
+        let id = cut.page_id();
         let store = &self.store;
-        let window = self.window_of(cut.page.page());
+        let window = self.window_at_page(cut.page.page());
         let snapshot = Node::snapshot_records(&cut.page, cut.certificates, window.clone());
         let mut records: Vec<Record> =
             snapshot.map_err(|failure| anyhow::anyhow!(failure.message))?.collect();
         let snapshot_bytes: usize = records.iter().map(|record| record.bytes.len()).sum();
         let is_claimed = self.name_key(&id).is_some();
         let (served, mark) = {
-            let state = self.state();
-            let served = settled(&state, &id).context("the page is busy")?.clone();
-            (served, self.append_since(&id, &cut.mark, &mut records)?)
+            let state = self.lock_state();
+            let served = idle_page(&state, &id).context("the page is busy")?.clone();
+            (served, self.collect_records_since(&id, &cut.mark, &mut records)?)
         };
-        let (mut replayed, ..) = reopened(&records)?;
-        self.apply_late(&mut replayed.page);
-        ensure!(is_same(&replayed.page, &served), "the short log would lead to another state");
-        let mut state = self.state();
-        settled(&state, &id).context("the page is busy")?;
-        self.append_since(&id, &mark, &mut records)?;
+        let (mut replayed, ..) = replay_records(&records)?;
+        self.apply_late_operations(&mut replayed.page);
+        ensure!(are_copies_equal(&replayed.page, &served), "the short log would lead to another state");
+        let mut state = self.lock_state();
+        idle_page(&state, &id).context("the page is busy")?;
+        self.collect_records_since(&id, &mark, &mut records)?;
         records.splice(1..1, self.local_records(&state, &id, is_claimed));
-        store.shorten(&id, self.nonce(), records)?;
-        let held = state.of(&id);
+        store.shorten(&id, self.new_log_nonce(), records)?;
+        let held = state.entry_or_default(&id);
         held.window = Some(Arc::new(window));
         held.shortened_bytes = snapshot_bytes as u64;
         // The page may be below its size limit again.
@@ -75,7 +75,7 @@ impl Node {
     }
 
     /// Appends the log's records after a mark, and the earlier statements that their seals list. Returns the new end.
-    fn append_since(
+    fn collect_records_since(
         &self,
         id: &Id,
         mark: &Mark,
@@ -88,7 +88,7 @@ impl Node {
             let is_plain =
                 record.kind == NOTE || Kind::from_tag(record.kind).is_some_and(replay::is_said);
             ensure!(is_plain, "a snapshot or a fork has arrived meanwhile");
-            let listed = seal_of(&record).map(|seal| seal.contents).unwrap_or_default();
+            let listed = decode_seal_record(&record).map(|seal| seal.contents).unwrap_or_default();
             for missing in listed.ids().filter(|listed| present.insert(**listed)) {
                 records.push(self.store.find_in(id, missing)?.context("the log has a gap")?);
             }
@@ -99,7 +99,7 @@ impl Node {
     }
 
     /// The records that say how the page came here, and what the user decided about its forks.
-    fn local_records(&self, state: &State, id: &Id, is_claimed: bool) -> Vec<Record> {
+    fn local_records(&self, state: &NodeState, id: &Id, is_claimed: bool) -> Vec<Record> {
         let (is_fetched, is_used) =
             state.pages.get(id).map_or((false, false), |held| (held.is_fetched, held.is_used));
         let origin = match (is_fetched, is_claimed) {
@@ -116,13 +116,13 @@ impl Node {
 }
 
 /// The page, unless something else is going on that needs its log.
-fn settled<'s>(state: &'s State, id: &Id) -> Option<&'s Governance> {
-    let is_busy = state.is_forked(id) || state.is_in_repair(id) || state.download(id).is_some();
+fn idle_page<'s>(state: &'s NodeState, id: &Id) -> Option<&'s Governance> {
+    let is_busy = state.is_forked(id) || state.is_in_repair(id) || state.partial_download(id).is_some();
     state.page(id).filter(|_| !is_busy)
 }
 
 /// Whether two copies have the same seal, open statements and answers.
-fn is_same(replayed: &Governance, served: &Governance) -> bool {
+fn are_copies_equal(replayed: &Governance, served: &Governance) -> bool {
     let open = |page: &Governance| -> HashSet<Id> {
         page.open_statements().iter().map(Statement::id).collect()
     };

@@ -10,11 +10,11 @@ use crate::{
 };
 
 /// The pause after a replay, as a multiple of its duration (choice).
-const REST_FACTOR: u32 = 10;
+const REPLAY_PAUSE_FACTOR: u32 = 10;
 
 /// The state of the replays of one page.
 #[derive(Default)]
-pub(crate) struct Recall {
+pub(crate) struct MilestoneRebuildState {
     /// The height of the seal that is wanted.
     wanted: Option<u64>,
     /// Requests before this time are ignored. Their senders ask again.
@@ -22,8 +22,8 @@ pub(crate) struct Recall {
 }
 
 /// Notes that the proof of the seal at this height is wanted, if its milestone was dropped.
-pub(crate) fn want(node: &Node, page: &Id, height: u64) {
-    let mut state = node.state();
+pub(crate) fn request_milestone(node: &Node, page: &Id, height: u64) {
+    let mut state = node.lock_state();
     let Some(held) = state.pages.get_mut(page) else { return };
 
     let is_dropped = held.certificates.as_ref().is_some_and(|ladder| ladder.may_have_dropped_milestone(height));
@@ -33,13 +33,13 @@ pub(crate) fn want(node: &Node, page: &Id, height: u64) {
     }
 }
 
-pub(crate) fn wanted(node: &Node, page: &Id) -> Option<u64> {
-    node.state().pages.get(page)?.recall.wanted
+pub(crate) fn requested_height(node: &Node, page: &Id) -> Option<u64> {
+    node.lock_state().pages.get(page)?.recall.wanted
 }
 
 /// Makes the wanted milestone. Blocks for as long as the replay takes.
-pub(crate) fn run(node: &Node, page: &Id) {
-    let Some(height) = wanted(node, page) else { return };
+pub(crate) fn rebuild_requested_milestone(node: &Node, page: &Id) {
+    let Some(height) = requested_height(node, page) else { return };
 
     let started = node.tick();
     if let Err(failure) = add_milestone(node, page, height) {
@@ -47,22 +47,22 @@ pub(crate) fn run(node: &Node, page: &Id) {
     }
 
     let now = node.tick();
-    let rests_until = now + now.since(started) * REST_FACTOR;
-    node.state().update(page, |held| held.recall = Recall { wanted: None, rests_until });
+    let rests_until = now + now.since(started) * REPLAY_PAUSE_FACTOR;
+    node.lock_state().update_page(page, |held| held.recall = MilestoneRebuildState { wanted: None, rests_until });
 }
 
 fn add_milestone(node: &Node, page: &Id, height: u64) -> Result<(), Failure> {
     let mut log = node.read_whole(page).map_err(Failure::refused)?;
-    if log.cut_after(height).is_err() {
+    if log.truncate_after_height(height).is_err() {
         return Err(Failure::not_found("the log has no state at that height"));
     }
     let earlier = replay::reopen_taking(&mut log, &mut |_, _, _| {}).map_err(Failure::refused)?;
     let then = earlier.page.page();
 
     // The user may have chosen another history meanwhile.
-    let mut state = node.state();
+    let mut state = node.lock_state();
     let is_logged = node.store.find_in(page, &then.seal()).map_err(sentence)?.is_some();
-    state.update(page, |held| {
+    state.update_page(page, |held| {
         if let Some(ladder) = &mut held.certificates
             && ladder.may_have_dropped_milestone(then.height())
             && is_logged

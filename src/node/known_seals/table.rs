@@ -10,7 +10,7 @@ use crate::{
 
 /// The known seals of one page.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Row {
+pub(crate) struct PageKnownSeals {
     /// The user's seal. No copy is stored unless it is proved from this seal.
     pub required: Option<KnownSeal>,
     /// The user gave this seal when a copy was already stored.
@@ -19,22 +19,22 @@ pub(crate) struct Row {
     pub floor: Option<KnownSeal>,
 }
 
-impl Row {
+impl PageKnownSeals {
     /// The seal below which a repair must not go.
-    pub(crate) fn for_repair(self) -> Option<KnownSeal> {
+    pub(crate) fn repair_floor(self) -> Option<KnownSeal> {
         self.required.into_iter().chain(self.floor).max_by_key(|known| known.height)
     }
 }
 
 #[derive(Default)]
-pub(crate) struct KnownSeals {
-    pub(super) rows: BTreeMap<Id, Row>,
+pub(crate) struct KnownSealTable {
+    pub(super) rows: BTreeMap<Id, PageKnownSeals>,
     /// What peers' proofs have shown about the stored copies, newest first.
     pub compared: BTreeMap<Id, Vec<(KnownSeal, KnownSealAgreement)>>,
 }
 
-impl KnownSeals {
-    pub(crate) fn open(store: &Store) -> KnownSeals {
+impl KnownSealTable {
+    pub(crate) fn open(store: &Store) -> KnownSealTable {
         let mut rows = BTreeMap::new();
         for line in String::from_utf8_lossy(&store.load(files::KNOWN_SEALS)).lines() {
             let mut words = line.split(' ');
@@ -42,18 +42,18 @@ impl KnownSeals {
             let required = words.next().and_then(|word| word.parse().ok());
             let offered = words.next().and_then(|word| word.parse().ok());
             let floor = words.next().and_then(|word| word.parse().ok());
-            rows.insert(page, Row { required, offered, floor });
+            rows.insert(page, PageKnownSeals { required, offered, floor });
         }
-        KnownSeals { rows, compared: BTreeMap::new() }
+        KnownSealTable { rows, compared: BTreeMap::new() }
     }
 
-    pub(crate) fn row(&self, page: &Id) -> Row {
+    pub(crate) fn row(&self, page: &Id) -> PageKnownSeals {
         self.rows.get(page).copied().unwrap_or_default()
     }
 }
 
 /// One line for each page: its id, the required seal, the offered seal and the floor.
-pub(super) fn encode(rows: &BTreeMap<Id, Row>) -> String {
+pub(super) fn encode(rows: &BTreeMap<Id, PageKnownSeals>) -> String {
     let word = |known: Option<KnownSeal>| known.map_or_else(|| "-".to_owned(), |seal| seal.to_string());
 
     let mut text = String::new();

@@ -11,7 +11,7 @@ use crate::{
 };
 
 #[derive(Default)]
-pub(crate) struct LightState {
+pub(crate) struct LightCopyTable {
     /// No page has both a light and a whole copy.
     pub copies: BTreeMap<Id, LightCopy>,
     /// True: the user chose a light copy. False: the whole page.
@@ -22,7 +22,7 @@ pub(crate) struct LightState {
     pub own_keys: Vec<PublicKey>,
 }
 
-impl LightState {
+impl LightCopyTable {
     pub(crate) fn policy(&self, page: &Id) -> CopyPolicy {
         match self.choices.get(page) {
             _ if self.is_forbidden => CopyPolicy::Whole,

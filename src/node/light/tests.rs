@@ -10,7 +10,7 @@ use crate::{
     governance::chain::ChainProof,
     key::SecretKey,
     limits::{BUCKET_BYTES_MAX, LIGHT_ABOVE_BYTES},
-    node::retention::{DEFAULT_BOUNDS, policy::Bounds},
+    node::retention::{QUERIED_PAGE_LIMITS, policy::RetentionLimits},
     page::{codec, entry::Rdata, record::RecordType},
     peers::{Options, Peers, remembered},
     sync::{Event, Input, Pace, Want, Wish, message::Request},
@@ -132,7 +132,7 @@ fn attestations_keep_a_quiet_page_fresh() {
 #[test]
 fn a_page_that_was_never_sealed_is_sampled() {
     let mut lab = Lab::new(1, hosts(2000));
-    lab.node.choose_light(&lab.page, Some(true)).unwrap();
+    lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     lab.connect(0);
     lab.want(Want::Anchor);
     lab.wait(1);
@@ -185,7 +185,7 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     let mut lab = Lab::new(2, hosts(5));
     lab.host(0, 2);
     lab.change(0, "n1", Some(101));
-    lab.node.choose_light(&lab.page, Some(true)).unwrap();
+    lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     lab.connect(0);
     lab.want(Want::Anchor);
     // The second peer seals a different history from the genesis, with an earlier presence.
@@ -201,7 +201,7 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     assert_eq!(lab.node.light_copy(&lab.page).unwrap().forked, None);
     // Nor does its whole page replace the light copy.
     lab.run(Input::Left { peer: lab.peers[0].key() });
-    lab.node.choose_light(&lab.page, Some(false)).unwrap();
+    lab.node.set_light_choice(&lab.page, Some(false)).unwrap();
     lab.want(Want::Anchor);
     lab.wait(700);
     assert!(lab.node.page(&lab.page).is_none());
@@ -255,7 +255,7 @@ fn a_light_copy_stops_at_a_fork() {
         assert_eq!((trouble(&lab), lab.height()), (Some(Trouble::Forked(1)), height));
         assert_eq!(lab.ask("n1.ct"), "NOERROR 1 stale");
         // The whole page replaces the light copy, and has seen only one history so far.
-        lab.node.choose_light(&lab.page, Some(false)).unwrap();
+        lab.node.set_light_choice(&lab.page, Some(false)).unwrap();
         lab.want(Want::Anchor);
         lab.wait(5);
         assert_eq!((trouble(&lab), lab.ask("n1.ct").as_str()), (None, "NOERROR 101"));
@@ -271,7 +271,7 @@ fn a_page_of_a_local_participant_becomes_whole() {
         }
         let is_whole_with = |lab: &mut Lab, choice, key: &SecretKey| {
             lab.node.add_own_keys(&[key.public().raw()]).unwrap();
-            lab.node.choose_light(&lab.page, choice).unwrap();
+            lab.node.set_light_choice(&lab.page, choice).unwrap();
             lab.restart();
             lab.connect(0);
             lab.want(Want::Resolve);
@@ -306,7 +306,7 @@ fn withheld_changes_make_answers_stale() {
 #[test]
 fn each_peer_sees_its_own_share_of_the_buckets() {
     let mut lab = Lab::new(3, hosts(6000));
-    lab.node.choose_light(&lab.page, Some(true)).unwrap();
+    lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     (0..3).for_each(|peer| lab.connect(peer));
     lab.want(Want::Anchor);
     lab.wait(1);
@@ -325,7 +325,7 @@ fn each_peer_sees_its_own_share_of_the_buckets() {
 #[test]
 fn a_silent_peer_is_passed_over() {
     let mut lab = Lab::new(2, hosts(3000));
-    lab.node.choose_light(&lab.page, Some(true)).unwrap();
+    lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     (0..2).for_each(|peer| lab.connect(peer));
     lab.want(Want::Anchor);
     lab.wait(1);
@@ -365,7 +365,7 @@ fn only_large_pages_for_queries_become_light() {
     let buckets = lab.node.light_copy(&lab.page).unwrap().buckets;
     assert!(buckets.iter().all(|(_, bucket)| bucket.bytes <= BUCKET_BYTES_MAX));
     assert!(!lab.node.store.has(&lab.page));
-    assert!(lab.node.allow_light_copies(false) && lab.node.store.light_files().is_empty());
+    assert!(lab.node.set_light_copies_allowed(false) && lab.node.store.light_files().is_empty());
     lab.run(Input::Left { peer: lab.peers[0].key() });
     assert_eq!(fetched(&mut lab, Want::Resolve), (false, true));
 }
@@ -376,7 +376,7 @@ fn a_page_changes_between_light_and_whole() {
     let refusal = lab.node.select(&"ct".to_owned()).err().unwrap().message;
     assert!(refusal.contains("light copy") && refusal.contains("page follow ct --whole"));
     lab.change(0, "n1", Some(101));
-    lab.node.choose_light(&lab.page, Some(false)).unwrap();
+    lab.node.set_light_choice(&lab.page, Some(false)).unwrap();
     lab.want(Want::Anchor);
     lab.wait(5);
     let whole = lab.node.page(&lab.page).unwrap();
@@ -435,10 +435,10 @@ fn buckets_and_copies_without_queries_are_removed() {
     }
     assert_eq!(unfetched(&lab).0, idle);
     assert_eq!(lab.node.store.light_files().len(), 3);
-    let evict = |lab: &Lab| lab.node.evict(Bounds { pages: 0, bytes: 0 }, &BTreeSet::new());
+    let evict = |lab: &Lab| lab.node.evict(RetentionLimits { pages: 0, bytes: 0 }, &BTreeSet::new());
     lab.node.set_anchor(&name("ct"), None).unwrap();
     assert_eq!(evict(&lab), []);
-    lab.node.choose_light(&lab.page, None).unwrap();
+    lab.node.set_light_choice(&lab.page, None).unwrap();
     assert!(evict(&lab) == [lab.page] && lab.node.store.light_files().is_empty());
 }
 
@@ -452,7 +452,7 @@ fn the_least_recently_used_buckets_are_surplus() {
         Arc::make_mut(&mut copy.buckets).insert(prefix(n), Vec::new(), Timestamp(n as u64));
     }
     lab.node.replace_light_copy(copy);
-    let kept = digests(&lab.node.light_copy(&lab.page).unwrap());
+    let kept = bucket_digests(&lab.node.light_copy(&lab.page).unwrap());
     assert!(!kept.contains_key(&prefix(0)) && !kept.contains_key(&prefix(1)));
     assert_eq!([kept.len(), lab.node.store.light_files().len() - 1], [LIGHT_BUCKETS_MAX; 2]);
 }
@@ -469,7 +469,7 @@ fn a_query_waits_for_its_bucket_over_the_network() {
             contacts,
             lan: Lan::Off,
             port_mapping: None,
-            asked_max: DEFAULT_BOUNDS,
+            asked_max: QUERIED_PAGE_LIMITS,
             dht: None,
         };
         let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());

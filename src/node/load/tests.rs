@@ -16,7 +16,7 @@ use crate::{
         statement::{Body, Statement},
     },
     key::SecretKey,
-    node::{Opening, env::Environment, log::replay::PageLog},
+    node::{LoadMode, env::Environment, log::replay::PageLog},
     page::{
         Page,
         entry::{Rdata, RecordSet, RecordSets},
@@ -46,7 +46,7 @@ fn owner(text: &str) -> Owner {
     Owner::parse(text, &ct()).unwrap()
 }
 
-fn open(disk: &FakeDisk, opening: Opening) -> Arc<Node> {
+fn open(disk: &FakeDisk, opening: LoadMode) -> Arc<Node> {
     let env = Environment {
         disk: Arc::new(disk.clone()),
         milliseconds: Arc::new(|| BEGIN * 1000),
@@ -56,7 +56,7 @@ fn open(disk: &FakeDisk, opening: Opening) -> Arc<Node> {
         ends_with_process: false,
     };
     let node =
-        Node::begin(env, Path::new("/data"), "a test", opening, None, &mut |_, _, _| {}).unwrap();
+        Node::open_with_mode(env, Path::new("/data"), "a test", opening, None, &mut |_, _, _| {}).unwrap();
     node.view();
     node
 }
@@ -64,7 +64,7 @@ fn open(disk: &FakeDisk, opening: Opening) -> Arc<Node> {
 /// A node that trusts a page with this many names and one participant.
 fn home(names: usize) -> (FakeDisk, Arc<Node>, Id) {
     let disk = FakeDisk::new();
-    let node = open(&disk, Opening::Whole);
+    let node = open(&disk, LoadMode::Whole);
     let genesis = RawGenesis::new(
         ct(),
         roster_rows([(person().public(), 1)]),
@@ -150,7 +150,7 @@ fn an_image_answers_like_the_log_that_is_read_later() {
     node.keep_images();
     drop(node);
     let disk = reboot(&disk);
-    let early = open(&disk, Opening::ByImages);
+    let early = open(&disk, LoadMode::ByImages);
     assert!(early.is_loading() && early.page(&page).is_none(), "its log is not read yet");
     assert!(early.submit(&[]).is_ok());
     assert_eq!(asked.map(|name| answer(&early, name)).to_vec(), before);
@@ -161,7 +161,7 @@ fn an_image_answers_like_the_log_that_is_read_later() {
     finish(&early);
     waiting.join().unwrap();
     assert!(!early.is_loading());
-    let reopened = open(&reboot(&disk), Opening::Whole);
+    let reopened = open(&reboot(&disk), LoadMode::Whole);
     check_same(&early, &reopened, &page);
     assert_eq!(asked.map(|name| answer(&early, name)).to_vec(), before);
     // From here on it is a page like any other.
@@ -180,7 +180,7 @@ fn an_outdated_or_damaged_image_is_not_used() {
     let check = |what: &str, change: &dyn Fn(&FakeDisk), uses: bool| {
         let disk = reboot(&disk);
         change(&disk);
-        let node = open(&disk, Opening::ByImages);
+        let node = open(&disk, LoadMode::ByImages);
         assert_eq!(node.is_loading(), uses, "{what}");
         finish(&node);
         assert!(node.page(&page).is_some(), "{what}");
@@ -200,8 +200,8 @@ fn an_outdated_or_damaged_image_is_not_used() {
         let mut bytes = image.clone();
         bytes[200] ^= 1;
         disk.set_bytes(&file(&page, "image"), &bytes);
-        open(&disk, Opening::ByImages).keep_images();
-        assert!(open(&disk, Opening::ByImages).is_loading());
+        open(&disk, LoadMode::ByImages).keep_images();
+        assert!(open(&disk, LoadMode::ByImages).is_loading());
     }
     for length in [0, 120, image.len() - 1] {
         let cut = |disk: &FakeDisk| disk.set_bytes(&file(&page, "image"), &image[..length]);
@@ -209,7 +209,7 @@ fn an_outdated_or_damaged_image_is_not_used() {
     }
     // A command that writes no image changed the page.
     let changed = reboot(&disk);
-    ratify(&open(&changed, Opening::Whole), &page, 1, "soft", [192, 0, 2, 7]);
+    ratify(&open(&changed, LoadMode::Whole), &page, 1, "soft", [192, 0, 2, 7]);
     let newer = changed.bytes(&file(&page, "log"));
     let later = |disk: &FakeDisk| disk.set_bytes(&file(&page, "log"), &newer);
     let node = check("a change came after it", &later, false);
@@ -235,7 +235,7 @@ fn a_damaged_log_ends_the_answers_from_its_image() {
     let middle = log.len() / 2;
     log[middle] ^= 1;
     disk.set_bytes(&file(&page, "log"), &log);
-    let node = open(&disk, Opening::ByImages);
+    let node = open(&disk, LoadMode::ByImages);
     assert!(node.is_loading());
     assert_eq!(rcode(&answer(&node, "n0.ct")), 0);
     finish(&node);
@@ -244,7 +244,7 @@ fn a_damaged_log_ends_the_answers_from_its_image() {
     assert_eq!(node.view().load().trouble(&page), Some(Trouble::Damaged));
     assert!(node.notices().iter().any(|notice| notice.contains("is damaged at byte")));
     assert!(!disk.exists(&file(&page, "image")).unwrap());
-    assert!(!open(&reboot(&disk), Opening::ByImages).is_loading());
+    assert!(!open(&reboot(&disk), LoadMode::ByImages).is_loading());
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::{
         statement::Statement,
     },
     id::Kind,
-    node::record,
+    node::statement_to_record,
     page::name::Owner,
     store::Record,
 };
@@ -43,13 +43,13 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`Refusal`] when it does not count. A listed statement is written all the same.
-    pub(crate) fn statement(&mut self, statement: &Statement, is_listed: bool) -> Result<(), Refusal> {
+    pub(crate) fn add_statement(&mut self, statement: &Statement, is_listed: bool) -> Result<(), Refusal> {
         let admitted = self.page.admit(statement);
         // An earlier statement that is evidence together with this one (G11). It was refused then,
         // and is not in the log.
-        self.records.extend(self.page.take_joined().iter().map(record));
+        self.records.extend(self.page.take_joined().iter().map(statement_to_record));
         if admitted.is_ok() || is_listed {
-            self.records.push(record(statement));
+            self.records.push(statement_to_record(statement));
         }
         self.changed.extend(admitted?);
         Ok(())
@@ -59,15 +59,15 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`SealRefusal`], with nothing changed.
-    pub(crate) fn seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
+    pub(crate) fn add_seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
         let sealed = self.page.admit_seal(seal, find)?;
         let unpadded = self.page.without_padding(seal);
         self.push_seal(unpadded.as_ref().unwrap_or(seal), sealed);
         Ok(())
     }
 
-    /// [`PendingAppend::seal`] for a seal that this node has judged and decided itself.
-    pub(crate) fn decided_seal(&mut self, seal: &SealRecord, proposal: &SealProposal, find: Lookup) {
+    /// [`PendingAppend::add_seal`] for a seal that this node has judged and decided itself.
+    pub(crate) fn add_decided_seal(&mut self, seal: &SealRecord, proposal: &SealProposal, find: Lookup) {
         self.push_seal(seal, self.page.sealed(proposal, find));
     }
 

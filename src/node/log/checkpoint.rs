@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use super::replay::{Origin, Reopened, Replayed};
+use super::replay::{Origin, Reopened, ResumableReplay};
 use crate::{
     governance::{
         Governance,
@@ -32,11 +32,11 @@ use crate::{
 
 /// Another version may count differently, so it replays the log once. Raise the number when the format or a rule changes
 /// between releases.
-const FORMAT: &str = concat!(env!("CARGO_PKG_VERSION"), " 3");
+const FORMAT_VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 3");
 
 /// The state that the records of a log lead to.
-pub(crate) struct Checkpoint {
-    pub replayed: Replayed,
+pub(crate) struct ReplayCheckpoint {
+    pub replayed: ResumableReplay,
     pub origin: Origin,
     /// The log's evidence of forks and decisions about them.
     pub forks: Vec<Record>,
@@ -44,7 +44,7 @@ pub(crate) struct Checkpoint {
     pub last_seal: Option<Vec<u8>>,
 }
 
-impl Checkpoint {
+impl ReplayCheckpoint {
     /// Whether it is worth writing after a replay of so many statements and seals.
     pub(crate) fn is_due(&self, replayed: usize) -> bool {
         let page = &self.replayed.reopened.page;
@@ -59,7 +59,7 @@ impl Checkpoint {
     /// The content of its file, for a state that needs this much memory. None at height 0, if it exceeds `bytes_max`, or if it
     /// could not be read back exactly.
     pub(crate) fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
-        let Replayed { reopened: Reopened { page, ladder, window }, unsealed } = &self.replayed;
+        let ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed } = &self.replayed;
         let state = page.page().state();
         let seal = ladder.newest_seal().filter(|seal| seal.head() == page.page().head())?;
         let leaf_bytes = (size_of::<Id>() + size_of::<u64>()) as u64;
@@ -67,7 +67,7 @@ impl Checkpoint {
             return None;
         }
         let mut to = Writer::default();
-        to.bytes(FORMAT.as_bytes());
+        to.bytes(FORMAT_VERSION.as_bytes());
         to.number(memory);
         to.bytes(&page.page().genesis().encode());
         to.bytes(&codec::encode(seal));
@@ -80,7 +80,7 @@ impl Checkpoint {
         ladder.write_checkpoint(&mut to);
         to.bytes(&window.as_ref().map(Window::encode).unwrap_or_default());
         write_statements(&mut to, &mut unsealed.values());
-        self.origin.write(&mut to);
+        self.origin.write_checkpoint(&mut to);
         to.count(self.forks.len());
         for record in &self.forks {
             to.byte(record.kind);
@@ -90,11 +90,11 @@ impl Checkpoint {
         (to.0.len() as u64 <= bytes_max).then_some(to.0)
     }
 
-    /// Reads what [`Checkpoint::encode`] wrote, and takes the memory of its state from `free`. None if that is too little, or
+    /// Reads what [`ReplayCheckpoint::encode`] wrote, and takes the memory of its state from `free`. None if that is too little, or
     /// if the content is not valid for this version.
-    pub(crate) fn decode(bytes: &[u8], free: &mut u64) -> Option<Checkpoint> {
+    pub(crate) fn decode(bytes: &[u8], free: &mut u64) -> Option<ReplayCheckpoint> {
         let from = &mut Reader(bytes);
-        from.bytes().filter(|format| *format == FORMAT.as_bytes())?;
+        from.bytes().filter(|format| *format == FORMAT_VERSION.as_bytes())?;
         *free = free.checked_sub(from.number()?)?;
         let genesis = Arc::new(Genesis::decode(from.bytes()?).ok()?);
         let seal: Seal = codec::decode(from.bytes()?, SEAL_BYTES_MAX).ok()?;
@@ -108,13 +108,13 @@ impl Checkpoint {
         let window = Some(from.bytes()?).filter(|bytes| !bytes.is_empty());
         let window = window.map(Window::decode).transpose().ok()?;
         let unsealed = read_statements(from)?.into_iter().map(|statement| (statement.id(), statement)).collect();
-        let replayed = Replayed { reopened: Reopened { page, ladder, window }, unsealed };
-        let origin = Origin::read(from)?;
+        let replayed = ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed };
+        let origin = Origin::read_checkpoint(from)?;
         let mut forks = Vec::new();
         for _ in 0..from.number()? {
             forks.push(Record::unnamed(from.byte()?, from.bytes()?.to_vec()));
         }
         let last_seal = Some(from.bytes()?.to_vec()).filter(|bytes| !bytes.is_empty());
-        from.0.is_empty().then_some(Checkpoint { replayed, origin, forks, last_seal })
+        from.0.is_empty().then_some(ReplayCheckpoint { replayed, origin, forks, last_seal })
     }
 }

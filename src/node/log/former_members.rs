@@ -30,7 +30,7 @@ impl Node {
 
     /// The participants of a page's predecessor who are not in the page.
     fn left_out_members(&self, page: &Governance) -> Vec<FormerMember> {
-        let Some((old, _)) = self.carried_predecessor(&page.page().id()) else { return Vec::new() };
+        let Some((old, _)) = self.migrated_from(&page.page().id()) else { return Vec::new() };
         let is_left_out = |key: &PublicKey| {
             page.page().roster().power(key).is_none()
                 && page.page().genesis().roster().power(key).is_none()
@@ -53,13 +53,13 @@ impl Node {
     fn removed_members(&self, page: &Governance) -> Vec<FormerMember> {
         let id = page.page().id();
         let roster = page.page().roster_version();
-        let known = self.state().pages.get(&id).and_then(|held| held.former_members.clone());
+        let known = self.lock_state().pages.get(&id).and_then(|held| held.former_members.clone());
         if let Some((_, members)) = known.filter(|(version, _)| *version == roster) {
             return members;
         }
 
         let members = self.read_former_members(page);
-        self.state().update(&id, |held| held.former_members = Some((roster, members.clone())));
+        self.lock_state().update_page(&id, |held| held.former_members = Some((roster, members.clone())));
         members
     }
 

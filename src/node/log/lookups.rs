@@ -20,7 +20,7 @@ const RECORD_BYTES: usize = 32;
 
 /// Results of reading logs. A full cache is emptied.
 #[derive(Default)]
-pub(crate) struct Lookups {
+pub(crate) struct LogLookupCache {
     /// For each log, a position before which it has no statement and no seal.
     starts: BTreeMap<LogKey, Cursor>,
     /// The records of versions that no operation of the log wrote.
@@ -28,23 +28,23 @@ pub(crate) struct Lookups {
     version_bytes: usize,
 }
 
-impl Lookups {
-    pub(super) fn start(&self, log: LogKey) -> Option<Cursor> {
+impl LogLookupCache {
+    pub(super) fn statements_start(&self, log: LogKey) -> Option<Cursor> {
         self.starts.get(&log).copied()
     }
 
-    pub(super) fn add_start(&mut self, log: LogKey, start: Cursor) {
+    pub(super) fn cache_statements_start(&mut self, log: LogKey, start: Cursor) {
         if self.starts.len() >= LOG_CACHED_STARTS_MAX {
             self.starts.clear();
         }
         self.starts.insert(log, start);
     }
 
-    pub(super) fn version(&self, log: LogKey, owner: &Owner, version: Id) -> Option<RecordSets> {
+    pub(super) fn entry_version(&self, log: LogKey, owner: &Owner, version: Id) -> Option<RecordSets> {
         self.versions.get(&(log, owner.clone(), version)).cloned()
     }
 
-    pub(super) fn add_version(&mut self, log: LogKey, owner: Owner, version: Id, sets: RecordSets) {
+    pub(super) fn cache_entry_version(&mut self, log: LogKey, owner: Owner, version: Id, sets: RecordSets) {
         let records = sets.iter().flat_map(|set| &set.rdata);
         let bytes = VERSION_BYTES + records.map(|data| RECORD_BYTES + data.0.len()).sum::<usize>();
         if self.version_bytes + bytes > LOG_CACHED_VERSIONS_BYTES_MAX {
@@ -62,13 +62,13 @@ mod tests {
 
     #[test]
     fn versions_are_kept_per_log_and_are_bounded() {
-        let mut lookups = Lookups::default();
+        let mut lookups = LogLookupCache::default();
         let owner = Owner::apex();
         let fitting = (LOG_CACHED_VERSIONS_BYTES_MAX / VERSION_BYTES) as u64;
         for log in 0..=fitting {
-            lookups.add_version((Id::ZERO, log), owner.clone(), Id::ZERO, RecordSets::NONE);
+            lookups.cache_entry_version((Id::ZERO, log), owner.clone(), Id::ZERO, RecordSets::NONE);
         }
-        assert!(lookups.version((Id::ZERO, fitting), &owner, Id::ZERO).is_some());
-        assert!(lookups.version((Id::ZERO, 0), &owner, Id::ZERO).is_none());
+        assert!(lookups.entry_version((Id::ZERO, fitting), &owner, Id::ZERO).is_some());
+        assert!(lookups.entry_version((Id::ZERO, 0), &owner, Id::ZERO).is_none());
     }
 }

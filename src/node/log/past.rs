@@ -36,7 +36,7 @@ impl Node {
         };
         let read = self.read_from(&page.page().id(), Cursor::START);
         let (mut log, _) = read.map_err(|error| unsound(&error))?;
-        log.cut_after(height).map_err(|next| {
+        log.truncate_after_height(height).map_err(|next| {
             Failure::not_found(format!(
                 "the state of {name} at height {height} is not stored on this machine\n\
                  This machine fetched the page from a peer without its early history. Instead, choose a height \
@@ -54,7 +54,7 @@ impl PageLog {
     ///
     /// # Errors
     /// The next height of which the log has the state, if it lacks this one.
-    pub(in crate::node) fn cut_after(&mut self, height: u64) -> Result<(), u64> {
+    pub(in crate::node) fn truncate_after_height(&mut self, height: u64) -> Result<(), u64> {
         let is_meant = |(kind, bytes): &(Kind, Vec<u8>)| {
             *kind == Kind::Seal
                 && SealRecord::decode(bytes).is_ok_and(|record| record.seal.height == height)
@@ -98,7 +98,7 @@ mod tests {
         };
         let check = |height: u64, expect: Result<usize, u64>| {
             let mut log = log();
-            assert_eq!(log.cut_after(height).map(|()| log.jumps.len()), expect, "{height}");
+            assert_eq!(log.truncate_after_height(height).map(|()| log.jumps.len()), expect, "{height}");
         };
         check(0, Err(3));
         check(3, Ok(1));

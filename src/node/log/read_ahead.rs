@@ -7,7 +7,7 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-use super::checkpoint::Checkpoint;
+use super::checkpoint::ReplayCheckpoint;
 use crate::{
     id::Id,
     limits::CHECKPOINT_BYTES_MAX,
@@ -16,15 +16,15 @@ use crate::{
 };
 
 /// Checkpoints by page. None is compared with its log yet.
-pub(crate) type Checkpoints = BTreeMap<Id, (Mark, Checkpoint)>;
+pub(crate) type Checkpoints = BTreeMap<Id, (Mark, ReplayCheckpoint)>;
 
 /// Reads the checkpoints of one data directory.
-pub(crate) struct ReadAhead(JoinHandle<Checkpoints>);
+pub(crate) struct CheckpointPrefetcher(JoinHandle<Checkpoints>);
 
-impl ReadAhead {
+impl CheckpointPrefetcher {
     /// Begins to read the checkpoints, if there are any. With `skips_images` it leaves out pages with an image, because they are
     /// served before their logs are read. A checkpoint that is not read here is read when it is needed.
-    pub(crate) fn begin(disk: Arc<dyn Disk>, dir: &Path, skips_images: bool) -> Option<ReadAhead> {
+    pub(crate) fn begin(disk: Arc<dyn Disk>, dir: &Path, skips_images: bool) -> Option<CheckpointPrefetcher> {
         let store = Store::open_read_only(disk, dir).ok()?;
         let mut pages = store.pages().ok()?;
         pages.retain(|page| {
@@ -36,11 +36,11 @@ impl ReadAhead {
         let read = move |page: Id| {
             let (mark, bytes) = store.checkpoint(&page, CHECKPOINT_BYTES_MAX)?;
             let mut free = u64::MAX;
-            Some((page, (mark, Checkpoint::decode(&bytes, &mut free)?)))
+            Some((page, (mark, ReplayCheckpoint::decode(&bytes, &mut free)?)))
         };
         let thread =
             thread::Builder::new().spawn(|| pages.into_iter().filter_map(read).collect_tree());
-        thread.ok().map(ReadAhead)
+        thread.ok().map(CheckpointPrefetcher)
     }
 
     /// Waits for the checkpoints.

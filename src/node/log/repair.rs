@@ -1,28 +1,28 @@
 //! The state of a repair, and its records in the log that replaces a damaged log (T3).
 //!
 //! The new log ends at the last whole seal. Everything readable after that seal follows as records
-//! of the kind [`REPAIR`], so that a repair continues after a restart and from a backup. They are
+//! of the kind [`REPAIR_RECORD_KIND`], so that a repair continues after a restart and from a backup. They are
 //! removed when the repair ends.
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::replay::{self, FORK, REPAIR};
+use super::replay::{self, FORK, REPAIR_RECORD_KIND};
 use crate::{
     governance::{seal::SealRecord, statement::Statement},
     id::{Id, Kind},
     store::Record,
 };
 
-/// The first byte of a [`REPAIR`] record. The height follows in 8 bytes, then the fault as text.
-const BEGIN: u8 = 0;
+/// The first byte of a [`REPAIR_RECORD_KIND`] record. The height follows in 8 bytes, then the fault as text.
+const BEGIN_TAG: u8 = 0;
 /// The kind of a record of the damaged log follows, then its bytes.
-const SALVAGED: u8 = 1;
-/// See [`Repair::is_incomplete`].
-const INCOMPLETE: u8 = 2;
+const SALVAGED_TAG: u8 = 1;
+/// See [`RepairState::is_incomplete`].
+const INCOMPLETE_TAG: u8 = 2;
 
 /// The data that a page has to regain after its log was damaged.
 #[derive(Clone, Default)]
-pub(crate) struct Repair {
+pub(crate) struct RepairState {
     /// The highest height in the damaged log.
     pub height: u64,
     /// The fault and its place, in a few words.
@@ -41,24 +41,24 @@ pub(crate) struct Repair {
     positions: HashMap<Id, usize>,
 }
 
-impl Repair {
-    /// Applies a [`REPAIR`] record to the repair that a log describes so far.
-    pub(crate) fn read(repair: &mut Option<Repair>, record: &[u8]) {
+impl RepairState {
+    /// Applies a [`REPAIR_RECORD_KIND`] record to the repair that a log describes so far.
+    pub(crate) fn apply_record(repair: &mut Option<RepairState>, record: &[u8]) {
         match record {
-            [BEGIN, rest @ ..] => {
+            [BEGIN_TAG, rest @ ..] => {
                 let Some((height, fault)) = rest.split_first_chunk() else { return };
                 let repair = repair.get_or_insert_default();
                 repair.height = u64::from_be_bytes(*height);
                 repair.fault = String::from_utf8_lossy(fault).into_owned();
             }
-            [SALVAGED, kind, bytes @ ..] => repair.get_or_insert_default().keep(*kind, bytes),
-            [INCOMPLETE] => repair.get_or_insert_default().is_incomplete = true,
+            [SALVAGED_TAG, kind, bytes @ ..] => repair.get_or_insert_default().salvage_record(*kind, bytes),
+            [INCOMPLETE_TAG] => repair.get_or_insert_default().is_incomplete = true,
             _ => {}
         }
     }
 
     /// Keeps a record of the damaged log, if it is a statement, a seal or evidence of a fork.
-    pub(crate) fn keep(&mut self, kind: u8, bytes: &[u8]) {
+    pub(crate) fn salvage_record(&mut self, kind: u8, bytes: &[u8]) {
         match Kind::from_tag(kind) {
             Some(Kind::Seal) => {
                 let record = SealRecord::decode(bytes).ok();
@@ -66,7 +66,7 @@ impl Repair {
                 self.seals.extend(record.map(row));
             }
             Some(kind) if replay::is_said(kind) => {
-                Statement::reopen(bytes).into_iter().for_each(|found| self.keep_statement(found));
+                Statement::reopen(bytes).into_iter().for_each(|found| self.salvage_statement(found));
             }
             None if kind == FORK => self.evidence.extend(SealRecord::decode(bytes).ok()),
             _ => {}
@@ -74,7 +74,7 @@ impl Repair {
     }
 
     /// Keeps a statement until a seal lists it or the repair ends.
-    pub(crate) fn keep_statement(&mut self, statement: Statement) {
+    pub(crate) fn salvage_statement(&mut self, statement: Statement) {
         self.positions.entry(statement.id()).or_insert_with(|| {
             self.statements.push(statement);
             self.statements.len() - 1
@@ -82,12 +82,12 @@ impl Repair {
     }
 
     /// Adds an earlier repair of the same page that was not complete.
-    pub(crate) fn merge(&mut self, earlier: Repair) {
+    pub(crate) fn merge(&mut self, earlier: RepairState) {
         self.height = self.height.max(earlier.height);
         self.is_incomplete |= earlier.is_incomplete;
         self.seals.extend(earlier.seals);
         self.evidence.extend(earlier.evidence);
-        earlier.statements.into_iter().for_each(|statement| self.keep_statement(statement));
+        earlier.statements.into_iter().for_each(|statement| self.salvage_statement(statement));
     }
 
     /// A kept statement.
@@ -100,16 +100,16 @@ impl Repair {
         &self.statements
     }
 
-    /// The records from which [`Repair::read`] restores this repair.
-    pub(crate) fn records(&self) -> impl Iterator<Item = Record> {
-        let record = |parts: &[&[u8]]| Record::unnamed(REPAIR, parts.concat());
-        let salvaged = move |kind: u8, bytes: &[u8]| record(&[&[SALVAGED, kind], bytes]);
-        let begin = record(&[&[BEGIN], &self.height.to_be_bytes(), self.fault.as_bytes()]);
+    /// The records from which [`RepairState::apply_record`] restores this repair.
+    pub(crate) fn to_records(&self) -> impl Iterator<Item = Record> {
+        let record = |parts: &[&[u8]]| Record::unnamed(REPAIR_RECORD_KIND, parts.concat());
+        let salvaged = move |kind: u8, bytes: &[u8]| record(&[&[SALVAGED_TAG, kind], bytes]);
+        let begin = record(&[&[BEGIN_TAG], &self.height.to_be_bytes(), self.fault.as_bytes()]);
         let statements =
             self.statements.iter().map(move |statement| salvaged(statement.kind() as u8, statement.bytes()));
         let seals = self.seals.values().map(move |seal| salvaged(Kind::Seal as u8, &seal.encode()));
         let evidence = self.evidence.iter().map(move |seal| salvaged(FORK, &seal.encode()));
-        let incomplete = self.is_incomplete.then(|| record(&[&[INCOMPLETE]]));
+        let incomplete = self.is_incomplete.then(|| record(&[&[INCOMPLETE_TAG]]));
         [begin].into_iter().chain(incomplete).chain(statements).chain(seals).chain(evidence)
     }
 }

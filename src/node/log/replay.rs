@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    snapshot::{Download, LandingRefusal, SnapshotRecord},
+    snapshot::{PartialSnapshot, SnapshotRecordError, SnapshotRecord},
     verify_parallel::admit_all_listed,
 };
 use crate::{
@@ -47,11 +47,11 @@ pub const FORK: u8 = 0x41;
 pub const DECISION: u8 = 0x42;
 
 /// The kind of the records of a repair after damage (T3). Bundles leave them out.
-pub(crate) const REPAIR: u8 = 0x43;
+pub(crate) const REPAIR_RECORD_KIND: u8 = 0x43;
 
 /// Whether records of this kind stay on this machine, and in no bundle.
 pub fn is_local(kind: u8) -> bool {
-    [NOTE, FORK, DECISION, REPAIR].contains(&kind)
+    [NOTE, FORK, DECISION, REPAIR_RECORD_KIND].contains(&kind)
 }
 
 states! {
@@ -92,7 +92,7 @@ pub struct PageLog {
     /// The snapshots that were installed, in order (N5).
     pub jumps: Vec<SnapshotRecord>,
     /// An unfinished snapshot.
-    pub download: Download,
+    pub download: PartialSnapshot,
     pub origin: Origin,
 }
 
@@ -112,7 +112,7 @@ pub struct Origin {
 }
 
 impl Origin {
-    fn take(&mut self, bytes: &[u8]) {
+    fn add_note_record(&mut self, bytes: &[u8]) {
         let Some(note) = Note::read(bytes) else { return };
         let cause = note.cause();
         self.is_used |= cause == Some(Cause::Submitted);
@@ -120,13 +120,13 @@ impl Origin {
         self.began_fetched.get_or_insert(cause == Some(Cause::Fetched));
     }
 
-    pub(super) fn write(&self, to: &mut Writer) {
+    pub(super) fn write_checkpoint(&self, to: &mut Writer) {
         let Origin { began_fetched, is_carried, is_used } = *self;
         let flags = [began_fetched.is_some(), began_fetched == Some(true), is_carried, is_used];
         flags.into_iter().for_each(|flag| to.flag(flag));
     }
 
-    pub(super) fn read(from: &mut Reader) -> Option<Origin> {
+    pub(super) fn read_checkpoint(from: &mut Reader) -> Option<Origin> {
         let began_fetched = from.flag()?.then_some(from.flag()?);
         Some(Origin { began_fetched, is_carried: from.flag()?, is_used: from.flag()? })
     }
@@ -189,7 +189,7 @@ pub enum WholeRefusal {
     #[error("the evidence of a fork at height {0} is invalid: it contradicts no seal of this page")]
     NoFork(u64),
     #[error("the snapshot: {0}")]
-    Landing(#[from] LandingRefusal),
+    Landing(#[from] SnapshotRecordError),
     #[error("the snapshot at height {0} is refused: {1}")]
     Jump(u64, Box<JumpRefusal>),
     #[error("the page is still being fetched: its initial entries are missing")]
@@ -229,8 +229,8 @@ impl PageLog {
                 };
                 read.map_err(broken)?;
             }
-            (NOTE, _) => self.origin.take(&bytes),
-            (REPAIR, _) => {}
+            (NOTE, _) => self.origin.add_note_record(&bytes),
+            (REPAIR_RECORD_KIND, _) => {}
             (bundle::LEAVES, _) => self.download.take_leaves(&bytes)?,
             (bundle::PART, _) => self.download.take_part(&bytes)?,
             (bundle::PASSAGE, _) => self.download.take_passage(&bytes)?,
@@ -256,16 +256,16 @@ impl PageLog {
     /// # Errors
     /// The first [`WholeRefusal`].
     pub fn start(&self, check: Check, progress: Progress) -> Result<Start, WholeRefusal> {
-        if let Some(jump) = self.founding()? {
+        if let Some(jump) = self.initial_snapshot()? {
             let snapshot = jump.snapshot(&self.raw.genesis, &Trie::default())?;
-            let page = Governance::founded_by(&snapshot, check.trust());
+            let page = Governance::founded_by(&snapshot, check.to_trust());
             let height = jump.landing.height;
             let page = page.map_err(|why| WholeRefusal::Jump(height, Box::new(why)))?;
             return Ok(Start { page, snapshot: Some(snapshot) });
         }
         let total = self.raw.entries.len();
         let page = match check {
-            Check::Full => Page::admit(&self.raw, &mut checking(total, progress))?,
+            Check::Full => Page::admit(&self.raw, &mut entry_progress_reporter(total, progress))?,
             Check::Trusted | Check::Chained => Page::reopen(&self.raw)?,
         };
         Ok(Start { page: Governance::new(page), snapshot: None })
@@ -275,7 +275,7 @@ impl PageLog {
     ///
     /// # Errors
     /// [`WholeRefusal::Unfinished`] when the log has neither.
-    fn founding(&self) -> Result<Option<&SnapshotRecord>, WholeRefusal> {
+    fn initial_snapshot(&self) -> Result<Option<&SnapshotRecord>, WholeRefusal> {
         if !self.raw.entries.is_empty() {
             return Ok(None);
         }
@@ -320,19 +320,19 @@ impl PageLog {
     ) -> Result<Governance, WholeRefusal> {
         // The first snapshot is the page's first state already.
         let founded = usize::from(page.page().height() > 0);
-        Ok(self.replay_from((page, Unsealed::new()), founded, check, progress, watch)?.0)
+        Ok(self.replay_from((page, UnsealedStatements::new()), founded, check, progress, watch)?.0)
     }
 
     /// [`PageLog::replay_watched`] that continues an earlier replay, and skips `founded` snapshots.
     fn replay_from(
         &self,
-        (page, seen): (Governance, Unsealed),
+        (page, seen): (Governance, UnsealedStatements),
         founded: usize,
         check: Check,
         progress: Progress,
         watch: Watch,
-    ) -> Result<(Governance, Unsealed), WholeRefusal> {
-        let mut replay = Replay {
+    ) -> Result<(Governance, UnsealedStatements), WholeRefusal> {
+        let mut replay = LogReplayer {
             page,
             known: KnownKeys::default(),
             check,
@@ -345,14 +345,14 @@ impl PageLog {
         let mut from = 0;
         let jumps = self.jumps.iter().skip(founded).map(|jump| (jump.at, Some(jump)));
         for (to, jump) in jumps.chain([(self.said.len(), None)]) {
-            for part in self.said[from..to].chunks(REPLAY_PART) {
-                replay.part(from, part, watch)?;
+            for part in self.said[from..to].chunks(VERIFY_CHUNK_SIZE) {
+                replay.replay_chunk(from, part, watch)?;
                 from += part.len();
                 progress("replaying", from as u64, total);
             }
-            replay.check_none_covered()?;
+            replay.check_no_unsigned_operations()?;
             if let Some(jump) = jump {
-                replay.jump(jump, &self.raw.genesis, watch)?;
+                replay.apply_snapshot(jump, &self.raw.genesis, watch)?;
             }
         }
         match replay.uncounted.into_iter().next() {
@@ -402,13 +402,13 @@ impl PageLog {
 }
 
 /// Statements of a log that its next seals may list.
-type Unsealed = HashMap<Id, Statement>;
+type UnsealedStatements = HashMap<Id, Statement>;
 
-struct Replay {
+struct LogReplayer {
     page: Governance,
     known: KnownKeys,
     check: Check,
-    seen: Unsealed,
+    seen: UnsealedStatements,
     /// Statements that did not count when they came. A seal made elsewhere may list one all the
     /// same, as a ballot that its voter withdrew later. Any other one is a fault of the page.
     uncounted: Vec<(Id, Refusal)>,
@@ -419,11 +419,11 @@ struct Replay {
 }
 
 /// Statements whose signatures are checked at a time, on all cores (choice).
-const REPLAY_PART: usize = 4096;
+const VERIFY_CHUNK_SIZE: usize = 4096;
 
-impl Replay {
+impl LogReplayer {
     /// Replays a part, whose first statement has the number `from`.
-    fn part(
+    fn replay_chunk(
         &mut self,
         from: usize,
         part: &[(Kind, Vec<u8>)],
@@ -445,13 +445,13 @@ impl Replay {
         let mut read = read.into_iter();
         for (n, (kind, bytes)) in (from..).zip(part) {
             if *kind == Kind::Seal {
-                self.seal(bytes, watch)?;
+                self.apply_seal(bytes, watch)?;
             } else if let Some(statement) = read.next() {
                 if statement.kind() != *kind {
                     return Err(WholeRefusal::OtherKind(n, kind.word(), statement.kind().word()));
                 }
                 if !statement.is_covered() {
-                    self.statement(statement);
+                    self.apply_statement(statement);
                 } else if let Some(twice) = self.covered.insert(statement.id(), statement) {
                     return Err(WholeRefusal::NotAdmitted(twice.id(), Refusal::Known));
                 }
@@ -460,7 +460,7 @@ impl Replay {
         Ok(())
     }
 
-    fn statement(&mut self, statement: Statement) {
+    fn apply_statement(&mut self, statement: Statement) {
         let is_full = self.check == Check::Full;
         let id = statement.id();
         match self.page.admit(&statement) {
@@ -491,7 +491,7 @@ impl Replay {
         }
     }
 
-    fn seal(&mut self, bytes: &[u8], watch: Watch) -> Result<(), WholeRefusal> {
+    fn apply_seal(&mut self, bytes: &[u8], watch: Watch) -> Result<(), WholeRefusal> {
         let record = SealRecord::decode(bytes)
             .map_err(|refusal| WholeRefusal::Record(Kind::Seal as u8, refusal))?;
         let find = |id: &Id| self.covered.get(id).or_else(|| self.seen.get(id)).cloned();
@@ -511,11 +511,11 @@ impl Replay {
             self.seen.remove(id);
             self.covered.remove(id);
         }
-        self.check_none_covered()
+        self.check_no_unsigned_operations()
     }
 
     /// Refuses operations without a signature that no seal has proved.
-    fn check_none_covered(&self) -> Result<(), WholeRefusal> {
+    fn check_no_unsigned_operations(&self) -> Result<(), WholeRefusal> {
         match self.covered.keys().next() {
             Some(id) => Err(WholeRefusal::NotAdmitted(*id, Refusal::NotCovered)),
             None => Ok(()),
@@ -523,16 +523,16 @@ impl Replay {
     }
 }
 
-impl Replay {
+impl LogReplayer {
     /// Installs a snapshot of the log.
-    fn jump(
+    fn apply_snapshot(
         &mut self,
         jump: &SnapshotRecord,
         genesis: &[u8],
         watch: Watch,
     ) -> Result<(), WholeRefusal> {
         let snapshot = jump.snapshot(genesis, self.page.page().state())?;
-        let page = self.page.jumped_by(&snapshot, self.check.trust());
+        let page = self.page.jumped_by(&snapshot, self.check.to_trust());
         let height = jump.landing.height;
         let (page, _) = page.map_err(|why| WholeRefusal::Jump(height, Box::new(why)))?;
         watch(Step::Jumped(&self.page, &snapshot, &page))?;
@@ -544,7 +544,7 @@ impl Replay {
 }
 
 impl Check {
-    fn trust(self) -> Trust {
+    fn to_trust(self) -> Trust {
         match self {
             Check::Trusted => Trust::Checked,
             Check::Chained | Check::Full => Trust::Nothing,
@@ -562,29 +562,29 @@ pub struct Reopened {
 }
 
 /// A replay that can continue with later records of its log.
-pub(crate) struct Replayed {
+pub(crate) struct ResumableReplay {
     pub reopened: Reopened,
-    pub(super) unsealed: Unsealed,
+    pub(super) unsealed: UnsealedStatements,
 }
 
-impl Replayed {
+impl ResumableReplay {
     /// Continues with the next records, which were verified before.
     ///
     /// # Errors
     /// The first [`WholeRefusal`].
-    pub(crate) fn resume(self, rest: &PageLog, progress: Progress) -> Result<Replayed, WholeRefusal> {
-        self.continued(rest, 0, Check::Trusted, progress, &mut |_| Ok(()))
+    pub(crate) fn resume(self, rest: &PageLog, progress: Progress) -> Result<ResumableReplay, WholeRefusal> {
+        self.resume_with_check(rest, 0, Check::Trusted, progress, &mut |_| Ok(()))
     }
 
-    fn continued(
+    fn resume_with_check(
         self,
         page_log: &PageLog,
         founded: usize,
         check: Check,
         progress: Progress,
         watch: Watch,
-    ) -> Result<Replayed, WholeRefusal> {
-        let Replayed {
+    ) -> Result<ResumableReplay, WholeRefusal> {
+        let ResumableReplay {
             reopened: Reopened { page, ladder: mut certificates, mut window },
             unsealed,
         } = self;
@@ -605,7 +605,7 @@ impl Replayed {
         };
         let (page, unsealed) =
             page_log.replay_from((page, unsealed), founded, check, progress, &mut climb)?;
-        Ok(Replayed { reopened: Reopened { page, ladder: certificates, window }, unsealed })
+        Ok(ResumableReplay { reopened: Reopened { page, ladder: certificates, window }, unsealed })
     }
 }
 
@@ -613,11 +613,11 @@ impl Reopened {
     /// The attestations in the newest seal's certificate (T6). Others are requested from peers
     /// again.
     pub fn certified(&self, page_log: &PageLog) -> Attestations {
-        self.certified_by(page_log.last_seal())
+        self.attestations_from_seal(page_log.last_seal())
     }
 
     /// [`Reopened::certified`] with the last seal record of the log.
-    pub(crate) fn certified_by(&self, last_seal: Option<&[u8]>) -> Attestations {
+    pub(crate) fn attestations_from_seal(&self, last_seal: Option<&[u8]>) -> Attestations {
         let mut attestations = Attestations::default();
         let newest = last_seal.and_then(|bytes| SealRecord::decode(bytes).ok());
         let height = self.page.page().height();
@@ -649,7 +649,7 @@ pub fn reopen_watched(
     progress: Progress,
     watch: Watch,
 ) -> Result<Reopened, WholeRefusal> {
-    Ok(replayed(page_log, page_log.start(check, progress)?, check, progress, watch)?.reopened)
+    Ok(replay_from_start(page_log, page_log.start(check, progress)?, check, progress, watch)?.reopened)
 }
 
 /// [`reopen`] that consumes the founding entries, so that a large page is not in memory twice.
@@ -657,14 +657,14 @@ pub fn reopen_watched(
 /// # Errors
 /// As [`reopen`].
 pub fn reopen_taking(page_log: &mut PageLog, progress: Progress) -> Result<Reopened, WholeRefusal> {
-    Ok(replay_taking(page_log, progress)?.reopened)
+    Ok(replay_resumably(page_log, progress)?.reopened)
 }
 
 /// [`reopen_taking`] that can be resumed.
-pub(crate) fn replay_taking(
+pub(crate) fn replay_resumably(
     page_log: &mut PageLog,
     progress: Progress,
-) -> Result<Replayed, WholeRefusal> {
+) -> Result<ResumableReplay, WholeRefusal> {
     let start = match page_log.founding.take().filter(|founding| !founding.is_empty()) {
         Some(founding) => {
             let page = Governance::new(Page::reopen_founding(&page_log.raw.genesis, founding)?);
@@ -672,17 +672,17 @@ pub(crate) fn replay_taking(
         }
         None => page_log.start(Check::Trusted, progress)?,
     };
-    replayed(page_log, start, Check::Trusted, progress, &mut |_| Ok(()))
+    replay_from_start(page_log, start, Check::Trusted, progress, &mut |_| Ok(()))
 }
 
 /// Replays everything after the first state of a page.
-fn replayed(
+fn replay_from_start(
     page_log: &PageLog,
     Start { page, snapshot }: Start,
     check: Check,
     progress: Progress,
     watch: Watch,
-) -> Result<Replayed, WholeRefusal> {
+) -> Result<ResumableReplay, WholeRefusal> {
     let genesis = page.page().genesis();
     let ladder = match &snapshot {
         Some(snapshot) => CertificateChain::of_snapshot(genesis, &snapshot.proofs, page.page()),
@@ -690,8 +690,8 @@ fn replayed(
     };
     let founded = usize::from(page.page().height() > 0);
     let reopened = Reopened { page, ladder, window: snapshot.map(|snapshot| snapshot.window) };
-    let first = Replayed { reopened, unsealed: Unsealed::new() };
-    first.continued(page_log, founded, check, progress, watch)
+    let first = ResumableReplay { reopened, unsealed: UnsealedStatements::new() };
+    first.resume_with_check(page_log, founded, check, progress, watch)
 }
 
 impl Note {
@@ -736,7 +736,7 @@ pub fn is_said(kind: Kind) -> bool {
 }
 
 /// Reports progress every 4096 entries of a page.
-pub(crate) fn checking(total: usize, progress: Progress) -> impl FnMut(usize) {
+pub(crate) fn entry_progress_reporter(total: usize, progress: Progress) -> impl FnMut(usize) {
     move |done| {
         if done.is_multiple_of(4096) {
             progress("checking entries", done as u64, total as u64);

@@ -9,23 +9,23 @@ use crate::{
 };
 
 /// The seal in a record, if it has one.
-pub(crate) fn seal_of(record: &Record) -> Option<SealRecord> {
+pub(crate) fn decode_seal_record(record: &Record) -> Option<SealRecord> {
     let seal = Kind::from_tag(record.kind).filter(|kind| *kind == Kind::Seal);
     seal.and_then(|_| SealRecord::decode(&record.bytes).ok())
 }
 
 /// The height to which a record brings its page, if it is a seal or ends a snapshot.
-pub(crate) fn height_of(record: &Record) -> Option<u64> {
+pub(crate) fn height_after_record(record: &Record) -> Option<u64> {
     match record.kind {
         bundle::JUMP => bundle::read_landing(&record.bytes).ok().map(|landing| landing.height),
-        _ => seal_of(record).map(|record| record.seal.height),
+        _ => decode_seal_record(record).map(|record| record.seal.height),
     }
 }
 
 /// Removes the parts of a snapshot that was not installed.
 ///
 /// They would become a part of the next snapshot, without the node knowing of them.
-pub(crate) fn drop_download(records: &mut Vec<Record>) {
+pub(crate) fn drop_unfinished_snapshot(records: &mut Vec<Record>) {
     let installed = records.iter().rposition(|record| record.kind == bundle::JUMP);
     let later = records.split_off(installed.map_or(0, |last| last + 1));
     let is_part = |kind: u8| matches!(kind, bundle::LEAVES | bundle::PART | bundle::PASSAGE);
@@ -33,7 +33,7 @@ pub(crate) fn drop_download(records: &mut Vec<Record>) {
 }
 
 /// Replays a log: returns the page, its forks, and the attestations of its newest seal.
-pub(crate) fn reopened(
+pub(crate) fn replay_records(
     records: &[Record],
 ) -> Result<(Reopened, Forks, Attestations), WholeRefusal> {
     let mut page_log = PageLog::default();

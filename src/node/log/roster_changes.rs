@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// A change of the roster that a seal has applied.
-pub(crate) struct SealedChange {
+pub(crate) struct SealedRosterChange {
     pub id: Id,
     pub change: RosterChange,
     /// The height of the seal, if it is remembered.
@@ -22,7 +22,7 @@ pub(crate) struct SealedChange {
 
 impl Node {
     /// The sealed changes of the roster, newest first, as far as the log has them.
-    pub(crate) fn roster_changes(&self, page: &Governance) -> impl Iterator<Item = SealedChange> {
+    pub(crate) fn roster_changes(&self, page: &Governance) -> impl Iterator<Item = SealedRosterChange> {
         let mut version = page.page().roster_version();
         let read = move || {
             let statement = self.stored_statement(&page.page().id(), &version)?;
@@ -32,7 +32,7 @@ impl Node {
                 _ => None,
             };
             version = set.parent;
-            Some(SealedChange { id: statement.id(), change: set.change.clone(), height })
+            Some(SealedRosterChange { id: statement.id(), change: set.change.clone(), height })
         };
         std::iter::from_fn(read).take(REVIEW_ROSTER_STEPS_MAX)
     }
@@ -42,7 +42,7 @@ impl Node {
         &self,
         page: &Governance,
         members: &[PublicKey],
-    ) -> Option<SealedChange> {
+    ) -> Option<SealedRosterChange> {
         let mut keys = Vec::from_iter(members.iter().map(PublicKey::raw));
         for sealed in self.roster_changes(page) {
             match &sealed.change {

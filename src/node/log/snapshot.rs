@@ -20,7 +20,7 @@ use crate::{
 
 /// A jump without its landing yet: an unfinished download.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Download {
+pub struct PartialSnapshot {
     pub leaves: Vec<StateLeaf>,
     pub passage: Vec<u8>,
 }
@@ -30,13 +30,13 @@ pub struct Download {
 pub struct SnapshotRecord {
     /// The number of statements and seals before it.
     pub at: usize,
-    pub arrived: Download,
+    pub arrived: PartialSnapshot,
     pub landing: Landing,
 }
 
 /// Why records are no valid jump.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LandingRefusal {
+pub enum SnapshotRecordError {
     #[error("its encoding: {0}")]
     Codec(#[from] CodecRefusal),
     #[error("a part of the page's data is invalid: {0}")]
@@ -49,7 +49,7 @@ pub enum LandingRefusal {
     OtherPassage(u64),
 }
 
-impl Download {
+impl PartialSnapshot {
     /// Whether nothing was fetched yet.
     pub fn is_empty(&self) -> bool {
         self.leaves.is_empty() && self.passage.is_empty()
@@ -63,8 +63,8 @@ impl Download {
     /// Adds a record of the kind [`bundle::LEAVES`].
     ///
     /// # Errors
-    /// Any [`LandingRefusal`].
-    pub fn take_leaves(&mut self, bytes: &[u8]) -> Result<(), LandingRefusal> {
+    /// Any [`SnapshotRecordError`].
+    pub fn take_leaves(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
         self.leaves.extend(bundle::read_leaves(bytes)?);
         Ok(())
     }
@@ -72,8 +72,8 @@ impl Download {
     /// Adds a record of the kind [`bundle::PART`].
     ///
     /// # Errors
-    /// Any [`LandingRefusal`].
-    pub fn take_part(&mut self, bytes: &[u8]) -> Result<(), LandingRefusal> {
+    /// Any [`SnapshotRecordError`].
+    pub fn take_part(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
         self.leaves.extend(trie_codec::read_leaves(bytes, PIECE_SHOWN_BYTES_MAX)?);
         Ok(())
     }
@@ -82,19 +82,19 @@ impl Download {
     /// earlier one.
     ///
     /// # Errors
-    /// Any [`LandingRefusal`].
-    pub fn take_passage(&mut self, bytes: &[u8]) -> Result<(), LandingRefusal> {
-        let (at, part) = bytes.split_first_chunk::<8>().ok_or(LandingRefusal::Gap)?;
+    /// Any [`SnapshotRecordError`].
+    pub fn take_passage(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
+        let (at, part) = bytes.split_first_chunk::<8>().ok_or(SnapshotRecordError::Gap)?;
         let at = u64::from_be_bytes(*at);
         if at == 0 {
             self.passage.clear();
         }
         if at != self.passage.len() as u64 {
-            return Err(LandingRefusal::Gap);
+            return Err(SnapshotRecordError::Gap);
         }
         let len = self.passage.len() + part.len();
         if len > PASSAGE_BYTES_MAX {
-            return Err(LandingRefusal::TooLong(len));
+            return Err(SnapshotRecordError::TooLong(len));
         }
         self.passage.extend_from_slice(part);
         Ok(())
@@ -103,12 +103,12 @@ impl Download {
     /// Ends the jump with a record of the kind [`bundle::JUMP`].
     ///
     /// # Errors
-    /// Any [`LandingRefusal`].
-    pub fn finish(&mut self, at: usize, bytes: &[u8]) -> Result<SnapshotRecord, LandingRefusal> {
+    /// Any [`SnapshotRecordError`].
+    pub fn finish(&mut self, at: usize, bytes: &[u8]) -> Result<SnapshotRecord, SnapshotRecordError> {
         let landing = bundle::read_landing(bytes)?;
         let arrived = std::mem::take(self);
         if Id::hash(&[&arrived.passage]) != landing.passage {
-            return Err(LandingRefusal::OtherPassage(landing.height));
+            return Err(SnapshotRecordError::OtherPassage(landing.height));
         }
         Ok(SnapshotRecord { at, arrived, landing })
     }
@@ -119,8 +119,8 @@ impl SnapshotRecord {
     ///
     /// # Errors
     /// When the passage is invalid.
-    pub fn snapshot(&self, genesis: &[u8], before: &Trie) -> Result<Snapshot, LandingRefusal> {
-        let mut state = with_leaves(before, &self.arrived.leaves);
+    pub fn snapshot(&self, genesis: &[u8], before: &Trie) -> Result<Snapshot, SnapshotRecordError> {
+        let mut state = insert_leaves(before, &self.arrived.leaves);
         for key in &self.landing.gone {
             state.remove(key);
         }
@@ -153,16 +153,16 @@ impl SnapshotRecord {
 
     /// The records of the jump, in order.
     pub fn records(self) -> impl Iterator<Item = Record> {
-        let SnapshotRecord { arrived: Download { leaves, passage }, landing, .. } = self;
+        let SnapshotRecord { arrived: PartialSnapshot { leaves, passage }, landing, .. } = self;
         let rows = leaves.iter().map(|(key, value)| (key, &*value.0));
-        let leaves: Vec<Record> = leaves_records(rows).collect();
+        let leaves: Vec<Record> = encode_leaf_records(rows).collect();
         let parts = passage_records(&passage);
         leaves.into_iter().chain(parts).chain([landing_record(&landing)])
     }
 }
 
 /// The state `before` with these leaves added or replaced.
-fn with_leaves(before: &Trie, leaves: &[StateLeaf]) -> Trie {
+fn insert_leaves(before: &Trie, leaves: &[StateLeaf]) -> Trie {
     let leaves = leaves.iter().map(|(key, value)| (*key, value.0.clone()));
     if before.is_empty() {
         return Trie::from_pairs(leaves);
@@ -173,7 +173,7 @@ fn with_leaves(before: &Trie, leaves: &[StateLeaf]) -> Trie {
 }
 
 /// Leaves in records of moderate size.
-pub(crate) fn leaves_records<'l>(
+pub(crate) fn encode_leaf_records<'l>(
     leaves: impl Iterator<Item = (&'l Id, &'l [u8])>,
 ) -> impl Iterator<Item = Record> {
     let mut leaves = leaves.peekable();
@@ -192,7 +192,7 @@ pub(crate) fn leaves_records<'l>(
 }
 
 /// The leaves in a record of a log: none if it has another kind, or is damaged.
-pub(crate) fn leaves_of(kind: u8, bytes: &[u8]) -> Vec<StateLeaf> {
+pub(crate) fn decode_leaves(kind: u8, bytes: &[u8]) -> Vec<StateLeaf> {
     match kind {
         bundle::LEAVES => bundle::read_leaves(bytes).unwrap_or_default(),
         bundle::PART => trie_codec::read_leaves(bytes, PIECE_SHOWN_BYTES_MAX).unwrap_or_default(),
@@ -206,10 +206,10 @@ pub(crate) fn part_record(Rdata(part): Rdata) -> Record {
 }
 
 /// A record of a log as a bundle has it.
-pub(crate) fn bundled(record: Record) -> Record {
+pub(crate) fn to_bundle_record(record: Record) -> Record {
     match record.kind {
         bundle::PART => {
-            let leaves = leaves_of(record.kind, &record.bytes);
+            let leaves = decode_leaves(record.kind, &record.bytes);
             Record::unnamed(bundle::LEAVES, bundle::write_leaves(&leaves))
         }
         _ => record,
@@ -226,7 +226,7 @@ pub(crate) fn passage_records(passage: &[u8]) -> Vec<Record> {
 }
 
 /// The end of a jump to this snapshot, with its encoded passage and the keys that it removes.
-pub(crate) fn landing(snapshot: &Snapshot, passage: &[u8], gone: Vec<Id>) -> Landing {
+pub(crate) fn build_landing(snapshot: &Snapshot, passage: &[u8], gone: Vec<Id>) -> Landing {
     let newest = snapshot.proofs.last().map(|proof| &proof.seal);
     Landing {
         height: newest.map_or(0, |seal| seal.height),
@@ -265,12 +265,12 @@ mod tests {
         let state = Trie::from_pairs((0..99).map(entry));
         let part = trie_codec::write_piece(&state, &Path::ROOT, usize::MAX).unwrap();
         let record = part_record(Rdata(part.into()));
-        let mut download = Download::default();
+        let mut download = PartialSnapshot::default();
         download.take_part(&record.bytes).unwrap();
-        assert_eq!(with_leaves(&Trie::default(), &download.leaves).root(), state.root());
-        let bundled = bundled(record);
+        assert_eq!(insert_leaves(&Trie::default(), &download.leaves).root(), state.root());
+        let bundled = to_bundle_record(record);
         assert_eq!(bundled.kind, bundle::LEAVES);
-        assert_eq!(leaves_of(bundled.kind, &bundled.bytes), download.leaves);
-        assert!(Download::default().take_part(&bundled.bytes).is_err());
+        assert_eq!(decode_leaves(bundled.kind, &bundled.bytes), download.leaves);
+        assert!(PartialSnapshot::default().take_part(&bundled.bytes).is_err());
     }
 }

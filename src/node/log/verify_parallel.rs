@@ -39,7 +39,7 @@ pub fn admit_each<R>(
     all: &[&[u8]],
     take: impl FnOnce(&mut dyn Iterator<Item = Admitted>) -> R,
 ) -> R {
-    each_by(&|bytes| Statement::admit_by(known, bytes), all, take)
+    with_checked_statements(&|bytes| Statement::admit_by(known, bytes), all, take)
 }
 
 /// [`admit_all`] for statements that come with their seals, so that operations may be covered.
@@ -47,31 +47,31 @@ pub(crate) fn admit_all_listed(
     known: &KnownKeys,
     all: &[&[u8]],
 ) -> Result<Vec<Statement>, (usize, StatementRefusal)> {
-    each_by(&|bytes| Statement::admit_listed(known, bytes), all, |admitted| admitted.collect())
+    with_checked_statements(&|bytes| Statement::admit_listed(known, bytes), all, |admitted| admitted.collect())
 }
 
 /// The check of one statement.
-type Admit<'a> = &'a (dyn Fn(&[u8]) -> Result<Statement, StatementRefusal> + Sync);
+type StatementCheck<'a> = &'a (dyn Fn(&[u8]) -> Result<Statement, StatementRefusal> + Sync);
 
-fn each_by<R>(
-    admit: Admit,
+fn with_checked_statements<R>(
+    admit: StatementCheck,
     all: &[&[u8]],
     take: impl FnOnce(&mut dyn Iterator<Item = Admitted>) -> R,
 ) -> R {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let parts = Parts { admit, all, next: AtomicUsize::new(0) };
-    let helpers = cores.min(all.len() / PART).saturating_sub(1);
+    let parts = ChunkQueue { admit, all, next: AtomicUsize::new(0) };
+    let helpers = cores.min(all.len() / CHUNK_SIZE).saturating_sub(1);
     thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
         for _ in 0..helpers {
             let parts = &parts;
             let sender = sender.clone();
-            scope.spawn(move || parts.check(&sender));
+            scope.spawn(move || parts.run_worker(&sender));
         }
         drop(sender);
         let ready = BTreeMap::new();
         let current = Vec::new().into_iter();
-        let mut in_order = InOrder { parts: &parts, receiver, ready, current, wanted: 0 };
+        let mut in_order = OrderedResults { parts: &parts, receiver, ready, current, wanted: 0 };
         let result = take(&mut in_order);
         // `take` may have stopped early: the rest is not checked.
         parts.next.store(usize::MAX / 2, Ordering::Relaxed);
@@ -80,27 +80,27 @@ fn each_by<R>(
 }
 
 /// Statements in parts. Each thread takes the next part when it is free.
-struct Parts<'a> {
-    admit: Admit<'a>,
+struct ChunkQueue<'a> {
+    admit: StatementCheck<'a>,
     all: &'a [&'a [u8]],
     next: AtomicUsize,
 }
 
-type Part = (usize, Vec<Admitted>);
+type CheckedChunk = (usize, Vec<Admitted>);
 
-impl Parts<'_> {
+impl ChunkQueue<'_> {
     /// Checks the next part that no thread has taken.
-    fn take(&self) -> Option<Part> {
+    fn check_next_chunk(&self) -> Option<CheckedChunk> {
         let part = self.next.fetch_add(1, Ordering::Relaxed);
-        let from = part.checked_mul(PART).filter(|from| *from < self.all.len())?;
-        let some = &self.all[from..self.all.len().min(from + PART)];
+        let from = part.checked_mul(CHUNK_SIZE).filter(|from| *from < self.all.len())?;
+        let some = &self.all[from..self.all.len().min(from + CHUNK_SIZE)];
         let admit =
             |(n, bytes): (usize, &&[u8])| (self.admit)(bytes).map_err(|why| (from + n, why));
         Some((part, some.iter().enumerate().map(admit).collect()))
     }
 
-    fn check(&self, sender: &Sender<Part>) {
-        while let Some(part) = self.take() {
+    fn run_worker(&self, sender: &Sender<CheckedChunk>) {
+        while let Some(part) = self.check_next_chunk() {
             if sender.send(part).is_err() {
                 return;
             }
@@ -110,15 +110,15 @@ impl Parts<'_> {
 
 /// Puts the parts in order again. The calling thread checks parts itself while the next one is not
 /// ready.
-struct InOrder<'a> {
-    parts: &'a Parts<'a>,
-    receiver: Receiver<Part>,
+struct OrderedResults<'a> {
+    parts: &'a ChunkQueue<'a>,
+    receiver: Receiver<CheckedChunk>,
     ready: BTreeMap<usize, Vec<Admitted>>,
     current: IntoIter<Admitted>,
     wanted: usize,
 }
 
-impl Iterator for InOrder<'_> {
+impl Iterator for OrderedResults<'_> {
     type Item = Admitted;
 
     fn next(&mut self) -> Option<Admitted> {
@@ -132,7 +132,7 @@ impl Iterator for InOrder<'_> {
                 self.current = part.into_iter();
                 continue;
             }
-            let (number, part) = match self.parts.take() {
+            let (number, part) = match self.parts.check_next_chunk() {
                 Some(part) => part,
                 None => self.receiver.recv().ok()?,
             };
@@ -143,7 +143,7 @@ impl Iterator for InOrder<'_> {
 
 /// Statements in a part (choice). A signature takes 50 us, and starting a thread about as much
 /// (measured).
-const PART: usize = 32;
+const CHUNK_SIZE: usize = 32;
 
 #[cfg(test)]
 mod tests {

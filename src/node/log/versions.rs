@@ -16,7 +16,7 @@ use crate::{
     limits::LOG_LOOKUP_BYTES,
     node::{
         Node,
-        log::{replay::is_said, snapshot::leaves_of},
+        log::{replay::is_said, snapshot::decode_leaves},
         sentence,
     },
     page::{
@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// The operations and batches in a page's log, with the entries that they replaced.
-pub(crate) struct Versions {
+pub(crate) struct EntryVersionLog {
     page: Id,
     name: Name,
     statements: HashMap<Id, Statement>,
@@ -44,12 +44,12 @@ pub(crate) struct Versions {
 }
 
 impl Node {
-    /// [`Versions::changed`] for these operations. Commands show what they have just sealed, and the replaced versions
+    /// [`EntryVersionLog::entry_change`] for these operations. Commands show what they have just sealed, and the replaced versions
     /// are then still in memory.
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn page_changes(
+    pub(crate) fn find_entry_changes(
         &self,
         page: &Page,
         ids: &[Id],
@@ -70,12 +70,12 @@ impl Node {
         if let Some(all) = ids.iter().map(recent).collect() {
             return Ok(all);
         }
-        let versions = Versions::of(self, page, ids)?;
-        Ok(ids.iter().map(|id| versions.changed(id)).collect())
+        let versions = EntryVersionLog::read_for_operations(self, page, ids)?;
+        Ok(ids.iter().map(|id| versions.entry_change(id)).collect())
     }
 
     fn page_before_last_seals(&self, page: &Page) -> Option<Page> {
-        self.state().pages.get(&page.id())?.below.clone()
+        self.lock_state().pages.get(&page.id())?.below.clone()
     }
 
     /// A position in a page's log before which there is no statement and no seal, only the founding or snapshots.
@@ -84,7 +84,7 @@ impl Node {
     /// [`Failure`] when the log cannot be read.
     pub(crate) fn statements_start(&self, page: &Id) -> Result<Cursor, Failure> {
         let log = (*page, self.store.log_id(page).map_err(sentence)?);
-        let cached = lock(&self.log_lookups).start(log);
+        let cached = lock(&self.log_lookups).statements_start(log);
         if let Some(start) = cached {
             return Ok(start);
         }
@@ -94,7 +94,7 @@ impl Node {
         {
             start = next;
         }
-        lock(&self.log_lookups).add_start(log, start);
+        lock(&self.log_lookups).cache_statements_start(log, start);
         Ok(start)
     }
 
@@ -108,37 +108,37 @@ fn has_statement(records: &[Record]) -> bool {
     records.iter().any(|record| Kind::from_tag(record.kind).is_some_and(is_said))
 }
 
-impl Versions {
+impl EntryVersionLog {
     /// Reads the log of a page.
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn read(node: &Node, page: &Page) -> Result<Versions, Failure> {
-        let mut versions = Versions::new(page);
+    pub(crate) fn read(node: &Node, page: &Page) -> Result<EntryVersionLog, Failure> {
+        let mut versions = EntryVersionLog::new(page);
         let read = node.store.read(&page.id(), Cursor::START, &mut |record| {
-            versions.take_statement(record.kind, &record.bytes);
+            versions.add_statement_record(record.kind, &record.bytes);
         });
         read.map_err(sentence)?;
         // The entries of a large page would fill the memory: a second reading keeps those that matter.
         if !versions.entries.is_empty() {
             let read = node.store.read(&page.id(), Cursor::START, &mut |record| {
-                versions.take_entries(record.kind, &record.bytes);
+                versions.add_entries_record(record.kind, &record.bytes);
             });
             read.map_err(sentence)?;
         }
         Ok(versions)
     }
 
-    /// Reads only these operations and batches, and the versions that they replaced. [`Versions::sealed_at`] may know
+    /// Reads only these operations and batches, and the versions that they replaced. [`EntryVersionLog::sealed_height`] may know
     /// nothing then.
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn of(node: &Node, page: &Page, ids: &[Id]) -> Result<Versions, Failure> {
+    pub(crate) fn read_for_operations(node: &Node, page: &Page, ids: &[Id]) -> Result<EntryVersionLog, Failure> {
         if ids.len() as u64 * LOG_LOOKUP_BYTES >= node.store.bytes(&page.id()).unwrap_or(0) {
-            return Versions::read(node, page);
+            return EntryVersionLog::read(node, page);
         }
-        let mut versions = Versions::new(page);
+        let mut versions = EntryVersionLog::new(page);
         let log = (page.id(), node.store.log_id(&page.id()).map_err(sentence)?);
         let below = node.page_before_last_seals(page);
         let mut stored: Vec<(Owner, Id)> = Vec::new();
@@ -146,7 +146,7 @@ impl Versions {
             let Some((owner, version)) = versions.load_with_parent(node, id) else { continue };
             let cached = match below.as_ref().filter(|below| below.version(&owner) == version) {
                 Some(below) => Some(below.entry(&owner).map(|entry| entry.sets).unwrap_or_default()),
-                None => lock(&node.log_lookups).version(log, &owner, version),
+                None => lock(&node.log_lookups).entry_version(log, &owner, version),
             };
             if let Some(sets) = cached {
                 versions.cached.insert((owner, version), sets);
@@ -160,30 +160,30 @@ impl Versions {
         }
         let rest = versions.read_first_entries(node)?;
         // Only a later snapshot can have the other versions.
-        if stored.iter().any(|(owner, version)| versions.stored(owner, *version).is_none()) {
+        if stored.iter().any(|(owner, version)| versions.initial_records(owner, *version).is_none()) {
             let read = node.store.read(&page.id(), rest, &mut |record| {
-                versions.take_entries(record.kind, &record.bytes);
+                versions.add_entries_record(record.kind, &record.bytes);
             });
             read.map_err(sentence)?;
         }
         for (owner, version) in stored {
-            if let Some(sets) = versions.stored(&owner, version) {
-                lock(&node.log_lookups).add_version(log, owner, version, sets);
+            if let Some(sets) = versions.initial_records(&owner, version) {
+                lock(&node.log_lookups).cache_entry_version(log, owner, version, sets);
             }
         }
         Ok(versions)
     }
 
-    fn new(page: &Page) -> Versions {
+    fn new(page: &Page) -> EntryVersionLog {
         let statements = Default::default();
         let sealed = Default::default();
         let entries = Default::default();
         let cached = Default::default();
-        Versions { page: page.id(), name: page.name().clone(), statements, sealed, entries, cached }
+        EntryVersionLog { page: page.id(), name: page.name().clone(), statements, sealed, entries, cached }
     }
 
     /// Loads an operation or a batch, and returns the change of an operation.
-    fn load(&mut self, node: &Node, id: &Id) -> Option<&Change> {
+    fn load_statement(&mut self, node: &Node, id: &Id) -> Option<&Change> {
         if !self.statements.contains_key(id) {
             let statement = node.stored_statement(&self.page, id);
             let statement =
@@ -193,14 +193,14 @@ impl Versions {
         self.operation(id).map(|operation| &operation.change)
     }
 
-    /// Loads an operation and the operations that [`Versions::entry`] needs for the version that it replaced. If no
+    /// Loads an operation and the operations that [`EntryVersionLog::records_at_version`] needs for the version that it replaced. If no
     /// operation of the log wrote that version, returns it with its owner.
     fn load_with_parent(&mut self, node: &Node, id: &Id) -> Option<(Owner, Id)> {
-        let change = self.load(node, id)?;
+        let change = self.load_statement(node, id)?;
         let Register::Entry(owner) = change.register() else { return None };
         let mut version = change.parent();
         loop {
-            match self.load(node, &version) {
+            match self.load_statement(node, &version) {
                 Some(Change::SetEntry(set)) if set.owner == owner => return None,
                 Some(Change::SetLink(link)) if link.owner == owner => version = link.parent,
                 _ => return Some((owner, version)),
@@ -214,7 +214,7 @@ impl Versions {
         while let Some((records, next)) =
             node.store.read_change(&self.page, cursor).map_err(sentence)?
         {
-            records.iter().for_each(|record| self.take_entries(record.kind, &record.bytes));
+            records.iter().for_each(|record| self.add_entries_record(record.kind, &record.bytes));
             cursor = next;
             if has_statement(&records) {
                 break;
@@ -223,7 +223,7 @@ impl Versions {
         Ok(cursor)
     }
 
-    fn take_statement(&mut self, kind: u8, bytes: &[u8]) {
+    fn add_statement_record(&mut self, kind: u8, bytes: &[u8]) {
         match Kind::from_tag(kind) {
             Some(Kind::Operation | Kind::Batch) => {
                 let Ok(statement) = Statement::reopen(bytes) else { return };
@@ -244,29 +244,29 @@ impl Versions {
         }
     }
 
-    fn take_entries(&mut self, kind: u8, bytes: &[u8]) {
+    fn add_entries_record(&mut self, kind: u8, bytes: &[u8]) {
         match kind {
             bundle::ENTRIES => {
                 let entries = bundle::read_entries(bytes).unwrap_or_default();
-                entries.iter().for_each(|entry| self.take_entry(&entry.0));
+                entries.iter().for_each(|entry| self.add_entry(&entry.0));
             }
             bundle::LEAVES | bundle::PART => {
-                let leaves = leaves_of(kind, bytes);
+                let leaves = decode_leaves(kind, bytes);
                 let entries = leaves.iter().filter_map(|(_, value)| Page::entry_of(&value.0));
-                entries.for_each(|entry| self.take_entry(entry));
+                entries.for_each(|entry| self.add_entry(entry));
             }
             _ => {}
         }
     }
 
-    fn take_entry(&mut self, bytes: &[u8]) {
+    fn add_entry(&mut self, bytes: &[u8]) {
         let wanted = Entry::owner_wire(bytes).and_then(|owner| self.entries.get_mut(owner));
         let Some(wanted) = wanted else { return };
         wanted.extend(Entry::decode(bytes, &self.name));
     }
 
     /// The ids of operations and batches that start with these hexadecimal digits.
-    pub(crate) fn with_prefix(&self, prefix: &str) -> Vec<Id> {
+    pub(crate) fn ids_with_prefix(&self, prefix: &str) -> Vec<Id> {
         let ids = self.statements.keys().filter(|id| id.has_hex_prefix(prefix));
         let mut ids: Vec<Id> = ids.copied().collect();
         ids.sort_unstable();
@@ -284,21 +284,21 @@ impl Versions {
     }
 
     /// The height of the seal that applied an operation.
-    pub(crate) fn sealed_at(&self, id: &Id) -> Option<u64> {
+    pub(crate) fn sealed_height(&self, id: &Id) -> Option<u64> {
         self.sealed.get(id).copied()
     }
 
     /// The change that an operation makes to an entry; `None` for other operations.
-    pub(crate) fn changed(&self, id: &Id) -> Option<EntryChange> {
+    pub(crate) fn entry_change(&self, id: &Id) -> Option<EntryChange> {
         let change = &self.operation(id)?.change;
         let Register::Entry(owner) = change.register() else { return None };
-        let before = self.entry(&owner, change.parent());
-        let after = self.entry(&owner, *id).unwrap_or_default();
+        let before = self.records_at_version(&owner, change.parent());
+        let after = self.records_at_version(&owner, *id).unwrap_or_default();
         Some(EntryChange { owner, before, after })
     }
 
     /// The records of a version of an entry; `None` if the log does not have it.
-    fn entry(&self, owner: &Owner, version: Id) -> Option<RecordSets> {
+    fn records_at_version(&self, owner: &Owner, version: Id) -> Option<RecordSets> {
         let mut version = version;
         let mut linked = None;
         let below = loop {
@@ -311,7 +311,7 @@ impl Versions {
                     linked.get_or_insert(link.page.first());
                     version = link.parent;
                 }
-                _ => break self.stored(owner, version),
+                _ => break self.initial_records(owner, version),
             }
         };
         match linked {
@@ -322,7 +322,7 @@ impl Versions {
     }
 
     /// A version that no operation of the log has written.
-    fn stored(&self, owner: &Owner, version: Id) -> Option<RecordSets> {
+    fn initial_records(&self, owner: &Owner, version: Id) -> Option<RecordSets> {
         if let Some(sets) = self.cached.get(&(owner.clone(), version)) {
             return Some(sets.clone());
         }

@@ -1,7 +1,7 @@
 //! The pages that petitions are sent to: whole pages and light copies (G13).
 
 use super::{
-    hosts::{SEATS_MAX, other_hosts, petitioned_copies, seat_keys},
+    hosts::{SEATS_MAX, other_hosts, light_copies_with_outbox, seat_keys},
     inbox, outbox,
 };
 use crate::{
@@ -17,43 +17,43 @@ use crate::{
 
 /// A page that petitions are sent to, as it is stored here.
 #[derive(Clone)]
-pub(crate) enum Addressee {
+pub(crate) enum TargetPage {
     Whole(Box<Governance>),
     Light(LightCopy),
 }
 
-impl Addressee {
-    pub(crate) fn of(node: &Node, page: &Id) -> Option<Addressee> {
-        let whole = node.page(page).map(|page| Addressee::Whole(Box::new(page)));
-        whole.or_else(|| node.light_copy(page).map(Addressee::Light))
+impl TargetPage {
+    pub(crate) fn find(node: &Node, page: &Id) -> Option<TargetPage> {
+        let whole = node.page(page).map(|page| TargetPage::Whole(Box::new(page)));
+        whole.or_else(|| node.light_copy(page).map(TargetPage::Light))
     }
 
     /// The whole pages that have sent or received petitions, and the light copies that can have an outbox.
-    pub(crate) fn with_petitions(node: &Node) -> Vec<Addressee> {
+    pub(crate) fn list_with_petitions(node: &Node) -> Vec<TargetPage> {
         let _one_at_a_time = lock(&node.outboxes.listing);
         let watchlist = &node.watchlists.petitions;
-        let watched = watchlist.take(&node.state());
+        let watched = watchlist.take_pending_pages(&node.lock_state());
         let mut pages: Vec<Governance> = watched.iter().filter_map(|id| node.page(id)).collect();
         pages.retain(|page| has_petitions(node, &page.page().id()));
         pages.iter().for_each(|page| watchlist.add(page.page().id()));
-        let whole = pages.into_iter().map(|page| Addressee::Whole(Box::new(page)));
-        whole.chain(petitioned_copies(node).into_iter().map(Addressee::Light)).collect()
+        let whole = pages.into_iter().map(|page| TargetPage::Whole(Box::new(page)));
+        whole.chain(light_copies_with_outbox(node).into_iter().map(TargetPage::Light)).collect()
     }
 
     pub(crate) fn id(&self) -> Id {
         match self {
-            Addressee::Whole(page) => page.page().id(),
-            Addressee::Light(copy) => copy.id(),
+            TargetPage::Whole(page) => page.page().id(),
+            TargetPage::Light(copy) => copy.id(),
         }
     }
 
     /// A light copy knows the nodes that signed its seal, and the nodes of the founders and of earlier signers.
     pub(crate) fn other_hosts(&self, node: &Node) -> Vec<PublicKey> {
         let copy = match self {
-            Addressee::Whole(page) => return other_hosts(node, page),
-            Addressee::Light(copy) => copy,
+            TargetPage::Whole(page) => return other_hosts(node, page),
+            TargetPage::Light(copy) => copy,
         };
-        let named = presences(copy).filter_map(|presence| presence.own_node());
+        let named = known_presences(copy).filter_map(|presence| presence.own_node());
         let mut hosts = Vec::new();
         for host in named.chain(copy.seal.signing_nodes().take(SEATS_MAX)) {
             hosts.extend(Some(host).filter(|host| *host != node.key() && !hosts.contains(host)));
@@ -63,19 +63,19 @@ impl Addressee {
 
     pub(crate) fn beacons(&self, node: &Node) -> Vec<Beacon> {
         match self {
-            Addressee::Whole(page) => beacons_of(page, &mut node.verified()),
-            Addressee::Light(copy) => {
-                let texts = presences(copy).flat_map(|presence| presence.beacons);
-                beacons_among(texts, &mut node.verified())
+            TargetPage::Whole(page) => beacons_of(page, &mut node.verified_beacons()),
+            TargetPage::Light(copy) => {
+                let texts = known_presences(copy).flat_map(|presence| presence.beacons);
+                beacons_among(texts, &mut node.verified_beacons())
             }
         }
     }
 
     /// Whether a refusal is a participant's. A light copy believes the host, unless it has the bucket of that seat.
-    pub(crate) fn may_refuse(&self, refusal: &Refusal) -> bool {
+    pub(crate) fn is_refusal_authorized(&self, refusal: &Refusal) -> bool {
         match self {
-            Addressee::Whole(page) => refusal.judge(page.page()).is_ok(),
-            Addressee::Light(copy) => {
+            TargetPage::Whole(page) => refusal.judge(page.page()).is_ok(),
+            TargetPage::Light(copy) => {
                 let seat = participant_key(&refusal.author());
                 refusal.page() == copy.id()
                     && (!copy.buckets.covers(&seat) || copy.buckets.leaves().get(&seat).is_some())
@@ -88,12 +88,12 @@ impl Addressee {
 fn has_petitions(node: &Node, page: &Id) -> bool {
     let has_any = !inbox::is_empty(node, page) || !outbox::is_empty(node, page);
     if !has_any {
-        node.outboxes.searched().remove(page);
+        node.outboxes.lock_searched_pages().remove(page);
     }
     has_any
 }
 
-fn presences(copy: &LightCopy) -> impl Iterator<Item = Presence> {
+fn known_presences(copy: &LightCopy) -> impl Iterator<Item = Presence> {
     seat_keys(copy).filter_map(|key| {
         let bytes = Page::presence_in(copy.buckets.leaves().get(&key)?)?;
         Statement::reopen(&bytes).ok()?.as_presence().cloned()

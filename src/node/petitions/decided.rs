@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The ended proposal by which the participants have rejected a request to join.
-pub(crate) fn rejection(node: &Node, page: &Governance, petition: &Petition) -> Option<Id> {
+pub(crate) fn find_rejected_admission(node: &Node, page: &Governance, petition: &Petition) -> Option<Id> {
     if !petition.has_joining_form() {
         return None;
     }

@@ -1,9 +1,9 @@
 //! Decides when a host is asked about a sent petition, and takes in its answer (G13).
 
 use super::{
-    addressee::Addressee,
+    addressee::TargetPage,
     inbox,
-    outbox::{keep, noted, with_outbox, write},
+    outbox::{try_store_petition, report_error_or_default, with_outbox, write_row},
 };
 use crate::{
     api::request::Failure,
@@ -25,17 +25,17 @@ pub struct Delivery {
 /// Questions that are due now, and count as asked. Hosts that are `busy` with an earlier one get none.
 pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
     let mut deliveries = Vec::new();
-    for page in Addressee::with_petitions(node) {
+    for page in TargetPage::list_with_petitions(node) {
         let hosts = page.other_hosts(node);
         if hosts.is_empty() {
-            node.outboxes.searched().remove(&page.id());
+            node.outboxes.lock_searched_pages().remove(&page.id());
             continue;
         }
-        if let Addressee::Whole(page) = &page {
-            noted(node, share_earlier(node, page, Timestamp(now)));
+        if let TargetPage::Whole(page) = &page {
+            report_error_or_default(node, send_earlier_to_new_hosts(node, page, Timestamp(now)));
         }
         let errands = with_outbox(node, &page.id(), |outbox| Ok(outbox.due(&hosts, busy, now)));
-        let errands = noted(node, errands);
+        let errands = report_error_or_default(node, errands);
         if errands.is_empty() {
             continue;
         }
@@ -51,15 +51,15 @@ pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
 /// When the next question is due, in seconds since 1970. A petition that is kept meanwhile may be due
 /// earlier.
 pub fn next(node: &Node, now: u64) -> Option<u64> {
-    let next = |page: Addressee| {
+    let next = |page: TargetPage| {
         let hosts = page.other_hosts(node);
         if hosts.is_empty() {
             return None;
         }
         let next = with_outbox(node, &page.id(), |outbox| Ok(outbox.next(&hosts, now)));
-        noted(node, next)
+        report_error_or_default(node, next)
     };
-    Addressee::with_petitions(node).into_iter().filter_map(next).min()
+    TargetPage::list_with_petitions(node).into_iter().filter_map(next).min()
 }
 
 /// Takes in a host's answer; `None` if it was not reached or gave none. Invalid bytes are an error, since
@@ -70,42 +70,42 @@ pub fn next(node: &Node, now: u64) -> Option<u64> {
 pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Result<(), String> {
     let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
     let answer = answer.map_err(|refusal| refusal.to_string())?;
-    let Some(page) = Addressee::of(node, &errand.page) else { return Ok(()) };
-    if let (Addressee::Whole(page), Some(answer)) = (&page, &answer) {
-        inbox::adopt(node, page, &errand.petition, answer, Timestamp(now));
+    let Some(page) = TargetPage::find(node, &errand.page) else { return Ok(()) };
+    if let (TargetPage::Whole(page), Some(answer)) = (&page, &answer) {
+        inbox::adopt_peer_decision(node, page, &errand.petition, answer, Timestamp(now));
     }
     let kept = with_outbox(node, &errand.page, |outbox| {
         let Some(before) = outbox.row(&errand.petition).cloned() else { return Ok(()) };
         let is_known = before
             .words()
             .any(|(host, word)| *host == errand.host && Some(&word.answer) == answer.as_ref());
-        if outbox.record_answer(errand, answer, |refusal| page.may_refuse(refusal), now)
+        if outbox.record_answer(errand, answer, |refusal| page.is_refusal_authorized(refusal), now)
             && !is_known
         {
-            write(node, outbox, &errand.petition).inspect_err(|_| outbox.restore(before))?;
-            node.change_counter.raise();
+            write_row(node, outbox, &errand.petition).inspect_err(|_| outbox.restore(before))?;
+            node.change_counter.increment();
             node.outboxes.undecided.notify_one();
         }
         Ok(())
     });
-    noted(node, kept);
+    report_error_or_default(node, kept);
     Ok(())
 }
 
 /// Shares petitions that were made here while their page had no other host. Each page is searched once, when it has one.
 /// Petitions without space stay in the inbox until the next search.
-fn share_earlier(node: &Node, page: &Governance, now: Timestamp) -> Result<(), Failure> {
+fn send_earlier_to_new_hosts(node: &Node, page: &Governance, now: Timestamp) -> Result<(), Failure> {
     let id = page.page().id();
-    if node.outboxes.searched().contains(&id) {
+    if node.outboxes.lock_searched_pages().contains(&id) {
         return Ok(());
     }
-    let mut rows = inbox::rows(node, &id, false, now)?;
-    rows.retain(|row| row.source == Source::Local && !inbox::is_answered(node, page, row));
+    let mut rows = inbox::list_rows(node, &id, false, now)?;
+    rows.retain(|row| row.source == Source::Local && !inbox::needs_no_answer(node, page, row));
     for row in rows.iter().filter(|row| row.petition.judge(page.page()).is_ok()) {
-        if let Err(OutboxRefusal::Full) = keep(node, &row.petition, now)? {
+        if let Err(OutboxRefusal::Full) = try_store_petition(node, &row.petition, now)? {
             return Ok(());
         }
     }
-    node.outboxes.searched().insert(id);
+    node.outboxes.lock_searched_pages().insert(id);
     Ok(())
 }

@@ -15,37 +15,37 @@ use crate::{
 const WAITING_MAX: usize = 64;
 
 /// Stores a request to join. It replaces an earlier request of its author to the same page.
-pub(crate) fn put(node: &Node, bytes: &[u8]) -> Result<(), Failure> {
+pub(crate) fn store_join_request(node: &Node, bytes: &[u8]) -> Result<(), Failure> {
     let petition = Petition::admit(bytes).map_err(Failure::refused)?;
     if petition.joining().is_none() {
         return Err(Failure::refused("only a request to join can wait for its page"));
     }
     let _file = lock(&node.outboxes.early);
-    let mut waiting = read(node);
+    let mut waiting = load_requests(node);
     let subject = |petition: &Petition| (petition.page(), petition.asking().author);
     waiting.retain(|other| subject(other) != subject(&petition));
     waiting.insert(0, petition);
     waiting.truncate(WAITING_MAX);
-    write(node, &waiting)?;
+    save_requests(node, &waiting)?;
     node.outboxes.wake();
     Ok(())
 }
 
 /// Moves the requests whose pages have arrived to the outboxes. Returns whether there were any.
-pub(crate) fn release(node: &Node, now: Timestamp) -> bool {
+pub(crate) fn move_ready_to_outboxes(node: &Node, now: Timestamp) -> bool {
     let _file = lock(&node.outboxes.early);
     let (arrived, waiting): (Vec<_>, Vec<_>) =
-        read(node).into_iter().partition(|petition| node.page(&petition.page()).is_some());
+        load_requests(node).into_iter().partition(|petition| node.page(&petition.page()).is_some());
     if arrived.is_empty() {
         return false;
     }
     for petition in &arrived {
-        let queued = inbox::judged(node, petition.bytes()).and_then(|(page, _)| {
+        let queued = inbox::validate_petition(node, petition.bytes()).and_then(|(page, _)| {
             // The author may be that member, and has to be asked first.
-            if let Some(name) = inbox::taken_name(&page, petition) {
+            if let Some(name) = inbox::conflicting_member_name(&page, petition) {
                 return Err(Failure::refused(format!("a member is called {name} too")));
             }
-            outbox::share(node, petition, now)
+            outbox::send_to_other_hosts(node, petition, now)
         });
         if let Err(failure) = queued {
             node.add_problem(StorageProblem::JoinRequestNotSent {
@@ -54,20 +54,20 @@ pub(crate) fn release(node: &Node, now: Timestamp) -> bool {
             });
         }
     }
-    if let Err(failure) = write(node, &waiting) {
+    if let Err(failure) = save_requests(node, &waiting) {
         tracing::warn!(%failure, "cannot update the file of waiting requests to join");
     }
     true
 }
 
 /// The waiting requests, newest first.
-fn read(node: &Node) -> Vec<Petition> {
+fn load_requests(node: &Node) -> Vec<Petition> {
     let bytes = node.store.load(files::JOINS);
     let rows: Vec<Rdata> = codec::reader::from_slice(&bytes).unwrap_or_default();
     rows.iter().filter_map(|row| Petition::admit(&row.0).ok()).collect()
 }
 
-fn write(node: &Node, waiting: &[Petition]) -> Result<(), Failure> {
+fn save_requests(node: &Node, waiting: &[Petition]) -> Result<(), Failure> {
     let rows: Vec<Rdata> = waiting.iter().map(|petition| Rdata(petition.bytes().into())).collect();
     let bytes = rmp_serde::to_vec(&rows).map_err(Failure::refused)?;
     node.store.save(files::JOINS, &bytes).map_err(sentence)

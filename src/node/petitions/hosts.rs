@@ -22,7 +22,7 @@ pub(crate) fn seat_keys(copy: &LightCopy) -> impl Iterator<Item = Id> {
 }
 
 /// The light copies that a petition may have been sent from. Sending makes a copy the user's choice.
-pub(crate) fn petitioned_copies(node: &Node) -> Vec<LightCopy> {
+pub(crate) fn light_copies_with_outbox(node: &Node) -> Vec<LightCopy> {
     let mut copies = node.light_copies();
     copies
         .retain(|copy| node.light_choice(&copy.id()).is_some() && node.page(&copy.id()).is_none());

@@ -12,7 +12,7 @@ use std::{
 };
 
 use super::{
-    decided, hosts, outbox, read_rows, requested, stored_changes::StoredChanges, taken_up,
+    decided, hosts, outbox, read_rows, requested, stored_changes::StoredChangeCache, taken_up,
 };
 use crate::{
     api::{error::proposal::ProposalError, request::Failure},
@@ -31,7 +31,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    node::{Node, sentence, submit::Submitted},
+    node::{Node, sentence, submit::SubmitResult},
     page::entry::Rdata,
     store::PetitionBox,
     sync::{
@@ -47,7 +47,7 @@ use crate::{
 #[derive(Default)]
 pub struct Inboxes {
     known: Mutex<BTreeMap<Id, Inbox>>,
-    pub(super) stored_changes: StoredChanges,
+    pub(super) stored_changes: StoredChangeCache,
 }
 
 impl Inboxes {
@@ -59,19 +59,19 @@ impl Inboxes {
 }
 
 /// Keeps a petition of this machine in the inbox of its page.
-pub(crate) fn put(
+pub(crate) fn add_local_petition(
     node: &Node,
     page: &Governance,
     petition: &Petition,
     now: Timestamp,
 ) -> Result<(), Failure> {
     with_inbox(node, &petition.page(), |inbox| {
-        admit(node, page, inbox, petition, Source::Local, now)
+        admit_petition(node, page, inbox, petition, Source::Local, now)
     })
 }
 
 /// Drops a petition that was just put into the inbox.
-pub(crate) fn take_back(node: &Node, petition: &Petition) -> Result<(), Failure> {
+pub(crate) fn remove_petition(node: &Node, petition: &Petition) -> Result<(), Failure> {
     let page = petition.page();
     let id = petition.id();
     with_inbox(node, &page, |inbox| {
@@ -82,7 +82,7 @@ pub(crate) fn take_back(node: &Node, petition: &Petition) -> Result<(), Failure>
 }
 
 /// Whether a petition is in the inbox of its page.
-pub(crate) fn has(node: &Node, petition: &Petition) -> Result<bool, Failure> {
+pub(crate) fn contains_petition(node: &Node, petition: &Petition) -> Result<bool, Failure> {
     with_inbox(node, &petition.page(), |inbox| Ok(inbox.row(&petition.id()).is_some()))
 }
 
@@ -91,22 +91,22 @@ pub(crate) fn has(node: &Node, petition: &Petition) -> Result<bool, Failure> {
 pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAnswer {
     if let Ok(refusal) = Refusal::admit(bytes) {
         // After a failure the response shows that the petition still waits.
-        let _ = objections::receive(node, &refusal, Timestamp(now));
+        let _ = objections::record_objection(node, &refusal, Timestamp(now));
         return fate(node, &refusal.page(), &refusal.petition(), now);
     }
 
     let now = Timestamp(now);
-    let taken = judged(node, bytes).and_then(|(page, petition)| {
+    let taken = validate_petition(node, bytes).and_then(|(page, petition)| {
         check_hosted(node, &page)?;
         let answer = with_inbox(node, &petition.page(), |inbox| {
             if inbox.row(&petition.id()).is_none() {
-                check_current(node, &page)?;
+                check_page_not_renewed(node, &page)?;
                 check_chosen(node, &page)?;
-                admit(node, &page, inbox, &petition, Source::Address(from), now)?;
+                admit_petition(node, &page, inbox, &petition, Source::Address(from), now)?;
             }
-            Ok(answer_about(inbox, &petition.id(), now))
+            Ok(build_status_answer(inbox, &petition.id(), now))
         })?;
-        Ok(unless_renewed(node, &page, answer))
+        Ok(adjust_answer_if_renewed(node, &page, answer))
     });
     taken.unwrap_or_else(|failure| PetitionAnswer::NotTaken(failure.message))
 }
@@ -114,30 +114,30 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
 /// The outcome of a petition, as a peer is answered.
 pub fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
     let now = Timestamp(now);
-    let known = held(node, page).and_then(|held| {
+    let known = require_stored_page(node, page).and_then(|held| {
         let answer = with_inbox(node, page, |inbox| {
-            settle_authors(node, &held, inbox, &[*petition], now);
-            Ok(answer_about(inbox, petition, now))
+            mark_proposed_for_authors(node, &held, inbox, &[*petition], now);
+            Ok(build_status_answer(inbox, petition, now))
         })?;
-        Ok(unless_renewed(node, &held, answer))
+        Ok(adjust_answer_if_renewed(node, &held, answer))
     });
     known.unwrap_or(PetitionAnswer::Unknown(*petition))
 }
 
 /// How far petitions are, as a peer is answered.
-pub(super) fn stages(
+pub(super) fn report_stages(
     node: &Node,
     page: &Governance,
     petitions: &[Id],
 ) -> Result<StagesResponse, Failure> {
     let now = node.timestamp();
-    let is_current = check_current(node, page).is_ok();
+    let is_current = check_page_not_renewed(node, page).is_ok();
     with_inbox(node, &page.page().id(), |inbox| {
-        settle_authors(node, page, inbox, petitions, now);
+        mark_proposed_for_authors(node, page, inbox, petitions, now);
         let stage = |row: &Row| match row.fate(now.0) {
             Fate::Waiting if is_current => PetitionStage::Waiting,
             Fate::Waiting => PetitionStage::Unknown,
-            Fate::TakenUp(operation) => taken_up::stage(page, &row.petition, &operation),
+            Fate::TakenUp(operation) => taken_up::operation_stage(page, &row.petition, &operation),
             Fate::Refused(_) => PetitionStage::Refused,
             Fate::Expired => PetitionStage::Expired,
         };
@@ -149,7 +149,7 @@ pub(super) fn stages(
 /// Adopts the decision that another host reports about a petition that waits here.
 ///
 /// A refusal is signed. An operation has to be here, and has to change a name of the request.
-pub(super) fn adopt(
+pub(super) fn adopt_peer_decision(
     node: &Node,
     page: &Governance,
     petition: &Id,
@@ -160,8 +160,8 @@ pub(super) fn adopt(
     // After a failure the petition still waits, and the host is asked again.
     let _ = match answer {
         PetitionAnswer::Refused(refusal) => Refusal::admit(&refusal.0)
-            .map_err(refused)
-            .and_then(|refusal| objections::receive(node, &refusal, now)),
+            .map_err(refusal_error)
+            .and_then(|refusal| objections::record_objection(node, &refusal, now)),
         PetitionAnswer::TakenUp(operation) => with_inbox(node, &id, |inbox| {
             let Some(row) = inbox.row(petition).filter(|row| row.is_waiting(now.0)) else {
                 return Ok(());
@@ -173,8 +173,8 @@ pub(super) fn adopt(
                 part.petition.asking().owner == name
                     || taken_up::changed_name(page, &part.petition) == name
             };
-            if parts_of(inbox, &row.petition).any(is_changed) {
-                mark_taken_up(node, inbox, petition, *operation)?;
+            if request_parts(inbox, &row.petition).any(is_changed) {
+                mark_as_proposed(node, inbox, petition, *operation)?;
             }
             Ok(())
         }),
@@ -183,7 +183,7 @@ pub(super) fn adopt(
 }
 
 /// Records which petitions of the authors of `petitions` the page shows as taken up.
-fn settle_authors(
+fn mark_proposed_for_authors(
     node: &Node,
     page: &Governance,
     inbox: &mut Inbox,
@@ -192,11 +192,11 @@ fn settle_authors(
 ) {
     let rows = petitions.iter().filter_map(|id| inbox.row(id));
     let authors: BTreeSet<PublicKey> = rows.map(|row| row.petition.author()).collect_tree();
-    settle(node, page, inbox, Some(&authors), now);
+    mark_proposed_petitions(node, page, inbox, Some(&authors), now);
 }
 
 /// Records which petitions the page shows as taken up: of some authors, or of all.
-fn settle(
+fn mark_proposed_petitions(
     node: &Node,
     page: &Governance,
     inbox: &mut Inbox,
@@ -214,55 +214,55 @@ fn settle(
     };
 
     let mut found = objections::proposed_admissions(page, &rows);
-    found.extend(taken_up::find(node, page, inbox, rows, now));
+    found.extend(taken_up::find_proposed_petitions(node, page, inbox, rows, now));
     for (petition, operation) in found {
-        if objections::overrule(node, page, inbox, &petition, operation) {
+        if objections::overrule_refusal(node, page, inbox, &petition, operation) {
             continue;
         }
         // Lists and answers go on while the disk is full.
-        if let Err(failure) = mark_taken_up(node, inbox, &petition, operation) {
+        if let Err(failure) = mark_as_proposed(node, inbox, &petition, operation) {
             inbox.mark_compared_with_version(&petition, Id::ZERO);
             tracing::debug!(%petition, %failure, "cannot record that a petition was taken up");
         }
     }
 
-    objections::end_decided(node, page, inbox);
+    objections::finalize_decided(node, page, inbox);
 }
 
-fn mark_taken_up(
+fn mark_as_proposed(
     node: &Node,
     inbox: &mut Inbox,
     petition: &Id,
     operation: Id,
 ) -> Result<(), Failure> {
-    let after = Row { verdict: Some(Verdict::TakenUp(operation)), ..row(inbox, petition)?.clone() };
-    write(node, &after)?;
+    let after = Row { verdict: Some(Verdict::TakenUp(operation)), ..require_row(inbox, petition)?.clone() };
+    write_row(node, &after)?;
     inbox.restore(after);
-    node.change_counter.raise();
+    node.change_counter.increment();
     Ok(())
 }
 
-fn parts_of<'a>(inbox: &'a Inbox, petition: &Petition) -> impl Iterator<Item = &'a Row> + use<'a> {
+fn request_parts<'a>(inbox: &'a Inbox, petition: &Petition) -> impl Iterator<Item = &'a Row> + use<'a> {
     let key = RequestKey::from_petition(petition);
     inbox.rows_by_author(petition.author()).filter(move |row| RequestKey::from_petition(&row.petition) == key)
 }
 
 /// The request that a petition in the inbox is a part of.
-pub(crate) fn request_of(
+pub(crate) fn find_request(
     node: &Node,
     page: &Governance,
     petition: &Id,
     now: Timestamp,
 ) -> Result<Option<PetitionGroup<Row>>, Failure> {
     with_inbox(node, &page.page().id(), |inbox| {
-        settle_authors(node, page, inbox, &[*petition], now);
-        let parts = inbox.row(petition).into_iter().flat_map(|row| parts_of(inbox, &row.petition));
+        mark_proposed_for_authors(node, page, inbox, &[*petition], now);
+        let parts = inbox.row(petition).into_iter().flat_map(|row| request_parts(inbox, &row.petition));
         Ok(request::group_petitions(parts.cloned(), |row| &row.petition).pop())
     })
 }
 
 /// The requests to a page in the order of their arrival: the requests that wait for a participant, or `all`.
-pub(crate) fn requests(
+pub(crate) fn list_requests(
     node: &Node,
     page: &Governance,
     all: bool,
@@ -270,21 +270,21 @@ pub(crate) fn requests(
 ) -> Result<Vec<PetitionGroup<Row>>, Failure> {
     let id = page.page().id();
     with_inbox(node, &id, |inbox| {
-        settle(node, page, inbox, None, now);
+        mark_proposed_petitions(node, page, inbox, None, now);
         Ok(())
     })?;
-    let mut requests = request::group_petitions(rows(node, &id, true, now)?, |row| &row.petition);
-    let waits = |row: &Row| row.is_waiting(now.0) && !is_answered(node, page, row);
+    let mut requests = request::group_petitions(list_rows(node, &id, true, now)?, |row| &row.petition);
+    let waits = |row: &Row| row.is_waiting(now.0) && !needs_no_answer(node, page, row);
     let is_refused = |row: &Row| matches!(row.verdict, Some(Verdict::Refused(_)));
     requests.retain(|request| all || request.parts.iter().any(waits) && !request.parts.iter().any(is_refused));
     Ok(requests)
 }
 
 /// Checks a petition against its page, which has to be here.
-pub(crate) fn judged(node: &Node, bytes: &[u8]) -> Result<(Governance, Petition), Failure> {
-    let petition = Petition::admit(bytes).map_err(refused)?;
-    let page = held(node, &petition.page())?;
-    petition.judge(page.page()).map_err(refused)?;
+pub(crate) fn validate_petition(node: &Node, bytes: &[u8]) -> Result<(Governance, Petition), Failure> {
+    let petition = Petition::admit(bytes).map_err(refusal_error)?;
+    let page = require_stored_page(node, &petition.page())?;
+    petition.judge(page.page()).map_err(refusal_error)?;
     Ok((page, petition))
 }
 
@@ -308,9 +308,9 @@ fn check_chosen(node: &Node, page: &Governance) -> Result<(), Failure> {
 }
 
 /// Participants answer no petitions to a page that they have renewed.
-fn check_current(node: &Node, page: &Governance) -> Result<(), Failure> {
+fn check_page_not_renewed(node: &Node, page: &Governance) -> Result<(), Failure> {
     let name = page.page().name();
-    match node.role(page.page()).successor() {
+    match node.page_role(page.page()).successor() {
         None => Ok(()),
         Some(next) => {
             Err(ProposalError::PageRenewed { page: name.clone(), successor: next }.into())
@@ -319,15 +319,15 @@ fn check_current(node: &Node, page: &Governance) -> Result<(), Failure> {
 }
 
 /// The answer about a petition, which waits in vain if its page was renewed.
-fn unless_renewed(node: &Node, page: &Governance, answer: PetitionAnswer) -> PetitionAnswer {
-    match (answer, check_current(node, page)) {
+fn adjust_answer_if_renewed(node: &Node, page: &Governance, answer: PetitionAnswer) -> PetitionAnswer {
+    match (answer, check_page_not_renewed(node, page)) {
         (PetitionAnswer::Waiting(_), Err(why)) => PetitionAnswer::NotTaken(why.message),
         (answer, _) => answer,
     }
 }
 
 /// Takes a petition into an inbox, on disk first.
-fn admit(
+fn admit_petition(
     node: &Node,
     page: &Governance,
     inbox: &mut Inbox,
@@ -336,33 +336,33 @@ fn admit(
     now: Timestamp,
 ) -> Result<(), Failure> {
     // What was granted no longer counts against the author's quota.
-    settle(node, page, inbox, Some(&BTreeSet::from([petition.author()])), now);
+    mark_proposed_petitions(node, page, inbox, Some(&BTreeSet::from([petition.author()])), now);
     let mut after = inbox.clone();
-    let is_owners = is_owners(page, petition);
+    let is_owners = is_from_name_owner(page, petition);
     // Dropped petitions are removed first, so that the files never exceed their limit.
-    for id in after.admit_with_ownership(petition.clone(), source, is_owners, now.0).map_err(refused)? {
+    for id in after.admit_with_ownership(petition.clone(), source, is_owners, now.0).map_err(refusal_error)? {
         node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
         inbox.remove(&id);
     }
-    keep(node, &after, &petition.id())?;
+    save_row_by_id(node, &after, &petition.id())?;
     *inbox = after;
-    node.change_counter.raise();
+    node.change_counter.increment();
     // Another host may have decided it.
     node.outboxes.undecided.notify_one();
     Ok(())
 }
 
 /// Whether the author of a petition owns its name.
-fn is_owners(page: &Governance, petition: &Petition) -> bool {
+fn is_from_name_owner(page: &Governance, petition: &Petition) -> bool {
     owners::nearest_owner_key(page, &petition.asking().owner) == Some(petition.author())
 }
 
-fn refused(reason: impl std::fmt::Display) -> Failure {
+fn refusal_error(reason: impl std::fmt::Display) -> Failure {
     Failure::refused(format!("the request is refused: {reason}"))
 }
 
 /// The outcome of a petition in an inbox.
-fn answer_about(inbox: &Inbox, petition: &Id, now: Timestamp) -> PetitionAnswer {
+fn build_status_answer(inbox: &Inbox, petition: &Id, now: Timestamp) -> PetitionAnswer {
     let Some(row) = inbox.row(petition) else { return PetitionAnswer::Unknown(*petition) };
     match row.fate(now.0) {
         Fate::Waiting => PetitionAnswer::Waiting(row.received),
@@ -373,14 +373,14 @@ fn answer_about(inbox: &Inbox, petition: &Id, now: Timestamp) -> PetitionAnswer 
 }
 
 /// Petitions to a page whose id starts with these digits.
-pub(crate) fn with_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Row>, Failure> {
+pub(crate) fn find_by_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Row>, Failure> {
     with_inbox(node, page, |inbox| Ok(inbox.rows_with_id_prefix(prefix).cloned().collect()))
 }
 
 /// Petitions to a page in the order of their arrival: those that wait, or `all`.
 ///
 /// A waiting request to join is left out once its author has sent a newer request to join.
-pub(crate) fn rows(node: &Node, page: &Id, all: bool, now: Timestamp) -> Result<Vec<Row>, Failure> {
+pub(crate) fn list_rows(node: &Node, page: &Id, all: bool, now: Timestamp) -> Result<Vec<Row>, Failure> {
     with_inbox(node, page, |inbox| {
         let rows = inbox.rows();
         let mut newest = BTreeMap::new();
@@ -410,7 +410,7 @@ pub(crate) fn has_joined(page: &Governance, petition: &Petition) -> bool {
 
 /// Whether a petition needs no answer any more: its author takes part, the page has what it asks for, or a participant has
 /// proposed it on any node.
-pub(crate) fn is_answered(node: &Node, page: &Governance, row: &Row) -> bool {
+pub(crate) fn needs_no_answer(node: &Node, page: &Governance, row: &Row) -> bool {
     let petition = &row.petition;
     let asking = row.petition.asking();
     let is_granted = || {
@@ -418,15 +418,15 @@ pub(crate) fn is_answered(node: &Node, page: &Governance, row: &Row) -> bool {
         // To delete nothing is no request that was granted.
         petition.joining().is_none()
             && !asking.sets.is_empty()
-            && (present == asking.sets || requested::result(node, page, row) == Some(present))
+            && (present == asking.sets || requested::apply_requested_edit(node, page, row) == Some(present))
     };
     let is_obsolete =
         petition.lost_key().is_some_and(|lost| page.page().roster().power(&lost).is_none());
     has_joined(page, petition)
         || is_obsolete
         || is_granted()
-        || proposed(page, petition).is_some()
-        || decided::rejection(node, page, petition).is_some()
+        || find_admitting_operation(page, petition).is_some()
+        || decided::find_rejected_admission(node, page, petition).is_some()
 }
 
 /// The name in a request to join. A request to replace a member's key has that member's name, whatever its author wrote.
@@ -441,7 +441,7 @@ pub(crate) fn applicant_name(page: &Governance, petition: &Petition) -> Option<S
 }
 
 /// The name in a request to become a new member, if a member has that name already.
-pub(crate) fn taken_name(page: &Governance, petition: &Petition) -> Option<String> {
+pub(crate) fn conflicting_member_name(page: &Governance, petition: &Petition) -> Option<String> {
     let name = petition.joining().filter(|_| petition.lost_key().is_none())?.name;
     let others = page.presences().filter(|presence| presence.author() != petition.author());
     let mut names = others.filter_map(|presence| presence.as_presence()?.name());
@@ -449,7 +449,7 @@ pub(crate) fn taken_name(page: &Governance, petition: &Petition) -> Option<Strin
 }
 
 /// The open operation that grants a request to join: it adds the author with power 1, or replaces the lost key. Any node may have proposed it.
-pub(crate) fn proposed(page: &Governance, petition: &Petition) -> Option<Id> {
+pub(crate) fn find_admitting_operation(page: &Governance, petition: &Petition) -> Option<Id> {
     petition.joining()?;
     let adds = |proposal: &&Proposal| match &proposal.operation().change {
         Change::SetRoster(SetRoster { change, .. }) => {
@@ -472,14 +472,14 @@ pub(crate) fn proposed(page: &Governance, petition: &Petition) -> Option<Id> {
 pub fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failure> {
     let now = Timestamp(now);
     let mut count = 0;
-    for request in requests(node, page, false, now)? {
+    for request in list_requests(node, page, false, now)? {
         let mut waits = false;
         for row in &request.parts {
             let sent = match row.source {
-                Source::Local => outbox::row(node, &row.petition.page(), &row.petition.id())?,
+                Source::Local => outbox::find_row(node, &row.petition.page(), &row.petition.id())?,
                 Source::Address(_) => None,
             };
-            waits |= outbox::fate(row, sent.as_ref(), now) == Fate::Waiting;
+            waits |= outbox::effective_outcome(row, sent.as_ref(), now) == Fate::Waiting;
         }
         count += usize::from(waits);
     }
@@ -496,16 +496,16 @@ pub fn take_up(
     statements: &[Statement],
     now: u64,
 ) -> Result<(), Failure> {
-    try_take_up(node, petition, statements, now)?.map_err(|error| error.failure(&People::unnamed()))
+    try_propose_petition(node, petition, statements, now)?.map_err(|error| error.failure(&People::unnamed()))
 }
 
 /// [`take_up`] with the result of [`Node::try_submit`].
-pub(crate) fn try_take_up(
+pub(crate) fn try_propose_petition(
     node: &Node,
     petition: &Id,
     statements: &[Statement],
     now: u64,
-) -> Result<Submitted, Failure> {
+) -> Result<SubmitResult, Failure> {
     let operations: Vec<&Statement> =
         statements.iter().filter(|said| said.as_operation().is_some()).collect();
     let [operation] = operations[..] else {
@@ -514,7 +514,7 @@ pub(crate) fn try_take_up(
             "accepting a request needs exactly one proposed change, but {count} were sent"
         )));
     };
-    let page = held(node, &operation.page())?;
+    let page = require_stored_page(node, &operation.page())?;
     with_inbox(node, &operation.page(), |inbox| {
         let mut after = inbox.clone();
         let before = after.row(petition).map(|row| row.fate(now));
@@ -523,18 +523,18 @@ pub(crate) fn try_take_up(
         {
             after.reopen(petition);
         }
-        let row = row(inbox, petition)?;
+        let row = require_row(inbox, petition)?;
         let sets = match row.petition.joining() {
             Some(_) => Vec::new(),
-            None => requested::result(node, &page, row).ok_or_else(|| requested::unclear(row))?,
+            None => requested::apply_requested_edit(node, &page, row).ok_or_else(|| requested::ambiguous_petition_error(row))?,
         };
-        after.record_proposal_with_sets(petition, operation, &sets, now).map_err(undecidable)?;
+        after.record_proposal_with_sets(petition, operation, &sets, now).map_err(cannot_decide_error)?;
         if let Err(error) = node.try_submit(statements)? {
             return Ok(Err(error));
         }
         // After a crash between the two, the petition still waits beside an operation that proposes
         // the same. In the other order it would count as taken up without an operation.
-        keep(node, &after, petition).map_err(|failure| {
+        save_row_by_id(node, &after, petition).map_err(|failure| {
             Failure::refused(format!(
                 "{} was proposed, but its request still waits: {failure}",
                 operation.id()
@@ -546,7 +546,7 @@ pub(crate) fn try_take_up(
 }
 
 /// Takes in a participant's refusal of a petition, and returns the petition's row with its page.
-pub(crate) fn decline(
+pub(crate) fn record_refusal(
     node: &Node,
     bytes: &[u8],
     now: Timestamp,
@@ -555,24 +555,24 @@ pub(crate) fn decline(
         Failure::refused(format!("the request cannot be declined: {reason}"))
     };
     let refusal = Refusal::admit(bytes).map_err(|reason| refused(&reason))?;
-    let page = held(node, &refusal.page())?;
+    let page = require_stored_page(node, &refusal.page())?;
     refusal.judge(page.page()).map_err(|reason| refused(&reason))?;
     let row = with_inbox(node, &refusal.page(), |inbox| {
         let mut after = inbox.clone();
-        after.refuse(refusal.clone(), now.0).map_err(undecidable)?;
-        keep(node, &after, &refusal.petition())?;
+        after.refuse(refusal.clone(), now.0).map_err(cannot_decide_error)?;
+        save_row_by_id(node, &after, &refusal.petition())?;
         *inbox = after;
-        node.change_counter.raise();
-        row(inbox, &refusal.petition()).cloned()
+        node.change_counter.increment();
+        require_row(inbox, &refusal.petition()).cloned()
     })?;
     Ok((page, row))
 }
 
-fn held(node: &Node, page: &Id) -> Result<Governance, Failure> {
+fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {
     node.page(page).ok_or_else(|| Failure::not_found(format!("there is no page {page} here")))
 }
 
-fn undecidable(refusal: InboxRefusal) -> Failure {
+fn cannot_decide_error(refusal: InboxRefusal) -> Failure {
     match refusal {
         InboxRefusal::Unknown(_) => Failure::not_found(refusal),
         _ => Failure::refused(refusal),
@@ -589,48 +589,48 @@ fn with_inbox<T>(
     let mut inboxes = lock(&node.inboxes.known);
     // The call may add a petition, and wake the task that looks for it.
     node.watchlists.petitions.add(*page);
-    call(loaded(node, &mut inboxes, page)?)
+    call(get_or_load_inbox(node, &mut inboxes, page)?)
 }
 
 /// Whether the inbox of a page can be read, and has no petitions.
 pub(super) fn is_empty(node: &Node, page: &Id) -> bool {
     let mut inboxes = lock(&node.inboxes.known);
-    loaded(node, &mut inboxes, page).is_ok_and(|inbox| inbox.iter().next().is_none())
+    get_or_load_inbox(node, &mut inboxes, page).is_ok_and(|inbox| inbox.iter().next().is_none())
 }
 
-fn loaded<'a>(
+fn get_or_load_inbox<'a>(
     node: &Node,
     inboxes: &'a mut BTreeMap<Id, Inbox>,
     page: &Id,
 ) -> Result<&'a mut Inbox, Failure> {
     if !inboxes.contains_key(page) {
-        inboxes.insert(*page, read(node, page)?);
+        inboxes.insert(*page, load_inbox(node, page)?);
     }
     Ok(inboxes.entry(*page).or_default())
 }
 
-fn read(node: &Node, page: &Id) -> Result<Inbox, Failure> {
+fn load_inbox(node: &Node, page: &Id) -> Result<Inbox, Failure> {
     let rows = read_rows(node, PetitionBox::Inbox, page, Row::decode, |row| &row.petition)?;
     let mut inbox = Inbox::default();
     let page = node.page(page);
     for row in rows {
-        let is_owners = page.as_ref().is_some_and(|page| is_owners(page, &row.petition));
+        let is_owners = page.as_ref().is_some_and(|page| is_from_name_owner(page, &row.petition));
         inbox.restore_with_ownership(row, is_owners);
     }
     Ok(inbox)
 }
 
 /// Writes one row of an inbox to disk.
-fn keep(node: &Node, inbox: &Inbox, petition: &Id) -> Result<(), Failure> {
-    write(node, row(inbox, petition)?)
+fn save_row_by_id(node: &Node, inbox: &Inbox, petition: &Id) -> Result<(), Failure> {
+    write_row(node, require_row(inbox, petition)?)
 }
 
-fn write(node: &Node, row: &Row) -> Result<(), Failure> {
+fn write_row(node: &Node, row: &Row) -> Result<(), Failure> {
     node.store
         .put_letter(PetitionBox::Inbox, &row.petition.page(), &row.petition.id(), &row.encode())
         .map_err(sentence)
 }
 
-fn row<'a>(inbox: &'a Inbox, petition: &Id) -> Result<&'a Row, Failure> {
-    inbox.row(petition).ok_or_else(|| undecidable(InboxRefusal::Unknown(*petition)))
+fn require_row<'a>(inbox: &'a Inbox, petition: &Id) -> Result<&'a Row, Failure> {
+    inbox.row(petition).ok_or_else(|| cannot_decide_error(InboxRefusal::Unknown(*petition)))
 }

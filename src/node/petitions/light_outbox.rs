@@ -17,7 +17,7 @@ use crate::{
 pub(crate) const ROWS_MAX: usize = 256;
 
 /// All rows, oldest first.
-pub(super) fn read(node: &Node) -> Vec<Sent> {
+pub(super) fn load_rows(node: &Node) -> Vec<Sent> {
     let bytes = node.store.load(files::REQUESTS);
     let rows: Vec<Rdata> = codec::reader::from_slice(&bytes).unwrap_or_default();
     rows.iter().filter_map(|row| Sent::decode(&row.0).ok()).collect()
@@ -25,7 +25,7 @@ pub(super) fn read(node: &Node) -> Vec<Sent> {
 
 /// Adds or replaces a row. A full file loses its oldest row that needs no delivery any more.
 pub(super) fn put(node: &Node, row: &Sent) -> Result<(), Failure> {
-    let mut rows = read(node);
+    let mut rows = load_rows(node);
     let now = node.timestamp();
     match rows.iter().position(|stored| stored.petition.id() == row.petition.id()) {
         Some(place) => rows[place] = row.clone(),
@@ -36,20 +36,20 @@ pub(super) fn put(node: &Node, row: &Sent) -> Result<(), Failure> {
         let oldest = rows.iter().position(|row| row.is_final(now) || is_old(row));
         rows.remove(oldest.ok_or(ProposalError::ManyLightPetitions { max: ROWS_MAX })?);
     }
-    write(node, &rows)
+    save_rows(node, &rows)
 }
 
 /// Removes a row. Returns whether there was one.
 pub(super) fn remove(node: &Node, petition: &Id) -> Result<bool, Failure> {
-    let mut rows = read(node);
+    let mut rows = load_rows(node);
     let Some(place) = rows.iter().position(|row| row.petition.id() == *petition) else {
         return Ok(false);
     };
     rows.remove(place);
-    write(node, &rows).map(|()| true)
+    save_rows(node, &rows).map(|()| true)
 }
 
-fn write(node: &Node, rows: &[Sent]) -> Result<(), Failure> {
+fn save_rows(node: &Node, rows: &[Sent]) -> Result<(), Failure> {
     let rows: Vec<Rdata> = rows.iter().map(|row| Rdata(row.encode().into())).collect();
     let bytes = rmp_serde::to_vec(&rows).map_err(Failure::refused)?;
     node.store.save(files::REQUESTS, &bytes).map_err(sentence)

@@ -44,7 +44,7 @@ pub struct Outboxes {
     pub(crate) undecided: Notify,
     /// Guards the file of [`super::early`].
     pub(super) early: Mutex<()>,
-    /// Guards a pass of [`super::addressee::Addressee::with_petitions`]. Lock it before an inbox, an outbox and the node's state.
+    /// Guards a pass of [`super::addressee::TargetPage::list_with_petitions`]. Lock it before an inbox, an outbox and the node's state.
     pub(super) listing: Mutex<()>,
 }
 
@@ -61,32 +61,32 @@ impl Outboxes {
     /// Drops the outbox of a page that was removed.
     pub fn forget(&self, page: &Id) {
         lock(&self.known).remove(page);
-        self.searched().remove(page);
+        self.lock_searched_pages().remove(page);
     }
 
-    pub(super) fn searched(&self) -> MutexGuard<'_, BTreeSet<Id>> {
+    pub(super) fn lock_searched_pages(&self) -> MutexGuard<'_, BTreeSet<Id>> {
         lock(&self.searched)
     }
 }
 
 /// Keeps a petition until it is delivered to a host of its page.
-pub(crate) fn put(node: &Node, petition: &Petition, now: Timestamp) -> Result<Sent, Failure> {
-    keep(node, petition, now)?.map_err(refused)?;
+pub(crate) fn enqueue_petition(node: &Node, petition: &Petition, now: Timestamp) -> Result<Sent, Failure> {
+    try_store_petition(node, petition, now)?.map_err(refusal_error)?;
     node.outboxes.news.notify_one();
-    let row = row(node, &petition.page(), &petition.id())?;
+    let row = find_row(node, &petition.page(), &petition.id())?;
     row.ok_or_else(|| Failure::not_found("the request is gone"))
 }
 
 /// Sends a petition in an inbox here to the other hosts of its page, unless that has begun.
-pub(crate) fn share(node: &Node, petition: &Petition, now: Timestamp) -> Result<(), Failure> {
-    match keep(node, petition, now)? {
+pub(crate) fn send_to_other_hosts(node: &Node, petition: &Petition, now: Timestamp) -> Result<(), Failure> {
+    match try_store_petition(node, petition, now)? {
         Ok(()) | Err(OutboxRefusal::Known(_)) => node.outboxes.news.notify_one(),
-        Err(full @ OutboxRefusal::Full) => return Err(refused(full)),
+        Err(full @ OutboxRefusal::Full) => return Err(refusal_error(full)),
     }
     Ok(())
 }
 
-pub(super) fn keep(
+pub(super) fn try_store_petition(
     node: &Node,
     petition: &Petition,
     now: Timestamp,
@@ -105,7 +105,7 @@ pub(super) fn keep(
             }
             outbox.remove(&dropped);
         }
-        write(node, &after, &petition.id())?;
+        write_row(node, &after, &petition.id())?;
         *outbox = after;
         Ok(Ok(()))
     })
@@ -118,21 +118,21 @@ pub(crate) fn withdraw(node: &Node, withdrawal: &Refusal, now: Timestamp) -> Res
     with_outbox(node, &withdrawal.page(), |outbox| {
         let Some(before) = outbox.row(&petition).cloned() else { return Ok(()) };
         if outbox.withdraw(withdrawal, now.0) {
-            write(node, outbox, &petition).inspect_err(|_| outbox.restore(before))?;
-            node.change_counter.raise();
+            write_row(node, outbox, &petition).inspect_err(|_| outbox.restore(before))?;
+            node.change_counter.increment();
             node.outboxes.wake();
         }
         Ok(())
     })
 }
 
-fn refused(refusal: OutboxRefusal) -> Failure {
+fn refusal_error(refusal: OutboxRefusal) -> Failure {
     Failure::refused(format!("the request is refused: {refusal}"))
 }
 
 /// Petitions sent to a page whose id starts with these digits. Their hosts are asked again soon, since a
 /// person waits for the answer.
-pub(crate) fn hurried(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Sent>, Failure> {
+pub(crate) fn find_and_poll_soon(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Sent>, Failure> {
     let found = with_outbox(node, page, |outbox| {
         let rows = outbox.rows().filter(|row| row.petition.id().has_hex_prefix(prefix));
         let ids: Vec<Id> = rows.map(|row| row.petition.id()).collect();
@@ -146,7 +146,7 @@ pub(crate) fn hurried(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Sent>,
 }
 
 /// Petitions sent to a page: those that are undecided, or `all`.
-pub(crate) fn rows(
+pub(crate) fn list_rows(
     node: &Node,
     page: &Id,
     all: bool,
@@ -161,12 +161,12 @@ pub(crate) fn rows(
 }
 
 /// A petition that was sent to a page.
-pub(crate) fn row(node: &Node, page: &Id, petition: &Id) -> Result<Option<Sent>, Failure> {
+pub(crate) fn find_row(node: &Node, page: &Id, petition: &Id) -> Result<Option<Sent>, Failure> {
     with_outbox(node, page, |outbox| Ok(outbox.row(petition).cloned()))
 }
 
 /// The request that a sent petition is a part of.
-pub(crate) fn request_of(
+pub(crate) fn find_request(
     node: &Node,
     petition: &Petition,
 ) -> Result<Option<PetitionGroup<Sent>>, Failure> {
@@ -180,7 +180,7 @@ pub(crate) fn request_of(
 }
 
 /// The decision about a petition in an inbox here, if another host was the first to report one.
-pub(crate) fn fate(row: &Row, sent: Option<&Sent>, now: Timestamp) -> Fate {
+pub(crate) fn effective_outcome(row: &Row, sent: Option<&Sent>, now: Timestamp) -> Fate {
     let undecided = match row.fate(now.0) {
         undecided @ (Fate::Waiting | Fate::Expired) => undecided,
         decided => return decided,
@@ -202,9 +202,9 @@ pub fn met(node: &Node, host: &PublicKey) {
 }
 
 /// Takes in the stages that a host claims. Returns the petitions about which it has a new answer.
-pub(crate) fn staged(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, PetitionStage)]) -> Vec<Id> {
+pub(crate) fn record_host_stages(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, PetitionStage)]) -> Vec<Id> {
     let now = node.now();
-    let changed: Vec<Id> = noted(
+    let changed: Vec<Id> = report_error_or_default(
         node,
         with_outbox(node, page, |outbox| {
             let changed = stages.iter().filter(|(id, stage)| outbox.record_host_stage(id, host, *stage, now));
@@ -212,14 +212,14 @@ pub(crate) fn staged(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, Pe
         }),
     );
     if !changed.is_empty() {
-        node.change_counter.raise();
+        node.change_counter.increment();
         node.outboxes.wake();
     }
     changed
 }
 
 /// Turns an error of this node's disk into a notice, so that the other pages go on.
-pub(super) fn noted<T: Default>(node: &Node, done: Result<T, Failure>) -> T {
+pub(super) fn report_error_or_default<T: Default>(node: &Node, done: Result<T, Failure>) -> T {
     done.unwrap_or_else(|failure| {
         node.add_problem(StorageProblem::OutboxFailed { cause: failure.message });
         T::default()
@@ -236,31 +236,31 @@ pub(super) fn with_outbox<T>(
     let mut outboxes = lock(&node.outboxes.known);
     // The call may add a petition, and wake the task that looks for it.
     node.watchlists.petitions.add(*page);
-    call(loaded(node, &mut outboxes, page)?)
+    call(get_or_load_outbox(node, &mut outboxes, page)?)
 }
 
 /// Whether the outbox of a page can be read, and has no petitions.
 pub(super) fn is_empty(node: &Node, page: &Id) -> bool {
     let mut outboxes = lock(&node.outboxes.known);
-    loaded(node, &mut outboxes, page).is_ok_and(|outbox| outbox.rows().next().is_none())
+    get_or_load_outbox(node, &mut outboxes, page).is_ok_and(|outbox| outbox.rows().next().is_none())
 }
 
-fn loaded<'a>(
+fn get_or_load_outbox<'a>(
     node: &Node,
     outboxes: &'a mut BTreeMap<Id, Outbox>,
     page: &Id,
 ) -> Result<&'a mut Outbox, Failure> {
     if !outboxes.contains_key(page) {
-        outboxes.insert(*page, read(node, page)?);
+        outboxes.insert(*page, load_outbox(node, page)?);
     }
     Ok(outboxes.entry(*page).or_default())
 }
 
-fn read(node: &Node, page: &Id) -> Result<Outbox, Failure> {
-    let mut rows = light_outbox::read(node);
+fn load_outbox(node: &Node, page: &Id) -> Result<Outbox, Failure> {
+    let mut rows = light_outbox::load_rows(node);
     rows.retain(|row| row.petition.page() == *page);
     // A light copy may have become whole. The rows in the page's directory are then the newer ones.
-    if !is_light(node, page) {
+    if !is_light_copy(node, page) {
         rows.extend(read_rows(node, PetitionBox::Outbox, page, Sent::decode, |row| &row.petition)?);
     }
     let mut outbox = Outbox::default();
@@ -270,14 +270,14 @@ fn read(node: &Node, page: &Id) -> Result<Outbox, Failure> {
     Ok(outbox)
 }
 
-fn is_light(node: &Node, page: &Id) -> bool {
+fn is_light_copy(node: &Node, page: &Id) -> bool {
     node.has_light_copy(page) && node.page(page).is_none()
 }
 
 /// Writes one row of an outbox to disk.
-pub(super) fn write(node: &Node, outbox: &Outbox, petition: &Id) -> Result<(), Failure> {
+pub(super) fn write_row(node: &Node, outbox: &Outbox, petition: &Id) -> Result<(), Failure> {
     let Some(row) = outbox.row(petition) else { return Ok(()) };
-    if is_light(node, &row.petition.page()) {
+    if is_light_copy(node, &row.petition.page()) {
         return light_outbox::put(node, row);
     }
     let letter = row.encode();

@@ -21,7 +21,7 @@ use crate::{
 pub(super) const VERSIONS_MAX: usize = 16;
 
 /// The requested change. `None` if the entry has changed so that the petition's meaning is unknown.
-pub(crate) fn edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
+pub(crate) fn find_requested_edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
     let asking = row.petition.asking();
     if let (_, Some(edit)) = Edit::split_from_message(asking) {
         return Some(edit);
@@ -34,42 +34,42 @@ pub(crate) fn edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
     let is_complete = Cell::new(false);
     // Most petitions fit the present version, so each earlier version is read only when it is needed.
     let versions = std::iter::from_fn(|| {
-        let (version, sets) = present.take().or_else(|| replaced_by(node, page, &newer?))?;
+        let (version, sets) = present.take().or_else(|| find_replaced_version(node, page, &newer?))?;
         newer = Some(version);
         if version == origin_version(&id, owner) {
             is_complete.set(true);
             return Some(EntryVersion { sets, is_later: false });
         }
-        let is_later = stored_at(node, &id, &version).is_some_and(|time| time > row.received);
+        let is_later = statement_stored_at(node, &id, &version).is_some_and(|time| time > row.received);
         Some(EntryVersion { sets, is_later })
     });
     Edit::infer(&asking.sets, versions.take(VERSIONS_MAX), || is_complete.get())
 }
 
 /// The present entry with the requested change.
-pub(crate) fn result(node: &Node, page: &Governance, row: &Row) -> Option<Vec<RecordSet>> {
+pub(crate) fn apply_requested_edit(node: &Node, page: &Governance, row: &Row) -> Option<Vec<RecordSet>> {
     let asking = row.petition.asking();
-    Some(edit(node, page, row)?.apply(&asking.sets, &page.ratified(&asking.owner).0.into_vec()))
+    Some(find_requested_edit(node, page, row)?.apply(&asking.sets, &page.ratified(&asking.owner).0.into_vec()))
 }
 
-/// The refusal to take up a petition without an [`edit`].
-pub(crate) fn unclear(row: &Row) -> Failure {
+/// The refusal to take up a petition without an [`find_requested_edit`].
+pub(crate) fn ambiguous_petition_error(row: &Row) -> Failure {
     let owner = row.petition.asking().owner.to_string();
     ProposalError::PetitionOutdated { owner, petition: row.petition.id() }.into()
 }
 
 /// The version that an operation replaced, with its records.
-pub(super) fn replaced_by(
+pub(super) fn find_replaced_version(
     node: &Node,
     page: &Governance,
     operation: &Id,
 ) -> Option<(Id, Vec<RecordSet>)> {
     let statement = node.stored_statement(&page.page().id(), operation)?;
-    let changed = node.page_changes(page.page(), &[*operation]).ok()?.pop()??;
+    let changed = node.find_entry_changes(page.page(), &[*operation]).ok()?.pop()??;
     Some((statement.as_operation()?.change.parent(), changed.before?.into_vec()))
 }
 
 /// When this node stored a statement, in seconds since 1970.
-pub(crate) fn stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
+pub(crate) fn statement_stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
     node.inboxes.stored_changes.get(&node.store, page, statement)?.time
 }

@@ -28,10 +28,10 @@ pub(super) struct StoredChange {
 
 /// The changes that were read lately, by the ids of their statements.
 #[derive(Default)]
-pub(super) struct StoredChanges(Mutex<HashMap<Id, Arc<StoredChange>>>);
+pub(super) struct StoredChangeCache(Mutex<HashMap<Id, Arc<StoredChange>>>);
 
 impl StoredChange {
-    fn read(records: &[Record]) -> StoredChange {
+    fn from_records(records: &[Record]) -> StoredChange {
         let note = records.iter().find(|record| record.kind == NOTE);
 
         let mut cited = HashSet::new();
@@ -49,7 +49,7 @@ impl StoredChange {
     }
 }
 
-impl StoredChanges {
+impl StoredChangeCache {
     /// The change that has a statement. `None` unless the index finds it.
     pub(crate) fn get(&self, store: &Store, page: &Id, statement: &Id) -> Option<Arc<StoredChange>> {
         if let Some(change) = lock(&self.0).get(statement) {
@@ -57,7 +57,7 @@ impl StoredChanges {
         }
 
         let records = store.change_with(page, statement)?;
-        let change = Arc::new(StoredChange::read(&records));
+        let change = Arc::new(StoredChange::from_records(&records));
 
         let mut known = lock(&self.0);
         if known.len() + records.len() > STATEMENTS_MAX {

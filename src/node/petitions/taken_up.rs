@@ -2,7 +2,7 @@
 //!
 //! An approval of the operation cites the request. An operation without a citation counts once the page has what was requested.
 
-use super::requested::{VERSIONS_MAX, replaced_by, stored_at};
+use super::requested::{VERSIONS_MAX, find_replaced_version, statement_stored_at};
 use crate::{
     governance::{
         Governance, Proposal, State,
@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The petitions among `rows` that the page shows as taken up, each with its operation. `rows` has all parts of its requests.
-pub(super) fn find(
+pub(super) fn find_proposed_petitions(
     node: &Node,
     page: &Governance,
     inbox: &mut Inbox,
@@ -33,22 +33,22 @@ pub(super) fn find(
 ) -> Vec<(Id, Id)> {
     let mut found = Vec::new();
     for request in request::group_petitions(rows, |row| &row.petition) {
-        let open = request.parts.iter().filter(|row| is_open(page, row, now));
+        let open = request.parts.iter().filter(|row| can_still_be_proposed(page, row, now));
         let mut operation_of = |row: &Row| {
             let name = changed_name(page, &row.petition);
-            open_operation(page, &request, row)
+            find_open_operation(page, &request, row)
                 .or_else(|| equal_seal_operation(page, &row.petition))
-                .or_else(|| written(node, page, inbox, &request, row, &name))
+                .or_else(|| find_version_for_request(node, page, inbox, &request, row, &name))
         };
         let open: Vec<(&Row, Option<Id>)> = open.map(|row| (row, operation_of(row))).collect();
         let earlier = request.parts.iter().find_map(|row| match row.fate(now.0) {
-            Fate::TakenUp(operation) if !has_lost(page, &operation) => Some(operation),
+            Fate::TakenUp(operation) if !has_failed_or_been_dropped(page, &operation) => Some(operation),
             _ => None,
         });
         let of_request = open.iter().find_map(|(_, operation)| *operation).or(earlier);
         for (row, operation) in open {
             // A part that changes nothing any more gets no operation of its own.
-            let operation = operation.or(of_request.filter(|_| is_present(page, &row.petition)));
+            let operation = operation.or(of_request.filter(|_| is_already_in_effect(page, &row.petition)));
             let is_new = |operation: &Id| row.fate(now.0) != Fate::TakenUp(*operation);
             found.extend(operation.filter(is_new).map(|operation| (row.petition.id(), operation)));
         }
@@ -57,7 +57,7 @@ pub(super) fn find(
 }
 
 /// How far the operation is that has taken up a petition.
-pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> PetitionStage {
+pub(super) fn operation_stage(page: &Governance, petition: &Petition, operation: &Id) -> PetitionStage {
     match (page.proposal(operation).map(|open| page.state(open)), page.outcome(operation)) {
         (Some(State::Ratified | State::Passed), _) => PetitionStage::Accepted,
         (Some(State::Defeated | State::Faulty(_)), _) => PetitionStage::Rejected,
@@ -75,18 +75,18 @@ pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> P
 }
 
 /// Whether an operation may still take up a request for records. A participant who has not seen a refusal can propose it.
-fn is_open(page: &Governance, row: &Row, now: Timestamp) -> bool {
+fn can_still_be_proposed(page: &Governance, row: &Row, now: Timestamp) -> bool {
     !row.petition.has_joining_form()
         && match row.fate(now.0) {
             Fate::Waiting => true,
-            Fate::TakenUp(operation) => now.0 < row.expires() && has_lost(page, &operation),
+            Fate::TakenUp(operation) => now.0 < row.expires() && has_failed_or_been_dropped(page, &operation),
             Fate::Refused(_) => true,
             Fate::Expired => false,
         }
 }
 
 /// Whether an operation has failed, or its author has given it up.
-pub(crate) fn has_lost(page: &Governance, operation: &Id) -> bool {
+pub(crate) fn has_failed_or_been_dropped(page: &Governance, operation: &Id) -> bool {
     match page.proposal(operation) {
         Some(open) => match page.state(open) {
             State::Open => page.is_abandoned(open),
@@ -115,12 +115,12 @@ pub(crate) fn citing_operation(page: &Governance, request: &Id, petition: &Petit
     let is_citing = |open: &&Proposal| open.citations().any(|cited| cited.request == *request);
 
     let citing = page.proposals_on(&register).filter(is_citing).map(|open| open.statement().id());
-    citing.min_by_key(|operation| has_lost(page, operation))
+    citing.min_by_key(|operation| has_failed_or_been_dropped(page, operation))
 }
 
-fn open_operation(page: &Governance, request: &PetitionGroup<Row>, row: &Row) -> Option<Id> {
+fn find_open_operation(page: &Governance, request: &PetitionGroup<Row>, row: &Row) -> Option<Id> {
     let operation = citing_operation(page, &request.id, &row.petition)?;
-    if !has_lost(page, &operation) {
+    if !has_failed_or_been_dropped(page, &operation) {
         return Some(operation);
     }
 
@@ -136,11 +136,11 @@ fn equal_seal_operation(page: &Governance, petition: &Petition) -> Option<Id> {
     let register = Register::Entry(asking.owner.clone());
     let is_equal = |open: &&Proposal| matches!(&open.operation().change, Change::SetEntry(set) if set.sets == asking.sets);
     let mut equal = page.proposals_on(&register).filter(is_equal).map(|open| open.statement().id());
-    equal.find(|operation| !has_lost(page, operation))
+    equal.find(|operation| !has_failed_or_been_dropped(page, operation))
 }
 
 /// The version of the petition's entry that was written for the request. The log is read once for each present version.
-fn written(
+fn find_version_for_request(
     node: &Node,
     page: &Governance,
     inbox: &mut Inbox,
@@ -163,37 +163,37 @@ fn written(
         })
     };
     // The operation may be here before the petition, whose author's clock may be ahead.
-    let since = row.received.min(petition.asking().created).saturating_sub(CLOCKS_APART);
-    let is_recent = |version: &Id| stored_at(node, &id, version).is_some_and(|time| time >= since);
+    let since = row.received.min(petition.asking().created).saturating_sub(CLOCK_SKEW_SECONDS_MAX);
+    let is_recent = |version: &Id| statement_stored_at(node, &id, version).is_some_and(|time| time >= since);
     let versions = std::iter::successors(Some(present), parent).take(VERSIONS_MAX);
     versions.take_while(is_recent).find(is_citing).or_else(|| {
         // Two people may ask for the same records, but only one of them gets the name.
         // A refused request stays refused if its author asks again with success.
         let is_fulfilled = row.refusal().is_none()
             && inbox.overruled_refusal(&petition.id()).is_none()
-            && is_present(page, petition);
+            && is_already_in_effect(page, petition);
         let is_for_author = || {
             is_ratified_after(node, page, &present, row.received)
                 && owners::nearest_owner_key(page, owner).is_none_or(|key| key == petition.author())
         };
         let is_granted =
-            is_fulfilled && (is_for_author() || is_new_seal(node, page, owner, &present));
+            is_fulfilled && (is_for_author() || changed_only_known_seal(node, page, owner, &present));
         is_granted.then_some(present)
     })
 }
 
 /// Whether the present version of an entry has changed only a link's known seal.
-fn is_new_seal(node: &Node, page: &Governance, owner: &Owner, present: &Id) -> bool {
+fn changed_only_known_seal(node: &Node, page: &Governance, owner: &Owner, present: &Id) -> bool {
     let sets = page.ratified(owner).0;
     sets.page_link().is_some()
-        && replaced_by(node, page, present)
+        && find_replaced_version(node, page, present)
             .is_some_and(|(_, before)| find_seal_only_change(&before, sets.as_slice()).is_some())
 }
 
 /// Whether an operation in effect was stored, got a vote, or was sealed after this time. Its proposal may be much older.
 fn is_ratified_after(node: &Node, page: &Governance, operation: &Id, time: u64) -> bool {
     let is_later =
-        |statement: &Id| stored_at(node, &page.page().id(), statement).is_some_and(|at| at > time);
+        |statement: &Id| statement_stored_at(node, &page.page().id(), statement).is_some_and(|at| at > time);
     if is_later(operation) {
         return true;
     }
@@ -206,10 +206,10 @@ fn is_ratified_after(node: &Node, page: &Governance, operation: &Id, time: u64) 
 }
 
 /// Seconds by which the clocks of a requester and a host may differ.
-const CLOCKS_APART: u64 = crate::limits::PETITION_AHEAD_MAX.as_secs();
+const CLOCK_SKEW_SECONDS_MAX: u64 = crate::limits::PETITION_AHEAD_MAX.as_secs();
 
 /// Whether the page has what a petition requests.
-pub(crate) fn is_present(page: &Governance, petition: &Petition) -> bool {
+pub(crate) fn is_already_in_effect(page: &Governance, petition: &Petition) -> bool {
     let asking = petition.asking();
     let present = page.ratified(&asking.owner).0.into_vec();
     match PetitionText::parse(asking).edit {

@@ -17,19 +17,19 @@ use crate::{
 };
 
 /// The author of the newest granted zone file in a page's inbox.
-pub(crate) fn last_granted(page: &Governance, rows: &[Row]) -> Option<PublicKey> {
+pub(crate) fn last_granted_author(page: &Governance, rows: &[Row]) -> Option<PublicKey> {
     let is_granted = |row: &&Row| {
         let Some(Verdict::TakenUp(operation)) = &row.verdict else { return false };
         is_zone_file_message(&row.petition.asking().words)
-            && taken_up::stage(page, &row.petition, operation) >= PetitionStage::Accepted
+            && taken_up::operation_stage(page, &row.petition, operation) >= PetitionStage::Accepted
     };
 
     let newest = rows.iter().filter(is_granted).max_by_key(|row| row.received)?;
     Some(newest.petition.author())
 }
 
-/// How the author of a request with this message stands to [`last_granted`]. `None` unless the request is a zone file.
-pub(crate) fn of(message: &str, author: PublicKey, job: Option<PublicKey>) -> Option<ZoneSender> {
+/// How the author of a request with this message stands to [`last_granted_author`]. `None` unless the request is a zone file.
+pub(crate) fn classify_sender(message: &str, author: PublicKey, job: Option<PublicKey>) -> Option<ZoneSender> {
     is_zone_file_message(message).then_some(match job {
         Some(job) if job == author => ZoneSender::Usual,
         Some(job) => ZoneSender::InsteadOf(job),

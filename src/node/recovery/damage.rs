@@ -10,8 +10,8 @@ mod page;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-pub(crate) use self::page::{Damage, is_prefix};
-use super::Recovery;
+pub(crate) use self::page::{DamagedPage, may_be_id_prefix};
+use super::PageRecoveryState;
 use crate::{
     api::{
         page::PageDamage,
@@ -20,14 +20,14 @@ use crate::{
     },
     dns::{Lacking, Trouble},
     id::Id,
-    node::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::TooLarge},
+    node::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::PageTooLargeError},
     page::{genesis::Genesis, name::Name},
     store::{FaultKind, FileHeadFault, StoreError},
     util::collect::CollectTree as _,
 };
 
 /// The fault of a log and its place, in a few words that may follow "damaged".
-pub(super) fn fault_of(error: &Reopening) -> String {
+pub(super) fn describe_fault(error: &Reopening) -> String {
     match error {
         Reopening::Store(StoreError::Damaged(fault)) => {
             format!("at byte {} (change {}): {}", fault.offset, fault.sequence, fault.what)
@@ -57,9 +57,9 @@ pub(super) fn is_repairable(error: &Reopening, genesis: Option<&Genesis>) -> boo
 
 impl Node {
     /// Marks a stored page as damaged.
-    pub(crate) fn keep_damage(&self, id: &Id, error: &Reopening) {
+    pub(crate) fn mark_damaged(&self, id: &Id, error: &Reopening) {
         let genesis = self.stored_genesis(id);
-        let what = PageDamage::Unreadable { fault: fault_of(error) };
+        let what = PageDamage::Unreadable { fault: describe_fault(error) };
         let is_repairable = is_repairable(error, genesis.as_ref());
         let (sentence, damage) = match error {
             Reopening::Store(StoreError::Damaged(fault)) => {
@@ -70,7 +70,7 @@ impl Node {
                 LogDamage::Refused { cause: error.to_string() },
             ),
         };
-        let name = self.damaged_name(id, genesis.as_ref());
+        let name = self.find_damaged_page_name(id, genesis.as_ref());
         let notice = Problem::new(ProblemKind::PageDamaged {
             page: *id,
             name: name.clone(),
@@ -78,23 +78,23 @@ impl Node {
             damage,
         });
         let demonstration = genesis.is_some_and(|genesis| genesis.raw().demonstration);
-        let damage = Damage { page: *id, name, demonstration, is_repairable, what, sentence };
+        let damage = DamagedPage { page: *id, name, demonstration, is_repairable, what, sentence };
         self.store_damage(id, damage, notice);
     }
 
     /// Marks a stored page as too large. Its log stays as it is.
-    pub(in crate::node) fn keep_too_large(&self, id: &Id, refusal: &TooLarge) {
-        let name = self.damaged_name(id, self.stored_genesis(id).as_ref());
+    pub(in crate::node) fn mark_too_large(&self, id: &Id, refusal: &PageTooLargeError) {
+        let name = self.find_damaged_page_name(id, self.stored_genesis(id).as_ref());
         let notice = Problem::new(ProblemKind::PageTooLarge {
             page: *id,
             name: name.clone(),
-            limit: refusal.advice(),
+            limit: refusal.memory_limit(),
         });
         let what = PageDamage::TooLarge;
         let sentence = notice.to_string();
         self.store_damage(
             id,
-            Damage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },
+            DamagedPage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },
             notice,
         );
     }
@@ -108,7 +108,7 @@ impl Node {
 
     /// The node's notices as problems. Each damaged page has a notice.
     pub(crate) fn damage_problems(&self) -> Vec<Problem> {
-        let state = self.state();
+        let state = self.lock_state();
         let mut problems: Vec<Problem> =
             state.notices.iter().map(|notice| notice.problem.clone()).collect();
         for problem in &mut problems {
@@ -119,15 +119,15 @@ impl Node {
         problems
     }
 
-    fn damaged_name(&self, id: &Id, genesis: Option<&Genesis>) -> Option<Name> {
-        genesis.map(|genesis| genesis.raw().name.clone()).or_else(|| self.trusted_as(id))
+    fn find_damaged_page_name(&self, id: &Id, genesis: Option<&Genesis>) -> Option<Name> {
+        genesis.map(|genesis| genesis.raw().name.clone()).or_else(|| self.find_anchor_name(id))
     }
 
-    fn store_damage(&self, id: &Id, damage: Damage, problem: Problem) {
+    fn store_damage(&self, id: &Id, damage: DamagedPage, problem: Problem) {
         // A notice, not a log line: commands for other pages leave it out.
-        let mut state = self.state();
+        let mut state = self.lock_state();
         state.notices.push(NodeNotice { page: Some(*id), problem });
-        let page = state.of(id);
+        let page = state.entry_or_default(id);
         page.recovery.damage = Some(damage);
         page.image = None;
         if state.is_shown {
@@ -137,14 +137,14 @@ impl Node {
     }
 
     /// The name that this page is trusted for. Only a page bound to a name can be trusted for it.
-    fn trusted_as(&self, id: &Id) -> Option<Name> {
-        let state = self.state();
+    fn find_anchor_name(&self, id: &Id) -> Option<Name> {
+        let state = self.lock_state();
         let mut trusted = state.anchors.iter().filter(|(_, page)| *page == id);
         trusted.next().map(|(name, _)| name.clone())
     }
 
     /// The name under which a held page links to this page. This reads every entry of every page.
-    fn linked_as(&self, id: &Id) -> Option<Name> {
+    fn find_link_name(&self, id: &Id) -> Option<Name> {
         self.pages().iter().find_map(|above| {
             let mut entries = above.page().entries();
             let link = entries.find(|entry| entry.sets.page_link().is_some_and(|link| link.page == *id));
@@ -154,33 +154,33 @@ impl Node {
 
     /// The pages that have to be fetched again because no state is left of their damaged logs.
     pub(crate) fn pages_to_refetch(&self) -> Vec<Lacking> {
-        let ids: Vec<Id> = self.state().pages.keys().copied().collect();
-        let lost = ids.into_iter().filter(|id| self.has_salvage(id) && self.page(id).is_none());
+        let ids: Vec<Id> = self.lock_state().pages.keys().copied().collect();
+        let lost = ids.into_iter().filter(|id| self.has_salvaged_records(id) && self.page(id).is_none());
         let lacking = |page: Id| {
             let genesis = self.stored_genesis(&page);
-            let name = self.damaged_name(&page, genesis.as_ref()).or_else(|| self.linked_as(&page));
+            let name = self.find_damaged_page_name(&page, genesis.as_ref()).or_else(|| self.find_link_name(&page));
             Some(Lacking { page, name: name? })
         };
         lost.filter_map(lacking).collect()
     }
 
     /// Whether the log of a page is damaged or being repaired, and has records that a repair needs.
-    pub(in crate::node) fn has_salvage(&self, id: &Id) -> bool {
-        self.state().recovery(id).is_some_and(Recovery::has_salvage)
+    pub(in crate::node) fn has_salvaged_records(&self, id: &Id) -> bool {
+        self.lock_state().recovery(id).is_some_and(PageRecoveryState::has_salvaged_records)
     }
 
     /// Whether the log of a stored page is damaged.
     pub(crate) fn is_damaged(&self, page: &Id) -> bool {
-        self.state().recovery(page).is_some_and(Recovery::is_damaged)
+        self.lock_state().recovery(page).is_some_and(PageRecoveryState::is_damaged)
     }
 
     /// The damaged pages, in the order of their ids.
-    pub fn damaged(&self) -> Vec<Damage> {
-        self.state().pages.values().filter_map(|page| page.recovery.damage.clone()).collect()
+    pub fn damaged(&self) -> Vec<DamagedPage> {
+        self.lock_state().pages.values().filter_map(|page| page.recovery.damage.clone()).collect()
     }
 
     /// The damaged page that a selector names; none if it fits several.
-    pub fn damaged_meant(&self, selector: &PageSelector) -> Option<Damage> {
+    pub fn damaged_meant(&self, selector: &PageSelector) -> Option<DamagedPage> {
         let mut found = self.damaged();
         found.retain(|damage| damage.is_meant(selector));
         if found.len() == 1 { found.pop() } else { None }

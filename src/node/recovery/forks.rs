@@ -17,7 +17,7 @@ use crate::{
     },
     id::Id,
     node::{
-        Node, State,
+        Node, NodeState,
         log::replay::{self, Cause, Note},
         sentence,
     },
@@ -27,18 +27,18 @@ use crate::{
 
 /// Keeps a seal as evidence of a fork. Returns whether it is new. The page is neither sealed nor followed any further,
 /// unless the operator has decided on that height, or keys without power have signed a rival of an old seal.
-pub(crate) fn keep_evidence(
+pub(crate) fn store_fork_evidence(
     node: &Node,
-    state: &mut State,
+    state: &mut NodeState,
     id: &Id,
     fork: &SealRecord,
 ) -> Result<bool, Failure> {
     let mut forks = state.forks_of(id);
-    if is_ignored(node, state, id, fork) {
+    if would_ignore_rival(node, state, id, fork) {
         let is_new = Arc::make_mut(&mut forks).record_ignored_rival(fork.clone(), false);
         if is_new {
             tracing::warn!(page = %id, height = fork.seal.height, "keys without power have signed another history");
-            save_ignored(node, state, id, forks)?;
+            save_ignored_rivals(node, state, id, forks)?;
         }
         return Ok(is_new);
     }
@@ -52,31 +52,31 @@ pub(crate) fn keep_evidence(
     let seal = fork.seal.id();
     let height = fork.seal.height;
     tracing::warn!(page = %id, %seal, height, "two seals contradict each other");
-    let page = state.of(id);
+    let page = state.entry_or_default(id);
     page.recovery.forks = Some(forks);
     page.open_set = None;
-    node.show_trouble(state, id);
+    node.mark_stale_if_unhealthy(state, id);
     node.notify_change(id);
     Ok(true)
 }
 
 /// Whether a rival seal would be kept apart, if it is valid.
-pub(in crate::node) fn is_ignored(node: &Node, state: &State, id: &Id, rival: &SealRecord) -> bool {
+pub(in crate::node) fn would_ignore_rival(node: &Node, state: &NodeState, id: &Id, rival: &SealRecord) -> bool {
     state.forks_of(id).decided(rival.seal.height).is_none()
         && state.page(id).is_some_and(|page| !rival_freezes_page(page, rival, node.timestamp()))
 }
 
 /// Ignored rivals are not in the log, where every rival stops the page.
-fn save_ignored(node: &Node, state: &mut State, id: &Id, forks: Arc<Forks>) -> Result<(), Failure> {
+fn save_ignored_rivals(node: &Node, state: &mut NodeState, id: &Id, forks: Arc<Forks>) -> Result<(), Failure> {
     let encoded = codec::encode(&forks.ignored_rivals());
     node.store.set_page_file(id, PageFile::Rivals, Some(&encoded)).map_err(sentence)?;
 
-    state.of(id).recovery.forks = Some(forks);
+    state.entry_or_default(id).recovery.forks = Some(forks);
     node.notify_change(id);
     Ok(())
 }
 
-pub(in crate::node) fn restore_ignored(node: &Node, id: &Id, forks: &mut Forks) {
+pub(in crate::node) fn load_ignored_rivals(node: &Node, id: &Id, forks: &mut Forks) {
     let Some(bytes) = node.store.page_file(id, PageFile::Rivals) else { return };
     let rivals: Vec<(SealRecord, bool)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
 
@@ -86,8 +86,8 @@ pub(in crate::node) fn restore_ignored(node: &Node, id: &Id, forks: &mut Forks) 
 }
 
 /// The lowest ignored rival on which the user has not decided.
-pub(crate) fn other_history(node: &Node, id: &Id) -> Option<TrustFault> {
-    let forks = node.state().forks_of(id);
+pub(crate) fn find_undecided_rival(node: &Node, id: &Id) -> Option<TrustFault> {
+    let forks = node.lock_state().forks_of(id);
     let is_open = |(record, is_dismissed): &&(SealRecord, bool)| {
         !is_dismissed && forks.decided(record.seal.height).is_none()
     };
@@ -103,14 +103,14 @@ pub(crate) fn dismiss_other_histories(
     id: &Id,
     known: KnownSeal,
 ) -> Result<(), Failure> {
-    let mut state = node.state();
+    let mut state = node.lock_state();
     let mut forks = state.forks_of(id);
     if forks.ignored_rivals().is_empty() {
         return Ok(());
     }
 
     Arc::make_mut(&mut forks).dismiss_up_to(known.height);
-    save_ignored(node, &mut state, id, forks)
+    save_ignored_rivals(node, &mut state, id, forks)
 }
 
 /// The message about a forked page, with the commands that resolve the fork.
@@ -127,7 +127,7 @@ fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
     Some(Problem::new(kind).with(Remedy::ChooseSeal { page }))
 }
 
-impl State {
+impl NodeState {
     /// Evidence and decisions about forks of a page.
     pub(crate) fn forks_of(&self, id: &Id) -> Arc<Forks> {
         self.recovery(id).and_then(|recovery| recovery.forks.clone()).unwrap_or_default()
@@ -143,41 +143,41 @@ impl State {
 impl Node {
     /// The lowest height with an undecided fork.
     pub fn forked_at(&self, id: &Id) -> Option<u64> {
-        Some(self.state().forks_of(id).lowest()?.seal.height)
+        Some(self.lock_state().forks_of(id).lowest()?.seal.height)
     }
 
     /// The problem of a page, if it is forked.
     pub(crate) fn fork_problem(&self, id: &Id) -> Option<Problem> {
-        let state = self.state();
+        let state = self.lock_state();
         fork_problem(state.page(id)?.page().name(), *id, &state.forks_of(id))
     }
 
     /// The forked pages.
     pub(crate) fn fork_problems(&self) -> Vec<Problem> {
-        let state = self.state();
+        let state = self.lock_state();
         let problem = |(id, page): (&Id, &Governance)| {
             fork_problem(page.page().name(), *id, &state.forks_of(id))
         };
-        state.held().filter_map(problem).collect()
+        state.stored_pages().filter_map(problem).collect()
     }
 
     /// The messages about all forked pages.
     pub fn forked(&self) -> Vec<(Id, String)> {
-        let state = self.state();
+        let state = self.lock_state();
         let words = |(id, page): (&Id, &Governance)| {
             Some((*id, fork_message(page.page().name(), id, &state.forks_of(id))?))
         };
-        state.held().filter_map(words).collect()
+        state.stored_pages().filter_map(words).collect()
     }
 
     /// The operator's decisions about a page, by height.
     pub fn decisions(&self, id: &Id) -> Vec<Decision> {
-        self.state().forks_of(id).decisions().collect()
+        self.lock_state().forks_of(id).decisions().collect()
     }
 
     /// Serves a page as stale if it is forked or being repaired, so that resolvers cache it only
     /// briefly (T6).
-    pub(crate) fn show_trouble(&self, state: &State, id: &Id) {
+    pub(crate) fn mark_stale_if_unhealthy(&self, state: &NodeState, id: &Id) {
         let forked = state.forks_of(id).lowest().map(|lowest| Trouble::Forked(lowest.seal.height));
         let trouble = forked.or(state.is_in_repair(id).then_some(Trouble::Damaged));
         if let Some(trouble) = trouble.filter(|_| state.is_shown) {
@@ -188,7 +188,7 @@ impl Node {
 }
 
 /// The problem of a page that waits for the seal that the operator chose.
-pub(crate) fn missing_seal(page: &Governance, decisions: &[Decision]) -> Option<Problem> {
+pub(crate) fn missing_chosen_seal_problem(page: &Governance, decisions: &[Decision]) -> Option<Problem> {
     let height = page.page().height();
     let page = page.page().name().clone();
     let missing = decisions.iter().find(|decision| decision.height > height)?;

@@ -8,8 +8,8 @@
 use std::{collections::HashSet, mem::take, sync::Arc};
 
 use super::{
-    Recovery,
-    damage::{fault_of, is_repairable},
+    PageRecoveryState,
+    damage::{describe_fault, is_repairable},
 };
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy, StorageProblem},
@@ -18,14 +18,14 @@ use crate::{
     key::PublicKey,
     limits::DUE_PER_PEER_MAX,
     node::{
-        Node, Reopening, State,
+        Node, Reopening, NodeState,
         append_seal::{AppendError, SealOrigin},
-        import::has_no_effect,
+        import::is_irrelevant_ballot,
         log::{
             append::PendingAppend,
-            repair::Repair,
-            replay::{Cause, Note, REPAIR},
-            rewrite::height_of,
+            repair::RepairState,
+            replay::{Cause, Note, REPAIR_RECORD_KIND},
+            rewrite::height_after_record,
         },
     },
     page::genesis::Genesis,
@@ -36,10 +36,10 @@ use crate::{
 pub(in crate::node) mod gaps;
 mod split;
 
-use split::{SplitLog, split};
+use split::{SplitLog, split_damaged_log};
 
 /// Open statements that are stored again as one change (choice: 16 MiB at most, if all are operations).
-const READMITTED_AT_ONCE: usize = 256;
+const READMIT_BATCH_SIZE: usize = 256;
 
 impl Node {
     /// Replaces a damaged log by its whole part. Returns whether it did.
@@ -48,15 +48,15 @@ impl Node {
             return false;
         }
         let begun = self.store.salvage(id).and_then(|salvaged| {
-            let SplitLog { whole, local, repair } = split(id, salvaged, &fault_of(error));
+            let SplitLog { whole, local, repair } = split_damaged_log(id, salvaged, &describe_fault(error));
 
             // Below its known seal, a page would follow keys that have lost their power (T9).
-            let known = self.state().known_seals.row(id).for_repair().map(|known| known.height);
-            if whole.is_empty() || whole.iter().rev().find_map(height_of) < known {
+            let known = self.lock_state().known_seals.row(id).repair_floor().map(|known| known.height);
+            if whole.is_empty() || whole.iter().rev().find_map(height_after_record) < known {
                 return Ok(false);
             }
-            let records = whole.into_iter().chain(local).chain(repair.records());
-            self.store.replace_damaged(id, self.nonce(), records).map(|()| true)
+            let records = whole.into_iter().chain(local).chain(repair.to_records());
+            self.store.replace_damaged(id, self.new_log_nonce(), records).map(|()| true)
         });
         begun.unwrap_or_else(|error| {
             let error = anyhow::Error::from(error);
@@ -70,13 +70,13 @@ impl Node {
     ///
     /// # Errors
     /// As [`Store::found`](crate::store::Store::found).
-    pub(in crate::node) fn found_log(
+    pub(in crate::node) fn create_page_log(
         &self,
         id: &Id,
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
         let (fault, begun) = {
-            let state = self.state();
+            let state = self.lock_state();
             let recovery = state.recovery(id);
             let fault = recovery.and_then(|recovery| recovery.damage.as_ref()?.repairable_fault());
             (fault, recovery.and_then(|recovery| recovery.repair.clone()))
@@ -84,20 +84,20 @@ impl Node {
         let records = records.into_iter();
         match (fault, begun) {
             (Some(fault), _) => {
-                let SplitLog { local, repair, .. } = split(id, self.store.salvage(id)?, &fault);
-                let records = records.chain(local).chain(repair.records());
-                self.store.replace_damaged(id, self.nonce(), records)?;
-                let mut state = self.state();
+                let SplitLog { local, repair, .. } = split_damaged_log(id, self.store.salvage(id)?, &fault);
+                let records = records.chain(local).chain(repair.to_records());
+                self.store.replace_damaged(id, self.new_log_nonce(), records)?;
+                let mut state = self.lock_state();
                 state.notices.retain(|notice| notice.page != Some(*id));
-                let recovery = &mut state.of(id).recovery;
+                let recovery = &mut state.entry_or_default(id).recovery;
                 recovery.damage = None;
                 recovery.repair = Some(repair);
                 Ok(())
             }
             (None, Some(repair)) => {
-                self.store.replace(id, self.nonce(), records.chain(repair.records()))
+                self.store.replace(id, self.new_log_nonce(), records.chain(repair.to_records()))
             }
-            (None, None) => self.store.found(id, self.nonce(), records),
+            (None, None) => self.store.found(id, self.new_log_nonce(), records),
         }
     }
 
@@ -105,25 +105,25 @@ impl Node {
     /// if the page has regained its height. Does nothing for other pages.
     pub(crate) fn continue_repair(&self, id: &Id) {
         while self.apply_salvaged_seal(id) {}
-        let passed = self.state().take_passed_seals(id, &self.key());
+        let passed = self.lock_state().take_overtaken_seals(id, &self.key());
         let Some((contradicting, is_complete)) = passed else { return };
         // The lowest seal that differs is the evidence (T4).
         let unknown = contradicting.iter().find(|record| !self.knows_seal(id, &record.seal.id()));
-        unknown.into_iter().for_each(|record| drop(self.take_evidence(id, record)));
+        unknown.into_iter().for_each(|record| drop(self.accept_fork_evidence(id, record)));
         if !is_complete {
             return;
         }
-        let evidence = self.state().repair_mut(id).map(|repair| take(&mut repair.evidence));
-        evidence.iter().flatten().for_each(|record| drop(self.take_evidence(id, record)));
-        if let Err(error) = self.end_repair(&mut self.state(), id) {
+        let evidence = self.lock_state().repair_mut(id).map(|repair| take(&mut repair.evidence));
+        evidence.iter().flatten().for_each(|record| drop(self.accept_fork_evidence(id, record)));
+        if let Err(error) = self.end_repair(&mut self.lock_state(), id) {
             let error = anyhow::Error::from(error);
             tracing::warn!(page = %id, "the repair cannot be completed: {error:#}");
         }
     }
 
     /// [`Node::continue_repair`] once a peer or a bundle has nothing more for the page.
-    pub(crate) fn note_compared(&self, id: &Id) {
-        if let Some(repair) = self.state().repair_mut(id) {
+    pub(crate) fn on_source_exhausted(&self, id: &Id) {
+        if let Some(repair) = self.lock_state().repair_mut(id) {
             repair.is_incomplete = false;
         }
         self.continue_repair(id);
@@ -132,7 +132,7 @@ impl Node {
     /// Applies the next seal of the damaged log, or drops it if it is invalid. Returns whether it
     /// did either.
     fn apply_salvaged_seal(&self, id: &Id) -> bool {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let Some(held) = state.pages.get(id) else { return false };
         let (Some(page), Some(repair)) = (&held.governance, &held.recovery.repair) else {
             return false;
@@ -141,7 +141,7 @@ impl Node {
         let next = repair.seals.range((height, Id::ZERO)..).next();
         let next = next.filter(|((found, _), _)| *found == height);
         let next = next.map(|(key, record)| (*key, record.clone()));
-        let logged = self.logged_statements(page);
+        let logged = self.statement_lookup(page);
         let listed = next.iter().flat_map(|(_, record)| record.contents.ids());
         let missing = listed.filter(|id| repair.statement(id).is_none() && logged(id).is_none());
         let missing: Vec<Id> = missing.take(DUE_PER_PEER_MAX).copied().collect();
@@ -164,7 +164,7 @@ impl Node {
     }
 
     /// Admits the open statements of the damaged log, and removes the repair from the new log.
-    fn end_repair(&self, state: &mut State, id: &Id) -> Result<(), StoreError> {
+    fn end_repair(&self, state: &mut NodeState, id: &Id) -> Result<(), StoreError> {
         let Some(repair) = state.repair_mut(id) else { return Ok(()) };
         let is_new = |statement: &&Statement| {
             self.store.find_in(id, &statement.id()).is_ok_and(|found| found.is_none())
@@ -174,51 +174,51 @@ impl Node {
         // Whether a ballot is of any use shows only after all operations.
         statements.sort_by_key(|statement| statement.kind() == Kind::Ballot);
         let note = Note::new(self.now(), Cause::Repaired).record();
-        for part in statements.chunks(READMITTED_AT_ONCE) {
+        for part in statements.chunks(READMIT_BATCH_SIZE) {
             let Some(page) = state.page(id) else { return Ok(()) };
             let mut pending = PendingAppend::new(page.clone(), state.certificates(page));
             for statement in part {
-                if !has_no_effect(&pending.page, statement, &HashSet::new()) {
+                if !is_irrelevant_ballot(&pending.page, statement, &HashSet::new()) {
                     // Seals have ended the statements that are refused.
-                    let _ = pending.statement(statement, false);
+                    let _ = pending.add_statement(statement, false);
                 }
             }
             if !pending.records.is_empty() {
                 pending.records.insert(0, note.clone());
                 self.store.append(id, &pending.records)?;
-                self.replace(state, pending.page, &pending.changed);
+                self.publish_changed_page(state, pending.page, &pending.changed);
             }
         }
         let mut records = Vec::new();
         self.store.read(id, Cursor::START, &mut |record| records.push(record))?;
-        records.retain(|record| record.kind != REPAIR);
-        self.store.replace(id, self.nonce(), records)?;
-        state.of(id).recovery.repair = None;
+        records.retain(|record| record.kind != REPAIR_RECORD_KIND);
+        self.store.replace(id, self.new_log_nonce(), records)?;
+        state.entry_or_default(id).recovery.repair = None;
         let Some(page) = state.page(id).cloned() else { return Ok(()) };
         tracing::info!(page = %id, "{} is repaired", page.page().name());
         if state.is_shown {
             self.view.store(Arc::new(self.view.load().without_trouble(id)));
         }
-        self.replace(state, page, &[]);
-        self.show_trouble(state, id);
+        self.publish_changed_page(state, page, &[]);
+        self.mark_stale_if_unhealthy(state, id);
         Ok(())
     }
 
     /// The statements that stored seals of a page list and that are not here.
-    pub(crate) fn missing_for_repair(&self, id: &Id) -> Vec<Id> {
-        self.state().recovery(id).map(Recovery::missing_statements).unwrap_or_default()
+    pub(crate) fn statements_missing_for_repair(&self, id: &Id) -> Vec<Id> {
+        self.lock_state().recovery(id).map(PageRecoveryState::missing_statements).unwrap_or_default()
     }
 
-    /// Takes the [missing statements](Node::missing_for_repair) that a peer or a bundle has. Returns a
+    /// Takes the [missing statements](Node::statements_missing_for_repair) that a peer or a bundle has. Returns a
     /// verdict for each missing statement, and none for the other statements.
     ///
     /// A seal vouches for them, so their authors need not take part any longer.
-    pub(in crate::node) fn take_missing<'b>(
+    pub(in crate::node) fn accept_missing_statements<'b>(
         &self,
         id: &Id,
         statements: impl Iterator<Item = &'b [u8]>,
     ) -> Vec<Option<Verdict>> {
-        let missing: HashSet<Id> = self.missing_for_repair(id).into_iter().collect();
+        let missing: HashSet<Id> = self.statements_missing_for_repair(id).into_iter().collect();
         if missing.is_empty() {
             return vec![None; statements.count()];
         }
@@ -235,14 +235,14 @@ impl Node {
             })
         };
         let verdicts = statements.map(take).collect();
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let is_gap = |statement: &mut Statement| {
             state.recovery(id).is_some_and(|recovery| recovery.gaps.contains(&statement.id()))
         };
         let for_gaps = found.extract_if(.., is_gap).collect();
         self.fill_gaps(&mut state, id, for_gaps);
         if let Some(repair) = state.repair_mut(id) {
-            found.into_iter().for_each(|statement| repair.keep_statement(statement));
+            found.into_iter().for_each(|statement| repair.salvage_statement(statement));
         }
         drop(state);
         self.continue_repair(id);
@@ -251,25 +251,25 @@ impl Node {
 
     /// The message about a page that is being repaired.
     pub(crate) fn repair_message(&self, id: &Id) -> Option<String> {
-        self.state().repair_message(id)
+        self.lock_state().repair_message(id)
     }
 
     /// The pages that are being repaired.
     pub(crate) fn repair_problems(&self) -> Vec<Problem> {
-        let state = self.state();
+        let state = self.lock_state();
         state.pages.keys().filter_map(|id| state.repair_problem(id)).collect()
     }
 
     /// The fault of a page that is being repaired, and the height that it has to regain.
     pub(crate) fn repair_target(&self, id: &Id) -> Option<(String, u64)> {
-        let state = self.state();
-        let Repair { height, fault, .. } = state.recovery(id)?.repair.as_ref()?;
+        let state = self.lock_state();
+        let RepairState { height, fault, .. } = state.recovery(id)?.repair.as_ref()?;
         Some((fault.clone(), *height))
     }
 
     /// Continues the repair of a page that was just read, and reports it to the operator.
     pub(in crate::node) fn resume_repairs(&self, id: &Id) {
-        let Some(fault) = self.state().repair_mut(id).map(|repair| repair.fault.clone()) else {
+        let Some(fault) = self.lock_state().repair_mut(id).map(|repair| repair.fault.clone()) else {
             return;
         };
         self.continue_repair(id);
@@ -289,19 +289,19 @@ impl Node {
     }
 }
 
-impl State {
+impl NodeState {
     /// Whether a page has yet to regain the height of its damaged log.
     pub(crate) fn is_in_repair(&self, id: &Id) -> bool {
         self.recovery(id).is_some_and(|recovery| recovery.repair.is_some())
     }
 
-    fn repair_mut(&mut self, id: &Id) -> Option<&mut Repair> {
+    fn repair_mut(&mut self, id: &Id) -> Option<&mut RepairState> {
         self.pages.get_mut(id)?.recovery.repair.as_mut()
     }
 
     /// Removes the seals of a damaged log at heights that the page has reached through peers.
     /// Returns them, and whether the repair may end.
-    fn take_passed_seals(&mut self, id: &Id, me: &PublicKey) -> Option<(Vec<SealRecord>, bool)> {
+    fn take_overtaken_seals(&mut self, id: &Id, me: &PublicKey) -> Option<(Vec<SealRecord>, bool)> {
         self.repair_mut(id)?;
         let page = self.page(id)?;
         let height = page.page().height();

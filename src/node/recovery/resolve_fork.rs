@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use super::Recovery;
+use super::PageRecoveryState;
 use crate::{
     api::{
         error::page::PageError,
@@ -27,11 +27,11 @@ use crate::{
     },
     id::{Id, Kind},
     node::{
-        Node, State, known_seals,
+        Node, NodeState, known_seals,
         log::{
             append::PendingAppend,
             replay::{self, Cause, Note, Reopened, WholeRefusal},
-            rewrite::{drop_download, height_of, reopened, seal_of},
+            rewrite::{drop_unfinished_snapshot, height_after_record, replay_records, decode_seal_record},
         },
         publish::{built, with_page},
         sentence,
@@ -43,7 +43,7 @@ use crate::{
 };
 
 /// Result of resolving a fork.
-pub(crate) struct Resolved {
+pub(crate) struct ForkResolution {
     pub page: Governance,
     pub decision: Decision,
     /// Number of removed seals.
@@ -59,31 +59,31 @@ pub(crate) fn resolve_fork(
     node: &Node,
     page: &PageSelector,
     digits: &str,
-) -> Result<Resolved, Failure> {
+) -> Result<ForkResolution, Failure> {
     let id = node.select(page)?.page().id();
     // Locked to the end, since statements admitted meanwhile could be lost. A large page takes
     // seconds.
-    let mut state = node.state();
+    let mut state = node.lock_state();
     let Some(governance) = state.page(&id).cloned() else {
         return Err(Failure::not_found(format!("the page {id} was forgotten meanwhile")));
     };
-    let log = read(node, &id)?;
+    let log = read_all_records(node, &id)?;
     let forks = state.forks_of(&id);
     let window = state.pages.get(&id).and_then(|page| page.window.clone()).unwrap_or_default();
-    let (decision, is_held) = find_seal(&governance, &forks, &held_seals(&log, &window), digits)?;
+    let (decision, is_held) = find_seal(&governance, &forks, &stored_seals_by_height(&log, &window), digits)?;
     let note = Note::new(node.now(), Cause::Decided);
     let is_said = forks.decided(decision.height) == Some(&decision.seal);
     if is_said {
         tracing::debug!(page = %id, seal = %decision.seal, "decided before");
     } else if is_held {
-        decide(node, &mut state, &governance, (note, decision))?;
+        keep_stored_history(node, &mut state, &governance, (note, decision))?;
     } else {
-        let rewritten = RewrittenLog::of(&log, &forks, note, decision)
-            .map_err(|refusal| cannot_put_back(&governance, decision.height, &refusal))?;
-        known_seals::roll_back(node, &mut state, &id, decision.height)?;
+        let rewritten = RewrittenLog::new(&log, &forks, note, decision)
+            .map_err(|refusal| rollback_error(&governance, decision.height, &refusal))?;
+        known_seals::forget_seals_from_height(node, &mut state, &id, decision.height)?;
         node.store.set_page_file(&id, PageFile::Rivals, None).map_err(sentence)?;
         node.store.set_page_file(&id, PageFile::FalseSeal, None).map_err(sentence)?;
-        node.put_back_fork(&mut state, &id, rewritten)?;
+        node.roll_back_fork(&mut state, &id, rewritten)?;
     }
     drop(state);
     node.continue_repair(&id);
@@ -94,11 +94,11 @@ pub(crate) fn resolve_fork(
     let went = governance.page().height().saturating_sub(below);
     let gone = if is_held || is_said { 0 } else { went };
     tracing::info!(page = %id, seal = %decision.seal, height = decision.height, gone, "decided");
-    Ok(Resolved { page, decision, gone })
+    Ok(ForkResolution { page, decision, gone })
 }
 
 /// The message about a page that cannot be put back, with the commands that help.
-fn cannot_put_back(page: &Governance, height: u64, refusal: &WholeRefusal) -> Failure {
+fn rollback_error(page: &Governance, height: u64, refusal: &WholeRefusal) -> Failure {
     let name = page.page().name().clone();
     match refusal {
         WholeRefusal::Unfinished => PageError::NoHistoryToRollBack { name, height }.into(),
@@ -107,15 +107,15 @@ fn cannot_put_back(page: &Governance, height: u64, refusal: &WholeRefusal) -> Fa
 }
 
 /// All records of a page's log.
-fn read(node: &Node, id: &Id) -> Result<Vec<Record>, Failure> {
+fn read_all_records(node: &Node, id: &Id) -> Result<Vec<Record>, Failure> {
     let mut log = Vec::new();
     node.store.read(id, Cursor::START, &mut |record| log.push(record)).map_err(sentence)?;
     Ok(log)
 }
 
 /// The held seals by height: those in the log, and those of the snapshot that it begins with.
-fn held_seals(log: &[Record], window: &Window) -> BTreeMap<u64, Id> {
-    let logged = log.iter().filter_map(seal_of).map(|record| record.seal);
+fn stored_seals_by_height(log: &[Record], window: &Window) -> BTreeMap<u64, Id> {
+    let logged = log.iter().filter_map(decode_seal_record).map(|record| record.seal);
     let shown = window.seals.iter().map(|(seal, _)| seal.clone());
     logged.chain(shown).map(|seal| (seal.height, seal.id())).collect_tree()
 }
@@ -175,9 +175,9 @@ fn find_seal(
 }
 
 /// Writes the decision for the held history, and goes on with it.
-fn decide(
+fn keep_stored_history(
     node: &Node,
-    state: &mut State,
+    state: &mut NodeState,
     page: &Governance,
     (note, decision): (Note, Decision),
 ) -> Result<(), Failure> {
@@ -185,8 +185,8 @@ fn decide(
     let mut forks = state.forks_of(&id);
     node.store.append(&id, &[note.record(), replay::decision(&decision)]).map_err(sentence)?;
     Arc::make_mut(&mut forks).decide(decision);
-    state.of(&id).recovery.forks = Some(forks);
-    node.show_fork_decision(state, page);
+    state.entry_or_default(&id).recovery.forks = Some(forks);
+    node.resume_after_fork_decision(state, page);
     Ok(())
 }
 
@@ -203,50 +203,50 @@ impl RewrittenLog {
     ///
     /// # Errors
     /// [`WholeRefusal::Unfinished`] if the log has no state below that height.
-    fn of(
+    fn new(
         log: &[Record],
         forks: &Forks,
         note: Note,
         decision: Decision,
     ) -> Result<RewrittenLog, WholeRefusal> {
-        let gone = log.iter().position(|record| height_of(record) >= Some(decision.height));
+        let gone = log.iter().position(|record| height_after_record(record) >= Some(decision.height));
         let gone = gone.unwrap_or(log.len());
-        let base = log[..gone].iter().rposition(is_base).map_or(0, |last| last + 1);
+        let base = log[..gone].iter().rposition(is_state_record).map_or(0, |last| last + 1);
         let (base, since) = log.split_at(base);
         let mut records: Vec<Record> =
-            base.iter().filter(|record| stays(record, &decision)).cloned().collect();
-        drop_download(&mut records);
+            base.iter().filter(|record| survives_rollback(record, &decision)).cloned().collect();
+        drop_unfinished_snapshot(&mut records);
         let chosen = forks.record(&decision.seal);
-        let Reopened { page, ladder, .. } = reopened(&records)?.0;
+        let Reopened { page, ladder, .. } = replay_records(&records)?.0;
         let below = PendingAppend::new(page, ladder);
-        records.extend(later_statements(&below, since, chosen, &decision));
+        records.extend(readmit_later_statements(&below, since, chosen, &decision));
         records.extend([note.record(), replay::decision(&decision)]);
         let is_new = |seal: &Id| forks.record(seal).is_none();
         let held = log
             .get(gone)
-            .filter(|record| seal_of(record).is_some_and(|record| is_new(&record.seal.id())));
+            .filter(|record| decode_seal_record(record).is_some_and(|record| is_new(&record.seal.id())));
         records.extend(held.map(|seal| Record::unnamed(replay::FORK, seal.bytes.clone())));
-        let (reopened, forks, attestations) = reopened(&records)?;
+        let (reopened, forks, attestations) = replay_records(&records)?;
         Ok(RewrittenLog { records, forks, reopened, attestations })
     }
 }
 
 /// Whether a record is part of the state that later statements build on: genesis, entries, seals
 /// and jumps.
-fn is_base(record: &Record) -> bool {
+fn is_state_record(record: &Record) -> bool {
     matches!(record.kind, bundle::ENTRIES | bundle::JUMP)
         || matches!(Kind::from_tag(record.kind), Some(Kind::Genesis | Kind::Seal))
 }
 
 /// Whether a record is a note about the origin of the whole page.
-fn is_of_origin(record: &Record) -> bool {
+fn is_origin_note(record: &Record) -> bool {
     record.kind == replay::NOTE
         && Note::read(&record.bytes)
             .is_some_and(|note| matches!(note.cause(), Some(Cause::Fetched | Cause::Carried)))
 }
 
 /// Whether a record stays when the seals from the height of a decision on are removed.
-fn stays(record: &Record, decision: &Decision) -> bool {
+fn survives_rollback(record: &Record, decision: &Decision) -> bool {
     match record.kind {
         replay::FORK => {
             SealRecord::decode(&record.bytes).is_ok_and(|fork| fork.seal.height <= decision.height)
@@ -255,25 +255,25 @@ fn stays(record: &Record, decision: &Decision) -> bool {
             Decision::decode(&record.bytes).is_ok_and(|earlier| earlier.height < decision.height)
         }
         // The decision replaces the history that a repair was to regain.
-        replay::REPAIR => false,
+        replay::REPAIR_RECORD_KIND => false,
         _ => true,
     }
 }
 
 /// The later statements that count below the removed seals. The chosen seal follows them if all its
 /// statements are there.
-fn later_statements(
+fn readmit_later_statements(
     below: &PendingAppend,
     since: &[Record],
     chosen: Option<&SealRecord>,
     decision: &Decision,
 ) -> Vec<Record> {
-    let with_seal = chosen.and_then(|seal| replay_since(below, since, Some(seal), decision));
-    with_seal.or_else(|| replay_since(below, since, None, decision)).unwrap_or_default()
+    let with_seal = chosen.and_then(|seal| replay_up_to_chosen_seal(below, since, Some(seal), decision));
+    with_seal.or_else(|| replay_up_to_chosen_seal(below, since, None, decision)).unwrap_or_default()
 }
 
-/// [`later_statements`], with this seal at its end; none if the seal does not fit.
-fn replay_since(
+/// [`readmit_later_statements`], with this seal at its end; none if the seal does not fit.
+fn replay_up_to_chosen_seal(
     below: &PendingAppend,
     since: &[Record],
     seal: Option<&SealRecord>,
@@ -287,9 +287,9 @@ fn replay_since(
     let listed: HashSet<&Id> = seal.iter().flat_map(|seal| seal.contents.ids()).collect();
     for record in since {
         match (record.kind, Kind::from_tag(record.kind)) {
-            (replay::NOTE, _) if is_of_origin(record) => records.push(record.clone()),
+            (replay::NOTE, _) if is_origin_note(record) => records.push(record.clone()),
             (replay::NOTE, _) => note = Some(record),
-            (replay::FORK | replay::DECISION, _) if stays(record, decision) => {
+            (replay::FORK | replay::DECISION, _) if survives_rollback(record, decision) => {
                 records.extend(note.take().cloned());
                 records.push(record.clone());
             }
@@ -299,7 +299,7 @@ fn replay_since(
             _ => {
                 let Ok(statement) = Statement::reopen(&record.bytes) else { continue };
                 // A statement that counts only under a removed seal is dropped.
-                let _ = pending.statement(&statement, listed.contains(&statement.id()));
+                let _ = pending.add_statement(&statement, listed.contains(&statement.id()));
                 said.insert(statement.id(), statement);
                 if !pending.records.is_empty() {
                     records.extend(note.take().cloned());
@@ -309,7 +309,7 @@ fn replay_since(
         }
     }
     if let Some(seal) = seal {
-        pending.seal(seal, &|id| said.get(id).cloned()).ok()?;
+        pending.add_seal(seal, &|id| said.get(id).cloned()).ok()?;
         records.append(&mut pending.records);
     }
     Some(records)
@@ -317,21 +317,21 @@ fn replay_since(
 
 impl Node {
     /// Puts a page back to below the rejected seal, on disk and in memory.
-    fn put_back_fork(
+    fn roll_back_fork(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         id: &Id,
         rewritten: RewrittenLog,
     ) -> Result<(), Failure> {
         let RewrittenLog { records, forks, reopened, attestations } = rewritten;
-        self.store.replace(id, self.nonce(), records).map_err(sentence)?;
+        self.store.replace(id, self.new_log_nonce(), records).map_err(sentence)?;
         let before = state.pages.remove(id).unwrap_or_default();
         let Reopened { page, ladder, window } = reopened;
-        *state.of(id) = PageState {
-            recovery: Recovery {
+        *state.entry_or_default(id) = PageState {
+            recovery: PageRecoveryState {
                 forks: Some(Arc::new(forks)),
                 gaps: before.recovery.gaps,
-                ..Recovery::default()
+                ..PageRecoveryState::default()
             },
             certificates: Some(ladder),
             window: window.map(Arc::new),
@@ -343,18 +343,18 @@ impl Node {
         if state.is_shown {
             self.view.store(Arc::new(with_page(&self.view.load(), built(&page), &page)));
         }
-        self.show_fork_decision(state, &page);
+        self.resume_after_fork_decision(state, &page);
         Ok(())
     }
 
     /// Serves, seals and follows a page again, unless another fork stops it.
-    fn show_fork_decision(&self, state: &mut State, page: &Governance) {
+    fn resume_after_fork_decision(&self, state: &mut NodeState, page: &Governance) {
         let id = page.page().id();
         if state.is_shown {
             self.view.store(Arc::new(self.view.load().without_trouble(&id)));
         }
-        self.replace(state, page.clone(), &[]);
-        self.show_trouble(state, &id);
-        self.keep_fresh(state, &id, self.timestamp());
+        self.publish_changed_page(state, page.clone(), &[]);
+        self.mark_stale_if_unhealthy(state, &id);
+        self.maintain_freshness(state, &id, self.timestamp());
     }
 }

@@ -15,7 +15,7 @@ use crate::{
         statement::Body,
     },
     key::SecretKey,
-    node::{Opening, env::Environment, log::replay::PageLog, sealing::decision::SealWait},
+    node::{LoadMode, env::Environment, log::replay::PageLog, sealing::decision::SealWaitReason},
     page::{
         Page, RawPage,
         entry::{Rdata, RecordSet},
@@ -59,7 +59,7 @@ impl Home {
             ends_with_process: false,
         };
         let node =
-            Node::begin(env, Path::new("/data"), "a test", Opening::Whole, max, &mut |_, _, _| {});
+            Node::open_with_mode(env, Path::new("/data"), "a test", LoadMode::Whole, max, &mut |_, _, _| {});
         Home { node: node.unwrap(), disk, number, clock: clock.clone() }
     }
 
@@ -332,7 +332,7 @@ fn evidence_of_a_fork_is_checked_and_kept() {
         assert_eq!(home.node.stored(&id, &evidence.seal.id()), Some(evidence.encode()));
         assert!(held.open.get(&evidence.seal.id()).is_some());
         assert!(home.node.seal_progress(&id).is_none());
-        assert_eq!((home.node.seal_wait(&id), home.node.held()), (Some(SealWait::Forked), vec![]));
+        assert_eq!((home.node.seal_wait_reason(&id), home.node.held()), (Some(SealWaitReason::Forked), vec![]));
         clock.fetch_add(1, Ordering::Relaxed);
         let said = a.pass(&id, home.number + u8::from(Arc::ptr_eq(&home.node, &b.node)), &[1]);
         let verdicts = home.node.admit(&id, &from, bytes(&said));

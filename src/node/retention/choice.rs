@@ -1,19 +1,19 @@
 //! Decides whether the user chose a page (N2).
 //!
 //! Any page can name this node in a presence, so being named gives a page nothing but this node's signatures. Everything
-//! that spends this machine's resources or its user's attention on a page asks [`Node::page_choice`].
+//! that spends this machine's resources or its user's attention on a page asks [`Node::who_chose_page`].
 
 use crate::{
     api::report::Kept,
     governance::Governance,
     hooks::Features,
     id::Id,
-    node::{Node, State, hooks::NodeHooks, pages_towards},
+    node::{Node, NodeState, hooks::NodeHooks, pages_towards},
 };
 
 /// Who decided that a page is stored here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Choice {
+pub(crate) enum PageChooser {
     /// A user of this machine trusts or follows the page, founded or imported it, or signed something for it. The
     /// demonstration counts too.
     User,
@@ -23,83 +23,83 @@ pub(crate) enum Choice {
     Stranger,
 }
 
-impl Choice {
+impl PageChooser {
     /// Whether the user chose the page, directly or through its parent.
     pub(crate) fn is_chosen(self) -> bool {
-        self != Choice::Stranger
+        self != PageChooser::Stranger
     }
 }
 
 impl Node {
     /// Whether the user chose a page. The page may be missing, unfinished or a light copy.
-    pub(crate) fn page_choice(&self, id: &Id) -> Choice {
-        self.page_choice_in(&self.state(), id)
+    pub(crate) fn who_chose_page(&self, id: &Id) -> PageChooser {
+        self.who_chose_page_locked(&self.lock_state(), id)
     }
 
-    /// [`Node::page_choice`] while the node is locked.
-    pub(crate) fn page_choice_in(&self, state: &State, id: &Id) -> Choice {
+    /// [`Node::who_chose_page`] while the node is locked.
+    pub(crate) fn who_chose_page_locked(&self, state: &NodeState, id: &Id) -> PageChooser {
         let page = state.page(id);
         let reason = match page {
-            Some(page) => self.own_reason(state, page),
-            None => self.light_reason(state, id),
+            Some(page) => self.direct_retention_reason(state, page),
+            None => self.light_copy_retention_reason(state, id),
         };
         if reason.is_some_and(|kept| kept != Kept::Hosted) {
-            return Choice::User;
+            return PageChooser::User;
         }
         // Only a running daemon selects subpages, and only after its start.
         let may_be_kept = || page.is_some_and(|page| self.is_small_subpage_of_hosted(state, page));
         match self.is_selected_subpage(id).unwrap_or_else(may_be_kept) {
-            true => Choice::Subpage,
-            false => Choice::Stranger,
+            true => PageChooser::Subpage,
+            false => PageChooser::Stranger,
         }
     }
 
     /// Whether this node hosts a page: a participant names or lists the node, and the user chose the page.
     pub(crate) fn is_hosted(&self, page: &Governance) -> bool {
-        self.is_hosted_in(&self.state(), page)
+        self.is_hosted_locked(&self.lock_state(), page)
     }
 
     /// [`Node::is_hosted`] while the node is locked.
-    pub(crate) fn is_hosted_in(&self, state: &State, page: &Governance) -> bool {
+    pub(crate) fn is_hosted_locked(&self, state: &NodeState, page: &Governance) -> bool {
         let id = page.page().id();
         page.seating().includes_node(&self.key())
-            && match self.page_choice_in(state, &id) {
-                Choice::User => true,
+            && match self.who_chose_page_locked(state, &id) {
+                PageChooser::User => true,
                 // One participant can propose a link to any page.
-                Choice::Subpage => pages_towards(state, page.page().name()).last() == Some(&id),
-                Choice::Stranger => false,
+                PageChooser::Subpage => pages_towards(state, page.page().name()).last() == Some(&id),
+                PageChooser::Stranger => false,
             }
     }
 
     /// Whether a change of another page can begin or end the hosting of this page, as for a subpage.
     pub(in crate::node) fn hosting_depends_on_others(
         &self,
-        state: &State,
+        state: &NodeState,
         page: &Governance,
     ) -> bool {
         page.seating().includes_node(&self.key())
-            && self.page_choice_in(state, &page.page().id()) != Choice::User
+            && self.who_chose_page_locked(state, &page.page().id()) != PageChooser::User
     }
 
     /// The pages that this node only seals: a seat names the node, but the user did not choose the page.
-    pub(crate) fn only_sealed(&self) -> Vec<Governance> {
-        let state = self.state();
+    pub(crate) fn seal_only_pages(&self) -> Vec<Governance> {
+        let state = self.lock_state();
         let key = self.key();
-        let named = state.held().filter(|(_, page)| page.is_named(&key));
-        let unchosen = named.filter(|(id, _)| !self.page_choice_in(&state, id).is_chosen());
+        let named = state.stored_pages().filter(|(_, page)| page.is_named(&key));
+        let unchosen = named.filter(|(id, _)| !self.who_chose_page_locked(&state, id).is_chosen());
         unchosen.map(|(_, page)| page.clone()).collect()
     }
 
     /// Wakes the tasks that act on the choice of a page. The node may be locked.
-    pub(crate) fn choice_changed(&self, id: &Id) {
-        Features::page_touched(self, *id);
+    pub(crate) fn on_page_choice_changed(&self, id: &Id) {
+        Features::on_page_retention_changed(self, *id);
         self.notify_change(id);
     }
 
-    fn is_small_subpage_of_hosted(&self, state: &State, page: &Governance) -> bool {
+    fn is_small_subpage_of_hosted(&self, state: &NodeState, page: &Governance) -> bool {
         let [.., parent, last] = pages_towards(state, page.page().name())[..] else { return false };
         let keeps_subpages = |parent: &Governance| {
-            !parent.page().is_demonstration() && self.is_hosted_in(state, parent)
+            !parent.page().is_demonstration() && self.is_hosted_locked(state, parent)
         };
         last == page.page().id()
             && state.page(&parent).is_some_and(keeps_subpages)

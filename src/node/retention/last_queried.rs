@@ -19,7 +19,7 @@ use crate::{
 
 /// The time of the last query of each page.
 #[derive(Debug, Default)]
-pub(crate) struct LastQueried {
+pub(crate) struct LastQueryTimes {
     rows: BTreeMap<Id, u64>,
     /// When the times were written last.
     saved: Tick,
@@ -27,19 +27,19 @@ pub(crate) struct LastQueried {
     is_changed: bool,
 }
 
-impl LastQueried {
+impl LastQueryTimes {
     /// Reads the stored times. If they are damaged, every page counts as queried just now, and a
     /// message is returned.
-    pub(crate) fn open(store: &Store, now: Tick) -> (LastQueried, Option<StorageProblem>) {
-        let read = read(&store.load(files::ASKED));
+    pub(crate) fn open(store: &Store, now: Tick) -> (LastQueryTimes, Option<StorageProblem>) {
+        let read = parse_times(&store.load(files::ASKED));
         let warning = read.as_ref().err().map(|&line| StorageProblem::QueryTimesDamaged { line });
-        (LastQueried { rows: read.unwrap_or_default(), saved: now, is_changed: false }, warning)
+        (LastQueryTimes { rows: read.unwrap_or_default(), saved: now, is_changed: false }, warning)
     }
 
     /// Notes that the pages in `queried` were queried now. Pages in `here` without a time start with
     /// this one, and all others are forgotten. A time in the future was written while the clock was
     /// wrong, and becomes now.
-    pub(crate) fn note(&mut self, queried: &BTreeSet<Id>, here: &BTreeSet<Id>, now: u64) {
+    pub(crate) fn record_queries(&mut self, queried: &BTreeSet<Id>, here: &BTreeSet<Id>, now: u64) {
         let before = self.rows.len();
         self.rows.retain(|page, _| here.contains(page));
         self.is_changed |= before != self.rows.len();
@@ -58,7 +58,7 @@ impl LastQueried {
     }
 
     /// When a page was queried last, in milliseconds since 1970 (UTC).
-    pub(crate) fn of(&self, page: &Id) -> Option<u64> {
+    pub(crate) fn time_for_page(&self, page: &Id) -> Option<u64> {
         self.rows.get(page).copied()
     }
 
@@ -72,18 +72,18 @@ impl LastQueried {
             return Ok(());
         }
         self.saved = now;
-        store.save(files::ASKED, &write(&self.rows))?;
+        store.save(files::ASKED, &encode_times(&self.rows))?;
         self.is_changed = false;
         Ok(())
     }
 }
 
-fn write(rows: &BTreeMap<Id, u64>) -> Vec<u8> {
+fn encode_times(rows: &BTreeMap<Id, u64>) -> Vec<u8> {
     rows.iter().map(|(page, at)| format!("{page} {at}\n")).collect::<String>().into_bytes()
 }
 
-/// Reads the lines that [`write`] wrote. The error is the number of the first invalid line.
-fn read(bytes: &[u8]) -> Result<BTreeMap<Id, u64>, usize> {
+/// Reads the lines that [`encode_times`] wrote. The error is the number of the first invalid line.
+fn parse_times(bytes: &[u8]) -> Result<BTreeMap<Id, u64>, usize> {
     let text = str::from_utf8(bytes).map_err(|_| 1usize)?;
     let row = |line: &str| {
         let (page, at) = line.split_once(' ')?;
@@ -103,29 +103,29 @@ mod tests {
     #[test]
     fn times_are_read_back_and_a_bad_line_is_named() {
         let rows: BTreeMap<Id, u64> = (1..4).map(|n| (page(n), u64::from(n) << 40)).collect();
-        assert_eq!(read(&write(&rows)), Ok(rows));
-        assert_eq!(read(b""), Ok(BTreeMap::new()));
+        assert_eq!(parse_times(&encode_times(&rows)), Ok(rows));
+        assert_eq!(parse_times(b""), Ok(BTreeMap::new()));
         for line in ["nonsense".to_owned(), format!("{} x", page(1)), format!("{} -1", page(1))] {
-            assert_eq!(read(format!("{} 5\n{line}\n", page(2)).as_bytes()), Err(2), "{line}");
+            assert_eq!(parse_times(format!("{} 5\n{line}\n", page(2)).as_bytes()), Err(2), "{line}");
         }
     }
 
     #[test]
     fn a_new_page_and_a_future_time_count_as_now() {
-        let mut queried = LastQueried::default();
+        let mut queried = LastQueryTimes::default();
         let all: BTreeSet<Id> = [page(1), page(2)].into();
-        queried.note(&BTreeSet::new(), &all, 100);
+        queried.record_queries(&BTreeSet::new(), &all, 100);
         assert!(queried.is_changed);
         queried.is_changed = false;
-        queried.note(&BTreeSet::new(), &all, 150);
+        queried.record_queries(&BTreeSet::new(), &all, 150);
         assert!(!queried.is_changed, "nothing is written without queries");
-        queried.note(&[page(2), page(9)].into(), &all, 200);
-        assert_eq!([1, 2, 9].map(|n| queried.of(&page(n))), [Some(100), Some(200), None]);
+        queried.record_queries(&[page(2), page(9)].into(), &all, 200);
+        assert_eq!([1, 2, 9].map(|n| queried.time_for_page(&page(n))), [Some(100), Some(200), None]);
         // The clock was wrong, and is set right.
-        queried.note(&BTreeSet::new(), &[page(2)].into(), 150);
-        assert_eq!([1, 2].map(|n| queried.of(&page(n))), [None, Some(150)]);
+        queried.record_queries(&BTreeSet::new(), &[page(2)].into(), 150);
+        assert_eq!([1, 2].map(|n| queried.time_for_page(&page(n))), [None, Some(150)]);
         queried.forget(&page(2));
-        queried.note(&BTreeSet::new(), &[page(2)].into(), 300);
-        assert_eq!(queried.of(&page(2)), Some(300));
+        queried.record_queries(&BTreeSet::new(), &[page(2)].into(), 300);
+        assert_eq!(queried.time_for_page(&page(2)), Some(300));
     }
 }

@@ -5,7 +5,7 @@ use std::{
     sync::Mutex,
 };
 
-use super::choice::Choice;
+use super::choice::PageChooser;
 use crate::{
     dns::Lacking,
     governance::{Governance, State as Standing, operation::Change},
@@ -13,11 +13,11 @@ use crate::{
     id::Id,
     limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
     node::{
-        Node, State,
+        Node, NodeState,
         entry_index::EntryIndex,
         hooks::NodeHooks,
-        links::{links_of, pages_above},
-        name_path::link_in,
+        links::{list_linked_pages, pages_above},
+        name_path::next_link_towards,
         pages_towards,
     },
     page::name::Name,
@@ -26,7 +26,7 @@ use crate::{
 
 /// The kept subpages of a node.
 #[derive(Default)]
-pub(in crate::node) struct Subpages {
+pub(in crate::node) struct RetainedSubpages {
     /// The links of each hosted page. Lock it before the node's state.
     links: Mutex<BTreeMap<Id, EntryIndex>>,
     /// The last selection, if there was one. Lock nothing else while this is locked.
@@ -76,15 +76,15 @@ impl Node {
         let before = lock(&self.subpages.kept).replace(kept.clone()).unwrap_or_default();
         // A subpage that names this node is hosted for as long as it is kept.
         let is_named = |id: &&Id| self.page(id).is_some_and(|page| page.is_named(&self.key()));
-        kept.symmetric_difference(&before).filter(is_named).for_each(|id| self.choice_changed(id));
+        kept.symmetric_difference(&before).filter(is_named).for_each(|id| self.on_page_choice_changed(id));
         // The sites of a kept subpage have copies here (W1).
-        kept.symmetric_difference(&before).for_each(|id| Features::page_touched(self, *id));
+        kept.symmetric_difference(&before).for_each(|id| Features::on_page_retention_changed(self, *id));
         missing
     }
 
     /// Whether a page that is not held is loading, damaged or a light copy.
     fn is_stored_otherwise(&self, id: &Id) -> bool {
-        self.loading.has(id) || self.has_light_copy(id) || self.is_damaged(id)
+        self.loading.is_pending(id) || self.has_light_copy(id) || self.is_damaged(id)
     }
 
     /// The names of the subpages that have no space, and that nothing else keeps here, by the name above them.
@@ -93,7 +93,7 @@ impl Node {
 
         let mut by_parent: BTreeMap<Name, Vec<Name>> = BTreeMap::new();
         for Lacking { page, name } in left_out {
-            let is_kept = self.is_in_tree(&page) || self.page_choice(&page).is_chosen();
+            let is_kept = self.is_in_followed_tree(&page) || self.who_chose_page(&page).is_chosen();
             if !is_kept
                 && self.is_linked_by_users_page(&page, &name)
                 && let Some(parent) = name.parent()
@@ -106,21 +106,21 @@ impl Node {
 
     /// False for a proposed link, and for the links of a stranger's page, which would let anyone cause a warning.
     fn is_linked_by_users_page(&self, page: &Id, name: &Name) -> bool {
-        let state = self.state();
+        let state = self.lock_state();
         let Some(parent) = pages_above(&state, name).pop() else { return false };
 
-        self.page_choice_in(&state, &parent) == Choice::User
-            && link_in(&state, &parent, name).is_some_and(|link| link.page == *page)
+        self.who_chose_page_locked(&state, &parent) == PageChooser::User
+            && next_link_towards(&state, &parent, name).is_some_and(|link| link.page == *page)
     }
 
     /// The hosted pages of the last selection, by the name above them.
-    pub(crate) fn hosted_by_parent(&self) -> BTreeMap<Name, Vec<Id>> {
+    pub(crate) fn hosted_pages_by_parent_name(&self) -> BTreeMap<Name, Vec<Id>> {
         let hosted = lock(&self.subpages.links);
-        let state = self.state();
+        let state = self.lock_state();
 
         let mut by_parent: BTreeMap<Name, Vec<Id>> = BTreeMap::new();
         for id in hosted.keys() {
-            if let Some(parent) = state.name_of(id).and_then(Name::parent) {
+            if let Some(parent) = state.page_name(id).and_then(Name::parent) {
                 by_parent.entry(parent).or_default().push(*id);
             }
         }
@@ -128,18 +128,18 @@ impl Node {
     }
 
     /// Whether a page is kept, or wanted, as a subpage of a hosted page.
-    pub(crate) fn is_kept_subpage(&self, id: &Id) -> bool {
+    pub(crate) fn is_retained_subpage(&self, id: &Id) -> bool {
         self.is_selected_subpage(id) == Some(true)
     }
 
-    /// [`Node::is_kept_subpage`], or `None` before the first selection.
+    /// [`Node::is_retained_subpage`], or `None` before the first selection.
     pub(super) fn is_selected_subpage(&self, id: &Id) -> Option<bool> {
         lock(&self.subpages.kept).as_ref().map(|kept| kept.contains(id))
     }
 
     /// Whether a page is stored only as a kept subpage. Its votes and participants then do not concern this machine's user.
-    pub(crate) fn is_only_subpage(&self, page: &Governance) -> bool {
-        self.is_kept_subpage(&page.page().id()) && self.own_reason(&self.state(), page).is_none()
+    pub(crate) fn is_stored_only_as_subpage(&self, page: &Governance) -> bool {
+        self.is_retained_subpage(&page.page().id()) && self.direct_retention_reason(&self.lock_state(), page).is_none()
     }
 
     /// The pages whose music, agents and sites count here, in the order of their ids. `is_needed` sees every page first, while
@@ -147,27 +147,27 @@ impl Node {
     ///
     /// A fetched page counts only while its name leads to it. One participant can propose a link to any page, and that
     /// page can name this node. A page no longer counts once its successor has taken its place.
-    pub(crate) fn listing_pages(
+    pub(crate) fn pages_for_features(
         &self,
         mut is_needed: impl FnMut(&Governance) -> bool,
     ) -> Vec<Governance> {
-        let state = self.state();
-        let needed = state.held().map(|(_, page)| page).filter(|page| is_needed(page));
-        needed.filter(|page| self.is_listing(&state, page)).cloned().collect()
+        let state = self.lock_state();
+        let needed = state.stored_pages().map(|(_, page)| page).filter(|page| is_needed(page));
+        needed.filter(|page| self.is_page_used_by_features(&state, page)).cloned().collect()
     }
 
-    /// The pages with these ids that are among [`Node::listing_pages`].
-    pub(crate) fn listing_pages_among(&self, ids: &BTreeSet<Id>) -> Vec<Governance> {
-        let state = self.state();
+    /// The pages with these ids that are among [`Node::pages_for_features`].
+    pub(crate) fn pages_for_features_among(&self, ids: &BTreeSet<Id>) -> Vec<Governance> {
+        let state = self.lock_state();
         let held = ids.iter().filter_map(|id| state.page(id));
-        held.filter(|page| self.is_listing(&state, page)).cloned().collect()
+        held.filter(|page| self.is_page_used_by_features(&state, page)).cloned().collect()
     }
 
-    fn is_listing(&self, state: &State, page: &Governance) -> bool {
+    fn is_page_used_by_features(&self, state: &NodeState, page: &Governance) -> bool {
         let id = page.page().id();
-        let is_wanted = self.page_choice_in(state, &id) == Choice::User
+        let is_wanted = self.who_chose_page_locked(state, &id) == PageChooser::User
             || pages_towards(state, page.page().name()).last() == Some(&id);
-        is_wanted && self.carried_successor_in(state, &id).is_none()
+        is_wanted && self.active_migration_target_locked(state, &id).is_none()
     }
 
     pub(super) fn is_small_page(&self, page: &Governance) -> bool {
@@ -186,28 +186,28 @@ impl Node {
         let node = self;
         let key = self.key();
         let mut indexes = lock(&node.subpages.links);
-        let state = node.state();
+        let state = node.lock_state();
         let watchlist = &node.watchlists.subpages;
-        let mut hosted: Vec<(Governance, Choice)> = Vec::new();
-        for id in watchlist.take(&state) {
+        let mut hosted: Vec<(Governance, PageChooser)> = Vec::new();
+        for id in watchlist.take_pending_pages(&state) {
             let page = state.page(&id).filter(|page| !page.page().is_demonstration());
             if page.is_some_and(|page| self.hosting_depends_on_others(&state, page)) {
                 watchlist.add(id);
             }
-            let Some(page) = page.filter(|page| self.is_hosted_in(&state, page)) else {
+            let Some(page) = page.filter(|page| self.is_hosted_locked(&state, page)) else {
                 indexes.remove(&id);
                 continue;
             };
             let stays_empty = indexes.get(&id).is_some_and(|index| index.stays_empty(page));
             if !stays_empty || page.proposals().next().is_some() {
                 watchlist.add(id);
-                hosted.push((page.clone(), self.page_choice_in(&state, &id)));
+                hosted.push((page.clone(), self.who_chose_page_locked(&state, &id)));
             }
         }
         drop(state);
         let mut ranked = Vec::new();
         for (page, choice) in &hosted {
-            let linked = links_of(page, indexes.entry(page.page().id()).or_default()).into_iter();
+            let linked = list_linked_pages(page, indexes.entry(page.page().id()).or_default()).into_iter();
             let proposed = proposed_links(page).take(SUBPAGE_SEARCHES_MAX);
             let all = linked.map(|link| (link, false)).chain(proposed.map(|link| (link, true)));
             for (link, is_proposed) in all {

@@ -20,8 +20,8 @@ use crate::{
     node::{
         Node,
         entry_index::EntryIndex,
-        links::{links_of, missing_link, pages_above},
-        name_path::link_in,
+        links::{list_linked_pages, missing_link, pages_above},
+        name_path::next_link_towards,
     },
     page::{codec, name::Name},
     store::files,
@@ -30,24 +30,24 @@ use crate::{
 
 pub(crate) mod selection;
 
-use selection::{Branch, Size};
+use selection::{PageSubtree, PageFootprint};
 
 /// The followed trees of a node.
 #[derive(Default)]
-pub(in crate::node) struct Trees {
+pub(in crate::node) struct FollowedTrees {
     /// The size limit of each tree, once the file is read.
     limits: Mutex<Option<BTreeMap<Name, u64>>>,
     /// Lock it before the node's state.
-    cache: Mutex<Cache>,
+    cache: Mutex<TreeScanCache>,
     /// The pages of the last selection, if there was one. Lock nothing else while this is locked.
     kept: Mutex<Option<BTreeSet<Id>>>,
 }
 
 #[derive(Default)]
-struct Cache {
+struct TreeScanCache {
     links: BTreeMap<Id, EntryIndex>,
     /// The sizes of the pages that did not fit, so that they are not fetched again.
-    sizes: BTreeMap<Id, Size>,
+    sizes: BTreeMap<Id, PageFootprint>,
 }
 
 /// The pages of all followed trees.
@@ -56,7 +56,7 @@ pub(crate) struct TreePlan {
     pub trees: Vec<TreeSummary>,
     pub kept: BTreeSet<Id>,
     /// The pages that fit in no tree.
-    pub excess: BTreeMap<Id, Size>,
+    pub excess: BTreeMap<Id, PageFootprint>,
     /// The kept pages that have to be fetched, each with its size limit. Several links may name one page.
     pub missing: Vec<(Lacking, u64)>,
 }
@@ -80,7 +80,7 @@ impl Node {
         name: &Name,
         bytes_max: Option<u64>,
     ) -> Result<(), Failure> {
-        self.select_trees_once();
+        self.ensure_initial_tree_selection();
         let before = lock(&self.trees.kept).clone().unwrap_or_default();
 
         let mut stored = lock(&self.trees.limits);
@@ -94,30 +94,30 @@ impl Node {
         }
 
         let rows: Vec<(&Name, &u64)> = limits.iter().collect();
-        let saved = self.save_closing(files::TREES, &codec::encode(&rows));
+        let saved = self.save_restrictive_change(files::TREES, &codec::encode(&rows));
         *stored = Some(limits);
         drop(stored);
 
-        self.select_trees();
+        self.select_tree_pages();
         if bytes_max.is_none() && self.is_disk_low() {
-            self.remove_unneeded(&before);
+            self.remove_unneeded_pages(&before);
         }
-        self.restore_reserve();
+        self.restore_disk_reserve();
         self.retry_saving(saved)
     }
 
     /// Whether a followed tree keeps or wants a page.
-    pub(crate) fn is_in_tree(&self, id: &Id) -> bool {
+    pub(crate) fn is_in_followed_tree(&self, id: &Id) -> bool {
         lock(&self.trees.kept).as_ref().is_some_and(|kept| kept.contains(id))
     }
 
     /// Whether the user chose a page only by following its tree.
-    pub(crate) fn is_only_in_tree(&self, id: &Id) -> bool {
-        self.is_in_tree(id) && !self.page_choice(id).is_chosen()
+    pub(crate) fn is_chosen_only_by_tree(&self, id: &Id) -> bool {
+        self.is_in_followed_tree(id) && !self.who_chose_page(id).is_chosen()
     }
 
     /// Makes the first selection, before which no page may be removed.
-    pub(crate) fn select_trees_once(&self) {
+    pub(crate) fn ensure_initial_tree_selection(&self) {
         if lock(&self.trees.kept).is_none() {
             let kept = self.plan_trees().kept;
             lock(&self.trees.kept).get_or_insert(kept);
@@ -125,7 +125,7 @@ impl Node {
     }
 
     /// Selects the pages of all trees, and removes the pages that no longer fit.
-    pub(crate) fn select_trees(&self) -> TreePlan {
+    pub(crate) fn select_tree_pages(&self) -> TreePlan {
         let plan = self.plan_trees();
         let before = lock(&self.trees.kept).replace(plan.kept.clone()).unwrap_or_default();
 
@@ -133,29 +133,29 @@ impl Node {
         cache.sizes.retain(|id, _| plan.kept.contains(id) || plan.excess.contains_key(id));
         let dropped =
             plan.excess.iter().filter(|(id, _)| before.contains(id) && self.store.has(id));
-        let dropped: BTreeMap<Id, Size> = dropped.map(|(id, size)| (*id, *size)).collect_tree();
+        let dropped: BTreeMap<Id, PageFootprint> = dropped.map(|(id, size)| (*id, *size)).collect_tree();
         cache.sizes.extend(&dropped);
         drop(cache);
 
-        self.remove_unneeded(&dropped.into_keys().collect_tree());
+        self.remove_unneeded_pages(&dropped.into_keys().collect_tree());
         plan
     }
 
     /// Removes the pages among `pages` that have no reason to stay but queries.
-    fn remove_unneeded(&self, pages: &BTreeSet<Id>) {
-        if pages.is_empty() || !self.are_choices_known() {
+    fn remove_unneeded_pages(&self, pages: &BTreeSet<Id>) {
+        if pages.is_empty() || !self.are_page_choices_known() {
             return;
         }
 
         let reasons = self.all_kept();
         for id in pages.iter().filter(|id| reasons.get(*id) == Some(&Kept::Asked)) {
-            self.remove_unless_used(id);
+            self.remove_page_unless_used(id);
         }
     }
 
     /// Notes that the download of a page has exceeded its limit, and deletes the download.
-    pub(crate) fn note_too_large_for_tree(&self, id: Id, bytes_max: u64) {
-        let size = Size { bytes: bytes_max.saturating_add(1), links: 0 };
+    pub(crate) fn on_tree_download_too_large(&self, id: Id, bytes_max: u64) {
+        let size = PageFootprint { bytes: bytes_max.saturating_add(1), links: 0 };
         lock(&self.trees.cache).sizes.insert(id, size);
         self.drop_download(&id);
     }
@@ -173,7 +173,7 @@ impl Node {
 
     fn plan_tree(&self, name: Name, bytes_max: u64, plan: &mut TreePlan) {
         let tops = self.branches_at(&name);
-        let selection = selection::select(&tops, bytes_max);
+        let selection = selection::select_pages_that_fit(&tops, bytes_max);
         let mut summary = TreeSummary {
             name,
             bytes_max,
@@ -185,7 +185,7 @@ impl Node {
 
         for branch in &selection.kept {
             let id = branch.link.page;
-            let storage = self.storage(&branch.link);
+            let storage = self.linked_page_storage(&branch.link);
             if storage == Storage::OtherName {
                 continue;
             }
@@ -201,26 +201,26 @@ impl Node {
             let may_fetch = storage == Storage::Missing
                 || storage == Storage::Light && self.light_choice(&id) != Some(true);
             if may_fetch {
-                plan.missing.push((branch.link.clone(), selection.download_max(branch)));
+                plan.missing.push((branch.link.clone(), selection.download_bytes_max(branch)));
             }
         }
 
         let excess = selection
             .excess
             .iter()
-            .filter(|branch| self.storage(&branch.link) != Storage::OtherName);
+            .filter(|branch| self.linked_page_storage(&branch.link) != Storage::OtherName);
         plan.excess.extend(excess.map(|branch| (branch.link.page, branch.size)));
         plan.trees.push(summary);
     }
 
     /// How the page of a link is stored.
-    pub(crate) fn storage(&self, link: &Lacking) -> Storage {
+    pub(crate) fn linked_page_storage(&self, link: &Lacking) -> Storage {
         if self.is_damaged(&link.page) {
             return Storage::Damaged;
         }
 
-        let state = self.state();
-        match state.name_of(&link.page) {
+        let state = self.lock_state();
+        match state.page_name(&link.page) {
             None => Storage::Missing,
             Some(name) if *name != link.name => Storage::OtherName,
             Some(_) if state.page(&link.page).is_some() => Storage::Whole,
@@ -229,7 +229,7 @@ impl Node {
     }
 
     /// The pages at and below a name: the page of the name, and the trusted pages that no link leads to (T2).
-    pub(crate) fn branches_at(&self, name: &Name) -> Vec<Branch> {
+    pub(crate) fn branches_at(&self, name: &Name) -> Vec<PageSubtree> {
         let mut cache = lock(&self.trees.cache);
         cache.links.retain(|id, _| self.store.has(id));
 
@@ -243,10 +243,10 @@ impl Node {
         sort_by_name(&mut trusted);
 
         let mut tops =
-            Vec::from_iter(linked.map(|link| self.branch(link, &mut anchors, &mut cache)));
+            Vec::from_iter(linked.map(|link| self.build_branch(link, &mut anchors, &mut cache)));
         for link in trusted {
             if anchors.contains_key(&link.name) {
-                tops.push(self.branch(link, &mut anchors, &mut cache));
+                tops.push(self.build_branch(link, &mut anchors, &mut cache));
             }
         }
         tops
@@ -254,37 +254,37 @@ impl Node {
 
     /// The link to the page of a name, or to a missing page above it.
     fn link_towards(&self, name: &Name) -> Option<Lacking> {
-        let state = self.state();
+        let state = self.lock_state();
         let parent = pages_above(&state, name).pop()?;
-        if state.name_of(&parent) != name.parent().as_ref() {
+        if state.page_name(&parent) != name.parent().as_ref() {
             return missing_link(&state, name);
         }
 
-        Some(Lacking { page: link_in(&state, &parent, name)?.page, name: name.clone() })
+        Some(Lacking { page: next_link_towards(&state, &parent, name)?.page, name: name.clone() })
     }
 
     /// Each level adds a label to the name, which limits the depth.
-    fn branch(
+    fn build_branch(
         &self,
         mut link: Lacking,
         anchors: &mut BTreeMap<Name, Id>,
-        cache: &mut Cache,
-    ) -> Branch {
+        cache: &mut TreeScanCache,
+    ) -> PageSubtree {
         link.page = anchors.remove(&link.name).unwrap_or(link.page);
         let Some(page) = self.page(&link.page).filter(|page| *page.page().name() == link.name)
         else {
             let size = cache.sizes.get(&link.page).copied().unwrap_or_default();
-            return Branch { link, size, children: Vec::new() };
+            return PageSubtree { link, size, children: Vec::new() };
         };
 
-        let mut links = links_of(&page, cache.links.entry(link.page).or_default());
+        let mut links = list_linked_pages(&page, cache.links.entry(link.page).or_default());
         sort_by_name(&mut links);
-        let size = Size {
+        let size = PageFootprint {
             bytes: self.store.bytes(&link.page).unwrap_or_default(),
             links: links.len() as u64,
         };
-        let children = links.into_iter().map(|link| self.branch(link, anchors, cache)).collect();
-        Branch { link, size, children }
+        let children = links.into_iter().map(|link| self.build_branch(link, anchors, cache)).collect();
+        PageSubtree { link, size, children }
     }
 }
 

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use super::{Sealing, sealer::Sealer};
+use super::{SealingState, sealer::Sealer};
 use crate::{
     governance::height::{OpenHeight, carried::MessagesRevision},
     id::Id,
     limits::CARRIED_BYTES_PER_SECOND,
-    node::{Node, State, sentence},
+    node::{Node, NodeState, sentence},
     store::{Store, page_files::PageFile},
     time::Tick,
 };
 
 /// The contents of a page's file `carried`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum CarriedFile {
+pub(super) enum RoundMessageFile {
     /// It has not been read since the start.
     #[default]
     Unread,
@@ -24,18 +24,18 @@ pub(super) enum CarriedFile {
     Current(MessagesRevision),
 }
 
-impl CarriedFile {
+impl RoundMessageFile {
     /// Gives a height that has just been opened its stored messages.
     pub(super) fn load(&mut self, store: &Store, id: &Id, height: &mut OpenHeight) {
-        if *self == CarriedFile::Nothing {
+        if *self == RoundMessageFile::Nothing {
             return;
         }
         *self = match store.page_file(id, PageFile::Carried) {
-            None => CarriedFile::Nothing,
+            None => RoundMessageFile::Nothing,
             Some(stored) if height.restore_messages(&stored) => {
-                height.messages_revision().map_or(CarriedFile::Outdated, CarriedFile::Current)
+                height.messages_revision().map_or(RoundMessageFile::Outdated, RoundMessageFile::Current)
             }
-            Some(_) => CarriedFile::Outdated,
+            Some(_) => RoundMessageFile::Outdated,
         };
     }
 
@@ -44,11 +44,11 @@ impl CarriedFile {
     pub(super) fn store(&mut self, store: &Store, id: &Id, height: Option<&OpenHeight>) -> usize {
         let wanted = height
             .and_then(OpenHeight::messages_revision)
-            .map_or(CarriedFile::Nothing, CarriedFile::Current);
-        if *self == wanted || *self == CarriedFile::Unread {
+            .map_or(RoundMessageFile::Nothing, RoundMessageFile::Current);
+        if *self == wanted || *self == RoundMessageFile::Unread {
             return 0;
         }
-        let content = height.filter(|_| wanted != CarriedFile::Nothing).map(OpenHeight::encode_messages);
+        let content = height.filter(|_| wanted != RoundMessageFile::Nothing).map(OpenHeight::encode_messages);
         if let Err(error) = store.set_page_file(id, PageFile::Carried, content.as_deref()) {
             let why = sentence(error).message;
             tracing::warn!(page = %id, "the votes on the next seal could not be stored: {why}");
@@ -62,8 +62,8 @@ impl CarriedFile {
 impl Sealer<'_> {
     /// Opens the height if messages about it were stored before the start.
     pub(super) fn resume_height(&mut self) {
-        let is_unread = |sealing: &Sealing| sealing.carried == CarriedFile::Unread;
-        if !self.state.sealing(&self.id).is_some_and(is_unread) {
+        let is_unread = |sealing: &SealingState| sealing.carried == RoundMessageFile::Unread;
+        if !self.state.sealing_state(&self.id).is_some_and(is_unread) {
             return;
         }
         let Some(page) = self.page() else { return };
@@ -71,21 +71,21 @@ impl Sealer<'_> {
         if self.node.store.page_file(&self.id, PageFile::Carried).is_some() {
             self.open_height(&page);
         }
-        if is_unread(self.sealing()) {
-            self.sealing().carried = CarriedFile::Nothing;
+        if is_unread(self.sealing_state_mut()) {
+            self.sealing_state_mut().carried = RoundMessageFile::Nothing;
         }
     }
 
     /// Stores the messages of the open height at once.
-    pub(in crate::node) fn store_carried(&mut self) {
-        let sealing = &mut self.state.of(&self.id).sealing;
+    pub(in crate::node) fn store_round_messages(&mut self) {
+        let sealing = &mut self.state.entry_or_default(&self.id).sealing;
         sealing.carried.store(&self.node.store, &self.id, sealing.height.as_ref());
     }
 }
 
 /// Stores what has changed on all pages, unless a large file was written just before `now`. Most heights are
 /// sealed between two calls, and are not stored here.
-pub(super) fn store_all_carried(store: &Store, state: &mut State, now: Tick) {
+pub(super) fn store_all_round_messages(store: &Store, state: &mut NodeState, now: Tick) {
     for (id, entry) in &mut state.pages {
         let sealing = &mut entry.sealing;
         let Some(page) = &entry.governance else { continue };
@@ -96,7 +96,7 @@ pub(super) fn store_all_carried(store: &Store, state: &mut State, now: Tick) {
         let height = sealing.height.as_ref().filter(|height| height.is_above(page));
         // A height is dropped after a failed write, and then opened again from this file.
         let is_open = match sealing.carried {
-            CarriedFile::Current(revision) => revision.previous == page.page().seal(),
+            RoundMessageFile::Current(revision) => revision.previous == page.page().seal(),
             _ => false,
         };
         if height.is_some() || !is_open {
@@ -108,10 +108,10 @@ pub(super) fn store_all_carried(store: &Store, state: &mut State, now: Tick) {
 
 impl Node {
     /// Stores what is otherwise stored within a second. For a daemon that stops.
-    pub(crate) fn store_pending_carried(&self) {
-        let mut state = self.state();
+    pub(crate) fn flush_round_messages(&self) {
+        let mut state = self.lock_state();
         state.pages.values_mut().for_each(|entry| entry.sealing.carried_pause = Tick::START);
-        store_all_carried(&self.store, &mut state, self.tick());
-        self.store_all_heard(&mut state);
+        store_all_round_messages(&self.store, &mut state, self.tick());
+        self.save_all_last_seen(&mut state);
     }
 }

@@ -11,7 +11,7 @@ use crate::{
 
 /// The part that a node has in the next seal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum SealRole {
     /// No seat votes through it. It passes on the votes of other nodes (S9).
     #[default]
     Follower,
@@ -26,7 +26,7 @@ pub(super) enum Role {
 /// A node learns these facts in their order: about the page, about its journal, at the open height, and from the rounds. The
 /// default of a fact is no reason to wait, so a node that cannot open the height leaves the later facts out.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Situation {
+pub(super) struct SealSituation {
     /// Whether its seats have moved to a successor of the page (G16).
     pub is_renewed: bool,
     /// Whether two seals contradict each other, and the operator has not decided (T4).
@@ -37,7 +37,7 @@ pub(super) struct Situation {
     pub is_in_repair: bool,
     /// Why the height cannot be opened from the vote journal (S5).
     pub journal_fault: Option<HeldBack>,
-    pub role: Role,
+    pub role: SealRole,
     /// Whether the caller has found a seal due, by this node's own state and clock.
     pub is_due: bool,
     /// Why no seal is due by the seal clock.
@@ -71,15 +71,15 @@ pub(super) enum RoundsChange {
 
 /// What a node does for the next seal.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Decision {
+pub(super) struct SealDecision {
     pub rounds: RoundsChange,
     /// Why it neither proposes nor votes. Without a reason, it takes every step that the rounds allow.
-    pub wait: Option<SealWait>,
+    pub wait: Option<SealWaitReason>,
 }
 
 /// Why a node does nothing for the next seal of a page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SealWait {
+pub(crate) enum SealWaitReason {
     /// Its members have moved to a successor of the page (G16).
     Renewed,
     /// Two seals of the page contradict each other (T4).
@@ -100,35 +100,35 @@ pub(crate) enum SealWait {
     HeldBack(HeldBack),
 }
 
-impl SealWait {
+impl SealWaitReason {
     /// Whether the page itself has to recover first.
     pub(super) fn is_for_recovery(&self) -> bool {
-        matches!(self, SealWait::Forked | SealWait::AwaitsChosenSeal | SealWait::InRepair)
+        matches!(self, SealWaitReason::Forked | SealWaitReason::AwaitsChosenSeal | SealWaitReason::InRepair)
     }
 }
 
-impl Role {
-    pub(super) fn new(power: u64, quorum: u64, total: u64) -> Role {
+impl SealRole {
+    pub(super) fn new(power: u64, quorum: u64, total: u64) -> SealRole {
         match SingleNodeRisk::for_power(power, quorum, total) {
-            Some(SingleNodeRisk::SealAlone) => Role::Alone,
-            _ if power == 0 => Role::Follower,
-            _ => Role::Voter,
+            Some(SingleNodeRisk::SealAlone) => SealRole::Alone,
+            _ if power == 0 => SealRole::Follower,
+            _ => SealRole::Voter,
         }
     }
 }
 
 /// Decides what a node does now.
-pub(super) fn decide(situation: &Situation) -> Decision {
+pub(super) fn decide_next_action(situation: &SealSituation) -> SealDecision {
     if let Some(reason) = reason_to_stay_out(situation) {
-        return Decision { rounds: RoundsChange::Keep, wait: Some(reason) };
+        return SealDecision { rounds: RoundsChange::Keep, wait: Some(reason) };
     }
     let wait = reason_to_wait(situation);
 
     // A voter opens the rounds even if it waits, so that it asks its peers and passes on their votes.
     let may_start = match situation.role {
-        Role::Follower => false,
-        Role::Voter => true,
-        Role::Alone => wait.is_none(),
+        SealRole::Follower => false,
+        SealRole::Voter => true,
+        SealRole::Alone => wait.is_none(),
     };
 
     // By file, each seal takes a tour of all machines. The next seal with contents applies the expiries.
@@ -143,52 +143,52 @@ pub(super) fn decide(situation: &Situation) -> Decision {
     };
 
     // A refused proposal stops no rounds: they go on, and the proposal is tried again.
-    let refusal = situation.refused_proposal.clone().map(SealWait::HeldBack);
-    Decision { rounds, wait: wait.or(refusal) }
+    let refusal = situation.refused_proposal.clone().map(SealWaitReason::HeldBack);
+    SealDecision { rounds, wait: wait.or(refusal) }
 }
 
 /// Why a node has no part in the next seal, whatever its role.
-fn reason_to_stay_out(situation: &Situation) -> Option<SealWait> {
+fn reason_to_stay_out(situation: &SealSituation) -> Option<SealWaitReason> {
     if situation.is_renewed {
-        Some(SealWait::Renewed)
+        Some(SealWaitReason::Renewed)
     } else if situation.is_forked {
-        Some(SealWait::Forked)
+        Some(SealWaitReason::Forked)
     } else if situation.awaits_chosen_seal {
-        Some(SealWait::AwaitsChosenSeal)
+        Some(SealWaitReason::AwaitsChosenSeal)
     } else if situation.is_in_repair {
-        Some(SealWait::InRepair)
+        Some(SealWaitReason::InRepair)
     } else {
-        situation.journal_fault.clone().map(SealWait::HeldBack)
+        situation.journal_fault.clone().map(SealWaitReason::HeldBack)
     }
 }
 
-fn reason_to_wait(situation: &Situation) -> Option<SealWait> {
+fn reason_to_wait(situation: &SealSituation) -> Option<SealWaitReason> {
     match situation.role {
-        Role::Alone if situation.is_behind => Some(SealWait::Behind),
-        Role::Alone if situation.is_starting => Some(SealWait::Starting),
-        Role::Voter if situation.may_fork => Some(SealWait::HeldBack(HeldBack::KeyUsedTwice)),
-        Role::Voter if !situation.has_responses && situation.is_restored => {
-            Some(SealWait::HeldBack(HeldBack::Restored))
+        SealRole::Alone if situation.is_behind => Some(SealWaitReason::Behind),
+        SealRole::Alone if situation.is_starting => Some(SealWaitReason::Starting),
+        SealRole::Voter if situation.may_fork => Some(SealWaitReason::HeldBack(HeldBack::KeyUsedTwice)),
+        SealRole::Voter if !situation.has_responses && situation.is_restored => {
+            Some(SealWaitReason::HeldBack(HeldBack::Restored))
         }
-        Role::Voter if !situation.has_responses => Some(SealWait::AwaitsResponses),
-        Role::Voter | Role::Alone if situation.lacks_witnesses => Some(SealWait::AwaitsWitnesses),
-        Role::Voter | Role::Alone | Role::Follower => None,
+        SealRole::Voter if !situation.has_responses => Some(SealWaitReason::AwaitsResponses),
+        SealRole::Voter | SealRole::Alone if situation.lacks_witnesses => Some(SealWaitReason::AwaitsWitnesses),
+        SealRole::Voter | SealRole::Alone | SealRole::Follower => None,
     }
 }
 
 /// For the log.
-impl fmt::Display for SealWait {
+impl fmt::Display for SealWaitReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            SealWait::Renewed => f.write_str("its members have moved to a successor"),
-            SealWait::Forked => f.write_str("the page is forked"),
-            SealWait::AwaitsChosenSeal => f.write_str("the chosen seal is not here yet"),
-            SealWait::InRepair => f.write_str("the page is being repaired"),
-            SealWait::Behind => f.write_str("a peer may have later seals"),
-            SealWait::Starting => f.write_str("no peer has been in sync since the start"),
-            SealWait::AwaitsResponses => f.write_str("peers have not shown its earlier votes yet"),
-            SealWait::AwaitsWitnesses => f.write_str("too few nodes have shown their own votes"),
-            SealWait::HeldBack(reason) => write!(f, "it is held back ({reason:?})"),
+            SealWaitReason::Renewed => f.write_str("its members have moved to a successor"),
+            SealWaitReason::Forked => f.write_str("the page is forked"),
+            SealWaitReason::AwaitsChosenSeal => f.write_str("the chosen seal is not here yet"),
+            SealWaitReason::InRepair => f.write_str("the page is being repaired"),
+            SealWaitReason::Behind => f.write_str("a peer may have later seals"),
+            SealWaitReason::Starting => f.write_str("no peer has been in sync since the start"),
+            SealWaitReason::AwaitsResponses => f.write_str("peers have not shown its earlier votes yet"),
+            SealWaitReason::AwaitsWitnesses => f.write_str("too few nodes have shown their own votes"),
+            SealWaitReason::HeldBack(reason) => write!(f, "it is held back ({reason:?})"),
         }
     }
 }
@@ -197,13 +197,13 @@ impl fmt::Display for SealWait {
 mod tests {
     use super::*;
 
-    const DUE: Situation = Situation {
+    const DUE: SealSituation = SealSituation {
         is_renewed: false,
         is_forked: false,
         awaits_chosen_seal: false,
         is_in_repair: false,
         journal_fault: None,
-        role: Role::Voter,
+        role: SealRole::Voter,
         is_due: true,
         unready: None,
         only_expires_by_file: false,
@@ -217,84 +217,84 @@ mod tests {
     };
 
     #[track_caller]
-    fn check(situation: Situation, rounds: RoundsChange, wait: Option<SealWait>) {
-        assert_eq!(decide(&situation), Decision { rounds, wait });
+    fn check(situation: SealSituation, rounds: RoundsChange, wait: Option<SealWaitReason>) {
+        assert_eq!(decide_next_action(&situation), SealDecision { rounds, wait });
     }
 
     #[test]
     fn a_voter_that_waits_still_opens_the_rounds() {
-        let unanswered = Situation { has_responses: false, ..DUE };
-        let held_back = |reason| Some(SealWait::HeldBack(reason));
+        let unanswered = SealSituation { has_responses: false, ..DUE };
+        let held_back = |reason| Some(SealWaitReason::HeldBack(reason));
 
         check(DUE, RoundsChange::Start, None);
-        check(unanswered.clone(), RoundsChange::Start, Some(SealWait::AwaitsResponses));
-        let restored = Situation { is_restored: true, ..unanswered };
+        check(unanswered.clone(), RoundsChange::Start, Some(SealWaitReason::AwaitsResponses));
+        let restored = SealSituation { is_restored: true, ..unanswered };
         check(restored, RoundsChange::Start, held_back(HeldBack::Restored));
-        let doubled = Situation { may_fork: true, ..DUE };
+        let doubled = SealSituation { may_fork: true, ..DUE };
         check(doubled, RoundsChange::Start, held_back(HeldBack::KeyUsedTwice));
     }
 
     #[test]
     fn a_sole_sealer_waits_only_for_its_own_page() {
-        let alone = Situation { role: Role::Alone, has_responses: false, ..DUE };
+        let alone = SealSituation { role: SealRole::Alone, has_responses: false, ..DUE };
 
         check(alone.clone(), RoundsChange::Start, None);
-        let behind = Situation { is_behind: true, ..alone.clone() };
-        check(behind, RoundsChange::Keep, Some(SealWait::Behind));
-        let starting = Situation { is_starting: true, ..alone };
-        check(starting, RoundsChange::Keep, Some(SealWait::Starting));
+        let behind = SealSituation { is_behind: true, ..alone.clone() };
+        check(behind, RoundsChange::Keep, Some(SealWaitReason::Behind));
+        let starting = SealSituation { is_starting: true, ..alone };
+        check(starting, RoundsChange::Keep, Some(SealWaitReason::Starting));
     }
 
     #[test]
     fn a_replacement_waits_also_if_it_seals_alone() {
-        let voter = Situation { lacks_witnesses: true, ..DUE };
-        let alone = Situation { role: Role::Alone, ..voter.clone() };
+        let voter = SealSituation { lacks_witnesses: true, ..DUE };
+        let alone = SealSituation { role: SealRole::Alone, ..voter.clone() };
 
-        check(voter, RoundsChange::Start, Some(SealWait::AwaitsWitnesses));
-        check(alone, RoundsChange::Keep, Some(SealWait::AwaitsWitnesses));
+        check(voter, RoundsChange::Start, Some(SealWaitReason::AwaitsWitnesses));
+        check(alone, RoundsChange::Keep, Some(SealWaitReason::AwaitsWitnesses));
     }
 
     #[test]
     fn no_role_takes_part_on_a_stopped_page() {
         let voted = HeldBack::VotedAlready { voted: 3, height: 1 };
 
-        for role in [Role::Follower, Role::Voter, Role::Alone] {
+        for role in [SealRole::Follower, SealRole::Voter, SealRole::Alone] {
             // Each fact outranks those before it.
-            let mut situation = Situation { role, has_responses: false, is_behind: true, ..DUE };
+            let mut situation = SealSituation { role, has_responses: false, is_behind: true, ..DUE };
             situation.journal_fault = Some(voted.clone());
-            check(situation.clone(), RoundsChange::Keep, Some(SealWait::HeldBack(voted.clone())));
+            check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::HeldBack(voted.clone())));
             situation.is_in_repair = true;
-            check(situation.clone(), RoundsChange::Keep, Some(SealWait::InRepair));
+            check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::InRepair));
             situation.awaits_chosen_seal = true;
-            check(situation.clone(), RoundsChange::Keep, Some(SealWait::AwaitsChosenSeal));
+            check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::AwaitsChosenSeal));
             situation.is_forked = true;
-            check(situation.clone(), RoundsChange::Keep, Some(SealWait::Forked));
+            check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::Forked));
             situation.is_renewed = true;
-            check(situation, RoundsChange::Keep, Some(SealWait::Renewed));
+            check(situation, RoundsChange::Keep, Some(SealWaitReason::Renewed));
         }
     }
 
     #[test]
     fn unknown_facts_are_no_reason_to_wait() {
-        check(Situation::default(), RoundsChange::Keep, None);
+        check(SealSituation::default(), RoundsChange::Keep, None);
     }
 
     #[test]
     fn a_refused_proposal_stops_no_rounds() {
-        for role in [Role::Voter, Role::Alone] {
-            let refused = Situation { role, refused_proposal: Some(HeldBack::ClockAhead), ..DUE };
-            check(refused, RoundsChange::Start, Some(SealWait::HeldBack(HeldBack::ClockAhead)));
+        for role in [SealRole::Voter, SealRole::Alone] {
+            let refused = SealSituation { role, refused_proposal: Some(HeldBack::ClockAhead), ..DUE };
+            check(refused, RoundsChange::Start, Some(SealWaitReason::HeldBack(HeldBack::ClockAhead)));
         }
     }
 
     #[test]
     fn rounds_rest_without_a_reason_for_a_seal() {
-        let idle = |unready| Situation { is_due: false, unready: Some(unready), ..DUE };
+        let idle = |unready| SealSituation { is_due: false, unready: Some(unready), ..DUE };
 
         check(idle(Unready::Nothing), RoundsChange::Rest, None);
         check(idle(Unready::TooEarly(9)), RoundsChange::Keep, None);
-        check(Situation { only_expires_by_file: true, ..DUE }, RoundsChange::Rest, None);
-        let follower = Situation { role: Role::Follower, has_responses: false, ..DUE };
+        check(SealSituation { only_expires_by_file: true, ..DUE }, RoundsChange::Rest, None);
+        let follower = SealSituation { role: SealRole::Follower, has_responses: false, ..DUE };
         check(follower, RoundsChange::Keep, None);
     }
 }

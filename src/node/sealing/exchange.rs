@@ -1,8 +1,8 @@
 //! Runs the timers of a page's next seal, and exchanges its messages with peers (S3, S9) and with files (S10).
 
 use super::{
-    Sealing,
-    sealer::{Sealer, machine_clocks},
+    SealingState,
+    sealer::{Sealer, read_clocks},
 };
 use crate::{
     governance::{
@@ -19,25 +19,25 @@ use crate::{
 };
 
 /// Nodes with contradicting votes that are remembered of each page (choice: a few lines of a report).
-const CONTRADICTING_KEPT_MAX: usize = 8;
+const DOUBLE_VOTERS_MAX: usize = 8;
 
 impl Sealer<'_> {
     /// Notes the connected peers that hold the page.
-    pub(in crate::node) fn note_peers(&mut self, peers: &[PublicKey]) {
+    pub(in crate::node) fn record_connected_peers(&mut self, peers: &[PublicKey]) {
         let Some(entry) = self.state.pages.get_mut(&self.id) else { return };
         let has_seat = |node: &PublicKey| entry.governance.iter().any(|page| page.is_named(node));
-        entry.sealing.peers.update(peers, has_seat, machine_clocks(self.node));
+        entry.sealing.peers.update(peers, has_seat, read_clocks(self.node));
     }
 
     /// Runs the timers of the next seal. None: no seal is being decided.
-    pub(in crate::node) fn run_rounds(&mut self) -> Option<OpenRounds> {
-        let now = machine_clocks(self.node);
+    pub(in crate::node) fn run_round_timers(&mut self) -> Option<OpenRounds> {
+        let now = read_clocks(self.node);
         let time = Timestamp(now.unix);
         let tick = Tick(now.ticks);
         self.resume_height();
 
         // A node that may have forgotten votes asks its peers as soon as they connect, also while no seal is due (S5).
-        let is_asking = self.ask_for_votes(time) || self.asks_for_witnesses();
+        let is_asking = self.request_forgotten_votes(time) || self.needs_witnesses();
         let entry = self.state.pages.get_mut(&self.id)?;
         let page = entry.governance.as_ref()?;
         let sealing = &mut entry.sealing;
@@ -46,12 +46,12 @@ impl Sealer<'_> {
             return sealing.height.as_ref().map(OpenHeight::peer_exchange_state);
         }
 
-        let has_other_nodes = sealing.online != sealing.peers.online(&entry.attestations, now);
+        let has_other_nodes = sealing.online != sealing.peers.online_nodes(&entry.attestations, now);
         let has_synced = sealing.is_sync_wait_over(page, tick);
         if open?.wake_at <= now.ticks || has_other_nodes || has_synced {
-            self.advance(false, time);
+            self.advance_next_seal(false, time);
             if has_other_nodes {
-                self.node.change_counter.raise();
+                self.node.change_counter.increment();
             }
         }
 
@@ -59,8 +59,8 @@ impl Sealer<'_> {
         let sealing = &mut entry.sealing;
         let open = sealing.open_rounds(entry.governance.as_ref()?, time)?;
         let is_stalled = sealing.height.as_ref().is_some_and(OpenHeight::is_stalled);
-        let is_signal_due = sealing.peers.take_signal(is_stalled, tick);
-        let timers = [sealing.peers.wake_at(tick), sealing.sync_wait.ends_at(tick)];
+        let is_signal_due = sealing.peers.take_due_online_signal(is_stalled, tick);
+        let timers = [sealing.peers.next_wakeup(tick), sealing.sync_wait.deadline(tick)];
         let wake_at = timers.into_iter().flatten().fold(open.wake_at, |next, at| next.min(at.0));
         if is_signal_due {
             self.node.signal_online(self.state, &self.id, time);
@@ -69,8 +69,8 @@ impl Sealer<'_> {
     }
 
     /// Opens the height if this node may have forgotten votes. Returns whether it still needs responses of peers.
-    fn ask_for_votes(&mut self, now: Timestamp) -> bool {
-        let is_doubted = self.state.doubts.has_votes(&self.id);
+    fn request_forgotten_votes(&mut self, now: Timestamp) -> bool {
+        let is_doubted = self.state.doubts.are_votes_doubted(&self.id);
         let Some(page) = self.state.page(&self.id).filter(|_| is_doubted) else { return false };
 
         // A node that seals alone has cast no votes that peers could show.
@@ -80,15 +80,15 @@ impl Sealer<'_> {
             return false;
         }
 
-        self.advance(false, now);
-        self.state.doubts.has_votes(&self.id)
+        self.advance_next_seal(false, now);
+        self.state.doubts.are_votes_doubted(&self.id)
     }
 
     /// Takes what a peer says about the next seal. For a request, returns what the peer lacks.
     ///
     /// # Errors
     /// The peer lies.
-    pub(in crate::node) fn take_round_messages(
+    pub(in crate::node) fn handle_round_messages(
         &mut self,
         peer: &PublicKey,
         messages: &RoundMessages,
@@ -102,18 +102,18 @@ impl Sealer<'_> {
 
         let Some(height) = self.open_height(&page) else { return Ok(None) };
         let received = height.receive(peer, messages, is_answer);
-        self.sealing().note_contradicting(&id, messages.place.height);
+        self.sealing_state_mut().record_double_voters(&id, messages.place.height);
 
         if received? {
-            self.sealing().sync_wait.note_sender(&page, *peer);
-            let is_sealed = self.advance(false, self.node.timestamp());
+            self.sealing_state_mut().sync_wait.record_sender(&page, *peer);
+            let is_sealed = self.advance_next_seal(false, self.node.timestamp());
             // Nodes that are not connected to this peer get its votes through this node.
             if !is_sealed && !is_answer {
                 self.node.notify_change(&id);
             }
         }
 
-        let Some(height) = self.sealing().height.as_mut().filter(|_| !is_answer) else {
+        let Some(height) = self.sealing_state_mut().height.as_mut().filter(|_| !is_answer) else {
             return Ok(None);
         };
         let answer = height.messages_for(peer, &messages.wanted, ANSWER_BYTES_MAX - 64);
@@ -122,7 +122,7 @@ impl Sealer<'_> {
     }
 
     /// Statements that proposed seals list and that are not here. Of very many, each call returns the next part.
-    pub(in crate::node) fn next_lacking(&mut self) -> Vec<Id> {
+    pub(in crate::node) fn next_missing_statements(&mut self) -> Vec<Id> {
         let node = self.node;
         let id = self.id;
         let Some(entry) = self.state.pages.get_mut(&id) else { return Vec::new() };
@@ -131,14 +131,14 @@ impl Sealer<'_> {
         };
 
         let is_stored = |wanted: &Id| matches!(node.store.find_in(&id, wanted), Ok(Some(_)));
-        height.next_missing_statements(&node.logged_statements(page), &is_stored)
+        height.next_missing_statements(&node.statement_lookup(page), &is_stored)
     }
 
     /// Opens the height for a visit, and records the messages of its file. Returns the number of new messages, or `None` if
     /// this node must not vote.
     ///
     /// `is_meeting`: the file counts as a peer that has responded and is in sync.
-    pub(in crate::node) fn take_file(
+    pub(in crate::node) fn import_bundle_messages(
         &mut self,
         page: &Governance,
         file: Option<(&RoundMessages, &[Statement])>,
@@ -146,15 +146,15 @@ impl Sealer<'_> {
     ) -> Option<usize> {
         let node = self.node;
         // An untracked node assumes that all nodes are online, and would time out within seconds (S3).
-        self.sealing().peers.is_tracked = true;
+        self.sealing_state_mut().peers.is_tracked = true;
 
         // Any old file can be shown to a restored node, so no file ends its wait (S5).
-        let has_recalled = is_meeting && !self.state.doubts.has(&self.id);
+        let has_recalled = is_meeting && !self.state.doubts.is_page_doubted(&self.id);
         let height = self.open_height(page)?;
 
         let mut taken = 0;
         if let Some((messages, listed)) = file {
-            taken = height.import_bundle_messages(messages, listed, &node.logged_statements(page));
+            taken = height.import_bundle_messages(messages, listed, &node.statement_lookup(page));
         }
         if has_recalled {
             height.note_recalled();
@@ -162,8 +162,8 @@ impl Sealer<'_> {
         Some(taken)
     }
 
-    /// Takes every step that is possible after [`Sealer::take_file`]. Returns whether there is a new seal.
-    pub(in crate::node) fn advance_by_file(
+    /// Takes every step that is possible after [`Sealer::import_bundle_messages`]. Returns whether there is a new seal.
+    pub(in crate::node) fn advance_after_bundle(
         &mut self,
         page: &Governance,
         is_meeting: bool,
@@ -171,22 +171,22 @@ impl Sealer<'_> {
     ) -> bool {
         let is_due = page.check_ready(self.node.seal_time(page, now).0).is_ok();
 
-        self.sealing().peers.has_file = is_meeting;
-        let is_sealed = self.advance(is_due, now);
-        self.sealing().peers.has_file = false;
+        self.sealing_state_mut().peers.has_file = is_meeting;
+        let is_sealed = self.advance_next_seal(is_due, now);
+        self.sealing_state_mut().peers.has_file = false;
         is_sealed
     }
 }
 
-impl Sealing {
+impl SealingState {
     /// Notes for each peer whether its open statements are here. Returns whether the next seal waits for them.
-    pub(in crate::node) fn note_synced_peers(&mut self, peers: &[(PublicKey, bool)]) -> bool {
+    pub(in crate::node) fn record_synced_peers(&mut self, peers: &[(PublicKey, bool)]) -> bool {
         self.sync_wait.update(peers);
         self.height.as_ref().is_some_and(OpenHeight::awaits_sync)
     }
 
     /// The messages that a peer lacks, as a request.
-    pub(in crate::node) fn request_for(&mut self, peer: &PublicKey) -> Option<RoundMessages> {
+    pub(in crate::node) fn build_request_for_peer(&mut self, peer: &PublicKey) -> Option<RoundMessages> {
         let height = self.height.as_mut()?;
         let messages = height.messages_for(peer, &[], REQUEST_BYTES_MAX / 2);
         height.told(peer);
@@ -194,7 +194,7 @@ impl Sealing {
     }
 
     /// Notes that a request has failed: the peer may lack what was in it.
-    pub(in crate::node) fn note_failed_request(&mut self, peer: &PublicKey) {
+    pub(in crate::node) fn on_request_failed(&mut self, peer: &PublicKey) {
         if let Some(height) = &mut self.height {
             height.untold(peer);
         }
@@ -211,17 +211,17 @@ impl Sealing {
     /// Whether a proposal or a prevote has waited for the statements of peers, and need not wait any more.
     fn is_sync_wait_over(&mut self, page: &Governance, now: Tick) -> bool {
         let has_waited = self.height.as_ref().is_some_and(OpenHeight::awaits_sync);
-        has_waited && !self.sync_wait.applies(page, now)
+        has_waited && !self.sync_wait.must_wait(page, now)
     }
 
     /// Remembers the nodes that have voted for two seals at the open height.
-    fn note_contradicting(&mut self, id: &Id, height: u64) {
+    fn record_double_voters(&mut self, id: &Id, height: u64) {
         for node in self.height.iter().flat_map(OpenHeight::contradicting) {
             if self.contradicting.insert(node, height).is_none() {
                 tracing::warn!(page = %id, %node, "a node voted for two seals at height {height}");
             }
         }
-        while self.contradicting.len() > CONTRADICTING_KEPT_MAX {
+        while self.contradicting.len() > DOUBLE_VOTERS_MAX {
             self.contradicting.pop_first();
         }
     }

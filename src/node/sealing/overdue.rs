@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{sealer::Sealer, watch::Chance};
+use super::{sealer::Sealer, watch::QuorumAvailability};
 use crate::{
     governance::{Governance, height::Clocks},
     id::Id,
@@ -13,50 +13,50 @@ use crate::{
 
 impl Node {
     /// For how long the next seal of a page has been due with a quorum online, if that is far longer than a seal takes.
-    pub(crate) fn seal_overdue(&self, id: &Id) -> Option<Duration> {
-        Sealer::new(self, &mut self.state(), *id).overdue_for()
+    pub(crate) fn seal_overdue_for(&self, id: &Id) -> Option<Duration> {
+        Sealer::new(self, &mut self.lock_state(), *id).overdue_for()
     }
 }
 
 impl Sealer<'_> {
     /// Updates the watch on the next seal.
-    pub(in crate::node) fn watch_seal(&mut self, now: Timestamp) {
+    pub(in crate::node) fn update_overdue_timer(&mut self, now: Timestamp) {
         let Some(entry) = self.state.pages.get(&self.id) else { return };
         let Some(page) = &entry.governance else { return };
         let clocks = Clocks { unix: now.0, ticks: self.node.tick().0 };
 
         let previous = page.page().seal();
-        let chance = self.chance_of_seal(page, entry, clocks);
-        self.sealing().watch.observe(previous, chance, Tick(clocks.ticks));
+        let chance = self.assess_quorum_availability(page, entry, clocks);
+        self.sealing_state_mut().watch.observe(previous, chance, Tick(clocks.ticks));
     }
 
     fn overdue_for(&mut self) -> Option<Duration> {
         let node = self.node;
         let previous = self.state.page(&self.id)?.page().seal();
-        self.sealing().watch.overdue(previous, node.tick())?;
+        self.sealing_state_mut().watch.overdue_for(previous, node.tick())?;
 
         // The last check may be a minute old.
-        self.watch_seal(node.timestamp());
-        self.sealing().watch.overdue(previous, node.tick())
+        self.update_overdue_timer(node.timestamp());
+        self.sealing_state_mut().watch.overdue_for(previous, node.tick())
     }
 
-    fn chance_of_seal(&self, page: &Governance, entry: &PageState, now: Clocks) -> Chance {
+    fn assess_quorum_availability(&self, page: &Governance, entry: &PageState, now: Clocks) -> QuorumAvailability {
         // An expiry alone does not count, because nodes need not agree on when an operation is old (S6).
         let has_changes = !page.page().is_demonstration()
             && page.seating().power() > 0
             && page.has_changes_to_seal(now.unix);
         if !has_changes {
-            return Chance::None;
+            return QuorumAvailability::None;
         }
 
         // The interval between seals is measured by the seal clock, which can lag behind the machine's clock.
         if page.check_ready(self.node.seal_time(page, Timestamp(now.unix)).0).is_err() {
-            return Chance::None;
+            return QuorumAvailability::None;
         }
 
         let own = self.node.key();
-        let online = entry.sealing.peers.online(&entry.attestations, now);
-        let is_connected = |node: &PublicKey| *node == own || entry.sealing.peers.has(node);
+        let online = entry.sealing.peers.online_nodes(&entry.attestations, now);
+        let is_connected = |node: &PublicKey| *node == own || entry.sealing.peers.is_connected(node);
 
         let mut connected = 0;
         let mut heard = 0;
@@ -70,9 +70,9 @@ impl Sealer<'_> {
         }
 
         match page.seal_quorum() {
-            quorum if connected >= quorum => Chance::QuorumConnected,
-            quorum if connected + heard >= quorum => Chance::QuorumHeard,
-            _ => Chance::None,
+            quorum if connected >= quorum => QuorumAvailability::QuorumConnected,
+            quorum if connected + heard >= quorum => QuorumAvailability::QuorumHeard,
+            _ => QuorumAvailability::None,
         }
     }
 }

@@ -54,12 +54,12 @@ impl PagePeers {
     }
 
     /// Whether a node is connected.
-    pub(crate) fn has(&self, node: &PublicKey) -> bool {
+    pub(crate) fn is_connected(&self, node: &PublicKey) -> bool {
         self.nodes.contains(node)
     }
 
     /// Whether any peer of the page was connected since the start.
-    pub(crate) fn has_met(&self) -> bool {
+    pub(crate) fn has_had_peer(&self) -> bool {
         self.met_at.is_some()
     }
 
@@ -69,7 +69,7 @@ impl PagePeers {
     }
 
     /// The nodes that are online: peers, and nodes that have signed something while this node had peers.
-    pub(crate) fn online(&self, attestations: &Attestations, now: Clocks) -> OnlineNodes {
+    pub(crate) fn online_nodes(&self, attestations: &Attestations, now: Clocks) -> OnlineNodes {
         if self.nodes.is_empty() {
             let is_by_file = self.has_file;
             return OnlineNodes { is_settled: is_by_file, is_by_file, ..OnlineNodes::default() };
@@ -81,7 +81,7 @@ impl PagePeers {
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.
-    pub(crate) fn take_signal(&mut self, is_stalled: bool, now: Tick) -> bool {
+    pub(crate) fn take_due_online_signal(&mut self, is_stalled: bool, now: Tick) -> bool {
         if !is_stalled || self.nodes.is_empty() {
             self.stalled = None;
             return false;
@@ -95,7 +95,7 @@ impl PagePeers {
     }
 
     /// When the meeting settles or a signal is due, if that is after `now`.
-    pub(crate) fn wake_at(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn next_wakeup(&self, now: Tick) -> Option<Tick> {
         let times = self.settles_at().into_iter().chain(self.stalled.map(|(_, next)| next));
         times.filter(|at| *at > now).min()
     }
@@ -124,22 +124,22 @@ mod tests {
         let settled = |second: &u64| {
             let all = [key(1), key(2)];
             peers.update(&all[..1 + *second as usize % 2], |_| true, at(*second));
-            peers.online(&Attestations::default(), at(*second)).is_settled
+            peers.online_nodes(&Attestations::default(), at(*second)).is_settled
         };
         let settled: Vec<u64> = (0..34).filter(settled).collect();
         assert_eq!(settled, (2..=30).chain([33]).collect::<Vec<u64>>());
         peers.update(&[], |_| true, at(40));
-        assert_eq!(peers.online(&Attestations::default(), at(50)), OnlineNodes::default());
-        assert!(peers.has_met());
+        assert_eq!(peers.online_nodes(&Attestations::default(), at(50)), OnlineNodes::default());
+        assert!(peers.has_had_peer());
     }
 
     #[test]
     fn signals_slow_down_and_need_a_peer() {
         let mut peers = PagePeers::default();
-        assert!(!(0..10).any(|second| peers.take_signal(true, Tick(second * 1000))));
+        assert!(!(0..10).any(|second| peers.take_due_online_signal(true, Tick(second * 1000))));
         peers.update(&[key(1)], |_| false, at(0));
         let signals: Vec<u64> =
-            (0..900).filter(|n| peers.take_signal(true, Tick(n * 1000))).collect();
+            (0..900).filter(|n| peers.take_due_online_signal(true, Tick(n * 1000))).collect();
         assert_eq!(signals, [1, 4, 16, 64, 256, 556, 856]);
     }
 }

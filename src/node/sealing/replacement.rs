@@ -57,7 +57,7 @@ impl Sealer<'_> {
     }
 
     /// Whether this node still needs the responses of witnesses. The height is open then.
-    pub(super) fn asks_for_witnesses(&mut self) -> bool {
+    pub(super) fn needs_witnesses(&mut self) -> bool {
         // This runs for every message of the page, and the first step of a replacement has stored its state.
         self.has_stored_replacement()
             && self.open_height_of_replacement().is_some_and(|height| height.lacks_witnesses())
@@ -77,7 +77,7 @@ impl Sealer<'_> {
         let nodes = awaited.into_iter().filter_map(|node| PublicKey::admit(node).ok());
         let stop = PageStop::AwaitsWitnesses {
             page: page.page().name().clone(),
-            members: nodes.map(|node| owner(&page, node)).collect(),
+            members: nodes.map(|node| find_node_owner(&page, node)).collect(),
         };
         Some(InternalProblem::Stop(Box::new(stop)).into())
     }
@@ -93,7 +93,7 @@ impl Sealer<'_> {
             return Ok(false);
         }
 
-        let sealing = self.sealing();
+        let sealing = self.sealing_state_mut();
         if let Some(height) = &sealing.height
             && let Err(error) = sealing.replacement.store(&node.store, &id, height)
         {
@@ -103,7 +103,7 @@ impl Sealer<'_> {
 
         tracing::warn!(page = %id, "this node signs without the responses of enough nodes, at the risk of a fork");
         let now = node.timestamp();
-        sealing.seal_at(Some(now));
+        sealing.schedule_seal(Some(now));
         self.seal_if_due(now);
         node.notify_change(&id);
         Ok(true)
@@ -111,7 +111,7 @@ impl Sealer<'_> {
 }
 
 /// The member whose machine a node is, or else a member who has lent her seat to it.
-fn owner(page: &Governance, node: PublicKey) -> PublicKey {
+fn find_node_owner(page: &Governance, node: PublicKey) -> PublicKey {
     let owner = page.members_with_machine(&node).first().copied();
     owner.or_else(|| page.seats_of(&node).first().copied()).unwrap_or(node)
 }
@@ -119,11 +119,11 @@ fn owner(page: &Governance, node: PublicKey) -> PublicKey {
 impl Node {
     /// [`Sealer::witness_problem`].
     pub(crate) fn witness_problem(&self, id: &Id) -> Option<Problem> {
-        Sealer::new(self, &mut self.state(), *id).witness_problem()
+        Sealer::new(self, &mut self.lock_state(), *id).witness_problem()
     }
 
     /// [`Sealer::accept_fork_risk`].
     pub(crate) fn accept_fork_risk(&self, id: &Id) -> Result<bool, Failure> {
-        Sealer::new(self, &mut self.state(), *id).accept_fork_risk()
+        Sealer::new(self, &mut self.lock_state(), *id).accept_fork_risk()
     }
 }

@@ -1,6 +1,6 @@
 //! Seals the pages whose seats name this node, when that is due (S6, S7).
 
-use super::{carrying::store_all_carried, decision::decide, sealer::Sealer};
+use super::{carrying::store_all_round_messages, decision::decide_next_action, sealer::Sealer};
 use crate::{
     governance::{height::OpenHeight, sealing::Unready},
     id::Id,
@@ -22,15 +22,15 @@ impl Node {
         // A jump of the clock counts from when it is noticed.
         self.clock_steady_for();
 
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let ticks = self.tick();
         let checked = state.freshness_checked;
         let has_paused = state.pages.values().any(|page| page.sealing.carried_pause > ticks);
-        store_all_carried(&self.store, &mut state, ticks);
-        self.store_all_heard(&mut state);
+        store_all_round_messages(&self.store, &mut state, ticks);
+        self.save_all_last_seen(&mut state);
 
         // Seals were scheduled by the clock as it was before.
-        if self.seal_clock().take_moved() {
+        if self.seal_clock().take_jump_flag() {
             let scheduled =
                 state.pages.values_mut().filter_map(|page| page.sealing.next_seal.as_mut());
             scheduled.for_each(|at| *at = Timestamp::EPOCH);
@@ -45,14 +45,14 @@ impl Node {
             Sealer::new(self, &mut state, *page).seal_if_due(now);
         }
 
-        self.keep_all_fresh(&mut state, now);
+        self.maintain_all_freshness(&mut state, now);
         self.save_clock(&state);
         // The state is locked, so only this call has changed it since it was read.
         self.alarm.clear();
 
         // The next call stores what this call has changed.
         let has_worked = !due.is_empty() || state.freshness_checked != checked;
-        if has_worked || has_paused || self.clock_has_news() {
+        if has_worked || has_paused || self.has_pending_clock_changes() {
             return now.next();
         }
         let freshness = checked + FRESHNESS_LOOK_INTERVAL;
@@ -73,21 +73,21 @@ impl Sealer<'_> {
         // A forked page is not sealed until the operator has decided and the chosen seal is here (T4).
         let situation = self.recovery_situation(page);
         if situation.is_forked || situation.awaits_chosen_seal {
-            let sealing = self.sealing();
+            let sealing = self.sealing_state_mut();
             sealing.next_seal = None;
-            sealing.wait = decide(&situation).wait;
+            sealing.wait = decide_next_action(&situation).wait;
             sealing.log_step(&id);
             return false;
         }
         // A node that no seat names learns of seals from others.
         if !page.is_named(&self.node.key()) {
-            self.sealing().seal_at(None);
+            self.sealing_state_mut().schedule_seal(None);
             return false;
         }
 
         let time = self.node.seal_time(page, now);
         let ready = page.check_ready(time.0);
-        let sealing = self.sealing();
+        let sealing = self.sealing_state_mut();
         sealing.next_seal = Some(match &ready {
             Err(Unready::TooEarly(at)) => Timestamp(*at) + now.since(time),
             _ => now + SEAL_LOOK_INTERVAL,
@@ -101,7 +101,7 @@ impl Sealer<'_> {
             }
         }
 
-        self.advance(ready.is_ok(), now)
+        self.advance_next_seal(ready.is_ok(), now)
     }
 }
 

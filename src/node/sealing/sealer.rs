@@ -1,6 +1,6 @@
 //! Opens the height above the newest seal of a page, checks this node's own proposals, and writes decided seals (S3, S5).
 
-use super::{Sealing, decision::Situation};
+use super::{SealingState, decision::SealSituation};
 use crate::{
     api::{error::seal::SealError, problem::HeldBack},
     governance::{
@@ -12,7 +12,7 @@ use crate::{
     id::Id,
     limits::{SEAL_CLOCK_WAIT, SEAL_LEAP, SEAL_LEAP_WAIT, SEAL_LOOK_INTERVAL},
     node::{
-        Node, State,
+        Node, NodeState,
         append_seal::SealOrigin,
         log::replay::{Cause, Note},
         sentence,
@@ -24,12 +24,12 @@ use crate::{
 /// Works on the next seal of one page of a locked node, with the node's key, store and clocks.
 pub(crate) struct Sealer<'a> {
     pub(super) node: &'a Node,
-    pub(super) state: &'a mut State,
+    pub(super) state: &'a mut NodeState,
     pub(super) id: Id,
 }
 
 impl<'a> Sealer<'a> {
-    pub(crate) fn new(node: &'a Node, state: &'a mut State, id: Id) -> Sealer<'a> {
+    pub(crate) fn new(node: &'a Node, state: &'a mut NodeState, id: Id) -> Sealer<'a> {
         Sealer { node, state, id }
     }
 
@@ -49,13 +49,13 @@ impl<'a> Sealer<'a> {
         let time = self.node.seal_time(&page, now);
         let (record, proposal) =
             page.seal_alone_early(&self.node.key, time.0).map_err(|why| why.to_string())?;
-        may_sign(self.node, &page, &proposal, true, now)
+        check_may_sign_proposal(self.node, &page, &proposal, true, now)
             .map_err(|reason| reason.into_problem(&page).to_string())?;
 
         if !self.write_seal(&record, &proposal, now) {
             return Err(SealError::NotWritten.to_string());
         }
-        self.sealing().height = None;
+        self.sealing_state_mut().height = None;
         Ok(())
     }
 
@@ -63,18 +63,18 @@ impl<'a> Sealer<'a> {
         self.state.page(&self.id).cloned()
     }
 
-    pub(super) fn sealing(&mut self) -> &mut Sealing {
-        &mut self.state.of(&self.id).sealing
+    pub(super) fn sealing_state_mut(&mut self) -> &mut SealingState {
+        &mut self.state.entry_or_default(&self.id).sealing
     }
 
     /// The facts about forks and damage of the page (T3, T4).
-    pub(super) fn recovery_situation(&self, page: &Governance) -> Situation {
+    pub(super) fn recovery_situation(&self, page: &Governance) -> SealSituation {
         let next = page.page().height() + 1;
-        Situation {
+        SealSituation {
             is_forked: self.state.is_forked(&self.id),
             awaits_chosen_seal: self.state.forks_of(&self.id).decided(next).is_some(),
             is_in_repair: self.state.is_in_repair(&self.id),
-            ..Situation::default()
+            ..SealSituation::default()
         }
     }
 
@@ -83,8 +83,8 @@ impl<'a> Sealer<'a> {
     pub(super) fn open_height(&mut self, page: &Governance) -> Option<&mut OpenHeight> {
         let situation = self.recovery_situation(page);
         let restored_at = self.state.doubts.restored_at(&self.id);
-        let sealing = &mut self.state.of(&self.id).sealing;
-        if sealing.must_wait(&situation) {
+        let sealing = &mut self.state.entry_or_default(&self.id).sealing;
+        if sealing.check_and_record_wait(&situation) {
             sealing.height = None;
             return None;
         }
@@ -103,7 +103,7 @@ impl<'a> Sealer<'a> {
                     }
                 }
                 Err(fault) => {
-                    sealing.must_wait(&Situation { journal_fault: Some(fault), ..situation });
+                    sealing.check_and_record_wait(&SealSituation { journal_fault: Some(fault), ..situation });
                 }
             },
         }
@@ -127,7 +127,7 @@ impl<'a> Sealer<'a> {
         let origin = SealOrigin::Decided(proposal);
         if let Err(error) = node.append_seal(self.state, &id, record, origin, &note) {
             tracing::error!(page = %id, "a seal could not be written: {error}");
-            self.sealing().next_seal = Some(now + SEAL_LOOK_INTERVAL);
+            self.sealing_state_mut().next_seal = Some(now + SEAL_LOOK_INTERVAL);
             return false;
         }
 
@@ -145,13 +145,13 @@ impl Drop for Sealer<'_> {
     /// The node's state outlives a panic, which may come between a vote and its journal. No peer may see that vote.
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.state.update(&self.id, |entry| entry.sealing.discard_height());
+            self.state.update_page(&self.id, |entry| entry.sealing.discard_height());
         }
     }
 }
 
 /// The machine's clock and the monotonic clock.
-pub(super) fn machine_clocks(node: &Node) -> Clocks {
+pub(super) fn read_clocks(node: &Node) -> Clocks {
     Clocks { unix: node.now(), ticks: node.tick().0 }
 }
 
@@ -191,7 +191,7 @@ fn restore_height(node: &Node, page: &Governance) -> Result<OpenHeight, HeldBack
 /// Refuses a proposal of this node if its clock may be wrong, or if it signed another seal at
 /// this height. The journal still has that seal when the page was removed or lost the end of
 /// its log (S5).
-pub(super) fn may_sign(
+pub(super) fn check_may_sign_proposal(
     node: &Node,
     page: &Governance,
     proposal: &SealProposal,

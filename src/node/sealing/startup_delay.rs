@@ -20,7 +20,7 @@ pub(crate) struct StartupDelay {
 
 impl StartupDelay {
     /// Whether to delay the seal of a page that is due.
-    fn delays(&mut self, page: &Id, now: Tick) -> bool {
+    fn should_delay(&mut self, page: &Id, now: Tick) -> bool {
         if now >= self.until {
             *self = StartupDelay::default();
             return false;
@@ -40,7 +40,7 @@ impl Node {
     }
 
     /// Notes that a peer is in sync on this page, which ends its delay.
-    pub(crate) fn note_in_sync(&self, page: &Id) {
+    pub(crate) fn on_page_in_sync(&self, page: &Id) {
         let mut startup_delay = self.startup_delay();
         startup_delay.waiting.remove(page);
         startup_delay.in_sync.insert(*page);
@@ -48,11 +48,11 @@ impl Node {
 
     /// Whether to delay the seal of a page that is due.
     pub(crate) fn must_wait_to_seal(&self, page: &Id) -> bool {
-        self.startup_delay().delays(page, self.tick())
+        self.startup_delay().should_delay(page, self.tick())
     }
 
     /// Pages whose seals are delayed until a peer is in sync.
-    pub(crate) fn delayed_seals(&self) -> Vec<Id> {
+    pub(crate) fn pages_with_delayed_seals(&self) -> Vec<Id> {
         self.startup_delay().waiting.iter().copied().collect()
     }
 
@@ -87,7 +87,7 @@ mod tests {
                 at(&node, &clock, BEGIN + 60 + seconds);
                 heights.push(height(&node, &page));
                 if in_sync {
-                    node.note_in_sync(&page);
+                    node.on_page_in_sync(&page);
                 }
             }
             assert_eq!(heights, expect, "{knows} {in_sync}");

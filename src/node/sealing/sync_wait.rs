@@ -14,7 +14,7 @@ use crate::{
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum PeerSync {
+enum PeerSyncStatus {
     Synced,
     Syncing,
     /// A whole wait has not brought its statements. It is not awaited again until it has been in sync.
@@ -25,7 +25,7 @@ enum PeerSync {
 #[derive(Debug, Default)]
 pub(super) struct SyncWait {
     /// The connected peers. None until the sync engine reports them, which a wrapper of the node from an older version never does.
-    peers: Option<BTreeMap<PublicKey, PeerSync>>,
+    peers: Option<BTreeMap<PublicKey, PeerSyncStatus>>,
     /// The newest seal. The fields below are about the seal above it.
     seal: Option<Id>,
     /// The peers that have brought round messages. The sync engine may not have reported them yet.
@@ -44,9 +44,9 @@ impl SyncWait {
         let mut peers = BTreeMap::new();
         for (peer, is_synced) in reported {
             let sync = match before.get(peer) {
-                _ if *is_synced => PeerSync::Synced,
-                Some(PeerSync::TimedOut) => PeerSync::TimedOut,
-                _ => PeerSync::Syncing,
+                _ if *is_synced => PeerSyncStatus::Synced,
+                Some(PeerSyncStatus::TimedOut) => PeerSyncStatus::TimedOut,
+                _ => PeerSyncStatus::Syncing,
             };
             peers.insert(*peer, sync);
         }
@@ -57,17 +57,17 @@ impl SyncWait {
     }
 
     /// Notes a peer that has brought round messages. It is awaited even if it has no seat.
-    pub(crate) fn note_sender(&mut self, page: &Governance, peer: PublicKey) {
-        self.follow(page.page().seal());
+    pub(crate) fn record_sender(&mut self, page: &Governance, peer: PublicKey) {
+        self.reset_on_new_seal(page.page().seal());
         if self.peers.is_some() {
             self.senders.insert(peer);
         }
     }
 
     /// Whether a new proposal, or a prevote for one, has to wait now.
-    pub(crate) fn applies(&mut self, page: &Governance, now: Tick) -> bool {
-        self.follow(page.page().seal());
-        self.applies_with(|peer| page.is_named(peer), now)
+    pub(crate) fn must_wait(&mut self, page: &Governance, now: Tick) -> bool {
+        self.reset_on_new_seal(page.page().seal());
+        self.must_wait_for(|peer| page.is_named(peer), now)
     }
 
     /// Notes that a proposal or a prevote waits. Returns whether that begins a wait.
@@ -79,34 +79,34 @@ impl SyncWait {
     }
 
     /// When the current wait times out, if that is after `now`.
-    pub(crate) fn ends_at(&self, now: Tick) -> Option<Tick> {
+    pub(crate) fn deadline(&self, now: Tick) -> Option<Tick> {
         let end = self.began? + SYNC_WAIT_TIME;
         (self.is_waiting && end > now).then_some(end)
     }
 
     /// Begins again at each height.
-    fn follow(&mut self, seal: Id) {
+    fn reset_on_new_seal(&mut self, seal: Id) {
         if self.seal != Some(seal) {
             *self = SyncWait { peers: self.peers.take(), seal: Some(seal), ..SyncWait::default() };
         }
     }
 
-    fn applies_with(&mut self, has_seat: impl Fn(&PublicKey) -> bool, now: Tick) -> bool {
+    fn must_wait_for(&mut self, has_seat: impl Fn(&PublicKey) -> bool, now: Tick) -> bool {
         let Some(peers) = &mut self.peers else { return false };
         let age = self.began.map(|began| now.since(began));
         let has_timed_out = age.is_some_and(|age| age >= SYNC_WAIT_TIME);
 
         // A peer that never gets in sync, for example on another history, must not delay every seal.
         if self.is_waiting && has_timed_out {
-            for sync in peers.values_mut().filter(|sync| **sync == PeerSync::Syncing) {
-                *sync = PeerSync::TimedOut;
+            for sync in peers.values_mut().filter(|sync| **sync == PeerSyncStatus::Syncing) {
+                *sync = PeerSyncStatus::TimedOut;
             }
             self.senders.retain(|sender| peers.contains_key(sender));
         }
 
         let is_awaited = |peer: &PublicKey| self.senders.contains(peer) || has_seat(peer);
         let is_syncing = self.senders.iter().any(|sender| !peers.contains_key(sender))
-            || peers.iter().any(|(peer, sync)| *sync == PeerSync::Syncing && is_awaited(peer));
+            || peers.iter().any(|(peer, sync)| *sync == PeerSyncStatus::Syncing && is_awaited(peer));
         let is_paused = has_timed_out && age.is_some_and(|age| age < SYNC_WAIT_INTERVAL);
 
         let applies = is_syncing && !is_paused;
@@ -127,7 +127,7 @@ mod tests {
     /// Whether a prevote waits in this second. Only the first peer has a seat.
     fn waits(wait: &mut SyncWait, second: u64) -> bool {
         let now = Tick(second * 1000);
-        let applies = wait.applies_with(|peer| *peer == key(1), now);
+        let applies = wait.must_wait_for(|peer| *peer == key(1), now);
         if applies {
             wait.begin(now);
         }
@@ -141,10 +141,10 @@ mod tests {
 
         wait.update(&[(key(1), false), (key(2), false)]);
         assert!(waits(&mut wait, 0));
-        assert_eq!(wait.ends_at(Tick(0)), Some(Tick::START + SYNC_WAIT_TIME));
+        assert_eq!(wait.deadline(Tick(0)), Some(Tick::START + SYNC_WAIT_TIME));
         wait.update(&[(key(1), true), (key(2), false)]);
         assert!(!waits(&mut wait, 1));
-        assert_eq!(wait.ends_at(Tick(1000)), None);
+        assert_eq!(wait.deadline(Tick(1000)), None);
 
         // The request of a new peer can be faster than the sync engine's report.
         wait.senders.insert(key(3));
@@ -166,7 +166,7 @@ mod tests {
         }
         assert_eq!(seconds, [0, 1, 2, 3, 4]);
 
-        wait.follow(Id::ZERO);
+        wait.reset_on_new_seal(Id::ZERO);
         assert!(!waits(&mut wait, 100));
     }
 

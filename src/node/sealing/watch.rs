@@ -10,7 +10,7 @@ use crate::{
 
 /// Whether a seal could be made now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Chance {
+pub(super) enum QuorumAvailability {
     /// No change is due, or too few nodes are online.
     None,
     /// A quorum counts as online, in part by signatures that have come through peers (S3).
@@ -21,25 +21,25 @@ pub(super) enum Chance {
 
 /// The watch on the seal above `previous`. Callers pass the time.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct SealWatch {
+pub(super) struct OverdueSealTimer {
     previous: Option<Id>,
     heard_since: Option<Tick>,
     connected_since: Option<Tick>,
 }
 
-impl SealWatch {
-    pub(super) fn observe(&mut self, previous: Id, chance: Chance, now: Tick) {
+impl OverdueSealTimer {
+    pub(super) fn observe(&mut self, previous: Id, chance: QuorumAvailability, now: Tick) {
         if self.previous != Some(previous) {
-            *self = SealWatch { previous: Some(previous), ..SealWatch::default() };
+            *self = OverdueSealTimer { previous: Some(previous), ..OverdueSealTimer::default() };
         }
 
         let since = |since: Option<Tick>, least| (chance >= least).then(|| since.unwrap_or(now));
-        self.heard_since = since(self.heard_since, Chance::QuorumHeard);
-        self.connected_since = since(self.connected_since, Chance::QuorumConnected);
+        self.heard_since = since(self.heard_since, QuorumAvailability::QuorumHeard);
+        self.connected_since = since(self.connected_since, QuorumAvailability::QuorumConnected);
     }
 
     /// For how long a quorum has surely been online, if the seal above `previous` is overdue.
-    pub(super) fn overdue(&self, previous: Id, now: Tick) -> Option<Duration> {
+    pub(super) fn overdue_for(&self, previous: Id, now: Tick) -> Option<Duration> {
         let connected = self.connected_since.map(|since| now.since(since));
 
         // A laptop counts as online for minutes after its last signature, although it may be off.
@@ -53,20 +53,20 @@ impl SealWatch {
 
 #[cfg(test)]
 mod tests {
-    use super::{Chance::*, Id, SealWatch, Tick};
+    use super::{QuorumAvailability::*, Id, OverdueSealTimer, Tick};
 
     const SEAL: Id = Id::from_bytes([1; 32]);
 
     /// The first minute in which the seal is overdue, after so many minutes with each chance.
-    fn overdue_from(phases: &[(usize, super::Chance)]) -> Option<u64> {
-        let mut watch = SealWatch::default();
+    fn overdue_from(phases: &[(usize, super::QuorumAvailability)]) -> Option<u64> {
+        let mut watch = OverdueSealTimer::default();
         let chances = phases.iter().flat_map(|(minutes, chance)| vec![*chance; *minutes]);
 
         (0..).zip(chances).find_map(|(minute, chance)| {
             let now = Tick(minute * 60_000);
             watch.observe(SEAL, chance, now);
-            assert!(watch.overdue(Id::ZERO, now).is_none(), "a new seal ends the wait");
-            watch.overdue(SEAL, now).map(|_| minute)
+            assert!(watch.overdue_for(Id::ZERO, now).is_none(), "a new seal ends the wait");
+            watch.overdue_for(SEAL, now).map(|_| minute)
         })
     }
 

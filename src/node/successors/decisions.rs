@@ -20,10 +20,10 @@ const DECLINED_MAX: usize = 16;
 
 /// The decisions for each old page, once the file is read.
 #[derive(Default)]
-pub(super) struct DecisionFile(Mutex<Option<BTreeMap<Id, Decision>>>);
+pub(super) struct DecisionFile(Mutex<Option<BTreeMap<Id, SuccessorDecision>>>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Decision {
+pub(super) struct SuccessorDecision {
     pub switched_to: Option<Id>,
     /// Each with the power of its endorsers at that time, oldest first.
     pub declined: Vec<(Id, u64)>,
@@ -35,7 +35,7 @@ pub(super) struct Decision {
     pub oversized: Vec<Id>,
 }
 
-impl Decision {
+impl SuccessorDecision {
     pub(crate) fn decline(&mut self, successor: Id, power: u64) {
         self.declined.retain(|(page, _)| *page != successor);
         if self.declined.len() >= DECLINED_MAX {
@@ -44,7 +44,7 @@ impl Decision {
         self.declined.push((successor, power));
     }
 
-    pub(crate) fn note_oversized(&mut self, successor: Id) {
+    pub(crate) fn record_oversized(&mut self, successor: Id) {
         self.oversized.retain(|page| *page != successor);
         if self.oversized.len() >= DECLINED_MAX {
             self.oversized.remove(0);
@@ -63,12 +63,12 @@ impl Decision {
 }
 
 impl Node {
-    pub(super) fn decision(&self, old: &Id) -> Decision {
+    pub(super) fn successor_decision(&self, old: &Id) -> SuccessorDecision {
         self.with_successor_decisions(|all| all.get(old).cloned().unwrap_or_default())
     }
 
     /// The pages from which the user has switched to a successor.
-    pub(super) fn switched_pages(&self) -> BTreeSet<Id> {
+    pub(super) fn pages_switched_from(&self) -> BTreeSet<Id> {
         self.with_successor_decisions(|all| {
             all.iter()
                 .filter(|(_, decision)| decision.switched_to.is_some())
@@ -78,10 +78,10 @@ impl Node {
     }
 
     /// Changes the decision for a page durably, and forgets the decisions for pages that are gone.
-    pub(super) fn decide(
+    pub(super) fn update_successor_decision(
         &self,
         old: Id,
-        change: impl FnOnce(&mut Decision),
+        change: impl FnOnce(&mut SuccessorDecision),
     ) -> Result<(), Failure> {
         let copies = self.light_copy_ids();
         self.with_successor_decisions(|all| {
@@ -89,7 +89,7 @@ impl Node {
             change(changed.entry(old).or_default());
             changed.retain(|page, decision| {
                 let is_stored = self.store.has(page) || copies.contains(page);
-                (is_stored || decision.has_interim_anchor) && *decision != Decision::default()
+                (is_stored || decision.has_interim_anchor) && *decision != SuccessorDecision::default()
             });
 
             let bytes =
@@ -99,17 +99,17 @@ impl Node {
             Ok::<(), Failure>(())
         })?;
 
-        self.choice_changed(&old);
+        self.on_page_choice_changed(&old);
         Ok(())
     }
 
     pub(super) fn with_successor_decisions<T>(
         &self,
-        action: impl FnOnce(&mut BTreeMap<Id, Decision>) -> T,
+        action: impl FnOnce(&mut BTreeMap<Id, SuccessorDecision>) -> T,
     ) -> T {
         let load = || {
             let bytes = self.store.load(files::SUCCESSORS);
-            let rows: Vec<(Id, Decision)> = rmp_serde::from_slice(&bytes).unwrap_or_default();
+            let rows: Vec<(Id, SuccessorDecision)> = rmp_serde::from_slice(&bytes).unwrap_or_default();
             rows.into_iter().collect_tree()
         };
         action(lock(&self.successors.decisions.0).get_or_insert_with(load))
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn a_majority_brings_a_declined_successor_back() {
         let page = Id::hash(&[b"successor"]);
-        let mut decision = Decision::default();
+        let mut decision = SuccessorDecision::default();
 
         decision.decline(page, 2);
         assert!(decision.is_declined(&page, 6, 12));
@@ -136,15 +136,15 @@ mod tests {
 
     #[test]
     fn declined_successors_are_limited_and_read_back() {
-        let mut decision = Decision { switched_to: Some(Id::ZERO), ..Decision::default() };
+        let mut decision = SuccessorDecision { switched_to: Some(Id::ZERO), ..SuccessorDecision::default() };
         for n in 0..100u8 {
             decision.decline(Id::hash(&[&[n]]), 1);
-            decision.note_oversized(Id::hash(&[&[n]]));
+            decision.record_oversized(Id::hash(&[&[n]]));
         }
         assert_eq!(decision.oversized.len(), DECLINED_MAX);
         assert_eq!(decision.declined.len(), DECLINED_MAX);
 
         let bytes = rmp_serde::to_vec(&decision).unwrap();
-        assert_eq!(rmp_serde::from_slice::<Decision>(&bytes).ok(), Some(decision));
+        assert_eq!(rmp_serde::from_slice::<SuccessorDecision>(&bytes).ok(), Some(decision));
     }
 }

@@ -19,7 +19,7 @@ impl Node {
             Some((_, NameSource::Link)) => !self.anchors().contains_key(new),
             // The page is a successor itself, and the parent has not linked it yet.
             Some((page, NameSource::Anchor)) if old == new => {
-                self.interim_switches().iter().any(|(_, successor)| *successor == Some(page))
+                self.switches_with_interim_anchor().iter().any(|(_, successor)| *successor == Some(page))
             }
             _ => false,
         }
@@ -27,20 +27,20 @@ impl Node {
 
     /// Removes the interim anchors that no longer change anything.
     pub(crate) fn release_interim_anchors(&self) {
-        for (old, successor) in self.interim_switches() {
+        for (old, successor) in self.switches_with_interim_anchor() {
             // Without a successor, the user has switched back.
             let page = successor.unwrap_or(old);
-            let name = stored_name(self, &page).filter(|name| self.is_finally_linked(name, page));
+            let name = stored_name(self, &page).filter(|name| self.is_link_sealed(name, page));
             let Some(name) = name else { continue };
 
             let release = || {
                 if self.anchors().get(&name) == Some(&page) {
                     // The anchor may be all that marks the page as the user's choice.
-                    self.note_imported(&mut self.state(), &page)?;
+                    self.record_page_imported(&mut self.lock_state(), &page)?;
                     self.set_anchor(&name, None)?;
                     tracing::info!(%name, "the parent page links this page, so its anchor is removed");
                 }
-                self.decide(old, |decision| decision.has_interim_anchor = false)
+                self.update_successor_decision(old, |decision| decision.has_interim_anchor = false)
             };
             if let Err(failure) = release() {
                 tracing::warn!(%name, "an anchor that is no longer needed stays: {failure}");
@@ -52,17 +52,17 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn keep_anchor(&self, name: &Name, page: Id) -> Result<(), Failure> {
-        for (old, successor) in self.interim_switches() {
+    pub(crate) fn make_anchor_permanent(&self, name: &Name, page: Id) -> Result<(), Failure> {
+        for (old, successor) in self.switches_with_interim_anchor() {
             if successor.unwrap_or(old) == page && stored_name(self, &page).as_ref() == Some(name) {
-                self.decide(old, |decision| decision.has_interim_anchor = false)?;
+                self.update_successor_decision(old, |decision| decision.has_interim_anchor = false)?;
             }
         }
         Ok(())
     }
 
     /// The old pages with an interim anchor, each with the successor that the user has switched to.
-    fn interim_switches(&self) -> Vec<(Id, Option<Id>)> {
+    fn switches_with_interim_anchor(&self) -> Vec<(Id, Option<Id>)> {
         self.with_successor_decisions(|all| {
             let interim = all.iter().filter(|(_, decision)| decision.has_interim_anchor);
             interim.map(|(old, decision)| (*old, decision.switched_to)).collect()
@@ -70,7 +70,7 @@ impl Node {
     }
 
     /// Whether the trusted parent has sealed its link to a page. A light copy has only sealed links.
-    fn is_finally_linked(&self, name: &Name, page: Id) -> bool {
+    fn is_link_sealed(&self, name: &Name, page: Id) -> bool {
         let Parent::Stored { page: parent, linked } = parent_page(self, name) else { return false };
         let is_sealed = self.page(&parent).is_none_or(|parent| {
             let label = name.relative_to(parent.page().name()).ok();

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use super::{SUCCESSORS_MAX, contents_id};
+use super::{SUCCESSORS_MAX, contents_fingerprint};
 use crate::{
     api::{reader_news::Differences, request::Failure},
     governance::{
@@ -37,10 +37,10 @@ const REPORTS_MAX: usize = 16;
 /// The comparisons that are remembered (choice: more than all successors that are fetched unasked).
 const COMPARISONS_MAX: usize = 64;
 /// How long a response counts as contact with a light copy's page (choice: two of the hourly requests).
-const CONTACT_KEPT: Duration = Duration::from_hours(2);
+const CONTACT_LIFETIME: Duration = Duration::from_hours(2);
 /// How long a search for a light copy counts, and when it is repeated (choice: far less than the week of silence).
-const SEARCH_KEPT: Duration = Duration::from_hours(24);
-const SEARCH_REPEATED_AFTER: Duration = Duration::from_hours(12);
+const SEARCH_LIFETIME: Duration = Duration::from_hours(24);
+const SEARCH_REPEAT_INTERVAL: Duration = Duration::from_hours(12);
 
 /// Kept in memory only. Nothing is locked after these locks.
 #[derive(Default)]
@@ -53,28 +53,28 @@ pub(super) struct ReaderState {
 
 impl Node {
     /// Who is still heard on a whole page.
-    pub(crate) fn hearing(&self, page: &Governance) -> MemberActivity {
+    pub(crate) fn member_activity(&self, page: &Governance) -> MemberActivity {
         let id = page.page().id();
         let now = self.timestamp();
         let awake = self.clock_steady_for();
-        let connected = self.state().pages.get(&id).map(|held| held.sealing.connected_for(now));
+        let connected = self.lock_state().pages.get(&id).map(|held| held.sealing.connected_for(now));
 
         // By a clock that is ahead, all other nodes seem silent.
         let has_contact = awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
             && self.clock_ahead_since().is_none();
         let listener = LocalContactState {
             contact: Some(now).filter(|_| has_contact),
-            search: PeerSearchStage::from_uptime(awake, self.has_listened(&id)),
+            search: PeerSearchStage::from_uptime(awake, self.has_listened_long_enough(&id)),
         };
         self.last_signatures(page).measure_activity(listener, now)
     }
 
     /// Who is still heard on the page of a light copy.
-    pub(crate) fn light_hearing(&self, copy: &LightCopy, report: &EndorsementReport) -> MemberActivity {
+    pub(crate) fn light_copy_member_activity(&self, copy: &LightCopy, report: &EndorsementReport) -> MemberActivity {
         let now = self.timestamp();
 
         // One peer can withhold all attestations, and the other peers respond only to an unconditional request.
-        let search = if report.was_searched_within(SEARCH_KEPT) {
+        let search = if report.was_searched_within(SEARCH_LIFETIME) {
             PeerSearchStage::from_uptime(self.clock_steady_for(), true)
         } else {
             PeerSearchStage::Begun
@@ -83,7 +83,7 @@ impl Node {
         let listener = LocalContactState { contact, search };
 
         let mut hearing = report.last_signatures(&copy.seal).measure_activity(listener, now);
-        hearing.has_contact &= now.since(report.received) < CONTACT_KEPT;
+        hearing.has_contact &= now.since(report.received) < CONTACT_LIFETIME;
 
         // A page without a seal is fresh without any attestation.
         let is_fresh = copy.seal.newest.height > 0 && now < copy.attested_until;
@@ -94,7 +94,7 @@ impl Node {
     fn last_signatures(&self, page: &Governance) -> LastPageSignatures {
         let id = page.page().id();
         let now = self.now();
-        let heard = self.last_heard(&id);
+        let heard = self.last_seen_times(&id);
         let attestations = self.field(&id);
 
         let last_signed = |node: &PublicKey| {
@@ -123,9 +123,9 @@ impl Node {
     }
 
     /// How a stored successor differs from the old page. Both pages are read only after one of them has changed.
-    pub(crate) fn differences(&self, old: &Governance, new: &Governance) -> Differences {
+    pub(crate) fn successor_differences(&self, old: &Governance, new: &Governance) -> Differences {
         let known = &self.successors.readers.differences;
-        let contents = [contents_id(old, &new.page().id()), contents_id(new, &old.page().id())];
+        let contents = [contents_fingerprint(old, &new.page().id()), contents_fingerprint(new, &old.page().id())];
         if let Some(differences) = lock(known).get(&contents) {
             return *differences;
         }
@@ -163,7 +163,7 @@ impl Node {
     }
 
     fn last_attestations(&self, id: &Id) -> BTreeMap<PublicKey, Attestation> {
-        let heard = self.last_heard(id);
+        let heard = self.last_seen_times(id);
         let recent = self.field(id);
         let stored = heard.iter().flat_map(LastSeenTable::attestations);
 
@@ -179,7 +179,7 @@ impl Node {
 
     /// The light copies that the user trusts for their names.
     pub(crate) fn anchored_light_copies(&self) -> Vec<Id> {
-        let state = self.state();
+        let state = self.lock_state();
         let anchored = state.anchors.values().filter(|id| state.light.copies.contains_key(*id));
         anchored.copied().collect()
     }
@@ -191,7 +191,7 @@ impl Node {
     }
 
     /// Takes a peer's response for a light copy.
-    pub(crate) fn take_endorsements(&self, id: &Id, response: &[u8]) {
+    pub(crate) fn on_endorsements_response(&self, id: &Id, response: &[u8]) {
         let Some(copy) = self.light_copy(id) else { return };
         let Some(mut report) = EndorsementReport::from_response(response, &copy.seal, self.timestamp()) else { return };
         let copies = self.light_copy_ids();
@@ -209,13 +209,13 @@ impl Node {
         }
         drop(reports);
 
-        self.change_counter.raise();
+        self.change_counter.increment();
     }
 
     /// Whether a light copy knows an endorsement, and has to ask its peers for their attestations.
     pub(crate) fn needs_endorsement_search(&self, id: &Id) -> bool {
         self.endorsement_report(id).is_some_and(|report| {
-            !report.was_searched_within(SEARCH_REPEATED_AFTER) && !report.endorsed_successors(id).is_empty()
+            !report.was_searched_within(SEARCH_REPEAT_INTERVAL) && !report.endorsed_successors(id).is_empty()
         })
     }
 
@@ -226,7 +226,7 @@ impl Node {
             Arc::make_mut(report).searched = Some(now);
         }
 
-        self.change_counter.raise();
+        self.change_counter.increment();
     }
 
     /// What peers have reported about the successors of a light copy's page.
@@ -234,9 +234,9 @@ impl Node {
         lock(&self.successors.readers.reports).get(id).cloned()
     }
 
-    /// [`Node::is_declined`] for a light copy.
-    pub(crate) fn is_declined_in_copy(&self, old: &Id, new: &Id, power: u64, total: u64) -> bool {
-        self.decision(old).is_declined(new, power, total)
+    /// [`Node::is_successor_declined`] for a light copy.
+    pub(crate) fn is_declined_for_light_copy(&self, old: &Id, new: &Id, power: u64, total: u64) -> bool {
+        self.successor_decision(old).is_declined(new, power, total)
     }
 
     /// Trusts a stored successor of a light copy's page for its name.
@@ -248,7 +248,7 @@ impl Node {
         let is_interim = self.needs_interim_anchor(&old.name, name);
         self.join(name, &new.id())?;
 
-        self.decide(old.id(), |decision| {
+        self.update_successor_decision(old.id(), |decision| {
             decision.switched_to = Some(new.id());
             decision.has_interim_anchor |= is_interim;
         })

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::{
     api::{error::increment::IncrementError, increment::SealedChanges, request::Failure},
     governance::{Governance, operation::Register, seal::SealRecord, statement::Statement},
-    node::{Node, log::rewrite::seal_of, sentence},
+    node::{Node, log::rewrite::decode_seal_record, sentence},
     store::Cursor,
 };
 
@@ -13,7 +13,7 @@ use crate::{
 const NAMES_MAX: usize = 3;
 
 /// The seals above the height `since`, each with the statements that it lists.
-pub(super) fn above(
+pub(super) fn read_seals_above(
     node: &Node,
     page: &Governance,
     since: u64,
@@ -26,7 +26,7 @@ pub(super) fn above(
     let mut records: Vec<SealRecord> = Vec::new();
     let read = node.store.read(&page.page().id(), Cursor::START, &mut |record| {
         let is_wanted = |found: &SealRecord| (since + 1..=height).contains(&found.seal.height);
-        records.extend(seal_of(&record).filter(is_wanted));
+        records.extend(decode_seal_record(&record).filter(is_wanted));
     });
     read.map_err(sentence)?;
 
@@ -44,7 +44,7 @@ pub(super) fn above(
     }
 
     // A reader has to have a statement that the log lacks, or it refuses the seal.
-    let logged = node.logged_statements(page);
+    let logged = node.statement_lookup(page);
     let mut seals = Vec::new();
     for record in records {
         let listed: Vec<Statement> = record.contents.ids().filter_map(&logged).collect();
@@ -54,7 +54,7 @@ pub(super) fn above(
 }
 
 /// What these seals have changed.
-pub(super) fn changes(page: &Governance, seals: &[(SealRecord, Vec<Statement>)]) -> SealedChanges {
+pub(super) fn summarize_changes(page: &Governance, seals: &[(SealRecord, Vec<Statement>)]) -> SealedChanges {
     let listed = seals.iter().flat_map(|(_, listed)| listed);
 
     let mut changes = SealedChanges::default();

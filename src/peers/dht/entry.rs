@@ -24,7 +24,7 @@ use crate::{
     },
     dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
     limits::*,
-    node::dht_memory::Permission,
+    node::dht_memory::PublicDhtPermission,
     page::{name::Name, record::RecordType},
     peers::{Peers, Shared, ability::Family, lock},
     util::octets,
@@ -66,19 +66,19 @@ impl Peers {
         let shared = &self.shared;
         let has_effect =
             shared.dht.settings.as_ref().is_some_and(|own| shared.has_public_entries(own));
-        let permission = if has_effect { Permission::Explained } else { Permission::Given };
+        let permission = if has_effect { PublicDhtPermission::Explained } else { PublicDhtPermission::Given };
         let before = shared.node.update_dht_memory(|memory| {
             let before = memory.permission;
             memory.permission = before.max(permission);
             before
         })?;
-        if before == Permission::None {
+        if before == PublicDhtPermission::None {
             let mut state = lock(&shared.dht.state);
             (state.entering_since, state.trouble) = (Some(clock::tick()), None);
         }
         shared.dht.wake();
         shared.dht.wake_ipv6.notify_one();
-        Ok((has_effect && before != Permission::Explained).then_some(NOTICE))
+        Ok((has_effect && before != PublicDhtPermission::Explained).then_some(NOTICE))
     }
 }
 
@@ -89,7 +89,7 @@ impl Shared {
         let is_configured = settings.address != USUAL
             || !settings.nodes.is_empty()
             || !lock(&self.contacts).is_empty();
-        is_configured || memory.permission != Permission::None || !memory.nodes.is_empty()
+        is_configured || memory.permission != PublicDhtPermission::None || !memory.nodes.is_empty()
     }
 
     /// Whether the shipped entries apply: no entry is configured, and other machines can be peers.
@@ -123,7 +123,7 @@ impl Shared {
         // A peer must not lead this node into the public DHT, unless an older version had joined it.
         let was_public = memory.nodes.iter().any(|node| node.port() != DHT_PORT);
         let is_configured = settings.address != USUAL || !settings.nodes.is_empty();
-        dht.set_private(memory.permission == Permission::None && !is_configured && !was_public);
+        dht.set_private(memory.permission == PublicDhtPermission::None && !is_configured && !was_public);
         nodes.extend(memory.nodes);
         // An invitation does not lead a node with configured entries into another DHT.
         nodes.splice(..0, state.hinted.into_iter().filter(|_| settings.nodes.is_empty()));
@@ -153,8 +153,8 @@ impl Shared {
         if !self.may_use_public_entries(settings) {
             return None;
         }
-        if self.node.dht_memory().permission == Permission::Given {
-            self.remember_dht(|memory| memory.permission = Permission::Explained);
+        if self.node.dht_memory().permission == PublicDhtPermission::Given {
+            self.remember_dht(|memory| memory.permission = PublicDhtPermission::Explained);
             tracing::warn!("{NOTICE}");
         }
         let mut upstreams = self.dht.upstreams.subscribe();
@@ -169,7 +169,7 @@ impl Shared {
     }
 
     pub(super) fn may_use_public_entries(&self, settings: &DhtSettings) -> bool {
-        self.node.dht_memory().permission != Permission::None && self.has_public_entries(settings)
+        self.node.dht_memory().permission != PublicDhtPermission::None && self.has_public_entries(settings)
     }
 
     async fn join_through(&self, dht: &Dht, nodes: Vec<SocketAddr>) -> bool {

@@ -50,7 +50,7 @@ impl Shared {
         let mut sought = Vec::new();
         for (page, why, count, seeks_hosts) in sources {
             // The parents' hosts lead to the pages of a tree, which may be thousands (N14).
-            if !is_used(why, kept.get(&page).copied()) || self.node.is_only_in_tree(&page) {
+            if !is_used(why, kept.get(&page).copied()) || self.node.is_chosen_only_by_tree(&page) {
                 continue;
             }
             let held = self.node.page(&page);

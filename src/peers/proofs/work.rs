@@ -30,7 +30,7 @@ use crate::{
         },
         known_seals::{self, recall},
         log::replay::Cause,
-        retention::choice::Choice,
+        retention::choice::PageChooser,
     },
     peers::{Peers, Shared, ability::Family, wanted::Reason},
     sync::{
@@ -67,21 +67,21 @@ pub(super) struct Work {
 
 impl Work {
     pub(crate) fn of(node: &Node, page: &Id) -> Option<Work> {
-        let unproved = known_seals::unproved(&node.state(), page).map(|(_, known)| known);
+        let unproved = known_seals::find_unproved_seal(&node.lock_state(), page).map(|(_, known)| known);
         let unproved = unproved.filter(|_| node.light_choice(page) != Some(true));
 
-        let mut to_compare = known_seals::to_compare(node, page);
-        to_compare.retain(|seal| known_seals::agreement(node, page, *seal) != Some(KnownSealAgreement::Agrees));
+        let mut to_compare = known_seals::seals_to_compare(node, page);
+        to_compare.retain(|seal| known_seals::compare_with_stored_copy(node, page, *seal) != Some(KnownSealAgreement::Agrees));
 
-        let hole = holes::last_snapshot(node, page)
-            .filter(|_| node.counts_all_votes(page) && backfill::false_seal(node, page).is_none());
+        let hole = holes::last_snapshot_seal(node, page)
+            .filter(|_| node.backfills_skipped_seals(page) && backfill::find_false_seal(node, page).is_none());
 
-        let to_recall = recall::wanted(node, page);
+        let to_recall = recall::requested_height(node, page);
         if unproved.is_none() && to_compare.is_empty() && hole.is_none() && to_recall.is_none() {
             return None;
         }
 
-        let is_chosen = node.page_choice(page) == Choice::User;
+        let is_chosen = node.who_chose_page(page) == PageChooser::User;
         Some(Work { is_chosen, unproved, to_compare, hole, to_recall })
     }
 }
@@ -89,7 +89,7 @@ impl Work {
 /// Returns whether the page needs nothing more.
 pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
     let node = &shared.node;
-    recall::run(node, page);
+    recall::rebuild_requested_milestone(node, page);
 
     let Some(work) = Work::of(node, page) else { return true };
     if shared.policy_in_force(page).pace == Pace::Paused {
@@ -104,7 +104,7 @@ pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
         peers.fill_holes();
     }
     for known in work.to_compare {
-        let before = known_seals::agreement(node, page, known);
+        let before = known_seals::compare_with_stored_copy(node, page, known);
         let is_other = match peers.compare(known) {
             KnownSealAgreement::Contradicts => true,
             // A copy of the same history would have caught up since the last attempt.
@@ -121,15 +121,15 @@ pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
 /// Replaces a copy that contradicts its link, unless the user has chosen it.
 fn follow_link(shared: &Shared, page: &Id, known: KnownSeal) {
     let node = &shared.node;
-    let state = node.state();
-    let Some(name) = state.name_of(page).cloned() else { return };
-    if !node.follows_link(&state, page) || known_seals::required(&state, page, &name) != Some(known)
+    let state = node.lock_state();
+    let Some(name) = state.page_name(page).cloned() else { return };
+    if !node.is_history_decided_by_link(&state, page) || known_seals::required_seal(&state, page, &name) != Some(known)
     {
         return;
     }
 
     // The user may have no other copy of what a file has brought.
-    let is_from_file = node.came_in_tree(page);
+    let is_from_file = node.was_imported_with_tree(page);
     if is_from_file {
         match node.store.set_contradicted_aside(page) {
             Ok(copy) => tracing::warn!(page = %name, "the log is kept as {}", copy.display()),
@@ -143,7 +143,7 @@ fn follow_link(shared: &Shared, page: &Id, known: KnownSeal) {
     match node.remove_page_locked(state, page) {
         Ok(_) => {
             // A repair must not return to a seal of the removed history.
-            if is_from_file && let Err(failure) = known_seals::start_again(node, page) {
+            if is_from_file && let Err(failure) = known_seals::reset_to_last_user_seal(node, page) {
                 tracing::warn!(page = %name, %failure, "the known seal of the removed copy stays");
             }
             shared.forget_failure(page);
@@ -171,7 +171,7 @@ impl PagePeers<'_> {
     /// Compares the stored copy with a known seal, and remembers the result.
     pub(crate) fn compare(&self, known: KnownSeal) -> KnownSealAgreement {
         let node = &*self.shared.node;
-        let before = known_seals::agreement(node, &self.page, known);
+        let before = known_seals::compare_with_stored_copy(node, &self.page, known);
         if before == Some(KnownSealAgreement::Agrees) {
             return KnownSealAgreement::Agrees;
         }
@@ -190,7 +190,7 @@ impl PagePeers<'_> {
         });
 
         if let Some(agreement) = result {
-            known_seals::note_agreement(&mut node.state(), &self.page, known, agreement);
+            known_seals::cache_agreement(&mut node.lock_state(), &self.page, known, agreement);
         }
         result.or(before).unwrap_or(KnownSealAgreement::Unproved)
     }
@@ -229,7 +229,7 @@ impl PagePeers<'_> {
         if !has_asked {
             backfill.fill_from_snapshots();
         }
-        backfill.report(has_asked);
+        backfill.record_remaining_holes(has_asked);
     }
 
     /// Fetches a missing page by its history. The sync engine continues from the known seal.
@@ -241,16 +241,16 @@ impl PagePeers<'_> {
 
         self.ask_in_turn(&mut |source| {
             let node = self.shared.node.clone();
-            let Some((replayed, log)) = backfill::fetch_up_to(&node, &page, known, source) else {
+            let Some((replayed, log)) = backfill::fetch_history_up_to(&node, &page, known, source) else {
                 return false;
             };
 
             // The engine's thread writes the downloads of this page, so it also writes this log.
             self.shared.query_engine(BACKGROUND_TIMEOUT, move |_| {
-                let awaited = known_seals::unproved(&node.state(), &page);
+                let awaited = known_seals::find_unproved_seal(&node.lock_state(), &page);
                 if awaited.is_some_and(|(_, awaited)| awaited == known)
                     && let Err(failure) =
-                        node.store_and_show(replayed, log, Cause::Fetched, &mut |_, _, _| {})
+                        node.store_and_serve_page(replayed, log, Cause::Fetched, &mut |_, _, _| {})
                 {
                     tracing::warn!(%page, %failure, "the replayed page was not stored");
                 }

@@ -14,7 +14,7 @@ use crate::{
     dns::Lacking,
     id::Id,
     limits::*,
-    node::successors::size_limit,
+    node::successors::successor_size_limit,
     page::Page,
     peers::{Shared, moment},
     time::Tick,
@@ -92,7 +92,7 @@ fn take_turn<T>(mut missing: Vec<T>, now: Tick) -> Vec<T> {
 /// Returns whether a page is missing.
 fn select_trees(shared: &Shared) -> bool {
     let mut demands = Vec::new();
-    for (link, bytes_max) in shared.node.select_trees().missing {
+    for (link, bytes_max) in shared.node.select_tree_pages().missing {
         demands.push(Reason::Tree.demand(link).within(bytes_max));
     }
 
@@ -117,15 +117,15 @@ fn select_successors(shared: &Shared, earlier: &[Id]) -> Vec<Id> {
     let mut demands = Vec::new();
     for (old, id) in node.wanted_successors() {
         endorsed.push(id);
-        let is_stored = node.page(&id).is_some() || node.loading.has(&id) || node.is_damaged(&id);
+        let is_stored = node.page(&id).is_some() || node.loading.is_pending(&id) || node.is_damaged(&id);
         if !is_stored && let Some(old) = node.page(&old) {
-            demands.push(successor(old.page(), id).within(size_limit(old.page())));
+            demands.push(successor(old.page(), id).within(successor_size_limit(old.page())));
         }
     }
     shared.change_wanted(|wanted| wanted.select(Reason::Successor, demands, clock::tick()));
 
     for id in earlier.iter().filter(|id| !endorsed.contains(id)) {
-        node.remove_candidate(id);
+        node.remove_unused_comparison_page(id);
     }
     endorsed
 }

@@ -156,7 +156,7 @@ impl Life<'_> {
     /// A page that makes progress must not be reported as stopped.
     fn check_not_stopped(&self, person: usize) -> Result<(), Failure> {
         let member = &self.world.members[self.people[person].machine];
-        let is_overdue = member.node.iter().any(|node| node.seal_overdue(&self.page).is_some());
+        let is_overdue = member.node.iter().any(|node| node.seal_overdue_for(&self.page).is_some());
 
         if is_overdue || !member.machine.stalled_pages().is_empty() {
             return Err(format!("{} reports that the page has stopped", member.name));
@@ -208,7 +208,7 @@ impl Life<'_> {
             let height = page.page().height();
             lines.push(format!("{} ({}) is at height {height}", member.name, member.key.stub()));
 
-            let state = node.state().of(&self.page).sealing.describe_next_seal();
+            let state = node.lock_state().entry_or_default(&self.page).sealing.describe_next_seal();
             lines.extend(state.map(|state| format!("  {state}")));
             lines.extend(problems::of_sealing(node).iter().map(|problem| format!("  {problem}")));
         }

@@ -61,7 +61,7 @@ impl Member {
         let (Some(node), Ok(increment)) = (&self.node, IncrementalBundle::decode(file)) else { return false };
         self.watch_before(node, Some((&increment.messages, Source::File)));
 
-        let is_read = visit::import(node, file).is_ok();
+        let is_read = visit::import_increment(node, file).is_ok();
 
         // A refused file has shown the node nothing.
         let nothing = RoundMessages::new(increment.messages.place);
@@ -77,7 +77,7 @@ impl Member {
 
         // The node may still sign by a file that it has read before its start.
         self.watch.borrow_mut().note_meeting();
-        let exported = visit::export(node, page, 1);
+        let exported = visit::export_increment(node, page, 1);
         self.watch_after(node, None);
 
         let (file, _) = exported.ok()?;

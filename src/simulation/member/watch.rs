@@ -145,7 +145,7 @@ impl VoteWatch {
             self.record(&messages.place).note_shown(messages);
         }
 
-        let pages: Vec<Id> = node.state().pages.keys().copied().collect();
+        let pages: Vec<Id> = node.lock_state().pages.keys().copied().collect();
         for page in pages {
             self.end_wait_if_reminded(node, &page);
 
@@ -177,7 +177,7 @@ impl VoteWatch {
             // A file is read in several passes, so the node may have acted on a part of it. The replacement of a lost node
             // may have to refuse a seal (S5).
             owes_progress: !is_file && height.encode_replacement_state().is_none(),
-            is_active: height.is_open() && height.own_power() > 0 && node.seal_wait(id).is_none(),
+            is_active: height.is_open() && height.own_power() > 0 && node.seal_wait_reason(id).is_none(),
             lacks_timer: height.has_quorum_online() && height.peer_exchange_state().wake_at == u64::MAX,
         };
 
@@ -268,7 +268,7 @@ const VOTES_CHECKED_MAX: usize = 200;
 
 /// Reads from the open height of a page, without opening it.
 pub(crate) fn open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) -> T) -> Option<T> {
-    node.state().open_height(page).map(read)
+    node.lock_state().open_height(page).map(read)
 }
 
 fn is_open_at(node: &Node, place: &PageHeight) -> bool {

@@ -9,7 +9,7 @@ use crate::{
     },
     governance::{Governance, history::Outcome, operation::Register},
     id::Id,
-    node::{Node, log::versions::Versions},
+    node::{Node, log::versions::EntryVersionLog},
     page::{entry::RecordSets, record::RecordType},
     text::change::full_name,
 };
@@ -27,22 +27,22 @@ pub(super) fn find(
     page: &Governance,
     prefix: &str,
 ) -> Result<Option<SiteVersion>, Failure> {
-    let versions = Versions::read(node, page.page())?;
+    let versions = EntryVersionLog::read(node, page.page())?;
     let is_meant =
         |sets: &RecordSets| sets.site().is_some_and(|site| site.root.has_hex_prefix(prefix));
 
     // The operations that have published or replaced the version.
     let mut applied: Vec<(Id, EntryChange)> = Vec::new();
     let mut proposed = None;
-    for id in versions.with_prefix("") {
-        let Some(change) = versions.changed(&id) else { continue };
+    for id in versions.ids_with_prefix("") {
+        let Some(change) = versions.entry_change(&id) else { continue };
         if is_meant(change.known_before()) == is_meant(&change.after) {
             continue;
         }
 
         let is_sealed = matches!(page.outcome(&id), Some(Outcome::Sealed(_)));
         let is_ratified = page.chain(&Register::Entry(change.owner.clone())).contains(&id);
-        if is_sealed || is_ratified || versions.sealed_at(&id).is_some() {
+        if is_sealed || is_ratified || versions.sealed_height(&id).is_some() {
             applied.push((id, change));
         } else if is_meant(&change.after) {
             proposed = Some(id);

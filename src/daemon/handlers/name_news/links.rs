@@ -32,7 +32,7 @@ pub(super) fn decision(
     requests: &[Petition],
 ) -> Option<Decision> {
     let name = page.name().clone();
-    let Parent::Stored { page: parent, linked } = node.watched_parent(page) else {
+    let Parent::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else {
         return None;
     };
     let label = name.relative_to(&name.parent()?).ok()?;
@@ -87,8 +87,8 @@ pub(super) fn decision(
 
 /// Whether the user has switched from one of two pages to the other page.
 fn is_succession(node: &Node, page: &Page, other: Id) -> bool {
-    node.switched_to(page) == Some(other)
-        || node.page(&other).is_some_and(|other| node.switched_to(other.page()) == Some(page.id()))
+    node.chosen_successor(page) == Some(other)
+        || node.page(&other).is_some_and(|other| node.chosen_successor(other.page()) == Some(page.id()))
 }
 
 fn history(node: &Node, parent: &Governance, label: &Owner, page: Id) -> History {
@@ -97,7 +97,7 @@ fn history(node: &Node, parent: &Governance, label: &Owner, page: Id) -> History
     let is_linked = links_page(&parent.ratified(label).0);
     let previous = |version: Id| {
         let statement = node.stored_statement(&parent_id, &version)?;
-        let change = node.page_changes(parent.page(), &[version]).ok()?.pop()??;
+        let change = node.find_entry_changes(parent.page(), &[version]).ok()?.pop()??;
         Some((statement.as_operation()?.change.parent(), change.before?))
     };
 

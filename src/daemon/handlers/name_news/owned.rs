@@ -57,7 +57,7 @@ pub(super) fn losses(
 
     // A damaged log is reported as a problem of the page.
     let versions: Vec<Id> = rewritten.iter().map(|(version, _)| *version).collect();
-    let changes = node.page_changes(page.page(), &versions).unwrap_or_default();
+    let changes = node.find_entry_changes(page.page(), &versions).unwrap_or_default();
     for ((version, name), change) in rewritten.into_iter().zip(changes) {
         let was_own = match change.and_then(|change| change.before) {
             Some(before) => is_own(&before),

@@ -19,13 +19,13 @@ use crate::{
     },
     limits::{FOLLOW_ABSENCE, KEPT_SUBPAGE_BYTES_MIN, KEPT_SUBPAGE_LOGS_BYTES_MAX},
     node::{
-        addresses::Evidence,
+        addresses::AddressEvidence,
         env::Environment,
         follow_policy,
         freshness::tests::{BEGIN, host, person},
         log::replay::PageLog,
         petitions::inbox,
-        retention::{choice::Choice, policy::Bounds},
+        retention::{choice::PageChooser, policy::RetentionLimits},
     },
     page::{
         entry::{Entry, Rdata, RecordSet},
@@ -100,9 +100,9 @@ fn address(owner: &str, octets: [u8; 4]) -> (String, RecordType, Vec<u8>) {
     (owner.to_owned(), RecordType::A, octets.to_vec())
 }
 
-fn interfaces(addresses: &[&str]) -> Evidence {
+fn interfaces(addresses: &[&str]) -> AddressEvidence {
     let interfaces = addresses.iter().map(|ip| ip.parse().unwrap()).collect();
-    Evidence { interfaces, ..Evidence::default() }
+    AddressEvidence { interfaces, ..AddressEvidence::default() }
 }
 
 /// P4 accepts: a statement of a name key on its own page.
@@ -116,11 +116,11 @@ fn a_name_key_signs_for_its_own_page_alone() {
         let node = vec![node.key().raw()];
         Body::Presence(Presence { node, ..Presence::new(author.raw(), BEGIN * 2000) })
     };
-    let signed = key.sign(presence(key.public())).unwrap();
+    let signed = key.sign(presence(key.public_key())).unwrap();
     assert_eq!(Statement::admit(signed.bytes()).unwrap().page(), one);
     assert!(node.page(&other).unwrap().admit(&signed).is_err());
     node.submit(&[signed]).unwrap();
-    let foreign = key.sign(presence(node.name_key(&other).unwrap().public()));
+    let foreign = key.sign(presence(node.name_key(&other).unwrap().public_key()));
     assert!(foreign.and_then(|signed| Statement::admit(signed.bytes())).is_err());
 }
 
@@ -135,7 +135,7 @@ fn a_claim_moves_records_and_refuses_taken_names() {
     let home = claim_in_club("home.club").unwrap();
     assert_eq!(home.state, ClaimState::NotGranted);
     let apex = node.page(&home.page).unwrap().ratified(&Owner::apex()).0;
-    assert_eq!(addresses::in_records(&apex).collect::<Vec<_>>(), [std::net::IpAddr::from([9; 4])]);
+    assert_eq!(addresses::addresses_in_records(&apex).collect::<Vec<_>>(), [std::net::IpAddr::from([9; 4])]);
     assert_eq!(claim_in_club("home.club").unwrap().page, home.page, "a second claim");
     for (text, why) in [
         ("taken.club", "is taken"),
@@ -164,16 +164,16 @@ fn a_name_follows_only_real_changes() {
     follow(Api::offline(&node), &name("pc.lab"), Some(Scope::Public)).unwrap();
     drop(node);
     let node = machine.open();
-    let check = |evidence: Evidence, expect: &str, is_written: bool| {
+    let check = |evidence: AddressEvidence, expect: &str, is_written: bool| {
         let before = node.store.bytes(&page);
-        let again = follower::follow(&node, &|| evidence.clone());
+        let again = follower::update_followed_names(&node, &|| evidence.clone());
         let followed = report(&node, &node.name_key(&page).unwrap()).followed.remove(0);
         assert_eq!(format!("{:?}", followed.addresses), expect);
         assert_eq!(node.store.bytes(&page) != before, is_written, "{evidence:?}");
         again
     };
     let seen =
-        |last, own: &[&str]| Evidence { dht: Some([9, 9, 9, last].into()), ..interfaces(own) };
+        |last, own: &[&str]| AddressEvidence { dht: Some([9, 9, 9, last].into()), ..interfaces(own) };
     let both = ["10.0.0.2", "2001:db8::2"];
     let ipv4 = ["10.0.0.2"];
     check(interfaces(&ipv4), "[]", false);
@@ -191,7 +191,7 @@ fn a_name_follows_only_real_changes() {
     assert_eq!(problems(&node), []);
     follow(Api::offline(&node), &name("pc.lab"), None).unwrap();
     let before = node.store.bytes(&page);
-    follower::follow(&node, &|| seen(3, &both));
+    follower::update_followed_names(&node, &|| seen(3, &both));
     assert_eq!(node.store.bytes(&page), before);
 }
 
@@ -201,16 +201,16 @@ fn a_lost_address_is_reported_after_a_restart() {
     let node = machine.open();
     let club = found(&node, "club", &[address("www", [9, 9, 9, 1]), address("far", [8; 4])]);
     node.join(&name("club"), &club).unwrap();
-    follower::follow(&node, &|| interfaces(&["9.9.9.1"]));
+    follower::update_followed_names(&node, &|| interfaces(&["9.9.9.1"]));
     drop(node);
     let node = machine.open();
     assert_eq!(problems(&node), []);
-    follower::follow(&node, &|| interfaces(&["9.9.9.2"]));
+    follower::update_followed_names(&node, &|| interfaces(&["9.9.9.2"]));
     let [problem] = &problems(&node)[..] else { panic!("{:?}", problems(&node)) };
     let notice = problem.to_string();
     assert!(notice.starts_with("www.club. still has the address 9.9.9.1"), "{notice}");
     assert!(notice.contains("club set www A 9.9.9.2"), "{notice}");
-    follower::follow(&node, &|| interfaces(&["9.9.9.1"]));
+    follower::update_followed_names(&node, &|| interfaces(&["9.9.9.1"]));
     assert_eq!(problems(&node), []);
 }
 
@@ -224,7 +224,7 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     let small = found(&node, "small.club", &[]);
     let large = found(&node, "large.club", &texts);
     for id in [small, large] {
-        node.state().update(&id, |page| page.is_fetched = true);
+        node.lock_state().update_page(&id, |page| page.is_fetched = true);
     }
     let absent = Id::hash(&[b"absent"]);
     let club =
@@ -236,7 +236,7 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     host(&node, &club, &node.key());
     assert_eq!(choose(&[absent]), []);
     assert_eq!(choose(&[]), [crate::dns::Lacking { page: absent, name: name("absent.club") }]);
-    let one_page = Bounds { pages: 1, bytes: u64::MAX };
+    let one_page = RetentionLimits { pages: 1, bytes: u64::MAX };
     assert_eq!(node.evict(one_page, &BTreeSet::new()), [large]);
 
     let host_registry = |label: &str| {
@@ -251,12 +251,12 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     assert!(node.left_out_subpages().is_empty());
 
     host_registry("second");
-    let kept = choose(&[absent, large]).len() + usize::from(node.is_kept_subpage(&small));
+    let kept = choose(&[absent, large]).len() + usize::from(node.is_retained_subpage(&small));
     let left_out: usize = node.left_out_subpages().values().map(Vec::len).sum();
     assert_eq!(kept as u64, KEPT_SUBPAGE_LOGS_BYTES_MAX / KEPT_SUBPAGE_BYTES_MIN);
 
     // No name leads to the small subpage, so it is not reported.
-    assert_eq!(kept + left_out, 1000 + usize::from(node.is_kept_subpage(&small)));
+    assert_eq!(kept + left_out, 1000 + usize::from(node.is_retained_subpage(&small)));
 }
 
 #[test]
@@ -266,11 +266,11 @@ fn an_unlinked_fetched_page_lists_nothing() {
     let unlinked = found(&node, "b.club", &[]);
     host(&node, &unlinked, &node.key());
     for id in [linked, unlinked] {
-        node.state().update(&id, |page| (page.is_fetched, page.is_used) = (true, false));
+        node.lock_state().update_page(&id, |page| (page.is_fetched, page.is_used) = (true, false));
     }
     let club = found(&node, "club", &[link("a", linked)]);
     node.join(&name("club"), &club).unwrap();
-    let pages = node.listing_pages(|_| true);
+    let pages = node.pages_for_features(|_| true);
     let ids: BTreeSet<Id> = pages.iter().map(|page| page.page().id()).collect();
     assert_eq!(ids, BTreeSet::from([club, linked]));
 }
@@ -278,7 +278,7 @@ fn an_unlinked_fetched_page_lists_nothing() {
 /// Makes a page one that a query brought, and whose participant named this node from another machine.
 fn named_by_stranger(node: &Node, id: &Id) {
     host(node, id, &node.key());
-    node.state().update(id, |page| (page.is_fetched, page.is_used) = (true, false));
+    node.lock_state().update_page(id, |page| (page.is_fetched, page.is_used) = (true, false));
 }
 
 /// N2 accepts: a page that names this node, once the user follows it.
@@ -328,11 +328,11 @@ fn a_kept_subpage_counts_as_chosen() {
     let parent = found(&node, "ct", &[link("a", kept)]);
     node.join(&name("ct"), &parent).unwrap();
     [kept, unlinked].iter().for_each(|id| named_by_stranger(&node, id));
-    let choices = || [parent, kept, unlinked].map(|id| node.page_choice(&id));
-    assert_eq!(choices(), [Choice::User, Choice::Stranger, Choice::Stranger]);
+    let choices = || [parent, kept, unlinked].map(|id| node.who_chose_page(&id));
+    assert_eq!(choices(), [PageChooser::User, PageChooser::Stranger, PageChooser::Stranger]);
     host(&node, &parent, &node.key());
-    assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
+    assert_eq!(choices(), [PageChooser::User, PageChooser::Subpage, PageChooser::Stranger]);
     node.choose_subpages(node.links_of_hosted_pages(), &BTreeSet::new());
-    assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
+    assert_eq!(choices(), [PageChooser::User, PageChooser::Subpage, PageChooser::Stranger]);
     assert!(node.is_hosted(&node.page(&kept).unwrap()));
 }

@@ -16,7 +16,7 @@ use crate::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
     limits::POWER_UNITS,
-    node::{Node, log::roster_changes::SealedChange},
+    node::{Node, log::roster_changes::SealedRosterChange},
     page::genesis::Parameters,
     store::Cursor,
     util::{collect::CollectTree as _, sort::Order as _},
@@ -28,7 +28,7 @@ use crate::{
 pub(super) fn cause(
     node: &Node,
     page: &Governance,
-    changes: &[SealedChange],
+    changes: &[SealedRosterChange],
     proposal: &Proposal,
 ) -> Option<Id> {
     let base = page.known_seal(&proposal.operation().base)?.height;
@@ -124,7 +124,7 @@ fn keys(change: &RosterChange) -> [Option<RawKey>; 2] {
 
 /// The power of a key after these changes. A key that has replaced another key counts as one vote.
 fn power_after(
-    changes: &[SealedChange],
+    changes: &[SealedRosterChange],
     key: RawKey,
     founding: &dyn Fn() -> Option<u32>,
 ) -> Option<u32> {
@@ -137,7 +137,7 @@ fn power_after(
     }
 }
 
-fn rules_after(changes: &[SealedChange]) -> Option<&Parameters> {
+fn rules_after(changes: &[SealedRosterChange]) -> Option<&Parameters> {
     changes.iter().find_map(|sealed| match &sealed.change {
         RosterChange::SetParameters(rules) => Some(rules),
         _ => None,

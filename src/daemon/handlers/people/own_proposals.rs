@@ -30,7 +30,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
-    node::{Node, log::roster_changes::SealedChange},
+    node::{Node, log::roster_changes::SealedRosterChange},
     util::{collect::CollectTree as _, sort::Order as _},
 };
 
@@ -67,7 +67,7 @@ pub(in crate::daemon::handlers) fn of(
             page.page().roster().power(key).is_some()
                 || page.closed().any(|(_, ended)| ended.author == Some(*key))
         };
-        if !authors.iter().any(is_known) || !node.role(page.page()).has_votes() {
+        if !authors.iter().any(is_known) || !node.page_role(page.page()).is_user_asked_to_vote() {
             continue;
         }
         let reported = Reported::read(node, &id);
@@ -124,7 +124,7 @@ struct History<'a> {
     /// Proposals that failed up to this height are no longer reported.
     old_height: Option<u64>,
     /// The sealed changes of the roster, read at the first use.
-    roster: OnceCell<Vec<SealedChange>>,
+    roster: OnceCell<Vec<SealedRosterChange>>,
     /// The fingerprints of the changes of the roster that are on their way.
     pending_roster_changes: OnceCell<BTreeSet<Id>>,
     /// The last result of [`more_votes::cause`], which may read the log. It holds for the like operations of a batch.
@@ -251,7 +251,7 @@ impl History<'_> {
     }
 
     /// The newest sealed changes of the roster, newest first.
-    fn sealed_roster_changes(&self) -> &[SealedChange] {
+    fn sealed_roster_changes(&self) -> &[SealedRosterChange] {
         self.roster.get_or_init(|| self.node.roster_changes(self.page).collect())
     }
 

@@ -11,7 +11,7 @@ use crate::{
     },
     id::Id,
     limits::SOFT_CHAIN_MAX,
-    node::{Node, log::versions::Versions},
+    node::{Node, log::versions::EntryVersionLog},
     page::{delta::Delta, entry::RecordSets},
     util::sort::Order as _,
 };
@@ -25,7 +25,7 @@ pub(super) fn changes(
     let missing = || Failure::not_found("the proposal is no longer stored on this machine");
     let statement = node.stored_statement(&page.page().id(), &id).ok_or_else(missing)?;
     let mut ids = statement.as_batch().map_or(vec![id], |batch| batch.operations.clone());
-    let versions = Versions::of(node, page.page(), &ids)?;
+    let versions = EntryVersionLog::read_for_operations(node, page.page(), &ids)?;
     let parent = |id: &Id| Some(versions.operation(id)?.change.parent());
     ids.order_by_key(|id| std::iter::successors(Some(*id), parent).count());
 
@@ -39,7 +39,7 @@ pub(super) fn changes(
     let change = |id: &Id| {
         Some(match &versions.operation(id)?.change {
             Change::SetEntry(_) => {
-                let change = versions.changed(id)?;
+                let change = versions.entry_change(id)?;
                 let winner = own_winner(node, page, versions.statement(id)?);
                 let correction = winner.and_then(|winner| correction(page, &change, &winner));
                 ProposedChange::Entry(correction.unwrap_or(change))

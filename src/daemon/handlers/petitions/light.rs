@@ -46,10 +46,10 @@ pub(crate) fn fetch(api: Api<'_>, name: Name, page: Id) -> Result<Option<JoinPro
     }
     let peers = api.peers().ok_or(ProposalError::NoPeersForRequest { page })?;
     let before = node.light_choice(&page);
-    node.choose_light(&page, Some(!node.forbids_light_copies() && !name.is_root()))?;
+    node.set_light_choice(&page, Some(!node.forbids_light_copies() && !name.is_root()))?;
     let progress: Progress = &mut |_, _, _| {};
     peers.join(&Lacking { page, name }, progress).map(Some).or_else(|why| {
-        node.choose_light(&page, before)?;
+        node.set_light_choice(&page, before)?;
         Err(Failure::refused(format!("{page} cannot be fetched: {why}")))
     })
 }
@@ -95,9 +95,9 @@ pub(super) fn send(
         Failure::refused(format!("the request is refused: {}", PetitionRefusal::from(refusal)))
     })?;
     if node.light_choice(&copy.id()).is_none() {
-        node.choose_light(&copy.id(), Some(true))?;
+        node.set_light_choice(&copy.id(), Some(true))?;
     }
-    outbox::put(node, petition, now).map(drop)
+    outbox::enqueue_petition(node, petition, now).map(drop)
 }
 
 pub(super) fn report(copy: &LightCopy, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {

@@ -82,7 +82,7 @@ fn owed_vote(
     {
         return None;
     }
-    for objection in objections::all(node, page, node.timestamp()) {
+    for objection in objections::list_open(node, page, node.timestamp()) {
         if own_ids.contains(&objection.operation) || equal_ids.contains(&objection.operation) {
             return None;
         }

@@ -30,13 +30,13 @@ pub(super) fn of(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSea
     let presence = page.presence(author).and_then(Statement::as_presence);
     let is_listed = presence.is_some_and(|presence| presence.machines().contains(&node.key()));
     let has_company = seals_alone || api.peers().is_some() && seats.held > seats.own;
-    let is_in_sync = has_company && node.behind_problem(&node.state(), page).is_none();
+    let is_in_sync = has_company && node.behind_problem(&node.lock_state(), page).is_none();
 
     // Without a daemon, a due seal is made only when a statement is submitted.
     let is_quiet = page.check_ready(clock) == Err(Unready::Nothing);
     let needs_presence = (is_quiet || api.daemon.is_none()) && is_listed && is_in_sync;
     let is_due = age + BASE_SEAL_TIMEOUT.as_secs() > u64::from(parameters.seal_interval);
-    let is_held_back = node.held_back_problem(&page.page().id()).is_some();
+    let is_held_back = node.seal_held_back_problem(&page.page().id()).is_some();
 
     let power = roster.power(author).unwrap_or(0);
     let ratifies_alone = voters_needed(parameters, roster.len()) <= 1

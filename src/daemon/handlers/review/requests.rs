@@ -26,7 +26,7 @@ use crate::{
         petitions::{
             inbox::{
                 self,
-                objections::{self, Objection},
+                objections::{self, PetitionObjection},
             },
             zone_sender,
         },
@@ -44,7 +44,7 @@ pub(super) struct Held {
     /// The petitions of each author for each name, oldest first.
     by_name: HashMap<(RawKey, Owner), Vec<Petition>>,
     /// The refusals and withdrawals of proposed requests, also of requests to join.
-    objections: Vec<Objection>,
+    objections: Vec<PetitionObjection>,
     /// The author of the last granted zone file.
     job: Option<PublicKey>,
 }
@@ -52,12 +52,12 @@ pub(super) struct Held {
 impl Held {
     /// An unreadable inbox verifies nothing. It is reported when it is opened.
     pub(super) fn read(node: &Node, page: &Governance) -> Held {
-        let objections = objections::all(node, page, node.timestamp());
+        let objections = objections::list_open(node, page, node.timestamp());
         let mut rows =
-            inbox::rows(node, &page.page().id(), true, node.timestamp()).unwrap_or_default();
+            inbox::list_rows(node, &page.page().id(), true, node.timestamp()).unwrap_or_default();
         rows.retain(|row| !row.petition.has_joining_form());
         rows.order_by_key(|row| row.petition.asking().created);
-        let job = zone_sender::last_granted(page, &rows);
+        let job = zone_sender::last_granted_author(page, &rows);
         let mut held = Held { objections, job, ..Held::default() };
         for request in request::group_petitions(rows, |row| &row.petition) {
             if !request.is_whole {
@@ -198,7 +198,7 @@ impl Reviewer<'_> {
             ids.contains(&objection.operation) && listed.insert(RequestKey::from_petition(&objection.petition))
         });
 
-        let described = objections.map(|Objection { petition, refusal, .. }| {
+        let described = objections.map(|PetitionObjection { petition, refusal, .. }| {
             let owner = &petition.asking().owner;
             let name = owned_name_for_record(owner).unwrap_or_else(|| owner.clone());
             RequestObjection {
@@ -289,7 +289,7 @@ impl Reviewer<'_> {
         let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };
         let words = verified.unwrap_or(citation.words);
         let zone_sender =
-            zone_sender::of(&words, requester, held.job).filter(|_| tense == Tense::Wants);
+            zone_sender::classify_sender(&words, requester, held.job).filter(|_| tense == Tense::Wants);
         let requester = requester.raw();
         Some(Requested { requester, names, words, from_owner, claimed_by, zone_sender })
     }

@@ -18,7 +18,7 @@ use crate::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
     limits::{UNDONE_GENESIS_NAMES_MAX, UNDONE_NAMES_MAX, UNDONE_REQUEST_BYTES, UNDONE_STEPS_MAX},
-    node::{Node, log::versions::Versions},
+    node::{Node, log::versions::EntryVersionLog},
     page::{
         delta::{Delta, set_of},
         entry::{Rdata, RecordSet, RecordSets},
@@ -152,9 +152,9 @@ fn add_first_records(
     }
 
     let oldest: Vec<Id> = chains.iter().filter_map(|chain| Some(chain.changes.last()?.id)).collect();
-    let versions = Versions::of(node, page.page(), &oldest)?;
+    let versions = EntryVersionLog::read_for_operations(node, page.page(), &oldest)?;
     for change in chains.iter_mut().filter_map(|chain| chain.changes.last_mut()) {
-        let before = versions.changed(&change.id).and_then(|changed| changed.before);
+        let before = versions.entry_change(&change.id).and_then(|changed| changed.before);
         change.before = before.map(RecordSets::into_vec);
     }
     Ok(())

@@ -18,7 +18,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, RawKey},
-    node::{Node, log::versions::Versions, petitions::inbox::objections::is_outdated_grant},
+    node::{Node, log::versions::EntryVersionLog, petitions::inbox::objections::is_outdated_grant},
 };
 
 /// Rivals of an operation that are examined (choice: a name rarely has more than a few).
@@ -249,11 +249,11 @@ fn stands_alone(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> bool {
 
 /// Whether some of these open operations may be the new names of a rename, whose removals are among the `lost` operations.
 fn may_be_new_names(node: &Node, page: &Governance, open: &BTreeSet<Id>, lost: &[Id]) -> bool {
-    let Ok(versions) = Versions::of(node, page.page(), lost) else { return true };
+    let Ok(versions) = EntryVersionLog::read_for_operations(node, page.page(), lost) else { return true };
 
     let mut removed = Vec::new();
     for id in lost {
-        match versions.changed(id) {
+        match versions.entry_change(id) {
             Some(change) if !change.after.is_empty() => {}
             Some(EntryChange { before: Some(records), .. }) => removed.push(records),
             // This machine lacks the operation, or the records that it removes.

@@ -34,7 +34,7 @@ impl Node {
         let _writing = lock(&self.gateway_state().writing_passes);
         let mut register = self.pass_register()?;
         if register.note(&bearer, now)?
-            && let Err(failure) = self.save_closing(PASSES, &register.encode())
+            && let Err(failure) = self.save_restrictive_change(PASSES, &register.encode())
         {
             tracing::warn!(failure = %failure.message, "a member has used a new pass");
         }
@@ -85,7 +85,7 @@ impl Node {
 
     /// The keys of a demonstration are public, and prove nothing.
     fn pages_of_member(&self, scope: &Scope, key: &PublicKey) -> Vec<Id> {
-        let state = self.state();
+        let state = self.lock_state();
         let takes_part = |id: &Id| {
             let page = state.page(id).map(Governance::page);
             page.is_some_and(|page| !page.is_demonstration() && page.roster().power(key).is_some())

@@ -45,7 +45,7 @@ impl Importing {
                     *self = Importing::default();
                 }
                 if is_first {
-                    self.incoming = Some(store.add(node.nonce()).map_err(Failure::refused)?);
+                    self.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
                 }
                 let incoming = self.incoming.take().filter(|_| file == self.count);
                 let mut incoming = incoming.ok_or_else(interrupted)?;

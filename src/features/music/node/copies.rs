@@ -210,7 +210,7 @@ impl Node {
     }
 
     fn save_choices(&self, choices: &KeepChoices) -> Result<(), Failure> {
-        let saved = self.save_closing(KEEPS, &choices.encode());
+        let saved = self.save_restrictive_change(KEEPS, &choices.encode());
         self.copy_state().revision.fetch_add(1, Ordering::Relaxed);
         saved
     }
@@ -235,7 +235,7 @@ impl Node {
         // A page that is carried to its successor must free nothing in between.
         if keep.is_some_and(|keep| keep.copies == 0) {
             self.plan_copies();
-            self.restore_reserve();
+            self.restore_disk_reserve();
         }
         self.retry_saving(saved)
     }
@@ -291,7 +291,7 @@ impl Node {
 
     fn release_copies(&self, plan: &[KeptMusic]) {
         let Ok(store) = self.content() else { return };
-        let is_known = self.are_choices_known()
+        let is_known = self.are_page_choices_known()
             && !self.store.is_lost(KEEPS)
             && self.damage_problems().is_empty()
             && self.too_large_pages().is_empty();
@@ -303,7 +303,7 @@ impl Node {
         let needed: BTreeSet<Id> =
             kept.flat_map(|music| &music.files).map(|file| file.content).collect_tree();
         let shelf = self.shelf();
-        let now = self.expiry_time();
+        let now = self.time_for_expiry();
 
         let mut released = BTreeSet::new();
         for (content, stored) in store.all() {

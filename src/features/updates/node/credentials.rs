@@ -117,7 +117,7 @@ impl Node {
         let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
             return Err(SecretError::Unknown { id: id.to_owned() }.into());
         };
-        let stored = self.save_closing(UPDATE_SECRETS, &encode(&all));
+        let stored = self.save_restrictive_change(UPDATE_SECRETS, &encode(&all));
         self.features.get::<Cached>().all.store(Some(Arc::new(all)));
         stored.map(|()| revoked)
     }

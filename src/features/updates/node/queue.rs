@@ -50,7 +50,7 @@ impl UpdateQueue {
                 cause: failure.message,
             }));
         }
-        let left_out = node.old_machine().unwrap_or_default().left_out;
+        let left_out = node.restored_machine_setup().unwrap_or_default().left_out;
         let were_secrets_left_out = left_out.iter().any(|name| name == UPDATE_SECRETS.name);
         let (sender, receiver) = mpsc::channel(UPDATES_WAITING_MAX);
         runtime.spawn(run(node.clone(), receiver));

@@ -155,7 +155,7 @@ impl Lab {
     pub(crate) fn with_light_copy(peers: u8, records: Vec<Record>) -> Lab {
         let mut lab = Lab::new(peers, records);
         lab.host(0, 1);
-        lab.node.choose_light(&lab.page, Some(true)).unwrap();
+        lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
         lab.connect(0);
         lab.want(Want::Anchor);
         assert!(lab.node.has_light_copy(&lab.page));

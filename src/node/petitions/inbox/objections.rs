@@ -6,7 +6,7 @@
 //! A stored row has one verdict. It keeps the refusal until the operation is final, because the page shows the operation again
 //! after a restart.
 
-use super::{held, proposed, refused, row, settle_authors, with_inbox, write};
+use super::{require_stored_page, find_admitting_operation, refusal_error, require_row, mark_proposed_for_authors, with_inbox, write_row};
 use crate::{
     api::request::Failure,
     governance::{
@@ -27,21 +27,21 @@ use crate::{
 };
 
 /// The refusal or withdrawal of a petition that is being voted on.
-pub(crate) struct Objection {
+pub(crate) struct PetitionObjection {
     pub petition: Petition,
     pub refusal: Refusal,
     pub operation: Id,
 }
 
 /// The objections to the operations of a page that are not final.
-pub(crate) fn all(node: &Node, page: &Governance, now: Timestamp) -> Vec<Objection> {
+pub(crate) fn list_open(node: &Node, page: &Governance, now: Timestamp) -> Vec<PetitionObjection> {
     let found = with_inbox(node, &page.page().id(), |inbox| {
         let rows = inbox.iter().filter(|row| row.refusal().is_some());
         let petitions: Vec<Id> = rows.map(|row| row.petition.id()).collect();
-        settle_authors(node, page, inbox, &petitions, now);
+        mark_proposed_for_authors(node, page, inbox, &petitions, now);
 
         let open = inbox.overruled_refusals().filter(|(.., operation)| page.proposal(operation).is_some());
-        let objections = open.map(|(refusal, row, operation)| Objection {
+        let objections = open.map(|(refusal, row, operation)| PetitionObjection {
             petition: row.petition.clone(),
             refusal: refusal.clone(),
             operation,
@@ -82,34 +82,34 @@ fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
 }
 
 /// The objection to one petition.
-pub(crate) fn find(node: &Node, petition: &Petition) -> Result<Option<Refusal>, Failure> {
+pub(crate) fn find_for_petition(node: &Node, petition: &Petition) -> Result<Option<Refusal>, Failure> {
     with_inbox(node, &petition.page(), |inbox| Ok(inbox.overruled_refusal(&petition.id()).cloned()))
 }
 
 /// Takes in a withdrawal, or a refusal that was made on another host. The first of them stays.
-pub(crate) fn receive(node: &Node, refusal: &Refusal, now: Timestamp) -> Result<(), Failure> {
-    let page = held(node, &refusal.page())?;
+pub(crate) fn record_objection(node: &Node, refusal: &Refusal, now: Timestamp) -> Result<(), Failure> {
+    let page = require_stored_page(node, &refusal.page())?;
     let id = refusal.petition();
 
     with_inbox(node, &refusal.page(), |inbox| {
-        settle_authors(node, &page, inbox, &[id], now);
-        let before = row(inbox, &id)?.clone();
+        mark_proposed_for_authors(node, &page, inbox, &[id], now);
+        let before = require_row(inbox, &id)?.clone();
         if !refusal.withdraws(&before.petition) {
-            refusal.judge(page.page()).map_err(refused)?;
+            refusal.judge(page.page()).map_err(refusal_error)?;
         }
 
         let fate = before.fate(now.0);
         let after = Row { verdict: Some(Verdict::Refused(refusal.clone())), ..before };
         match fate {
             Fate::Waiting => {
-                write(node, &after)?;
+                write_row(node, &after)?;
                 inbox.restore(after);
             }
             Fate::TakenUp(operation)
                 if page.proposal(&operation).is_some() && inbox.overruled_refusal(&id).is_none() =>
             {
-                if is_shown_by_page(&page, &after.petition, &operation) {
-                    write(node, &after)?;
+                if is_proposal_visible_on_page(&page, &after.petition, &operation) {
+                    write_row(node, &after)?;
                 }
                 inbox.overrule_refusal(refusal.clone(), operation);
                 node.outboxes.undecided.notify_one();
@@ -117,13 +117,13 @@ pub(crate) fn receive(node: &Node, refusal: &Refusal, now: Timestamp) -> Result<
             _ => return Ok(()),
         }
 
-        node.change_counter.raise();
+        node.change_counter.increment();
         Ok(())
     })
 }
 
 /// Whether the page itself shows that an open operation takes up a petition. A proposal without a vote cites nothing.
-fn is_shown_by_page(page: &Governance, petition: &Petition, operation: &Id) -> bool {
+fn is_proposal_visible_on_page(page: &Governance, petition: &Petition, operation: &Id) -> bool {
     let is_cited =
         |open: &Proposal| open.citations().any(|citation| citation.requester == petition.author());
     petition.has_joining_form() || page.proposal(operation).is_some_and(is_cited)
@@ -139,7 +139,7 @@ pub(super) fn proposed_admissions(page: &Governance, rows: &[Row]) -> Vec<(Id, I
         {
             return page.joined_by(&author);
         }
-        has_proposals.then(|| proposed(page, petition)).flatten()
+        has_proposals.then(|| find_admitting_operation(page, petition)).flatten()
     };
 
     // A later request of the same key is the one that is proposed.
@@ -159,7 +159,7 @@ pub(super) fn proposed_admissions(page: &Governance, rows: &[Row]) -> Vec<(Id, I
 }
 
 /// Lets an operation take up a petition that has a refusal. Returns false if the petition has none.
-pub(super) fn overrule(
+pub(super) fn overrule_refusal(
     node: &Node,
     page: &Governance,
     inbox: &mut Inbox,
@@ -169,9 +169,9 @@ pub(super) fn overrule(
     let refusal = inbox.row(petition).and_then(Row::refusal).or(inbox.overruled_refusal(petition));
     let Some(refusal) = refusal.cloned() else { return false };
 
-    if !taken_up::has_lost(page, &operation) {
+    if !taken_up::has_failed_or_been_dropped(page, &operation) {
         inbox.overrule_refusal(refusal, operation);
-        node.change_counter.raise();
+        node.change_counter.increment();
         // The other hosts have to learn of the refusal.
         node.outboxes.undecided.notify_one();
     }
@@ -179,19 +179,19 @@ pub(super) fn overrule(
 }
 
 /// Stores the lasting verdict of each petition with an objection whose operation is final or has lost.
-pub(super) fn end_decided(node: &Node, page: &Governance, inbox: &mut Inbox) {
+pub(super) fn finalize_decided(node: &Node, page: &Governance, inbox: &mut Inbox) {
     let decided = inbox.overruled_refusals().filter_map(|(refusal, row, operation)| {
-        if taken_up::has_lost(page, &operation) {
+        if taken_up::has_failed_or_been_dropped(page, &operation) {
             return Some(Row { verdict: Some(Verdict::Refused(refusal.clone())), ..row.clone() });
         }
-        (taken_up::stage(page, &row.petition, &operation) == PetitionStage::Final).then(|| row.clone())
+        (taken_up::operation_stage(page, &row.petition, &operation) == PetitionStage::Final).then(|| row.clone())
     });
 
     for row in decided.collect::<Vec<Row>>() {
         // After a failure the objection stays, and the next call tries again.
-        if write(node, &row).is_ok() {
+        if write_row(node, &row).is_ok() {
             inbox.resolve_overruled_refusal(row);
-            node.change_counter.raise();
+            node.change_counter.increment();
         }
     }
 }

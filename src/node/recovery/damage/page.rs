@@ -12,7 +12,7 @@ use crate::{
 
 /// A damaged page, and what is wrong with it.
 #[derive(Clone)]
-pub struct Damage {
+pub struct DamagedPage {
     pub page: Id,
     pub name: Option<Name>,
     pub(super) demonstration: bool,
@@ -22,7 +22,7 @@ pub struct Damage {
     pub sentence: String,
 }
 
-impl Damage {
+impl DamagedPage {
     /// The page's row in the list of pages.
     pub fn row(&self) -> PageRow {
         let summary = PageSummary {
@@ -49,12 +49,12 @@ impl Damage {
     /// Whether `selector` names this page.
     pub fn is_meant(&self, selector: &PageSelector) -> bool {
         let name = Name::parse(selector).ok();
-        is_prefix(selector) && self.page.has_hex_prefix(selector)
+        may_be_id_prefix(selector) && self.page.has_hex_prefix(selector)
             || name.is_some() && self.name == name
     }
 }
 
 /// Whether the selector may be the start of a page id: six hexadecimal digits or more.
-pub(crate) fn is_prefix(selector: &PageSelector) -> bool {
+pub(crate) fn may_be_id_prefix(selector: &PageSelector) -> bool {
     selector.len() >= 6 && selector.bytes().all(|byte| byte.is_ascii_hexdigit())
 }

@@ -13,10 +13,10 @@ use crate::{
     id::{Id, Kind},
     limits::DUE_PER_PEER_MAX,
     node::{
-        Node, State,
-        log::rewrite::{reopened, seal_of},
+        Node, NodeState,
+        log::rewrite::{replay_records, decode_seal_record},
         publish::{built, with_page},
-        record,
+        statement_to_record,
     },
     store::{Cursor, Record},
     util::collect::CollectTree as _,
@@ -32,7 +32,7 @@ pub(crate) struct GapFinder {
 impl GapFinder {
     /// Continues after a checkpoint of this page. A seal may also list a ballot from before that does not count any more, so a
     /// gap is certain only if the whole log was read.
-    pub(crate) fn after(page: &Governance) -> GapFinder {
+    pub(crate) fn from_checkpoint(page: &Governance) -> GapFinder {
         let seen = page.open_statements().iter().map(Statement::id).collect();
         GapFinder { seen, gaps: BTreeSet::new() }
     }
@@ -42,10 +42,10 @@ impl GapFinder {
     }
 
     /// Takes the next record of the log.
-    pub(crate) fn take(&mut self, record: &Record) {
+    pub(crate) fn scan_record(&mut self, record: &Record) {
         if matches!(Kind::from_tag(record.kind), Some(Kind::Ballot | Kind::Batch)) {
             self.seen.insert(record.id);
-        } else if let Some(seal) = seal_of(record) {
+        } else if let Some(seal) = decode_seal_record(record) {
             let listed = seal.contents.batches.iter().chain(&seal.contents.ballots);
             let missing = listed.filter(|id| !self.seen.contains(*id));
             self.gaps.extend(missing.take(DUE_PER_PEER_MAX - self.gaps.len()));
@@ -61,7 +61,7 @@ impl GapFinder {
 impl Node {
     /// Moves the statements into their gaps that arrived after their seals.
     pub(crate) fn fill_gaps_from_log(&self, id: &Id) {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let Some(recovery) = state.recovery(id) else { return };
         let stored = |gap: &Id| Statement::reopen(&self.store.find_in(id, gap).ok()??.bytes).ok();
         let statements = recovery.gaps.iter().filter_map(stored).collect();
@@ -69,12 +69,12 @@ impl Node {
     }
 
     /// Rewrites a page's log with these statements before the seals that list them.
-    pub(super) fn fill_gaps(&self, state: &mut State, id: &Id, statements: Vec<Statement>) {
+    pub(super) fn fill_gaps(&self, state: &mut NodeState, id: &Id, statements: Vec<Statement>) {
         if statements.is_empty() {
             return;
         }
         let count = statements.len();
-        match self.rewrite_with(state, id, statements) {
+        match self.rewrite_log_with_statements(state, id, statements) {
             Ok(()) => {
                 tracing::info!(page = %id, count, "proposals and votes that were missing \
                     from the page's log were added");
@@ -86,9 +86,9 @@ impl Node {
         }
     }
 
-    fn rewrite_with(
+    fn rewrite_log_with_statements(
         &self,
-        state: &mut State,
+        state: &mut NodeState,
         id: &Id,
         statements: Vec<Statement>,
     ) -> anyhow::Result<()> {
@@ -97,21 +97,21 @@ impl Node {
             statements.into_iter().map(|statement| (statement.id(), statement)).collect_tree();
         let mut records = Vec::new();
         self.store.read(id, Cursor::START, &mut |next| {
-            let listed = seal_of(&next).map(|seal| seal.contents).unwrap_or_default();
-            records.extend(listed.ids().filter_map(|id| waiting.remove(id)).map(|statement| record(&statement)));
+            let listed = decode_seal_record(&next).map(|seal| seal.contents).unwrap_or_default();
+            records.extend(listed.ids().filter_map(|id| waiting.remove(id)).map(|statement| statement_to_record(&statement)));
             if !filled.contains(&next.id) {
                 records.push(next);
             }
         })?;
         // A ballot may also count on an operation that is still open, so the page is replayed.
-        let page = reopened(&records)?.0.page;
-        self.store.replace(id, self.nonce(), records)?;
-        state.of(id).recovery.gaps.retain(|gap| !filled.contains(gap));
+        let page = replay_records(&records)?.0.page;
+        self.store.replace(id, self.new_log_nonce(), records)?;
+        state.entry_or_default(id).recovery.gaps.retain(|gap| !filled.contains(gap));
         if state.is_shown {
             self.view.store(Arc::new(with_page(&self.view.load(), built(&page), &page)));
         }
-        self.replace(state, page, &[]);
-        self.restore_late(state, id);
+        self.publish_changed_page(state, page, &[]);
+        self.restore_late_operations(state, id);
         Ok(())
     }
 }

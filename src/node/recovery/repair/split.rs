@@ -7,9 +7,9 @@ use crate::{
     id::{Id, Kind},
     key::KnownKeys,
     node::log::{
-        repair::Repair,
+        repair::RepairState,
         replay::{self, Cause, Check, Note, PageLog, Step},
-        rewrite::{drop_download, height_of, seal_of},
+        rewrite::{drop_unfinished_snapshot, height_after_record, decode_seal_record},
     },
     page::bundle,
     store::{Record, salvage::Salvaged},
@@ -22,21 +22,21 @@ pub(super) struct SplitLog {
     /// Later records that stay as they are: decisions on forks, and notes on the page's origin.
     pub local: Vec<Record>,
     /// Everything else that is readable.
-    pub repair: Repair,
+    pub repair: RepairState,
 }
 
 /// Splits the log of a page. `fault` describes its damage.
-pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
+pub(super) fn split_damaged_log(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
     let Salvaged { mut whole, later, has_fault } = salvaged;
     let mut earlier = None;
-    for record in whole.extract_if(.., |record| record.kind == replay::REPAIR) {
-        Repair::read(&mut earlier, &record.bytes);
+    for record in whole.extract_if(.., |record| record.kind == replay::REPAIR_RECORD_KIND) {
+        RepairState::apply_record(&mut earlier, &record.bytes);
     }
-    let last = last_whole_state(&whole);
+    let last = last_intact_state(&whole);
     let height = last.as_ref().map(|last| last.page().height());
-    let rest = whole.split_off(height.map_or(0, |height| end_of(&whole, height)));
-    drop_download(&mut whole);
-    let mut repair = Repair::default();
+    let rest = whole.split_off(height.map_or(0, |height| count_records_to_height(&whole, height)));
+    drop_unfinished_snapshot(&mut whole);
+    let mut repair = RepairState::default();
     repair.height = highest_height(page, last.as_ref(), &rest, &later);
     repair.is_incomplete = has_fault;
     fault.clone_into(&mut repair.fault);
@@ -44,7 +44,7 @@ pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
     let mut causes = BTreeSet::new();
     for (record, is_checked) in rest.into_iter().map(|record| (record, true)).chain(later) {
         match record.kind {
-            replay::REPAIR if is_checked => Repair::read(&mut earlier, &record.bytes),
+            replay::REPAIR_RECORD_KIND if is_checked => RepairState::apply_record(&mut earlier, &record.bytes),
             replay::DECISION if is_checked => local.push(record),
             replay::NOTE if is_checked => {
                 let cause = Note::read(&record.bytes).and_then(|note| note.cause());
@@ -54,8 +54,8 @@ pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
                 }
             }
             // The certificate of a seal is checked when the seal is applied.
-            kind if is_checked || seal_of(&record).is_some() || is_signed(page, &record) => {
-                repair.keep(kind, &record.bytes);
+            kind if is_checked || decode_seal_record(&record).is_some() || is_validly_signed_statement(page, &record) => {
+                repair.salvage_record(kind, &record.bytes);
             }
             _ => {}
         }
@@ -75,10 +75,10 @@ fn highest_height(
     later: &[(Record, bool)],
 ) -> u64 {
     let whole = last.map(|last| last.page().height());
-    let mut height = rest.iter().filter_map(height_of).chain(whole).max().unwrap_or(0);
+    let mut height = rest.iter().filter_map(height_after_record).chain(whole).max().unwrap_or(0);
     let all = || rest.iter().chain(later.iter().map(|(record, _)| record));
     let known = last.into_iter().flat_map(Governance::known_seals).map(|head| head.seal);
-    let stored = all().filter_map(seal_of).map(|record| record.seal.id());
+    let stored = all().filter_map(decode_seal_record).map(|record| record.seal.id());
     let bases: HashSet<Id> = known.chain(stored).chain([*page]).collect();
     // The window of a later snapshot has bases as well.
     let knows_all_bases = all().all(|record| record.kind != bundle::JUMP);
@@ -87,7 +87,7 @@ fn highest_height(
         let base = Statement::reopen(&record.bytes).map(|statement| statement.base());
         let is_seal = record.kind == Kind::Seal as u8 && record.is_named() && base.is_err();
         let has_lost_base = base.is_ok_and(|base| base.is_some_and(|base| !bases.contains(&base)));
-        match height_of(record).filter(|_| *is_checked) {
+        match height_after_record(record).filter(|_| *is_checked) {
             Some(found) => (height, may_hide_seal) = (height.max(found), false),
             None if is_seal || has_lost_base && *is_checked && may_hide_seal && knows_all_bases => {
                 (height, may_hide_seal) = (height + 1, false);
@@ -99,7 +99,7 @@ fn highest_height(
 }
 
 /// The page under the last seal to which these records replay. None if they give no state at all.
-fn last_whole_state(records: &[Record]) -> Option<Governance> {
+fn last_intact_state(records: &[Record]) -> Option<Governance> {
     let mut log = PageLog::default();
     // The records before an invalid record are enough.
     let _ = records.iter().try_for_each(|record| log.take(record.kind, record.bytes.clone()));
@@ -114,19 +114,19 @@ fn last_whole_state(records: &[Record]) -> Option<Governance> {
 }
 
 /// The number of records that bring the page to this height, and no further.
-fn end_of(records: &[Record], height: u64) -> usize {
+fn count_records_to_height(records: &[Record], height: u64) -> usize {
     let is_later = |record: &Record| {
-        Kind::from_tag(record.kind).is_some_and(replay::is_said) || height_of(record) > Some(0)
+        Kind::from_tag(record.kind).is_some_and(replay::is_said) || height_after_record(record) > Some(0)
     };
     let end = match height {
         0 => records.iter().position(is_later),
-        _ => records.iter().position(|record| height_of(record) == Some(height)).map(|at| at + 1),
+        _ => records.iter().position(|record| height_after_record(record) == Some(height)).map(|at| at + 1),
     };
     end.unwrap_or(records.len())
 }
 
 /// Whether a record is a statement about this page with a valid signature.
-fn is_signed(page: &Id, record: &Record) -> bool {
+fn is_validly_signed_statement(page: &Id, record: &Record) -> bool {
     let statement = Statement::admit_listed(&KnownKeys::default(), &record.bytes);
     statement.is_ok_and(|statement| statement.page() == *page)
 }

@@ -5,11 +5,11 @@ use crate::{
     api::trust::Hole,
     node::{
         history::{
-            backfill::{Backfill, false_seal, founding_part},
-            holes::Holes,
+            backfill::{Backfill, find_false_seal, read_genesis_entries},
+            holes::LogHoles,
         },
         import::import_bundle,
-        verify::verify,
+        verify::verify_page,
     },
     sync::{
         Handed, answer,
@@ -22,7 +22,7 @@ use crate::{
 
 /// Responds as the daemon of this node would.
 pub(super) fn source_of(home: &Home) -> impl FnMut(Vec<u8>, usize) -> Option<Vec<u8>> {
-    let founding = |page: &Id, position| founding_part(&home.node, page, position);
+    let founding = |page: &Id, position| read_genesis_entries(&home.node, page, position);
     move |request, bytes_max| {
         proofs::respond(&key(99).public(), &request, &*home.node, &founding)
             .or_else(|| crate::sync::respond_to_ladder(&request, &*home.node))
@@ -76,7 +76,7 @@ fn with_two_holes() -> (Home, Home, Id) {
 }
 
 fn holes(home: &Home, id: &Id) -> Vec<std::ops::RangeInclusive<u64>> {
-    Holes::read(&home.node, id).unwrap().list.iter().map(Hole::heights).collect()
+    LogHoles::read(&home.node, id).unwrap().list.iter().map(Hole::heights).collect()
 }
 
 fn fill(home: &Home, id: &Id, source: PeerRequestFn) {
@@ -86,7 +86,7 @@ fn fill(home: &Home, id: &Id, source: PeerRequestFn) {
 #[track_caller]
 fn check_whole(member: &Home, id: &Id) {
     for home in [member, &member.again()] {
-        let verified = verify(&home.node, &home.page(id), true, &mut |_, _, _| {}).unwrap();
+        let verified = verify_page(&home.node, &home.page(id), true, &mut |_, _, _| {}).unwrap();
         assert_eq!((holes(home, id), verified.seals), (vec![], 9));
         assert_eq!(home.page(id).open_statements().len(), 2);
     }
@@ -143,7 +143,7 @@ fn a_changed_response_raises_no_alarm() {
                 Some(response)
             });
 
-            assert!(false_seal(&home.node, &id).is_none(), "{changed} {share}");
+            assert!(find_false_seal(&home.node, &id).is_none(), "{changed} {share}");
 
             // Some bits of the packing do not change the items.
             if !holes(&home, &id).contains(&(6..=9)) {

@@ -70,7 +70,7 @@ fn a_short_log_waits_for_the_missing_seals() {
     let lost = a.sealed(&id);
     a.disk.set_bytes(&log, &short);
     let a = a.again();
-    let is_behind = || a.node.behind_message(&a.node.state(), &b.page(&id)).is_some();
+    let is_behind = || a.node.behind_message(&a.node.lock_state(), &b.page(&id)).is_some();
     assert!(a.node.confirm_not_behind(&a.page(&id)).is_err());
     in_step(&a, &id, &b.node.key());
     assert!(is_behind(), "the peer lacks the seal too");
@@ -95,7 +95,7 @@ fn a_log_that_is_cut_after_a_restore_is_noticed() {
     let a = restored(&a);
     a.node.follow(&id, &b.node.key(), vec![lost]).unwrap();
     in_step(&a, &id, &b.node.key());
-    assert_eq!(a.node.behind_message(&a.node.state(), &b.page(&id)), None);
+    assert_eq!(a.node.behind_message(&a.node.lock_state(), &b.page(&id)), None);
 
     a.disk.set_bytes(&log, &short);
     let a = a.again();

@@ -105,7 +105,7 @@ fn a_page_removed_meanwhile_is_not_shown() {
     home.hold(&raw);
     let page = home.page(&id);
     forget(Api::offline(&home.node), &id.to_string(), true).unwrap();
-    home.node.show(page);
+    home.node.serve_page(page);
     assert!(home.node.page(&id).is_none());
 }
 

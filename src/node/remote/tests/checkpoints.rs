@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::LazyLock};
 use super::{forks::snapshot, *};
 use crate::{
     limits::CHECKPOINT_RECORDS_MIN,
-    node::log::read_ahead::ReadAhead,
+    node::log::read_ahead::CheckpointPrefetcher,
     store::{Cursor, disk::Disk},
 };
 
@@ -46,14 +46,14 @@ fn start(home: &Home, change: impl FnOnce(&FakeDisk)) -> (Home, usize) {
     let mut progress = |what: &str, done, total| {
         replayed += if what == "replaying" && done == total { total as usize } else { 0 };
     };
-    let node = Node::begin(env, Path::new("/data"), "a test", Opening::Whole, None, &mut progress);
+    let node = Node::open_with_mode(env, Path::new("/data"), "a test", LoadMode::Whole, None, &mut progress);
     (Home { node: node.unwrap(), disk, number: home.number, clock: home.clock.clone() }, replayed)
 }
 
 fn picture(home: &Home, id: &Id) -> impl PartialEq + std::fmt::Debug + use<> {
     let page = home.page(id);
     let attested = home.node.picture(&home.page(id));
-    let state = home.node.state();
+    let state = home.node.lock_state();
     let held = &state.pages[id];
     let closed: Vec<_> = page.closed().map(|(id, ended)| (*id, ended)).collect();
     let sequences = [1, 2, 5].map(|who| page.next_sequence(&key(who).public()));
@@ -109,7 +109,7 @@ fn a_checkpoint_keeps_votes_forks_and_snapshots() {
 #[test]
 fn a_checkpoint_that_was_read_ahead_is_used() {
     let (home, id) = restarted();
-    let read_ahead = ReadAhead::begin(Arc::new(home.disk.clone()), Path::new("/data"), true);
+    let read_ahead = CheckpointPrefetcher::begin(Arc::new(home.disk.clone()), Path::new("/data"), true);
     let read = read_ahead.unwrap().finish();
     assert_eq!(read.keys().collect::<Vec<_>>(), [&id]);
     let expect = picture(&home, &id);
@@ -193,7 +193,7 @@ fn a_renewal_without_memory_keeps_the_checkpoint() {
         let env = Environment { disk: disk.clone(), ..home.node.env.clone() };
         let dir = Path::new("/data");
         let progress = &mut |_: &str, _, _| {};
-        let node = Node::begin(env, dir, "a test", Opening::Whole, Some(limit), progress).unwrap();
+        let node = Node::open_with_mode(env, dir, "a test", LoadMode::Whole, Some(limit), progress).unwrap();
         if node.page(&id).is_some() && disk.exists(&path).unwrap() {
             node.renew_checkpoints(&mut BTreeMap::new());
             assert!(disk.exists(&path).unwrap(), "with {limit} bytes");

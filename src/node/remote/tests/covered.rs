@@ -17,7 +17,7 @@ use crate::{
         seal::Contents,
     },
     limits::COVERED_OPERATIONS_MIN,
-    node::verify::verify,
+    node::verify::verify_page,
     sync::{
         Event,
         delta_codec::{self, Common},
@@ -96,7 +96,7 @@ fn sync(network: &mut TestNetwork, from: usize, to: usize, id: &Id) -> usize {
 fn verified(home: &Home, id: &Id) -> (usize, u64) {
     let again = home.again();
     assert_eq!(again.page(id).contents(), home.page(id).contents());
-    let found = verify(&again.node, &again.page(id), true, &mut |_, _, _| {}).unwrap();
+    let found = verify_page(&again.node, &again.page(id), true, &mut |_, _, _| {}).unwrap();
     (found.statements + found.seals - found.signatures, found.held_from)
 }
 

@@ -9,7 +9,7 @@ use crate::{
     config::peers::Lan,
     daemon::handlers::{Api, session::carry},
     dns::{Answer, Lacking, query_name::QueryName as NamePath},
-    node::{follow_policy, retention::policy::Bounds},
+    node::{follow_policy, retention::policy::RetentionLimits},
     page::entry::RecordSets,
     peers::{Options, Peers, remembered},
     runtime::SharedRuntime,
@@ -17,8 +17,8 @@ use crate::{
 };
 
 const BELOW: usize = 6;
-const THREE: Bounds = Bounds { pages: 3, bytes: u64::MAX };
-const NONE: Bounds = Bounds { pages: 0, bytes: u64::MAX };
+const THREE: RetentionLimits = RetentionLimits { pages: 3, bytes: u64::MAX };
+const NONE: RetentionLimits = RetentionLimits { pages: 0, bytes: u64::MAX };
 
 /// A page with one address and these links.
 fn linking(name: &str, links: &[(String, Id)]) -> (Id, RawPage) {
@@ -97,7 +97,7 @@ impl Scenario {
         self.evicts(THREE)
     }
 
-    fn evicts(&mut self, bounds: Bounds) -> Vec<usize> {
+    fn evicts(&mut self, bounds: RetentionLimits) -> Vec<usize> {
         let gone = self.node().evict(bounds, &BTreeSet::new());
         for page in &gone {
             self.network.input(1, Input::Changed { page: *page });
@@ -183,21 +183,21 @@ fn a_followed_tree_keeps_its_pages_within_its_size() {
     let mut scenario = Scenario::begin();
     let ct = Name::parse("ct").unwrap();
     scenario.node().set_tree_limit(&ct, Some(1 << 30)).unwrap();
-    assert_eq!(scenario.node().select_trees().missing.len(), BELOW);
+    assert_eq!(scenario.node().select_tree_pages().missing.len(), BELOW);
     (0..BELOW).for_each(|n| assert_eq!(scenario.asks(n), NOTHING));
 
     let mut scenario = scenario.restart();
     assert_eq!(scenario.evicts(NONE), NOTHING);
-    let bytes = scenario.node().select_trees().trees[0].bytes;
+    let bytes = scenario.node().select_tree_pages().trees[0].bytes;
 
     // The page that no longer fits is removed, and not fetched again.
     scenario.node().set_tree_limit(&ct, Some(bytes - 1)).unwrap();
-    scenario.node().select_trees();
-    let plan = scenario.node().select_trees();
+    scenario.node().select_tree_pages();
+    let plan = scenario.node().select_tree_pages();
     assert_eq!((plan.missing.len(), plan.excess.len()), (0, 1));
 
     scenario.node().set_tree_limit(&ct, None).unwrap();
-    scenario.node().select_trees();
+    scenario.node().select_tree_pages();
     assert_eq!(scenario.evicts(NONE).len(), BELOW - 1);
 }
 
@@ -240,7 +240,7 @@ fn pages_with_a_reason_stay_and_report_it() {
     let mut scenario = scenario.restart();
     assert_eq!(reasons(&scenario), expect);
     assert_eq!(scenario.node().kept(&scenario.above), Some(Kept::Trusted));
-    assert_eq!(scenario.evicts(Bounds { pages: 9, bytes: u64::MAX }), NOTHING);
+    assert_eq!(scenario.evicts(RetentionLimits { pages: 9, bytes: u64::MAX }), NOTHING);
     scenario.node().set_anchor(&c2, None).unwrap();
     assert_eq!(scenario.node().kept(&scenario.below[2]), Some(Kept::Asked));
     assert_eq!(scenario.evicts(NONE), [4, 2, 3], "the one that only names this node goes last");
@@ -331,7 +331,7 @@ fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<Peers>, Stri
     socket.set_nonblocking(true).unwrap();
     let at = socket.local_addr().unwrap().to_string();
     let contacts = to.map(|to| to.parse().unwrap()).into_iter().collect();
-    let asked_max = Bounds { pages, ..THREE };
+    let asked_max = RetentionLimits { pages, ..THREE };
     let known = remembered(node);
     let options = Options { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
     let runtime = SharedRuntime::start().unwrap();
@@ -371,7 +371,7 @@ fn the_driver_removes_pages_and_saves_query_times() {
         let describe = || format!("it holds {:?}, not {expect:?}", held().collect::<Vec<_>>());
         waits_until(describe, || held().eq(expect.iter().copied()));
         // The bounds were applied since the pages came, by the present time.
-        let is_noted = |n: &usize| home.node.last_queried().of(&below[*n]).is_some();
+        let is_noted = |n: &usize| home.node.lock_last_query_times().time_for_page(&below[*n]).is_some();
         waits_until(|| "each is noted".to_owned(), || expect.iter().all(is_noted));
         assert!(home.node.page(&above).is_some());
     };

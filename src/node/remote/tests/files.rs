@@ -60,7 +60,7 @@ impl Club {
     /// Fails if the file shows that a node has signed twice.
     fn export(&mut self, n: usize, since: u64) -> (Vec<u8>, VisitReport) {
         self.restart(n);
-        let (file, report) = visit::export(&self.homes[n].node, self.id, since).unwrap();
+        let (file, report) = visit::export_increment(&self.homes[n].node, self.id, since).unwrap();
 
         let messages = IncrementalBundle::decode(&file).unwrap().messages;
         let votes = messages.votes.iter().map(|vote| (vote.node, vote.round, vote.step, vote.seal));
@@ -75,7 +75,7 @@ impl Club {
 
     fn import(&mut self, n: usize, file: &[u8]) -> Result<VisitReport, String> {
         self.restart(n);
-        visit::import(&self.homes[n].node, file).map_err(|failure| failure.message)
+        visit::import_increment(&self.homes[n].node, file).map_err(|failure| failure.message)
     }
 
     /// Carries one file along the named route, a day for each visit, until no present machine needs it. Returns the visits.
@@ -132,7 +132,7 @@ impl Club {
             for head in page.known_seals() {
                 assert_eq!(*seals.entry(head.height).or_insert(head.seal), head.seal);
             }
-            assert!(home.node.voting_problems().is_empty());
+            assert!(home.node.double_vote_problems().is_empty());
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::{
         session::{carry, choose},
     },
     limits::SEALS_REPLAYED_MAX,
-    node::verify::verify,
+    node::verify::verify_page,
     page::entry::RecordSets,
     sync::Event,
     text::pages as remarks,
@@ -180,7 +180,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
                 assert_eq!(member.page(&id).page().height(), height + 1, "{seals}: {n}");
                 assert_eq!(member.node.forked_at(&id), None, "{seals}: {n}");
                 assert_eq!(head(&network, n, &id), head(&network, 2, &id));
-                let verified = verify(&member.node, &member.page(&id), true, &mut |_, _, _| {});
+                let verified = verify_page(&member.node, &member.page(&id), true, &mut |_, _, _| {});
                 assert_eq!(verified.unwrap().height, height + 1);
                 let report = Api::offline(&member.node).page_details(&member.page(&id), 0).report;
                 assert_eq!(report.decided.len(), 1, "{:?}", report.decided);
@@ -241,7 +241,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let home = home.again();
     home.node.seal_due();
     assert_eq!(home.page(&id).page().height(), 2);
-    assert_eq!(home.node.seal_wait(&id), Some(SealWait::AwaitsChosenSeal));
+    assert_eq!(home.node.seal_wait_reason(&id), Some(SealWaitReason::AwaitsChosenSeal));
     assert_eq!(home.node.held_back(&id), None, "the missing seal has a report of its own");
     let waits = Api::offline(&home.node).status().unsealed;
     assert!(waits.iter().any(|line| line.contains("waits for the seal")), "{waits:?}");
@@ -274,7 +274,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     for home in [home, again] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
         assert_eq!(Api::offline(&home.node).page_row(&home.page(&id)).condition.awaited_seal, None);
-        assert_ne!(home.node.seal_wait(&id), Some(SealWait::AwaitsChosenSeal));
+        assert_ne!(home.node.seal_wait_reason(&id), Some(SealWaitReason::AwaitsChosenSeal));
     }
     assert_ne!(ours, theirs);
 }
@@ -293,7 +293,7 @@ fn a_decision_can_change_while_its_seal_is_missing() {
     assert_eq!(back.page.height, 3);
     for home in [home, &home.again()] {
         assert_eq!(home.page(&id).page().seal(), ours);
-        verify(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
+        verify_page(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
     }
     assert_eq!(decide(home, &id, &theirs).unwrap().page.height, 2);
     assert_eq!(home.node.decisions(&id)[0].stood, 5, "what secondaries may have of the first");
@@ -347,7 +347,7 @@ fn statements_stay_open_when_their_seals_go() {
     decide(home, &id, &theirs).unwrap();
     for home in [home, &home.again()] {
         assert!(home.page(&id).proposal(&sealed[0]).is_some(), "it was approved below as well");
-        verify(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
+        verify_page(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
     }
 }
 

@@ -1,7 +1,7 @@
 //! Shortened logs lose nothing but history (N13).
 
 use super::*;
-use crate::node::verify::verify;
+use crate::node::verify::verify_page;
 
 /// A sealer with thirteen seals.
 fn with_history() -> (Home, Id) {
@@ -24,7 +24,7 @@ fn picture(home: &Home, id: &Id) -> (Id, Vec<Id>) {
 fn a_shortened_log_leads_to_the_same_page() {
     let (a, id) = with_history();
     a.pass(&id, 50, &[1]);
-    let cut = a.node.history_cut(&id).unwrap();
+    let cut = a.node.capture_cut_point(&id).unwrap();
     a.clock.fetch_add(61, Ordering::Relaxed);
     a.pass(&id, 51, &[1, 2, 3]);
     a.pass(&id, 52, &[1]);
@@ -34,7 +34,7 @@ fn a_shortened_log_leads_to_the_same_page() {
     assert!(a.node.store.bytes(&id).unwrap() < before * 2 / 3);
     for home in [&a, &a.again()] {
         assert_eq!(picture(home, &id), expect);
-        let verified = verify(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
+        let verified = verify_page(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
         assert_eq!((verified.held_from, verified.seals), (13, 1));
         assert_eq!(Replica::window(&*home.node, &id).unwrap().seals.len(), 14);
         assert!(!home.sealed(&id).statements.is_empty());
@@ -49,7 +49,7 @@ fn a_kill_while_shortening_loses_nothing() {
     let expect = picture(&a, &id);
     for step in 0.. {
         let crashing = a.again();
-        let cut = crashing.node.history_cut(&id).unwrap();
+        let cut = crashing.node.capture_cut_point(&id).unwrap();
         crashing.disk.crash_at(step, 100);
         let shortened = crashing.node.shorten_log(cut);
         for survival in Survival::all() {
@@ -70,8 +70,8 @@ fn a_chosen_page_keeps_its_whole_history() {
     let page = id.to_string();
     let limit = crate::api::request::WishChange { bytes_max: Some(4096), ..Default::default() };
     crate::node::follow_policy::follow(&a.node, &page, &limit).unwrap();
-    assert_eq!(a.node.take_due_histories(), []);
-    assert!(!a.node.set_history(&page, Some(false)).unwrap());
-    assert_eq!(a.again().node.take_due_histories(), [id]);
-    assert!(a.node.set_history(&page, None).unwrap());
+    assert_eq!(a.node.take_logs_due_for_shortening(), []);
+    assert!(!a.node.set_keep_full_history(&page, Some(false)).unwrap());
+    assert_eq!(a.again().node.take_logs_due_for_shortening(), [id]);
+    assert!(a.node.set_keep_full_history(&page, None).unwrap());
 }

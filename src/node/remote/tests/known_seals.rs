@@ -13,8 +13,8 @@ use crate::{
         operation::{RosterChange, SetRoster},
     },
     node::{
-        known_seals::{raise_floor, recall, set_required},
-        recovery::forks::other_history,
+        known_seals::{raise_repair_floor, recall, set_required_seal},
+        recovery::forks::find_undecided_rival,
     },
     page::Roll,
     sync::{
@@ -83,7 +83,7 @@ impl Club {
     /// A node without the page, which has restarted since it got the known seal.
     fn newcomer(&self, known: KnownSeal) -> Home {
         let home = Home::on(FakeDisk::new(), 13, &self.members.clock);
-        set_required(&home.node, &self.id, Some(known)).unwrap();
+        set_required_seal(&home.node, &self.id, Some(known)).unwrap();
         home.again()
     }
 
@@ -190,7 +190,7 @@ fn an_old_known_seal_stays_provable() {
 
     let from_checkpoint = club.members.again().again();
     let shortened = club.members.again();
-    shortened.node.shorten_log(shortened.node.history_cut(&club.id).unwrap()).unwrap();
+    shortened.node.shorten_log(shortened.node.capture_cut_point(&club.id).unwrap()).unwrap();
 
     for home in [&club.members, &from_checkpoint, &shortened, &shortened.again()] {
         assert_eq!(home.node.ladder(&club.id).unwrap().known_seal(), Some(newer));
@@ -242,7 +242,7 @@ fn a_powerless_rival_stops_only_a_recent_seal() {
         for home in [&members, &members.again()] {
             let forks = Replica::held(&*home.node, &id).unwrap().forks;
             assert_eq!(forks.open().count(), usize::from(is_frozen));
-            assert_eq!(other_history(&home.node, &id).is_some(), !is_frozen);
+            assert_eq!(find_undecided_rival(&home.node, &id).is_some(), !is_frozen);
         }
         if !is_frozen {
             members.pass(&id, 77, &[1, 2, 3]);
@@ -274,7 +274,7 @@ fn a_bundle_has_to_show_where_it_diverges() {
     members.clock.fetch_add(30 * DAY, Ordering::Relaxed);
     club.seal_names(4);
 
-    founder.node.shorten_log(founder.node.history_cut(id).unwrap()).unwrap();
+    founder.node.shorten_log(founder.node.capture_cut_point(id).unwrap()).unwrap();
     founder.node.submit(&[name_node(id, FOUNDER, founder)]).unwrap();
     assert_eq!(founder.page(id).page().height(), members.page(id).page().height());
 
@@ -286,7 +286,7 @@ fn a_bundle_has_to_show_where_it_diverges() {
 #[test]
 fn a_repair_does_not_return_to_former_keys() {
     let Club { id, members, founder, .. } = Club::new();
-    raise_floor(&members.node, &id).unwrap();
+    raise_repair_floor(&members.node, &id).unwrap();
     let intact = members.again();
 
     let log = members.node.store.log_path(&id);
@@ -319,8 +319,8 @@ fn a_dropped_known_seal_is_proved_from_the_log() {
 
     (4..1030).for_each(move_seat);
     assert!(!club.is_proved_by(&club.members, known));
-    assert_eq!(recall::wanted(node, &club.id), Some(known.height));
+    assert_eq!(recall::requested_height(node, &club.id), Some(known.height));
 
-    recall::run(node, &club.id);
+    recall::rebuild_requested_milestone(node, &club.id);
     assert!(club.is_proved_by(&club.members, known));
 }

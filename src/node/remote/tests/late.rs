@@ -1,7 +1,7 @@
 //! Operations whose parents have ended end in every order of arrival (G10).
 
 use super::*;
-use crate::node::verify::verify;
+use crate::node::verify::verify_page;
 
 /// G10 accepts: the end of a chain of operations whose first parent was superseded, also after a restart.
 #[test]
@@ -62,6 +62,6 @@ fn evidence_about_a_late_child_verifies() {
         assert!(home.page(&id).contradiction_of(&key(1).public()).is_some(), "{order:?}");
 
         let restarted = home.again();
-        verify(&restarted.node, &restarted.page(&id), true, &mut |_, _, _| {}).unwrap();
+        verify_page(&restarted.node, &restarted.page(&id), true, &mut |_, _, _| {}).unwrap();
     }
 }

@@ -5,7 +5,7 @@ use crate::{
     control::remarks,
     daemon::handlers::Api,
     limits::{ROOM_WAIT_MAX, TOO_LARGE},
-    node::memory::for_page_log,
+    node::memory::estimate_for_page_log,
     sync::Event,
 };
 
@@ -87,7 +87,7 @@ fn a_page_stops_growing_at_the_memory_limit() {
     let (id, raw) = large("club.ct", 100);
     let wide = home(FakeDisk::new(), 11, None);
     // Enough for the page with a few more statements, after the reserve for small pages.
-    let max = Some((for_page_log(&page_log(&raw)) + 5000) * 8 / 7);
+    let max = Some((estimate_for_page_log(&page_log(&raw)) + 5000) * 8 / 7);
     let narrow = Home::with_memory(FakeDisk::new(), 12, &wide.clock, max);
     [&wide, &narrow].into_iter().for_each(|home| home.hold(&raw));
     let from = wide.node.key();

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     daemon::handlers::{Api, session::choose},
-    node::verify::verify,
+    node::verify::verify_page,
     page::bundle::{self, Landing},
 };
 
@@ -52,7 +52,7 @@ impl Fork {
 fn verified() -> (Home, Id) {
     let (id, raw) = found("club.ct");
     let home = sealer(11, &clock(), &raw, &id, 1);
-    verify(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
+    verify_page(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
     (home, id)
 }
 
@@ -65,7 +65,7 @@ fn replace_log(home: &Home, id: &Id, genesis: Vec<u8>) {
 #[track_caller]
 fn check_verify_fails(home: &Home, id: &Id, cause: &str) {
     for full in [false, true] {
-        let failure = verify(&home.node, &home.page(id), full, &mut |_, _, _| {}).unwrap_err();
+        let failure = verify_page(&home.node, &home.page(id), full, &mut |_, _, _| {}).unwrap_err();
         assert!(failure.message.contains(cause), "{}", failure.message);
     }
 }

@@ -11,7 +11,7 @@ use crate::{
     daemon::handlers::{Api, session::carry},
     dns::Trouble,
     limits::SEALS_REPLAYED_MAX,
-    node::verify::verify,
+    node::verify::verify_page,
     store::{Cursor, Vote, disk::Disk},
 };
 
@@ -28,9 +28,9 @@ fn presence(id: &Id, who: u8, sequence: u64, node: &Home) -> Statement {
 #[track_caller]
 fn check_sound(home: &Home, id: &Id) {
     for home in [home, &home.again()] {
-        let verified = verify(&home.node, &home.page(id), true, &mut |_, _, _| {});
+        let verified = verify_page(&home.node, &home.page(id), true, &mut |_, _, _| {});
         verified.map_err(|failure| failure.message).unwrap();
-        assert_eq!(home.node.missing_for_repair(id), []);
+        assert_eq!(home.node.statements_missing_for_repair(id), []);
     }
 }
 
@@ -154,7 +154,7 @@ fn a_log_without_a_ballot_keeps_its_newest_state() {
     let (a, b, id, listed) = pair();
     let b = restarted_without(&b, &id, &listed[1].id());
     assert_eq!((b.page(&id).page().height(), b.node.repair_message(&id)), (4, None));
-    assert!(verify(&b.node, &b.page(&id), true, &mut |_, _, _| {}).is_err());
+    assert!(verify_page(&b.node, &b.page(&id), true, &mut |_, _, _| {}).is_err());
     check_sound(&synced(a, b).members[1].home, &id);
 }
 
@@ -221,7 +221,7 @@ fn a_lost_proposal_is_awaited_from_a_peer() {
     let b = &network.members[1].home;
     check_sound(b, &id);
     // Earlier versions can read the repaired log.
-    b.node.store.read(&id, Cursor::START, &mut |record| assert_ne!(record.kind, replay::REPAIR)).unwrap();
+    b.node.store.read(&id, Cursor::START, &mut |record| assert_ne!(record.kind, replay::REPAIR_RECORD_KIND)).unwrap();
 }
 
 /// S5 refuses: a vote at a height that the journal has passed, and to overwrite that journal.

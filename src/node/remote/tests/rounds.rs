@@ -3,7 +3,7 @@
 use super::{network::TestNetwork, *};
 use crate::{
     governance::{height::OpenHeight, history::Outcome},
-    node::sealing::decision::SealWait,
+    node::sealing::decision::SealWaitReason,
 };
 
 /// Two connected nodes that have sealed a page once. Neither has a quorum alone.
@@ -71,12 +71,12 @@ fn a_vote_that_cannot_be_stored_is_not_sent() {
     // The journal stays readable, or the node would not even propose.
     home.disk.set_space(Some(0));
     home.node.seal_due();
-    assert_eq!((sent_votes(), home.node.seal_wait(&id)), (0, None));
+    assert_eq!((sent_votes(), home.node.seal_wait_reason(&id)), (0, None));
 
     home.disk.set_space(None);
     clock.fetch_add(61, Ordering::Relaxed);
     home.node.seal_due();
-    assert_eq!((sent_votes(), home.node.seal_wait(&id)), (0, Some(SealWait::AwaitsResponses)));
+    assert_eq!((sent_votes(), home.node.seal_wait_reason(&id)), (0, Some(SealWaitReason::AwaitsResponses)));
 
     pass_time(&mut network, &clock, 2);
     assert_eq!(network.height(proposer, &id), Some(2));
@@ -135,7 +135,7 @@ fn prevoted_while_one_is_away() -> (TestNetwork, Id, Id, Arc<AtomicU64>) {
     pass_time(&mut network, &clock, 70);
 
     let first = &network.members[0].home;
-    assert!(first.node.state().open_height(&id).is_some_and(OpenHeight::has_messages));
+    assert!(first.node.lock_state().open_height(&id).is_some_and(OpenHeight::has_messages));
     (network, id, change, clock)
 }
 
@@ -173,7 +173,7 @@ fn a_returning_node_awaits_the_ballots_of_its_peer() {
     network.connect(2, 0);
     pass_time(&mut network, &clock, 2);
     let returned = &network.members[2].home.node;
-    assert!(returned.state().open_height(&id).is_some_and(OpenHeight::awaits_sync));
+    assert!(returned.lock_state().open_height(&id).is_some_and(OpenHeight::awaits_sync));
 
     network.release_open_sets();
     pass_time(&mut network, &clock, 50);

@@ -379,7 +379,7 @@ fn a_shifting_clock_difference_stops_seals_once() {
     let clock = clock();
     let (id, raw) = found("club.ct");
     let home = sealer(11, &clock, &raw, &id, 2);
-    home.node.note_peer_offset(-7200);
+    home.node.record_peer_clock_offset(-7200);
     seal(&home, &id, 1);
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     let page = home.page(&id);
@@ -388,16 +388,16 @@ fn a_shifting_clock_difference_stops_seals_once() {
     let why = found.proposals[0].delay.as_ref().unwrap().to_string();
     assert!(why.contains("clock is ahead"), "{why}");
     clock.fetch_add(1800, Ordering::Relaxed);
-    home.node.note_peer_offset(-7300);
+    home.node.record_peer_clock_offset(-7300);
     home.node.seal_due();
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     clock.fetch_add(1800, Ordering::Relaxed);
-    home.node.note_peer_offset(-7400);
+    home.node.record_peer_clock_offset(-7400);
     home.node.seal_due();
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (3, 0));
     // The clock was right in between, so that the hour begins again.
-    home.node.note_peer_offset(0);
-    home.node.note_peer_offset(-7200);
+    home.node.record_peer_clock_offset(0);
+    home.node.record_peer_clock_offset(-7200);
     seal(&home, &id, 2);
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (3, 1));
 }
@@ -408,7 +408,7 @@ fn the_newest_change_is_shown_without_the_log() {
     let a = sealer(11, &clock(), &raw, &id, 3);
     let applied = SealRecord::decode(&a.sealed(&id).record).unwrap().contents.operations;
     let shown = |home: &Home| {
-        let changed = home.node.page_changes(home.page(&id).page(), &applied).ok()?.pop()??;
+        let changed = home.node.find_entry_changes(home.page(&id).page(), &applied).ok()?.pop()??;
         Some((changed.owner, changed.before?, changed.after))
     };
     let from_log = shown(&a.again()).unwrap();

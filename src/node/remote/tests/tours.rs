@@ -63,7 +63,7 @@ impl Friends {
         }
         network.check_no_lies();
         for (n, member) in who.iter().zip(network.members) {
-            member.home.node.store_pending_carried();
+            member.home.node.flush_round_messages();
             self.homes[*n] = member.home;
         }
     }
@@ -77,7 +77,7 @@ impl Friends {
             }
             self.wait(pause);
         }
-        let open = |home: &Home| home.node.state().open_height(&self.id).map(ToString::to_string);
+        let open = |home: &Home| home.node.lock_state().open_height(&self.id).map(ToString::to_string);
         let open: Vec<Option<String>> = self.homes.iter().map(open).collect();
         panic!("not final after three tours from laptop {first}: {open:#?}");
     }
@@ -283,12 +283,12 @@ fn a_silent_node_is_heard_of_through_a_peer() {
     let [asking, peer] = [0, 1].map(|n| friends.homes[n].again().node);
     let id = friends.id;
     let silent = friends.homes[2].node.key();
-    let heard = |node: &PublicKey| asking.last_heard(&id).unwrap().last_seen(node).map(|at| at.0);
+    let heard = |node: &PublicKey| asking.last_seen_times(&id).unwrap().last_seen(node).map(|at| at.0);
     assert!(heard(&silent) < Some(met - 10 * DAY));
-    let request = asking.heard_request(&id, &peer.key()).unwrap();
-    asking.take_heard(&id, &peer.serve_heard(&request.encode()).unwrap());
+    let request = asking.build_last_seen_request(&id, &peer.key()).unwrap();
+    asking.on_last_seen_response(&id, &peer.serve_last_seen_request(&request.encode()).unwrap());
     assert!(heard(&silent) > Some(met - 60));
     let stranger = Attestation::sign(&key(99), &id, &asking.page(&id).unwrap().page().head(), met);
-    asking.take_heard(&id, &codec::encode(&vec![Rdata(stranger.bytes().into())]));
+    asking.on_last_seen_response(&id, &codec::encode(&vec![Rdata(stranger.bytes().into())]));
     assert_eq!(heard(&key(99).public()), None);
 }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     governance::petition::{Asking, Petition},
-    node::petitions::{addressee::Addressee, inbox, outbox},
+    node::petitions::{addressee::TargetPage, inbox, outbox},
     time::Timestamp,
 };
 
@@ -11,11 +11,11 @@ use crate::{
 fn own_nodes_follow_trust_and_removal() {
     let (a, b, id, _) = two();
     let name = a.page(&id).page().name().clone();
-    let is_own = |home: &Home| home.node.own_nodes()(&a.node.key());
+    let is_own = |home: &Home| home.node.own_node_predicate()(&a.node.key());
     assert!(!is_own(&a) && !is_own(&b));
     a.host(&id);
     assert!(is_own(&a));
-    assert!(Arc::ptr_eq(&a.node.own_nodes(), &a.node.own_nodes()));
+    assert!(Arc::ptr_eq(&a.node.own_node_predicate(), &a.node.own_node_predicate()));
 
     let said: Vec<Statement> = (1..=4)
         .map(|who| {
@@ -38,7 +38,7 @@ fn own_nodes_follow_trust_and_removal() {
 fn only_pages_with_petitions_are_visited() {
     let (a, b, id, _) = two();
     let visited = |home: &Home| -> Vec<Id> {
-        Addressee::with_petitions(&home.node).iter().map(Addressee::id).collect()
+        TargetPage::list_with_petitions(&home.node).iter().map(TargetPage::id).collect()
     };
     assert_eq!([visited(&a), visited(&b)], [[], []]);
     let page = a.page(&id);
@@ -52,11 +52,11 @@ fn only_pages_with_petitions_are_visited() {
         words: String::new(),
     };
     let petition = Petition::sign(&id, &asking, &key(9)).unwrap();
-    inbox::put(&a.node, &page, &petition, Timestamp(now)).unwrap();
-    outbox::put(&b.node, &petition, Timestamp(now)).unwrap();
+    inbox::add_local_petition(&a.node, &page, &petition, Timestamp(now)).unwrap();
+    outbox::enqueue_petition(&b.node, &petition, Timestamp(now)).unwrap();
     for home in [&a, &a, &b, &b, &a.again(), &b.again()] {
         assert_eq!(visited(home), [id]);
     }
-    inbox::take_back(&a.node, &petition).unwrap();
+    inbox::remove_petition(&a.node, &petition).unwrap();
     assert_eq!(visited(&a), []);
 }

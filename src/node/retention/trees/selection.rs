@@ -14,22 +14,22 @@ use crate::{
 
 /// A page with the pages below it.
 #[derive(Clone, Debug)]
-pub(crate) struct Branch {
+pub(crate) struct PageSubtree {
     pub link: Lacking,
     /// For a missing page, as far as it is known.
-    pub size: Size,
-    pub children: Vec<Branch>,
+    pub size: PageFootprint,
+    pub children: Vec<PageSubtree>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Size {
+pub(crate) struct PageFootprint {
     pub bytes: u64,
     pub links: u64,
 }
 
-impl Size {
+impl PageFootprint {
     /// The share of a tree's size that a page takes. It also limits the numbers of pages and links.
-    fn weight(self, bytes_max: u64) -> u64 {
+    fn budget_cost(self, bytes_max: u64) -> u64 {
         let as_page = bytes_max.div_ceil(TREE_PAGES_MAX);
         let as_links = self.links.saturating_mul(bytes_max.div_ceil(TREE_LINKS_MAX));
         self.bytes.max(as_page).max(as_links)
@@ -38,27 +38,27 @@ impl Size {
 
 /// The pages of a tree, divided by whether they fit. A page comes after its parent.
 #[derive(Default)]
-pub(super) struct Selection<'a> {
-    pub kept: Vec<&'a Branch>,
-    pub excess: Vec<&'a Branch>,
+pub(super) struct TreeSelection<'a> {
+    pub kept: Vec<&'a PageSubtree>,
+    pub excess: Vec<&'a PageSubtree>,
     free: u64,
     bytes_max: u64,
 }
 
-impl Selection<'_> {
+impl TreeSelection<'_> {
     /// The most bytes that are fetched of a missing page: the free space, or an equal share of a full tree.
-    pub(crate) fn download_max(&self, page: &Branch) -> u64 {
+    pub(crate) fn download_bytes_max(&self, page: &PageSubtree) -> u64 {
         let equal_share = self.bytes_max / self.kept.len().max(1) as u64;
-        equal_share.max(self.free + page.size.weight(self.bytes_max))
+        equal_share.max(self.free + page.size.budget_cost(self.bytes_max))
     }
 }
 
-pub(super) fn select(tops: &[Branch], bytes_max: u64) -> Selection<'_> {
-    let mut selection = Selection { free: bytes_max, bytes_max, ..Selection::default() };
+pub(super) fn select_pages_that_fit(tops: &[PageSubtree], bytes_max: u64) -> TreeSelection<'_> {
+    let mut selection = TreeSelection { free: bytes_max, bytes_max, ..TreeSelection::default() };
     let mut kept = BTreeSet::new();
 
-    for (parent, branch) in in_turn(None, tops, bytes_max) {
-        let weight = branch.size.weight(bytes_max);
+    for (parent, branch) in order_pages_by_priority(None, tops, bytes_max) {
+        let weight = branch.size.budget_cost(bytes_max);
         if weight <= selection.free && parent.is_none_or(|parent| kept.contains(&parent)) {
             selection.free -= weight;
             selection.kept.push(branch);
@@ -71,13 +71,13 @@ pub(super) fn select(tops: &[Branch], bytes_max: u64) -> Selection<'_> {
 }
 
 /// All pages of these branches with their parents, in the order in which they get space.
-fn in_turn(parent: Option<Id>, branches: &[Branch], bytes_max: u64) -> Vec<(Option<Id>, &Branch)> {
+fn order_pages_by_priority(parent: Option<Id>, branches: &[PageSubtree], bytes_max: u64) -> Vec<(Option<Id>, &PageSubtree)> {
     let mut pages = Vec::new();
     for branch in branches {
-        let below = in_turn(Some(branch.link.page), &branch.children, bytes_max);
+        let below = order_pages_by_priority(Some(branch.link.page), &branch.children, bytes_max);
         let mut used = 0u128;
         for (parent, page) in [(parent, branch)].into_iter().chain(below) {
-            used += u128::from(page.size.weight(bytes_max));
+            used += u128::from(page.size.budget_cost(bytes_max));
             pages.push((used, parent, page));
         }
     }
@@ -91,12 +91,12 @@ mod tests {
     use super::*;
     use crate::page::name::Name;
 
-    fn page(name: &str, bytes: u64, children: Vec<Branch>) -> Branch {
+    fn page(name: &str, bytes: u64, children: Vec<PageSubtree>) -> PageSubtree {
         let link = Lacking { page: Id::hash(&[name.as_bytes()]), name: Name::parse(name).unwrap() };
-        Branch { link, size: Size { bytes, links: children.len() as u64 }, children }
+        PageSubtree { link, size: PageFootprint { bytes, links: children.len() as u64 }, children }
     }
 
-    fn names(pages: &[&Branch]) -> Vec<String> {
+    fn names(pages: &[&PageSubtree]) -> Vec<String> {
         pages.iter().map(|page| page.link.name.to_string()).collect()
     }
 
@@ -106,11 +106,11 @@ mod tests {
         let large = page("large.ct", 950, vec![page("a.large.ct", 1, vec![])]);
         let tops = [page("ct", 100, vec![large, page("small.ct", 100, vec![])])];
 
-        let selection = select(&tops, 1000);
+        let selection = select_pages_that_fit(&tops, 1000);
         assert_eq!(names(&selection.kept), ["ct.", "small.ct."]);
         assert_eq!(names(&selection.excess), ["large.ct.", "a.large.ct."]);
-        assert_eq!(selection.download_max(selection.kept[1]), 900);
-        assert!(select(&tops, 1151).excess.is_empty());
+        assert_eq!(selection.download_bytes_max(selection.kept[1]), 900);
+        assert!(select_pages_that_fit(&tops, 1151).excess.is_empty());
     }
 
     /// N14 refuses: an endless branch that would take the space of its siblings.
@@ -121,7 +121,7 @@ mod tests {
         let tops = [page("endless", 100, endless), page("ct", 5000, vec![deep])];
 
         for bytes_max in [1_000_000, u64::MAX] {
-            let kept = names(&select(&tops, bytes_max).kept);
+            let kept = names(&select_pages_that_fit(&tops, bytes_max).kept);
             assert!(kept.contains(&"a.ff.ct.".to_owned()));
             assert!((1000..=TREE_PAGES_MAX).contains(&(kept.len() as u64)), "{}", kept.len());
         }

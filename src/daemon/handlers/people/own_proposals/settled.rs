@@ -16,7 +16,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{REVIEW_ROSTER_STEPS_MAX, SOFT_CHAIN_MAX},
-    node::log::versions::Versions,
+    node::log::versions::EntryVersionLog,
     page::delta::Delta,
     util::collect::CollectTree as _,
 };
@@ -61,7 +61,7 @@ impl History<'_> {
             None => choices.get(id).copied(),
         };
         let versions = std::cell::LazyCell::new(|| {
-            Versions::of(self.node, self.page.page(), &Vec::from_iter(ended)).ok()
+            EntryVersionLog::read_for_operations(self.node, self.page.page(), &Vec::from_iter(ended)).ok()
         });
         let delta = |id: &Id| self.open_delta(id).or_else(|| ended_delta(versions.as_ref()?, id));
 
@@ -192,7 +192,7 @@ impl History<'_> {
     }
 }
 
-fn ended_delta(versions: &Versions, id: &Id) -> Option<Delta> {
-    let change = versions.changed(id)?;
+fn ended_delta(versions: &EntryVersionLog, id: &Id) -> Option<Delta> {
+    let change = versions.entry_change(id)?;
     Some(Delta::new(change.known_before().as_slice(), change.after.as_slice()))
 }

@@ -41,7 +41,7 @@ pub(in crate::daemon::handlers) fn find(
     // A stranger could make a proposal with the same first digits in a page that this machine only relays.
     let is_meant = |other: &Governance| match page {
         Some(page) => page.page().id() == other.page().id(),
-        None => node.page_choice(&other.page().id()).is_chosen() || node.is_hosted(other),
+        None => node.who_chose_page(&other.page().id()).is_chosen() || node.is_hosted(other),
     };
 
     let mut places = Vec::new();
