@@ -152,7 +152,7 @@ impl Startup {
 }
 
 /// The parts above the daemon that serve its clients.
-pub(crate) struct Faces {
+pub(crate) struct ClientFrontends {
     pub console: http::ConsoleHook,
     /// Wraps each session of the control socket, so that it also serves released clients.
     pub control: fn(Box<dyn Session>) -> Box<dyn Session>,
@@ -162,12 +162,12 @@ pub(crate) struct Faces {
 ///
 /// # Errors
 /// When the sockets cannot be served, or the control socket cannot be made.
-pub(crate) fn serve_with(
+pub(crate) fn serve_until_shutdown(
     node: &Arc<Node>,
     mut bound: BoundSockets,
     options: &ServeOptions,
     public_address: PublicAddressSetting,
-    Faces { console, control: wrap_session }: Faces,
+    ClientFrontends { console, control: wrap_session }: ClientFrontends,
     Startup { runtime, hangup }: Startup,
 ) -> anyhow::Result<()> {
     node.set_content_max(options.config.content.bytes_max());
@@ -183,7 +183,7 @@ pub(crate) fn serve_with(
     let shared_runtime = SharedRuntime::start().context("starting the shared runtime")?;
     let shared = shared_runtime.spawner();
     let network = NetworkChanges::subscribe(shared);
-    let mut setup = PeerSetup::of(node, &mut bound, options, public_address.get(), network.clone());
+    let mut setup = PeerSetup::new(node, &mut bound, options, public_address.get(), network.clone());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.start_seal_delay();
@@ -197,7 +197,7 @@ pub(crate) fn serve_with(
     }
     let started_peers = peers.clone();
     let served = runtime.block_on(async {
-        bound.print_notes(options);
+        bound.print_notices(options);
         let problems = bound.problems;
         let http = bound.http;
         let sockets = bound.features;
@@ -206,7 +206,7 @@ pub(crate) fn serve_with(
             add_certificate(node, bound.listeners, bound.encrypted, options)?;
         let addresses = listeners.addresses();
         let dns_addresses = listeners.doors();
-        let config = Arc::new(LiveConfig::begin(
+        let config = Arc::new(LiveConfig::new(
             node,
             options,
             &dns_addresses,
@@ -214,7 +214,7 @@ pub(crate) fn serve_with(
             certificate.clone(),
         )?);
         config.set_public_address(public_address);
-        routes::follow(config.clone(), network.clone(), shared);
+        routes::watch_routes(config.clone(), network.clone(), shared);
         let forward = config.forward.clone();
         let resolver = Arc::new(forward.clone());
         let runtime = runtime.handle().clone();
@@ -239,11 +239,11 @@ pub(crate) fn serve_with(
             false => service,
         };
         let serving = listeners.serve(&service).context("serving DNS")?;
-        attached::attach(node, daemon.clone());
-        hours::watch(node, &daemon);
+        attached::attach_daemon(node, daemon.clone());
+        hours::sample_counters_hourly(node, &daemon);
         config.set_daemon(daemon.clone());
-        config.clone().follow_machine(shared);
-        config.transfers.clone().follow(shared, started_peers.clone());
+        config.clone().watch_system_changes(shared);
+        config.transfers.clone().spawn_tasks(shared, started_peers.clone());
         let dns = addresses.clone();
         let _features =
             Features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
@@ -259,7 +259,7 @@ pub(crate) fn serve_with(
         };
         DISK_CALLS.start_timing(clock::tick);
         server::start(shared, control, new_session).context("serving the control socket")?;
-        shared.spawn(follower::run(node.clone(), started_peers.clone(), network));
+        shared.spawn(follower::keep_names_current(node.clone(), started_peers.clone(), network));
         let dir_replaced = Arc::new(Notify::new());
         shared.spawn(seal_when_due(node.clone(), dir_replaced.clone()));
         let loaded = node.clone();
@@ -275,12 +275,12 @@ pub(crate) fn serve_with(
         let announced = node.clone();
         let dns = addresses.clone();
         let quiet = options.quiet;
-        shared.spawn_blocking(move || announce(Api::new(&announced, &daemon), &dns, quiet));
+        shared.spawn_blocking(move || print_dns_addresses(Api::new(&announced, &daemon), &dns, quiet));
         let status = format!("answering DNS on {}", joined(&addresses, " and "));
-        notify::ready(&status);
+        notify::report_ready(&status);
         let applied = config.clone();
         shared.spawn_blocking(move || applied.save_as_last_good());
-        let watched = tokio::spawn(notify::keep_watch(addresses));
+        let watched = tokio::spawn(notify::run_watchdog(addresses));
         let mut outcome = anyhow::Ok(());
         loop {
             let request = tokio::select! {
@@ -295,19 +295,19 @@ pub(crate) fn serve_with(
                 break;
             }
 
-            notify::reloading();
+            notify::report_reloading();
             let config = config.clone();
             // Files may be slow. Neither queries nor a stop signal wait for them.
-            let result = shared.spawn_blocking(move || reload(&config));
+            let result = shared.spawn_blocking(move || reload_config(&config));
             tokio::select! {
                 done = result => {
-                    notify::ready(&format!("{status}; {}", done.unwrap_or_default()));
+                    notify::report_ready(&format!("{status}; {}", done.unwrap_or_default()));
                 }
                 () = signals.stop() => break,
             }
         }
         tracing::info!("stopping");
-        notify::stopping();
+        notify::report_stopping();
         watched.abort();
         serving.shutdown().await;
         if node.store.check_same_dir().is_ok() {
@@ -429,7 +429,7 @@ struct PeerSetup {
 
 impl PeerSetup {
     /// Returns `None` if there is no socket for peers.
-    fn of(
+    fn new(
         node: &Node,
         bound: &mut BoundSockets,
         options: &ServeOptions,
@@ -447,7 +447,7 @@ impl PeerSetup {
         let streams = StreamSettings::load(&options.config).unwrap_or_default();
         let connections = ConnectionSettings::load(&options.config).unwrap_or_default();
         let options = peers::Options {
-            contacts: live_config::contacts(&options.peers, &options.config),
+            contacts: live_config::merge_configured_peers(&options.peers, &options.config),
             lan: chosen.lan.unwrap_or_default(),
             port_mapping: chosen
                 .port_mapping
@@ -512,7 +512,7 @@ fn start_peers(
 }
 
 /// Reloads the configuration. Returns the result as a sentence for the service manager.
-fn reload(config: &LiveConfig) -> String {
+fn reload_config(config: &LiveConfig) -> String {
     let (result, refused) = match config.reload() {
         Ok(reloaded) => {
             config.save_as_last_good();
@@ -524,11 +524,11 @@ fn reload(config: &LiveConfig) -> String {
         }
         Err(refusal) => {
             tracing::error!("configuration not reloaded: {refusal}");
-            let problem = config.refusal_problem(refusal.fault());
+            let problem = config.rejected_config_problem(refusal.to_config_fault());
             (format!("configuration not reloaded: {refusal}"), Some(problem))
         }
     };
-    config.record_refusal(refused);
+    config.record_reload_problem(refused);
     result
 }
 
@@ -557,7 +557,7 @@ async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
 }
 
 /// Logs and prints the addresses of DNS, with a command to try.
-fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
+fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     tracing::info!(dns = %joined(addresses, " and "), "ready");
     let status = api.node_status();
     if status.root().is_none() || api.node.store.is_read_only() {
@@ -565,21 +565,21 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     }
     if quiet {
         if cfg!(unoptimised) {
-            tracing::info!("{UNOPTIMISED_BUILD}");
+            tracing::info!("{UNOPTIMISED_BUILD_NOTICE}");
         }
         return;
     }
     // Earlier warnings come first on a terminal.
     log_output::flush();
-    let of_features = api.daemon.map(Features::greeting).unwrap_or_default();
+    let of_features = api.daemon.map(Features::startup_message_lines).unwrap_or_default();
     // The reader of standard output may be gone. The daemon goes on.
-    let _ = io::stdout().write_all(greeting(&status, addresses, of_features).as_bytes());
+    let _ = io::stdout().write_all(format_startup_message(&status, addresses, of_features).as_bytes());
 }
 
-const UNOPTIMISED_BUILD: &str =
+const UNOPTIMISED_BUILD_NOTICE: &str =
     "This build is unoptimised and slow. For daily use, run `cargo install --locked --path .`";
 
-fn greeting(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
+fn format_startup_message(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
     let mut lines =
         vec![format!("djdns {} answers DNS on {}", status.version, joined(addresses, " and "))];
     if status.is_demonstration {
@@ -590,7 +590,7 @@ fn greeting(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<Stri
         problem::in_areas(&status.problems, &[ProblemArea::Storage, ProblemArea::General]);
     lines.extend(notices.map(|notice| format!("note: {notice}")));
     if cfg!(unoptimised) {
-        lines.push(UNOPTIMISED_BUILD.to_owned());
+        lines.push(UNOPTIMISED_BUILD_NOTICE.to_owned());
     }
     lines.extend(of_features);
     if let Some(address) = addresses.first() {

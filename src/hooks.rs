@@ -13,9 +13,9 @@ pub(crate) struct Features;
 
 /// At most one value of each type. Values are never removed, and reading takes no lock.
 #[derive(Default)]
-pub(crate) struct Extensions(OnceLock<Box<Entry>>);
+pub(crate) struct Extensions(OnceLock<Box<ExtensionSlot>>);
 
-struct Entry {
+struct ExtensionSlot {
     /// A `OnceLock<T>`, so that the list is not locked while a value is made.
     cell: Box<dyn Any + Send + Sync>,
     next: Extensions,
@@ -23,7 +23,7 @@ struct Entry {
 
 impl Extensions {
     /// The value of this type, which begins as its default.
-    pub(crate) fn get<T: Any + Default + Send + Sync>(&self) -> &T {
+    pub(crate) fn get_or_default<T: Any + Default + Send + Sync>(&self) -> &T {
         self.cell().get_or_init(T::default)
     }
 
@@ -33,7 +33,7 @@ impl Extensions {
         loop {
             let entry = list.0.get_or_init(|| {
                 let cell = Box::new(OnceLock::<T>::new());
-                Box::new(Entry { cell, next: Extensions::default() })
+                Box::new(ExtensionSlot { cell, next: Extensions::default() })
             });
 
             match entry.cell.downcast_ref() {
@@ -55,14 +55,14 @@ mod tests {
         assert_eq!(extensions.cell().set(7u8), Ok(()));
         assert_eq!(extensions.cell().set(8u8), Err(8));
 
-        assert_eq!(*extensions.get::<u16>(), 0);
-        assert_eq!(*extensions.get::<u8>(), 7);
+        assert_eq!(*extensions.get_or_default::<u16>(), 0);
+        assert_eq!(*extensions.get_or_default::<u8>(), 7);
     }
 
     #[test]
     fn a_value_may_be_made_from_another() {
         let extensions = Extensions::default();
-        let made = extensions.cell().get_or_init(|| extensions.get::<u8>().to_string());
+        let made = extensions.cell().get_or_init(|| extensions.get_or_default::<u8>().to_string());
         assert_eq!(made, "0");
     }
 }

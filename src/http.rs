@@ -43,7 +43,7 @@ use crate::{
         HTTP_HEAD_TIME, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX,
     },
     os::sockets::{allow_absent_address, for_listening},
-    runtime::{SharedRuntime, Spawner, run_limited},
+    runtime::{SharedRuntime, Spawner, spawn_blocking_with_permit},
 };
 use accept::{Client, Connections, Server};
 use metrics::Family;
@@ -284,7 +284,7 @@ async fn ask(
         return endpoint.answer(&request, client).await;
     }
     static RUNNING: Semaphore = Semaphore::const_new(HTTP_CONNECTIONS_MAX);
-    let answered = run_limited(&RUNNING, move || site.answer(&request, here)).await;
+    let answered = spawn_blocking_with_permit(&RUNNING, move || site.answer(&request, here)).await;
     answered.unwrap_or_else(|error| {
         tracing::error!(%error, "an HTTP request failed");
         plain(StatusCode::INTERNAL_SERVER_ERROR, HandlerPanicked.to_string())

@@ -105,7 +105,7 @@ pub(crate) fn spawn_blocking<T: Send + 'static>(
 /// [`spawn_blocking`] for the work of a request, which holds a permit of `limit` until it ends.
 ///
 /// The work continues if its client disconnects. Without a limit, such work could fill the pool that seals and updates need.
-pub(crate) async fn run_limited<T: Send + 'static>(
+pub(crate) async fn spawn_blocking_with_permit<T: Send + 'static>(
     limit: &'static Semaphore,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, JoinError> {
@@ -118,9 +118,9 @@ pub(crate) async fn run_limited<T: Send + 'static>(
 }
 
 /// A task that is cancelled when this is dropped.
-pub(crate) struct OwnedTask<T>(pub JoinHandle<T>);
+pub(crate) struct AbortOnDropTask<T>(pub JoinHandle<T>);
 
-impl<T> Drop for OwnedTask<T> {
+impl<T> Drop for AbortOnDropTask<T> {
     fn drop(&mut self) {
         self.0.abort();
     }
@@ -142,10 +142,10 @@ mod tests {
     async fn abandoned_work_keeps_its_permit() {
         static LIMIT: Semaphore = Semaphore::const_new(1);
         let (finish, finished) = mpsc::channel::<()>();
-        let work = run_limited(&LIMIT, move || finished.recv());
+        let work = spawn_blocking_with_permit(&LIMIT, move || finished.recv());
         assert!(tokio::time::timeout(Duration::from_millis(20), work).await.is_err());
         assert_eq!(LIMIT.available_permits(), 0);
         drop(finish);
-        assert_eq!(run_limited(&LIMIT, || 7).await.unwrap(), 7);
+        assert_eq!(spawn_blocking_with_permit(&LIMIT, || 7).await.unwrap(), 7);
     }
 }

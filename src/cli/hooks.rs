@@ -12,7 +12,7 @@ use clap::Subcommand;
 
 use crate::{
     client::{Client, Result, status::UserStatus},
-    daemon::ports::Port53,
+    daemon::ports::Port53Conflicts,
     hooks::Features,
     node::Node,
     page::name::Name,
@@ -38,7 +38,7 @@ pub(crate) trait CliHooks {
     fn service_dir() -> Option<PathBuf>;
 
     /// Adds the addresses for DNS that the service needs.
-    fn add_service_addresses(dns: &mut Vec<SocketAddr>, port_53: &Port53);
+    fn add_service_addresses(dns: &mut Vec<SocketAddr>, port_53: &Port53Conflicts);
 
     /// Starts what only `djdns serve --service DIR` runs, until the result is dropped. `dns` has the addresses of DNS.
     fn serve_for_service(

@@ -29,7 +29,7 @@ use crate::{
     },
     daemon::{
         self, ServeOptions, Startup, log_output,
-        ports::{self, Configured, Ports},
+        ports::{self, ListenerAddresses, FallbackPorts},
         sockets,
         systemd::notify,
     },
@@ -245,7 +245,7 @@ impl Serve {
         else {
             return self.serve_unless_served(context);
         };
-        log_output::use_file(log);
+        log_output::redirect_to_file(log);
         let result = self
             .serve_unless_served(context)
             .inspect_err(|error| tracing::error!("{}{error}", background::START_FAILED));
@@ -283,20 +283,20 @@ impl Serve {
             return Err(refusal);
         }
         context.note(refusal);
-        notify::ready("the system service serves this data directory");
+        notify::report_ready("the system service serves this data directory");
         notify::flush();
         Ok(())
     }
 
     /// The addresses that the options or else the configuration give.
-    fn listeners(&self, config: &Config) -> Result<Configured> {
-        let configured = Configured::new(config, &environment);
+    fn listeners(&self, config: &Config) -> Result<ListenerAddresses> {
+        let configured = ListenerAddresses::new(config, &environment);
         let peers = match &self.listen[..] {
             [] => configured.peers,
             given => Some(PeerListen::of(given).map_err(ClientError::invalid)?),
         };
 
-        Ok(Configured {
+        Ok(ListenerAddresses {
             http: self.http.or(configured.http),
             content: self.content.or(configured.content),
             peers,
@@ -305,8 +305,8 @@ impl Serve {
     }
 
     /// The ports that this daemon leaves to other programs.
-    fn ports(&self, config: &Config, data_dir: &Path) -> Ports {
-        let mut ports = Ports::load(data_dir);
+    fn ports(&self, config: &Config, data_dir: &Path) -> FallbackPorts {
+        let mut ports = FallbackPorts::load(data_dir);
 
         // The service and the package's socket unit add port 53 to any configured addresses.
         let is_service = self.service.is_some();
@@ -316,8 +316,8 @@ impl Serve {
         }
 
         // The machine's nameserver needs port 53. Behind another server, it keeps the port to which that server forwards.
-        if is_service && !ports.port_53.is_left(Ipv4Addr::LOCALHOST.into()) {
-            ports.forget(ports::DNS);
+        if is_service && !ports.port_53.belongs_to_other_server(Ipv4Addr::LOCALHOST.into()) {
+            ports.forget(ports::DNS_LISTENER);
         }
         ports
     }
@@ -343,7 +343,7 @@ impl Serve {
 
         let mut listeners = self.listeners(&config)?;
         let mut ports = self.ports(&config, &data_dir);
-        ports.assign(&mut listeners);
+        ports.assign_free_ports(&mut listeners);
 
         config.content.argument = listeners.content;
         config.peers.dht_arguments = DhtArguments { door: self.dht, nodes: self.dht_bootstrap };
@@ -371,7 +371,7 @@ impl Serve {
         let options =
             ServeOptions { dns, encrypted, upstreams, http, listen, peers, config, quiet, recent };
         // Sockets come first: opening them drops privileges, and threads inherit those of their parent.
-        let bound = sockets::open_with(&options, self.web, &mut ports)?;
+        let bound = sockets::bind_all(&options, self.web, &mut ports)?;
         let _log = log_output::start_thread().map_err(anyhow::Error::from)?;
         let ground = Startup::begin()?;
         let node = {
@@ -396,7 +396,7 @@ impl Serve {
         }
         let start = |dir| Features::serve_for_service(&node, &bound.dns_addresses(), dir);
         let _service = self.service.map(start).transpose().map_err(anyhow::Error::from)?;
-        Ok(daemon::serve_with(
+        Ok(daemon::serve_until_shutdown(
             &node,
             bound,
             &options,

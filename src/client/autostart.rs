@@ -193,7 +193,7 @@ impl Client {
             return Ok(false);
         }
 
-        let process = self.connect_to_daemon()?.and_then(|daemon| daemon.process());
+        let process = self.connect_to_daemon()?.and_then(|daemon| daemon.daemon_pid());
         Ok(!matches!(process.map(launcher::find), Some(Launcher::Unit(_) | Launcher::Container)))
     }
 

@@ -15,7 +15,7 @@ use crate::{
     client::propose::plan::Plan,
     clock,
     control::calls,
-    daemon::ports::{self, Configured, Ports},
+    daemon::ports::{self, ListenerAddresses, FallbackPorts},
     key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     page::{entry::RecordSet, record::RecordType},
@@ -161,9 +161,9 @@ impl Client {
 /// This node's beacon.
 fn own(client: &mut Client, letters: usize) -> Result<BeaconReport> {
     let data_dir = client.data_dir()?;
-    let port = match Configured::new(&client.config()?, &environment).peers {
+    let port = match ListenerAddresses::new(&client.config()?, &environment).peers {
         Some(listen) => listen.addresses().first().map(SocketAddr::port),
-        None => Ports::load(&data_dir).get(ports::PEERS),
+        None => FallbackPorts::load(&data_dir).get(ports::PEERS_LISTENER),
     };
 
     client.call(calls::beacon(port.unwrap_or(PEERS_PORT), letters))

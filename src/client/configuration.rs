@@ -30,7 +30,7 @@ use crate::{
     },
     daemon::{
         certificate,
-        ports::{self, Configured, Ports},
+        ports::{self, ListenerAddresses, FallbackPorts},
     },
     limits::CONTENT_STORE_BYTES,
     node::hooks::{self, FeatureSettings},
@@ -152,8 +152,8 @@ impl Client {
 
 /// Replaces the default ports that the daemon has left to another program.
 fn show_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir: &Path) {
-    let ports = Ports::load(data_dir);
-    let configured = Configured::new(config, &environment);
+    let ports = FallbackPorts::load(data_dir);
+    let configured = ListenerAddresses::new(config, &environment);
     let default = Origin::Default.to_string();
 
     for setting in settings {
@@ -162,11 +162,11 @@ fn show_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir:
             address.parse().map(|default: SocketAddr| SocketAddr::new(default.ip(), port))
         });
         let Ok(mut addresses) = addresses.collect::<Result<Vec<_>, _>>() else { continue };
-        if setting.source != default && !configured.is_default(&setting.name) {
+        if setting.source != default && !configured.uses_movable_default(&setting.name) {
             continue;
         }
 
-        if setting.name == ports::DNS {
+        if setting.name == ports::DNS_LISTENER {
             addresses.retain(SocketAddr::is_ipv4);
         }
         setting.value = texts(&addresses);

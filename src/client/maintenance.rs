@@ -27,7 +27,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if this user may not stop the daemon, or it has not ended after half a minute.
     pub fn stop_daemon(&mut self) -> Result<()> {
-        match self.signal_daemon(signals::Request::Stop, "stop")?.wait_for_end() {
+        match self.signal_daemon(signals::Request::Stop, "stop")?.wait_for_daemon_exit() {
             true => Ok(()),
             false => Err(ActionError::DaemonNotEnded.into()),
         }
@@ -45,7 +45,7 @@ impl Client {
         let data_dir = self.data_dir()?;
         self.require_daemon()?;
         let daemon = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
-        daemon.signal(&data_dir, request).map_err(|error| {
+        daemon.send_signal(&data_dir, request).map_err(|error| {
             let remedy = match error.kind() {
                 io::ErrorKind::PermissionDenied => {
                     "\nRun the command as the daemon's user, or with administrator rights"

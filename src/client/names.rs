@@ -9,7 +9,7 @@ use crate::{
         error::{action::ActionError, note::ActionNote},
         names::{ClaimReport, ClaimState, FollowedName, Scope},
     },
-    control::calls::{self, Call},
+    control::calls::{self, TypedCall},
     id::Id,
     key::PublicKey,
     page::{name::Name, record::RecordType},
@@ -282,7 +282,7 @@ impl Client {
         found.ok_or_else(|| ActionError::NotClaimed { name: name.clone() }.into())
     }
 
-    fn call_about_name(&mut self, call: Call<ClaimReport>) -> Result<ClaimedName> {
+    fn call_about_name(&mut self, call: TypedCall<ClaimReport>) -> Result<ClaimedName> {
         ClaimedName::of(self.call(call)?)
     }
 }

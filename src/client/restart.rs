@@ -26,7 +26,7 @@ impl Client {
         let Some(connection) = self.connect_to_daemon()? else {
             return Err(ClientError::NoDaemon { data_dir: self.data_dir()? });
         };
-        let process = connection.process();
+        let process = connection.daemon_pid();
         drop(connection);
 
         let running_program = process.and_then(launcher::program);

@@ -28,7 +28,7 @@ use crate::{
     clock,
     config::{self, Config},
     control::{
-        calls::{self, Call, any_version},
+        calls::{self, TypedCall, any_version},
         client::{self, Client as Connection},
         server::Session,
         socket_path,
@@ -135,7 +135,7 @@ enum Link {
 ///
 /// The version is not checked, so that a daemon of any version can be found, stopped and replaced. The call has to be one whose
 /// request and answer are the same in the released versions.
-pub(crate) fn call_daemon_at<T>(data_dir: &Path, call: Call<T>) -> Option<Result<T, Failure>> {
+pub(crate) fn call_daemon_at<T>(data_dir: &Path, call: TypedCall<T>) -> Option<Result<T, Failure>> {
     let mut connection = Connection::connect(data_dir).ok()??;
     Some(call.send(|request| connection.ask(&request, &mut |_, _, _| {})))
 }
@@ -276,12 +276,12 @@ impl Client {
     ///
     /// # Errors
     /// The node's refusal, or why there is no node to ask.
-    pub(crate) fn call<T>(&mut self, call: Call<T>) -> Result<T> {
+    pub(crate) fn call<T>(&mut self, call: TypedCall<T>) -> Result<T> {
         call.send(|request| self.ask(request))
     }
 
     /// Sends a call for a remark. It is not worth an error, or the restart of an older daemon.
-    pub(crate) fn call_if_possible<T>(&mut self, call: Call<T>) -> Option<T> {
+    pub(crate) fn call_if_possible<T>(&mut self, call: TypedCall<T>) -> Option<T> {
         let offer = self.restart_offer.take();
         let result = self.call(call).ok();
         self.restart_offer = offer;
@@ -399,7 +399,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::call`], and when no daemon runs.
-    pub(crate) fn call_daemon<T>(&mut self, call: Call<T>) -> Result<T> {
+    pub(crate) fn call_daemon<T>(&mut self, call: TypedCall<T>) -> Result<T> {
         self.require_daemon()?;
         self.call(call)
     }

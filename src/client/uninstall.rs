@@ -22,7 +22,7 @@ use crate::{
     },
     config::{self, in_use},
     control::calls,
-    daemon::ports::{self, Ports},
+    daemon::ports::{self, FallbackPorts},
     hooks::Features,
     node,
     os::{autostart, file_system, menu, permissions, platform::Platform, privileges},
@@ -190,7 +190,7 @@ fn depends_on(item: &SystemItem, data_dir: &Path) -> bool {
 
     // If no daemon answers, only a node that has left these ports to another node is sure not to be needed.
     let is_answered = |to: &SocketAddr| TcpStream::connect_timeout(to, CONNECT_TIMEOUT).is_ok();
-    let moved_port = Ports::load(data_dir).get(ports::DNS);
+    let moved_port = FallbackPorts::load(data_dir).get(ports::DNS_LISTENER);
     let has_left = moved_port.is_some_and(|port| item.dns.iter().all(|to| to.port() != port));
     !has_left && !item.dns.iter().any(is_answered)
 }

@@ -10,7 +10,7 @@ use crate::{
     },
     daemon::{
         attached,
-        handlers::petitions::{self, Progress},
+        handlers::petitions::{self, PetitionProgress},
     },
     governance::{
         Governance,
@@ -42,7 +42,7 @@ pub fn petition_report(
     now: u64,
 ) -> PetitionReport {
     let PetitionStatus { source, state, received, operation, refusal, expires, hosts } = status;
-    let progress = Progress {
+    let progress = PetitionProgress {
         origin: Origin::Sent,
         state: PetitionState::Unknown,
         received: Timestamp(received),
@@ -52,7 +52,7 @@ pub fn petition_report(
         responses: Vec::new(),
     };
     let edit = Edit::split_from_message(petition.asking()).1;
-    let found = petitions::with_progress(page, petition, edit.as_ref(), progress, Timestamp(now));
+    let found = petitions::report_with_progress(page, petition, edit.as_ref(), progress, Timestamp(now));
     // The page may show that the petition was taken up.
     let state = if found.state == PetitionState::Unknown { state } else { found.state.word() };
     PetitionReport { source, state: state.to_owned(), hosts, ..PetitionReport::from(&found) }
@@ -60,7 +60,7 @@ pub fn petition_report(
 
 /// Accepts a petition made on this machine.
 pub fn ask(node: &Node, petition: &Rdata, now: u64) -> Result<Answer, Failure> {
-    petitions::submit(node, petition, Timestamp(now)).map(answer)
+    petitions::submit_petition(node, petition, Timestamp(now)).map(answer)
 }
 
 /// Puts a petition into the outbox, for the hosts of its page.
@@ -70,17 +70,17 @@ pub fn keep(
     petition: &Petition,
     now: u64,
 ) -> Result<Answer, Failure> {
-    petitions::send(node, page, petition, Timestamp(now)).map(answer)
+    petitions::queue_in_outbox(node, page, petition, Timestamp(now)).map(answer)
 }
 
 /// Records a participant's refusal of a petition.
 pub fn refuse(node: &Node, refusal: &Rdata, now: u64) -> Result<Answer, Failure> {
-    petitions::decline(node, refusal, Timestamp(now)).map(answer)
+    petitions::decline_petition(node, refusal, Timestamp(now)).map(answer)
 }
 
 /// The petition whose id starts with `prefix`, on any page.
 pub fn one(node: &Node, prefix: &str, now: u64) -> Result<Answer, Failure> {
-    petitions::find(node, prefix, Timestamp(now)).map(answer)
+    petitions::find_by_prefix(node, prefix, Timestamp(now)).map(answer)
 }
 
 /// The sent petitions to a page whose ids start with `prefix`, except petitions in the local inbox.
@@ -90,12 +90,12 @@ pub fn with_prefix(
     prefix: &str,
     now: u64,
 ) -> Result<Vec<Answer>, Failure> {
-    Ok(petitions::find_sent(node, page, prefix, Timestamp(now))?.into_iter().map(answer).collect())
+    Ok(petitions::find_sent_by_prefix(node, page, prefix, Timestamp(now))?.into_iter().map(answer).collect())
 }
 
 /// The petitions to a page.
 pub fn of(node: &Node, page: &Governance, all: bool, now: u64) -> Result<Answer, Failure> {
-    Ok(answer(ProposalAnswer::Petitions(petitions::list(node, page, all, Timestamp(now))?)))
+    Ok(answer(ProposalAnswer::Petitions(petitions::list_for_page(node, page, all, Timestamp(now))?)))
 }
 
 /// The sent petitions to a page, except petitions in the local inbox.
@@ -115,5 +115,5 @@ pub fn own(node: &Node, now: u64) -> Result<Answer, Failure> {
 
 #[deprecated(note = "use `djdns::client`")]
 pub fn awaiting(node: &Node, key: RawKey, now: u64) -> Result<Answer, Failure> {
-    Ok(answer(ProposalAnswer::Inbox(attached::api(node).awaiting(key, Timestamp(now))?)))
+    Ok(answer(ProposalAnswer::Inbox(attached::api_for_node(node).list_inbox(key, Timestamp(now))?)))
 }

@@ -65,6 +65,6 @@ impl TransferMetrics {
 impl DaemonHandle {
     /// The state of each secondary that gets NOTIFY. `None` if zone transfers are off.
     pub fn mirrors(&self) -> Option<Vec<Mirror>> {
-        Some(self.secondaries()?.into_iter().map(Mirror::from).collect())
+        Some(self.secondary_states()?.into_iter().map(Mirror::from).collect())
     }
 }

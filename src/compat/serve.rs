@@ -6,13 +6,13 @@ use super::session::with_released_requests;
 use crate::{
     config::public_address::{PublicAddress, PublicAddressSetting},
     console::server::read_only,
-    daemon::{Faces, ServeOptions, Startup, serve_with, sockets::BoundSockets},
+    daemon::{ClientFrontends, ServeOptions, Startup, serve_until_shutdown, sockets::BoundSockets},
     node::Node,
 };
 
 /// The parts above the daemon that serve its clients.
-pub(crate) fn faces() -> Faces {
-    Faces { console: read_only::answer, control: with_released_requests }
+pub(crate) fn faces() -> ClientFrontends {
+    ClientFrontends { console: read_only::answer, control: with_released_requests }
 }
 
 /// Serves the node until SIGINT or SIGTERM, on the sockets that [`crate::daemon::sockets::open`] bound.
@@ -27,5 +27,5 @@ pub fn serve(
 ) -> anyhow::Result<()> {
     let configured = PublicAddress::load(&options.config)?;
     let public_address = PublicAddressSetting { argument: None, configured };
-    serve_with(node, bound, options, public_address, faces(), startup)
+    serve_until_shutdown(node, bound, options, public_address, faces(), startup)
 }

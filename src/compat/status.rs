@@ -93,7 +93,7 @@ pub fn in_words(status: &Status) -> Vec<String> {
 
 /// Reminders about published beacons of this node that have expired or will soon.
 pub fn reminders(node: &Node) -> Vec<String> {
-    beacon::problems(node).iter().map(Problem::to_string).collect()
+    beacon::find_problems(node).iter().map(Problem::to_string).collect()
 }
 
 fn foreign(area: ProblemArea, message: String) -> Problem {
@@ -128,7 +128,7 @@ impl Certificate {
 impl CertificateInfo {
     /// A warning if the certificate is not valid yet, has expired, or will expire soon.
     pub fn warning(&self, now: u64) -> Option<String> {
-        self.problem(Timestamp(now)).map(|problem| problem.to_string())
+        self.validity_problem(Timestamp(now)).map(|problem| problem.to_string())
     }
 }
 
@@ -157,31 +157,31 @@ impl DaemonHandle {
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn status(node: &Node) -> Status {
-    report(attached::api(node).node_status())
+    report(attached::api_for_node(node).node_status())
 }
 
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn pages(node: &Node) -> Vec<PageSummary> {
-    attached::api(node).page_rows().into_iter().map(PageRow::into_summary).collect()
+    attached::api_for_node(node).page_rows().into_iter().map(PageRow::into_summary).collect()
 }
 
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn summary(node: &Node, governance: &Governance) -> PageSummary {
-    attached::api(node).page_row(governance).into_summary()
+    attached::api_for_node(node).page_row(governance).into_summary()
 }
 
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn page(node: &Node, governance: &Governance) -> PageReport {
-    attached::api(node).page_details(governance, usize::MAX).described()
+    attached::api_for_node(node).page_details(governance, usize::MAX).described()
 }
 
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn page_with(node: &Node, governance: &Governance, participants: usize) -> PageReport {
-    attached::api(node).page_details(governance, participants).described()
+    attached::api_for_node(node).page_details(governance, participants).described()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The table of calls: each row pairs a request with its answer, and gives the reply a type.
 //!
-//! `calls::page("club")` is a [`Call`] whose reply is a [`PageReport`]. `Client::call` sends it.
+//! `calls::page("club")` is a [`TypedCall`] whose reply is a [`PageReport`]. `Client::call` sends it.
 //! The calls of a feature are in that feature's module. `daemon::handlers::session` handles the requests.
 
 pub(crate) mod any_version;
@@ -69,15 +69,15 @@ use crate::{
 
 /// A request whose reply has the type `T`.
 #[must_use = "a call does nothing until it is sent"]
-pub(crate) struct Call<T> {
+pub(crate) struct TypedCall<T> {
     request: Request,
     reply: fn(Answer) -> Option<T>,
 }
 
-impl<T> Call<T> {
+impl<T> TypedCall<T> {
     /// Pairs a request with the function that takes the reply out of its answer. Only [`declare_calls`] uses this.
-    pub(crate) fn new(request: Request, reply: fn(Answer) -> Option<T>) -> Call<T> {
-        Call { request, reply }
+    pub(crate) fn new(request: Request, reply: fn(Answer) -> Option<T>) -> TypedCall<T> {
+        TypedCall { request, reply }
     }
 
     /// Sends the request with `send`, and returns the reply.
@@ -110,8 +110,8 @@ macro_rules! declare_calls {
         $(#[$doc:meta])* $name:ident $arguments:tt -> $type:ty = $request:expr, $($answer:pat => $reply:expr),+;
     )*) => {$(
         $(#[$doc])*
-        pub(crate) fn $name $arguments -> $crate::control::calls::Call<$type> {
-            $crate::control::calls::Call::new($request, |answer| match answer {
+        pub(crate) fn $name $arguments -> $crate::control::calls::TypedCall<$type> {
+            $crate::control::calls::TypedCall::new($request, |answer| match answer {
                 $($answer => Some($reply),)+
                 _ => None,
             })
@@ -121,12 +121,12 @@ macro_rules! declare_calls {
 pub(crate) use declare_calls;
 
 /// A request for reviews.
-fn review(request: ReviewRequest) -> Request {
+fn review_request(request: ReviewRequest) -> Request {
     Request::Internal(InternalRequest::Review(request))
 }
 
 /// Some of a page's entries, in canonical order.
-pub(crate) struct ContentsPart {
+pub(crate) struct PageEntriesChunk {
     pub name: Name,
     pub serial: u64,
     pub entries: Vec<(Owner, Vec<RecordSet>)>,
@@ -182,12 +182,12 @@ declare_calls! {
     verify(page: &str, full: bool) -> Verified = Request::Verify { page: page.into(), full }, Answer::PageData(data) => data.into_verified()?;
     attestations(page: &str) -> FieldReport = Request::Field { page: page.into() }, Answer::PageData(data) => data.into_attestations()?;
     /// Without a height, reads the ratified content.
-    contents(page: &str, height: Option<u64>, after: Option<Owner>) -> (ContentsPart, bool)
+    contents(page: &str, height: Option<u64>, after: Option<Owner>) -> (PageEntriesChunk, bool)
         = match height {
             None => Request::Contents { page: page.into(), after },
             Some(height) => Request::ContentsAt { page: page.into(), height, after },
         },
-        Answer::Contents { name, serial, entries, refused, more } => (ContentsPart { name, serial, entries, refused }, more);
+        Answer::Contents { name, serial, entries, refused, more } => (PageEntriesChunk { name, serial, entries, refused }, more);
     /// Replies with log records, and the start of the next part.
     bundle(page: &str, from: u64) -> (Vec<(u8, Rdata)>, Option<u64>)
         = Request::Bundle { page: page.into(), from }, Answer::Bundle { records, next } => (records, next);
@@ -287,29 +287,29 @@ declare_calls! {
 // Reviews. The daemon responds with sentences if the data is too large for a message.
 declare_calls! {
     reviews(page: &str, ids: Vec<Id>, viewers: Vec<RawKey>) -> Vec<Review>
-        = review(ReviewRequest::Describe { page: page.into(), ids, viewers }),
+        = review_request(ReviewRequest::Describe { page: page.into(), ids, viewers }),
         Answer::Changes(ReviewAnswer::Reviews(changes)) => Review::all(changes),
         Answer::Review(ReviewAnswer::Reviews(reviews)) => reviews;
     /// As [`reviews`], without sentences.
     changes(page: &str, ids: Vec<Id>) -> Vec<crate::api::change::Change>
-        = review(ReviewRequest::Describe { page: page.into(), ids, viewers: Vec::new() }),
+        = review_request(ReviewRequest::Describe { page: page.into(), ids, viewers: Vec::new() }),
         Answer::Changes(ReviewAnswer::Reviews(changes)) => changes,
         Answer::Review(ReviewAnswer::Reviews(_)) => Vec::new();
     /// Replies with the reviews, and the number of operations in the batch.
     batch_members(page: &str, batch: Id, from: usize, count: usize) -> (Vec<Review>, usize)
-        = review(ReviewRequest::Members { page: page.into(), batch, from, count }),
+        = review_request(ReviewRequest::Members { page: page.into(), batch, from, count }),
         Answer::Changes(ReviewAnswer::Members { reviews, total }) => (Review::all(reviews), total),
         Answer::Review(ReviewAnswer::Members { reviews, total }) => (reviews, total);
-    voted(viewers: Vec<RawKey>) -> Vec<Voted> = review(ReviewRequest::Voted { viewers }),
+    voted(viewers: Vec<RawKey>) -> Vec<Voted> = review_request(ReviewRequest::Voted { viewers }),
         Answer::Changes(ReviewAnswer::Voted(pages)) => pages;
     timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline<Review>
-        = review(ReviewRequest::Timeline { page: page.into(), below, count, is_recent }),
+        = review_request(ReviewRequest::Timeline { page: page.into(), below, count, is_recent }),
         Answer::Changes(ReviewAnswer::Timeline(timeline)) => timeline.described(),
         Answer::Review(ReviewAnswer::Timeline(timeline)) => timeline;
     count_waiting(viewers: Vec<RawKey>) -> usize
-        = review(ReviewRequest::Waiting { viewers }), Answer::Changes(ReviewAnswer::Waiting(count)) => count;
+        = review_request(ReviewRequest::Waiting { viewers }), Answer::Changes(ReviewAnswer::Waiting(count)) => count;
     requested_edit(page: Id, petition: Id) -> Result<Edit, String>
-        = review(ReviewRequest::Requested { page, petition }), Answer::Changes(ReviewAnswer::Requested(edit)) => edit;
+        = review_request(ReviewRequest::Requested { page, petition }), Answer::Changes(ReviewAnswer::Requested(edit)) => edit;
 }
 
 // Light copies.

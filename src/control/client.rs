@@ -33,11 +33,11 @@ impl Client {
     /// # Errors
     /// If the daemon cannot be reached, for example because it belongs to another user.
     pub fn connect(data_dir: &Path) -> io::Result<Option<Client>> {
-        Client::connect_within(data_dir, CONTROL_SILENCE)
+        Client::connect_with_timeout(data_dir, CONTROL_SILENCE)
     }
 
     /// [`Client::connect`] with a timeout for each read and write.
-    fn connect_within(data_dir: &Path, silence: Duration) -> io::Result<Option<Client>> {
+    fn connect_with_timeout(data_dir: &Path, silence: Duration) -> io::Result<Option<Client>> {
         let stream = control_socket::connect(&socket_path(data_dir), silence)?;
         Ok(stream.map(|stream| Client { stream, is_lost: false }))
     }
@@ -53,17 +53,17 @@ impl Client {
     }
 
     /// Signals the daemon to which this client has connected for a data directory.
-    pub(crate) fn signal(&self, data_dir: &Path, request: signals::Request) -> io::Result<()> {
+    pub(crate) fn send_signal(&self, data_dir: &Path, request: signals::Request) -> io::Result<()> {
         control_socket::signal(&socket_path(data_dir), &self.stream, request)
     }
 
     /// The id of the daemon's process, where the system reports it and this process can see it.
-    pub(crate) fn process(&self) -> Option<u32> {
+    pub(crate) fn daemon_pid(&self) -> Option<u32> {
         control_socket::peer_process(&self.stream)
     }
 
     /// Waits until the daemon's process has ended. Returns false if that takes too long.
-    pub(crate) fn wait_for_end(mut self) -> bool {
+    pub(crate) fn wait_for_daemon_exit(mut self) -> bool {
         // A running daemon closes an idle connection as well, but later.
         match self.stream.set_timeout(CONTROL_IDLE / 2).and_then(|()| self.stream.read(&mut [0])) {
             Ok(count) => count == 0,
@@ -82,14 +82,14 @@ impl Client {
     ) -> Result<Answer, Failure> {
         match self.exchange(request, progress)? {
             Some(answer) => answer,
-            None => Err(connection_lost(io::ErrorKind::ConnectionReset.into())),
+            None => Err(connection_lost_failure(io::ErrorKind::ConnectionReset.into())),
         }
     }
 
     /// Exchanges versions, and returns the daemon's version. The daemon then responds with data instead of sentences.
     ///
     /// Returns `None` if the daemon closes the connection, as versions before 0.5 do.
-    pub(crate) fn greet(&mut self) -> Result<Option<String>, Failure> {
+    pub(crate) fn exchange_versions(&mut self) -> Result<Option<String>, Failure> {
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let hello = Request::Internal(InternalRequest::Hello { version });
 
@@ -108,8 +108,8 @@ impl Client {
         progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<Option<Result<Answer, Failure>>, Failure> {
         let answer = write_message(&mut self.stream, request)
-            .map_err(send_failure)
-            .and_then(|()| self.read_answer(progress).map_err(read_failure));
+            .map_err(to_send_failure)
+            .and_then(|()| self.read_answer(progress).map_err(to_read_failure));
 
         self.is_lost |= !matches!(answer, Ok(Some(_)));
         answer
@@ -137,28 +137,28 @@ pub fn is_silence(error: &io::Error) -> bool {
 }
 
 /// Describes why a request was not sent: it is too large, or the connection is lost.
-fn send_failure(error: io::Error) -> Failure {
+fn to_send_failure(error: io::Error) -> Failure {
     match error.kind() {
         io::ErrorKind::InvalidInput => Failure::refused(format!(
             "the request is too large: {error}\nNothing was changed. Split it into smaller requests"
         )),
-        _ => connection_lost(error),
+        _ => connection_lost_failure(error),
     }
 }
 
 /// Describes why no response was read: it is invalid, or the connection is lost.
-fn read_failure(error: io::Error) -> Failure {
+fn to_read_failure(error: io::Error) -> Failure {
     match error.kind() {
         io::ErrorKind::InvalidData => Failure::refused(format!(
             "the daemon sent a response that this program cannot read\n\
              Cause: {error}\n\
              The daemon may run a different version. Restart the daemon"
         )),
-        _ => connection_lost(error),
+        _ => connection_lost_failure(error),
     }
 }
 
-fn connection_lost(error: io::Error) -> Failure {
+fn connection_lost_failure(error: io::Error) -> Failure {
     let why = match is_silence(&error) {
         true => format!("no response for {} s, it may be stopped", CONTROL_SILENCE.as_secs()),
         false => error.to_string(),
@@ -176,7 +176,7 @@ mod tests {
     fn silent_daemon_is_reported() {
         let dir = tempfile::tempdir().unwrap();
         let _listener = control_socket::bind(&socket_path(dir.path())).unwrap();
-        let mut client = Client::connect_within(dir.path(), SHORT).unwrap().unwrap();
+        let mut client = Client::connect_with_timeout(dir.path(), SHORT).unwrap().unwrap();
         let failure = client.ask(&Request::Status, &mut |_, _, _| {}).unwrap_err();
         assert_eq!(failure.kind, crate::api::request::FailureKind::Unreachable);
         assert!(failure.message.contains("no response for 15 s, it may be stopped"), "{failure}");
@@ -193,7 +193,7 @@ mod tests {
         rustix::net::listen(&_listener, 1).unwrap();
         let mut held = Vec::new();
         let refused = loop {
-            match Client::connect_within(dir.path(), SHORT) {
+            match Client::connect_with_timeout(dir.path(), SHORT) {
                 Ok(client) => held.push(client),
                 Err(error) => break error,
             }
@@ -211,7 +211,7 @@ mod tests {
         });
 
         let mut client = Client::connect(dir.path()).unwrap().unwrap();
-        assert_eq!(client.greet(), Ok(None));
+        assert_eq!(client.exchange_versions(), Ok(None));
         older.join().unwrap();
     }
 

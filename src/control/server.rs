@@ -75,7 +75,7 @@ pub fn serve(listener: &Listener, session: &mut dyn FnMut() -> Box<dyn Session>)
     let clients = Arc::new(AtomicUsize::new(0));
     loop {
         if start_session(control_socket::accept(listener), &clients, session).is_err() {
-            pause();
+            sleep_after_accept_error();
         }
     }
 }
@@ -96,7 +96,7 @@ pub(crate) fn start(
         loop {
             let accepted = listener.accept().await;
             if start_session(accepted, &clients, &mut session).is_err() {
-                tokio::time::sleep(RETRY).await;
+                tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
             }
         }
     });
@@ -109,7 +109,7 @@ fn start_session(
     clients: &Arc<AtomicUsize>,
     session: &mut dyn FnMut() -> Box<dyn Session>,
 ) -> io::Result<()> {
-    let started = accepted.and_then(|stream| match admit(stream, clients) {
+    let started = accepted.and_then(|stream| match admit_client(stream, clients) {
         Ok((stream, permit)) => {
             let session = session();
             let thread = thread::Builder::new().name("control".to_owned());
@@ -125,9 +125,9 @@ fn start_session(
     })
 }
 
-fn run_session(mut stream: Stream, permit: Permit, mut session: Box<dyn Session>) {
+fn run_session(mut stream: Stream, permit: ClientPermit, mut session: Box<dyn Session>) {
     let conversed =
-        converse(&mut stream, &mut *session, CONTROL_ALIVE, || DISK_CALLS.longest_wait());
+        serve_requests(&mut stream, &mut *session, CONTROL_ALIVE, || DISK_CALLS.longest_wait());
     // Pipes last long, and have a limit of their own.
     drop((permit, session));
     let ended = conversed.and_then(|takeover| match takeover {
@@ -143,7 +143,7 @@ fn run_session(mut stream: Stream, permit: Permit, mut session: Box<dyn Session>
 const REJECTION_TIMEOUT: Duration = Duration::from_millis(100);
 /// Pause after a failed accept (choice). Without a free file descriptor the loop would otherwise spin and
 /// fill the log.
-const RETRY: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// For how long one call to the disk may take before the status reports it (choice: a sleeping disk spins up in half that time).
 const STATUS_DISK_TIMEOUT: Duration = Duration::from_secs(20);
@@ -154,30 +154,30 @@ const DISK_TIMEOUT: Duration = Duration::from_secs(300);
     clippy::disallowed_methods,
     reason = "no event tells when a file descriptor is free again"
 )]
-fn pause() {
-    thread::sleep(RETRY);
+fn sleep_after_accept_error() {
+    thread::sleep(ACCEPT_RETRY_DELAY);
 }
 
 /// One of [`CONTROL_CLIENTS_MAX`] permits.
-struct Permit(Arc<AtomicUsize>);
+struct ClientPermit(Arc<AtomicUsize>);
 
-impl Drop for Permit {
+impl Drop for ClientPermit {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-fn admit(stream: Stream, clients: &Arc<AtomicUsize>) -> io::Result<(Stream, Permit)> {
+fn admit_client(stream: Stream, clients: &Arc<AtomicUsize>) -> io::Result<(Stream, ClientPermit)> {
     if !stream.is_permitted() {
         return Err(io::Error::other(control_socket::OTHER_USER));
     }
-    let permit = Permit(clients.clone());
+    let permit = ClientPermit(clients.clone());
     if clients.fetch_add(1, Ordering::Relaxed) >= CONTROL_CLIENTS_MAX {
         let busy =
             format!("{CONTROL_CLIENTS_MAX} commands are running, which is the limit. Try again");
         let mut stream = stream;
         stream.set_timeout(REJECTION_TIMEOUT)?;
-        answer_with(&mut stream, Err(Failure::refused(&busy)))?;
+        send_answer(&mut stream, Err(Failure::refused(&busy)))?;
         return Err(io::Error::other(busy));
     }
     stream.set_timeout(CONTROL_IDLE)?;
@@ -185,7 +185,7 @@ fn admit(stream: Stream, clients: &Arc<AtomicUsize>) -> io::Result<(Stream, Perm
 }
 
 /// Sends the answer, or an error if it is too large.
-fn answer_with(out: &mut Stream, answer: Result<Answer, Failure>) -> io::Result<()> {
+fn send_answer(out: &mut Stream, answer: Result<Answer, Failure>) -> io::Result<()> {
     match write_message(out, &Reply::Done(Box::new(answer))) {
         Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
             let failure = Failure::refused(format!(
@@ -199,7 +199,7 @@ fn answer_with(out: &mut Stream, answer: Result<Answer, Failure>) -> io::Result<
 
 /// Answers requests until the client disconnects, or a request takes the connection over. `disk_wait` says for how long a call to the
 /// disk has not returned.
-fn converse(
+fn serve_requests(
     stream: &mut Stream,
     session: &mut dyn Session,
     alive: Duration,
@@ -224,17 +224,17 @@ fn converse(
             _ => Ok(()),
         };
 
-        let answer = while_alive(&out, alive, &check_disk, || {
+        let answer = run_with_keep_alive(&out, alive, &check_disk, || {
             // The status may not need the disk, and must not say that all is well. Other requests that do not need it still work.
             if is_status {
                 check_disk()?;
             }
             session.handle(request, &mut |label, done, total| {
-                send_interim(&out, &Reply::Progress { label: label.to_owned(), done, total });
+                send_interim_reply(&out, &Reply::Progress { label: label.to_owned(), done, total });
             })
         });
         match lock(&out).as_mut() {
-            Some(out) => answer_with(out, answer)?,
+            Some(out) => send_answer(out, answer)?,
             None => return Ok(None),
         }
         if let Some(takeover) = session.takeover() {
@@ -260,7 +260,7 @@ fn next_request(stream: &mut Stream, session: &dyn Session) -> io::Result<Option
 /// clients have to distinguish it from a stopped process.
 ///
 /// Work that waits for the disk cannot be interrupted. So a failure of `check_disk` is sent in place of its answer, and `out` is taken.
-fn while_alive<T>(
+fn run_with_keep_alive<T>(
     out: &Mutex<Option<Stream>>,
     alive: Duration,
     check_disk: &(dyn Fn() -> Result<(), Failure> + Sync),
@@ -271,9 +271,9 @@ fn while_alive<T>(
         scope.spawn(move || {
             while ended.recv_timeout(alive) == Err(RecvTimeoutError::Timeout) {
                 if let Err(failure) = check_disk() {
-                    return give_up(out, failure);
+                    return send_final_failure(out, failure);
                 }
-                send_interim(out, &Reply::Alive);
+                send_interim_reply(out, &Reply::Alive);
             }
         });
         let answer = work();
@@ -283,16 +283,16 @@ fn while_alive<T>(
 }
 
 /// Sends an interim reply. A closed connection is noticed when the final response is written.
-fn send_interim(out: &Mutex<Option<Stream>>, reply: &Reply) {
+fn send_interim_reply(out: &Mutex<Option<Stream>>, reply: &Reply) {
     if let Some(out) = lock(out).as_mut() {
         let _ = write_message(out, reply);
     }
 }
 
 /// Sends the last reply of a connection.
-fn give_up(out: &Mutex<Option<Stream>>, failure: Failure) {
+fn send_final_failure(out: &Mutex<Option<Stream>>, failure: Failure) {
     if let Some(mut out) = lock(out).take() {
-        let _ = answer_with(&mut out, Err(failure));
+        let _ = send_answer(&mut out, Err(failure));
     }
 }
 
@@ -338,7 +338,7 @@ mod tests {
         let mut turned_away: Vec<Stream> = (0..40).map(connect).collect();
         let last = turned_away.last_mut().unwrap();
         // With one pause per rejected client it would take twice as long.
-        last.set_timeout(RETRY * 20).unwrap();
+        last.set_timeout(ACCEPT_RETRY_DELAY * 20).unwrap();
         let heard = read_message::<Reply>(last).expect("the rejection arrives in time");
         assert!(matches!(heard, Some(Reply::Done(answer)) if answer.is_err()));
     }
@@ -356,7 +356,7 @@ mod tests {
             let (finish_work, finished) = mpsc::channel();
             let alive = Duration::from_millis(1);
             let server =
-                thread::spawn(move || converse(&mut served, &mut Slow(finished), alive, disk_wait));
+                thread::spawn(move || serve_requests(&mut served, &mut Slow(finished), alive, disk_wait));
 
             write_message(&mut client, request).unwrap();
             Conversation { client, finish_work, server }
@@ -444,7 +444,7 @@ mod tests {
     #[test]
     #[cfg(unix)]
     fn a_client_without_permission_is_rejected() {
-        let refusal = |stream| admit(stream, &Arc::default()).err().map(|error| error.to_string());
+        let refusal = |stream| admit_client(stream, &Arc::default()).err().map(|error| error.to_string());
         let (_client, own) = control_socket::pair();
         assert_eq!(refusal(own), None);
         let unknown = control_socket::of_unknown_user();

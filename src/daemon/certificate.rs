@@ -45,10 +45,10 @@ use crate::{
 };
 
 /// The files of the self-signed certificate and its key, in the data directory.
-const OWN: &str = "dns-cert.pem";
-const OWN_KEY: &str = "dns-key.pem";
+const SELF_SIGNED_FILE: &str = "dns-cert.pem";
+const SELF_SIGNED_KEY_FILE: &str = "dns-key.pem";
 /// The certificate that was replaced last because the date was outside its validity.
-const DISPLACED: &str = "dns-cert.previous.pem";
+const REPLACED_CERTIFICATE_FILE: &str = "dns-cert.previous.pem";
 
 #[doc(hidden)]
 #[deprecated(note = "moved to `config::tls::CertificateFiles`")]
@@ -79,13 +79,13 @@ pub enum CertificateFault {
     #[error(
         "other users can read the key {0}\n\
              Run {command}.\n\
-             If the key may have been read, remove it and {OWN}. Clients must then trust the new certificate",
+             If the key may have been read, remove it and {SELF_SIGNED_FILE}. Clients must then trust the new certificate",
         command = private_command(.0)
     )]
     Open(PathBuf),
     #[error(
         "{0} is not a key that djdns made\n\
-             Remove it and {OWN}. Clients must then trust the new certificate"
+             Remove it and {SELF_SIGNED_FILE}. Clients must then trust the new certificate"
     )]
     NoKey(PathBuf),
     #[error("cannot create a certificate: {0}")]
@@ -127,7 +127,7 @@ impl CertificateInfo {
     }
 
     /// The problem if the certificate is not valid yet, has expired, or will expire soon.
-    pub(crate) fn problem(&self, now: Timestamp) -> Option<DaemonProblem> {
+    pub(crate) fn validity_problem(&self, now: Timestamp) -> Option<DaemonProblem> {
         let &CertificateInfo { ref file, begins, ends, is_own, .. } = self;
         let file = file.display().to_string();
         let begins = Timestamp(begins);
@@ -160,10 +160,10 @@ impl Certificate {
         now: u64,
     ) -> Result<Certificate, CertificateFault> {
         let now = Timestamp(now);
-        let (proof, fault) = load_or_make_unsaved(data_dir, &places, files, now)?;
+        let (proof, fault) = load_or_generate_in_memory(data_dir, &places, files, now)?;
         let tls = Tls::new(&proof.chain, &proof.key);
-        let tls = tls.map_err(|error| unfit(used_files(data_dir, files), error))?;
-        proof.shown.problem(now).iter().for_each(|words| tracing::warn!("{words}"));
+        let tls = tls.map_err(|error| convert_tls_error(select_files(data_dir, files), error))?;
+        proof.shown.validity_problem(now).iter().for_each(|words| tracing::warn!("{words}"));
         let data_dir = data_dir.to_owned();
         let shown = Mutex::new(proof.shown);
         let certificate = Certificate { data_dir, places, tls, shown, fault: Mutex::default() };
@@ -186,11 +186,11 @@ impl Certificate {
         // A certificate that cannot be stored is made only in place of one that clients refuse.
         let (LoadedCertificate { chain, key, shown }, fault) = match served.is_valid(now) {
             true => (load(&self.data_dir, &self.places, files, now)?, None),
-            false => load_or_make_unsaved(&self.data_dir, &self.places, files, now)?,
+            false => load_or_generate_in_memory(&self.data_dir, &self.places, files, now)?,
         };
         let replaced = self.tls.replace(&chain, &key);
-        let is_other = replaced.map_err(|error| unfit(used_files(&self.data_dir, files), error))?;
-        shown.problem(now).iter().for_each(|words| tracing::warn!("{words}"));
+        let is_other = replaced.map_err(|error| convert_tls_error(select_files(&self.data_dir, files), error))?;
+        shown.validity_problem(now).iter().for_each(|words| tracing::warn!("{words}"));
         *lock(&self.shown) = shown;
         self.note(fault.as_ref(), now.0);
         Ok(is_other)
@@ -216,7 +216,7 @@ impl Certificate {
 
     pub(crate) fn problems(&self, now: Timestamp) -> Vec<DaemonProblem> {
         let fault = lock(&self.fault).clone();
-        fault.into_iter().chain(self.shown().problem(now)).collect()
+        fault.into_iter().chain(self.shown().validity_problem(now)).collect()
     }
 
     pub fn shown(&self) -> CertificateInfo {
@@ -225,7 +225,7 @@ impl Certificate {
 }
 
 /// Like [`load`], but on a read-only file system or with a damaged key a due certificate is made in memory, and returned with that fault.
-fn load_or_make_unsaved(
+fn load_or_generate_in_memory(
     data_dir: &Path,
     places: &Places,
     files: Option<&CertificateFiles>,
@@ -235,12 +235,12 @@ fn load_or_make_unsaved(
         Err(CertificateFault::Unwritable(path, error))
             if error.kind() == io::ErrorKind::ReadOnlyFilesystem =>
         {
-            let unsaved = load_unsaved(&own_files(data_dir), &names(places), now)?;
+            let unsaved = load_self_signed_read_only(&self_signed_files(data_dir), &list_subject_names(places), now)?;
             Ok((unsaved, Some(CertificateFault::Unwritable(path, error))))
         }
         // The damaged key stays as it is, until `djdns repair`.
         Err(fault @ CertificateFault::NoKey(_)) if files.is_none() => {
-            Ok((load_unsaved(&own_files(data_dir), &names(places), now)?, Some(fault)))
+            Ok((load_self_signed_read_only(&self_signed_files(data_dir), &list_subject_names(places), now)?, Some(fault)))
         }
         loaded => Ok((loaded?, None)),
     }
@@ -252,11 +252,11 @@ fn load_or_make_unsaved(
 /// [`CertificateFault`].
 pub fn look(files: &CertificateFiles, now: u64) -> Result<Option<String>, CertificateFault> {
     let LoadedCertificate { chain, key, shown } = load_files(files)?;
-    Tls::new(&chain, &key).map_err(|error| unfit(files.clone(), error))?;
-    Ok(shown.problem(Timestamp(now)).map(|problem| problem.to_string()))
+    Tls::new(&chain, &key).map_err(|error| convert_tls_error(files.clone(), error))?;
+    Ok(shown.validity_problem(Timestamp(now)).map(|problem| problem.to_string()))
 }
 
-fn unfit(
+fn convert_tls_error(
     CertificateFiles { certificate, key }: CertificateFiles,
     error: TlsError,
 ) -> CertificateFault {
@@ -268,12 +268,12 @@ fn unfit(
     }
 }
 
-fn used_files(data_dir: &Path, files: Option<&CertificateFiles>) -> CertificateFiles {
-    files.cloned().unwrap_or_else(|| own_files(data_dir))
+fn select_files(data_dir: &Path, files: Option<&CertificateFiles>) -> CertificateFiles {
+    files.cloned().unwrap_or_else(|| self_signed_files(data_dir))
 }
 
-fn own_files(data_dir: &Path) -> CertificateFiles {
-    CertificateFiles { certificate: data_dir.join(OWN), key: data_dir.join(OWN_KEY) }
+fn self_signed_files(data_dir: &Path) -> CertificateFiles {
+    CertificateFiles { certificate: data_dir.join(SELF_SIGNED_FILE), key: data_dir.join(SELF_SIGNED_KEY_FILE) }
 }
 
 fn load(
@@ -284,43 +284,43 @@ fn load(
 ) -> Result<LoadedCertificate, CertificateFault> {
     match files {
         Some(files) => load_files(files),
-        None => load_own(&own_files(data_dir), &names(places), now),
+        None => load_self_signed(&self_signed_files(data_dir), &list_subject_names(places), now),
     }
 }
 
 /// Loads the operator's files.
 fn load_files(files: &CertificateFiles) -> Result<LoadedCertificate, CertificateFault> {
-    let chain = chain(&files.certificate)?;
-    let key = key(&files.key)?;
+    let chain = read_chain(&files.certificate)?;
+    let key = read_private_key(&files.key)?;
     if let Some(error) = chain.first().and_then(|certificate| ParsedCertificate::try_from(certificate).err()) {
         return Err(CertificateFault::NotTaken(files.certificate.clone(), error));
     }
-    let shown = shown(&files.certificate, &chain, false);
+    let shown = describe_certificate(&files.certificate, &chain, false);
     Ok(LoadedCertificate { chain, key, shown })
 }
 
-fn chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateFault> {
-    let text = read(path)?;
+fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateFault> {
+    let text = read_file(path)?;
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
     let chain = chain.ok().filter(|chain| !chain.is_empty());
     chain.ok_or_else(|| CertificateFault::NoPem(path.to_owned(), "certificate"))
 }
 
-fn key(path: &Path) -> Result<PrivateKeyDer<'static>, CertificateFault> {
-    let text = read(path)?;
-    PrivateKeyDer::from_pem_slice(&text).map_err(|_| match is_locked(&text) {
+fn read_private_key(path: &Path) -> Result<PrivateKeyDer<'static>, CertificateFault> {
+    let text = read_file(path)?;
+    PrivateKeyDer::from_pem_slice(&text).map_err(|_| match is_key_encrypted(&text) {
         true => CertificateFault::Locked(path.to_owned()),
         false => CertificateFault::NoPem(path.to_owned(), "private key"),
     })
 }
 
 /// Whether a key is encrypted with a passphrase (RFC 7468 section 11, RFC 1421 section 4.6.1.1).
-fn is_locked(text: &[u8]) -> bool {
+fn is_key_encrypted(text: &[u8]) -> bool {
     let text = String::from_utf8_lossy(text);
     text.contains("BEGIN ENCRYPTED PRIVATE KEY") || text.contains("Proc-Type: 4,ENCRYPTED")
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, CertificateFault> {
+fn read_file(path: &Path) -> Result<Vec<u8>, CertificateFault> {
     let bytes = file::read(path, DNS_CERTIFICATE_FILE_BYTES_MAX as u64);
     let bytes = bytes.map_err(|error| CertificateFault::Unreadable(path.to_owned(), error))?;
     match text_file::decode(&bytes) {
@@ -330,96 +330,96 @@ fn read(path: &Path) -> Result<Vec<u8>, CertificateFault> {
     }
 }
 
-fn shown(file: &Path, chain: &[CertificateDer<'_>], is_own: bool) -> CertificateInfo {
+fn describe_certificate(file: &Path, chain: &[CertificateDer<'_>], is_own: bool) -> CertificateInfo {
     let first = chain.first().and_then(|first| ParsedCertificate::try_from(first).ok());
     let key = first.map(|first| BASE64.encode(&Sha256::digest(first.subject_public_key_info())));
-    let (begins, ends) = chain.first().map_or((0, LAST_SECOND), span);
+    let (begins, ends) = chain.first().map_or((0, NO_EXPIRY_TIMESTAMP), read_validity_period);
     CertificateInfo { file: file.to_owned(), pin: key.unwrap_or_default(), is_own, begins, ends }
 }
 
 /// Loads the self-signed certificate. It is made again if it is missing or does not fit, with the
 /// same key.
-fn load_own(
+fn load_self_signed(
     files: &CertificateFiles,
     names: &[String],
     now: Timestamp,
 ) -> Result<LoadedCertificate, CertificateFault> {
     let is_there = |path: &Path| path.try_exists().unwrap_or(true);
-    let pair = if is_there(&files.key) { own_key(&files.key)? } else { make_key(&files.key)? };
-    let chain = match chain(&files.certificate).ok() {
-        Some(chain) if fits(&chain, &pair, names, now) => chain,
-        stored => vec![renew(&files.certificate, stored.as_deref(), &pair, names, now)?],
+    let pair = if is_there(&files.key) { load_self_signed_key(&files.key)? } else { generate_key(&files.key)? };
+    let chain = match read_chain(&files.certificate).ok() {
+        Some(chain) if is_reusable(&chain, &pair, names, now) => chain,
+        stored => vec![renew_self_signed(&files.certificate, stored.as_deref(), &pair, names, now)?],
     };
-    Ok(loaded_own(files, chain, &pair))
+    Ok(wrap_self_signed(files, chain, &pair))
 }
 
 /// Replaces the stored certificate by the displaced one if that fits again, or else by a new one.
 ///
 /// A machine without a clock battery starts with a wrong date every time, and clients may trust the exact file.
-fn renew(
+fn renew_self_signed(
     path: &Path,
     stored: Option<&[CertificateDer<'static>]>,
     pair: &rcgen::KeyPair,
     names: &[String],
     now: Timestamp,
 ) -> Result<CertificateDer<'static>, CertificateFault> {
-    let displaced = path.with_file_name(DISPLACED);
-    let earlier = chain(&displaced).ok().filter(|chain| fits(chain, pair, names, now));
+    let displaced = path.with_file_name(REPLACED_CERTIFICATE_FILE);
+    let earlier = read_chain(&displaced).ok().filter(|chain| is_reusable(chain, pair, names, now));
     let certificate = match earlier.and_then(|mut chain| chain.pop()) {
         Some(earlier) => earlier,
-        None => make(pair, names, now)?,
+        None => generate_self_signed(pair, names, now)?,
     };
     if let Some([stored]) = stored
-        && check(stored, now).is_err()
+        && validate_at(stored, now).is_err()
     {
-        write(&displaced, &pem("CERTIFICATE", stored), create_public)?;
+        write_atomically(&displaced, &encode_pem("CERTIFICATE", stored), create_public)?;
     }
-    write(path, &pem("CERTIFICATE", &certificate), create_public)?;
+    write_atomically(path, &encode_pem("CERTIFICATE", &certificate), create_public)?;
     tracing::info!(file = %path.display(), "a certificate was made for DoT, DoH and DoQ");
     Ok(certificate)
 }
 
 /// The self-signed certificate of a read-only directory: the stored one while it is valid, or else one in memory.
-fn load_unsaved(
+fn load_self_signed_read_only(
     files: &CertificateFiles,
     names: &[String],
     now: Timestamp,
 ) -> Result<LoadedCertificate, CertificateFault> {
-    let pair = own_key(&files.key).or_else(|_| rcgen::KeyPair::generate())?;
-    let chain = match chain(&files.certificate).as_deref() {
-        Ok([stored]) if is_of_key(stored, &pair) && check(stored, now).is_ok() => stored.clone(),
-        _ => make(&pair, names, now)?,
+    let pair = load_self_signed_key(&files.key).or_else(|_| rcgen::KeyPair::generate())?;
+    let chain = match read_chain(&files.certificate).as_deref() {
+        Ok([stored]) if matches_key(stored, &pair) && validate_at(stored, now).is_ok() => stored.clone(),
+        _ => generate_self_signed(&pair, names, now)?,
     };
-    Ok(loaded_own(files, vec![chain], &pair))
+    Ok(wrap_self_signed(files, vec![chain], &pair))
 }
 
-fn loaded_own(
+fn wrap_self_signed(
     files: &CertificateFiles,
     chain: Vec<CertificateDer<'static>>,
     pair: &rcgen::KeyPair,
 ) -> LoadedCertificate {
-    let shown = shown(&files.certificate, &chain, true);
+    let shown = describe_certificate(&files.certificate, &chain, true);
     LoadedCertificate { chain, key: PrivateKeyDer::Pkcs8(pair.serialize_der().into()), shown }
 }
 
-fn own_key(path: &Path) -> Result<rcgen::KeyPair, CertificateFault> {
+fn load_self_signed_key(path: &Path) -> Result<rcgen::KeyPair, CertificateFault> {
     let unreadable = |error| CertificateFault::Unreadable(path.to_owned(), error);
     if exposed_mode(path).map_err(unreadable)?.is_some() {
         return Err(CertificateFault::Open(path.to_owned()));
     }
-    let pair = key(path).ok().and_then(|key| rcgen::KeyPair::try_from(&key).ok());
+    let pair = read_private_key(path).ok().and_then(|key| rcgen::KeyPair::try_from(&key).ok());
     pair.ok_or_else(|| CertificateFault::NoKey(path.to_owned()))
 }
 
-fn make_key(path: &Path) -> Result<rcgen::KeyPair, CertificateFault> {
+fn generate_key(path: &Path) -> Result<rcgen::KeyPair, CertificateFault> {
     let pair = rcgen::KeyPair::generate()?;
     let der = PrivatePkcs8KeyDer::from(pair.serialize_der());
-    write(path, &pem("PRIVATE KEY", der.secret_pkcs8_der()), create_private)?;
+    write_atomically(path, &encode_pem("PRIVATE KEY", der.secret_pkcs8_der()), create_private)?;
     Ok(pair)
 }
 
 /// Makes a self-signed certificate for these names.
-fn make(
+fn generate_self_signed(
     pair: &rcgen::KeyPair,
     names: &[String],
     now: Timestamp,
@@ -432,7 +432,7 @@ fn make(
     params.not_before = moment(begins);
     // The last second belongs to the validity (RFC 5280 section 4.1.2.5).
     let ends = begins.saturating_add(DNS_CERTIFICATE_LIFE.as_secs() - 1);
-    params.not_after = moment(ends.min(LAST_SECOND));
+    params.not_after = moment(ends.min(NO_EXPIRY_TIMESTAMP));
     // Every certificate of an issuer has another serial number (RFC 5280 section 4.1.2.2).
     params.serial_number = Some(now.0.into());
     params.is_ca = rcgen::IsCa::ExplicitNoCa;
@@ -442,10 +442,10 @@ fn make(
 }
 
 /// The end of the year 9999, which stands for no expiry (RFC 5280 section 4.1.2.5).
-const LAST_SECOND: u64 = 253_402_300_799;
+const NO_EXPIRY_TIMESTAMP: u64 = 253_402_300_799;
 
 /// Whether a self-signed certificate has this key and all these names, and stays valid for a while.
-fn fits(
+fn is_reusable(
     chain: &[CertificateDer<'_>],
     pair: &rcgen::KeyPair,
     names: &[String],
@@ -454,21 +454,21 @@ fn fits(
     let [certificate] = chain else { return false };
     let Ok(parsed) = ParsedCertificate::try_from(certificate) else { return false };
     let later = now + DNS_CERTIFICATE_AHEAD;
-    let holds = [now, later].into_iter().all(|time| check(certificate, time).is_ok());
+    let holds = [now, later].into_iter().all(|time| validate_at(certificate, time).is_ok());
     let is_for = |name: &String| {
         let name = ServerName::try_from(name.as_str());
         name.is_ok_and(|name| verify_server_name(&parsed, &name).is_ok())
     };
-    is_of_key(certificate, pair) && holds && names.iter().all(is_for)
+    matches_key(certificate, pair) && holds && names.iter().all(is_for)
 }
 
-pub(crate) fn is_of_key(certificate: &CertificateDer<'_>, pair: &rcgen::KeyPair) -> bool {
+pub(crate) fn matches_key(certificate: &CertificateDer<'_>, pair: &rcgen::KeyPair) -> bool {
     let parsed = ParsedCertificate::try_from(certificate);
     parsed.is_ok_and(|parsed| parsed.subject_public_key_info().ends_with(pair.public_key_raw()))
 }
 
 /// Validates a certificate at a time, as a client that trusts it does.
-fn check(certificate: &CertificateDer<'_>, time: Timestamp) -> Result<(), Error> {
+fn validate_at(certificate: &CertificateDer<'_>, time: Timestamp) -> Result<(), Error> {
     let parsed = ParsedCertificate::try_from(certificate)?;
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone().into_owned())?;
@@ -479,21 +479,21 @@ fn check(certificate: &CertificateDer<'_>, time: Timestamp) -> Result<(), Error>
 
 /// The first and last second of the validity. They are read from the errors of rustls for a time
 /// before and after.
-fn span(certificate: &CertificateDer<'_>) -> (u64, u64) {
+fn read_validity_period(certificate: &CertificateDer<'_>) -> (u64, u64) {
     use CertificateError::{ExpiredContext, NotValidYetContext};
-    let begins = match check(certificate, Timestamp::EPOCH) {
+    let begins = match validate_at(certificate, Timestamp::EPOCH) {
         Err(Error::InvalidCertificate(NotValidYetContext { not_before, .. })) => not_before,
         _ => UnixTime::since_unix_epoch(Duration::ZERO),
     };
-    let ends = match check(certificate, Timestamp(LAST_SECOND)) {
+    let ends = match validate_at(certificate, Timestamp(NO_EXPIRY_TIMESTAMP)) {
         Err(Error::InvalidCertificate(ExpiredContext { not_after, .. })) => not_after,
-        _ => UnixTime::since_unix_epoch(Duration::from_secs(LAST_SECOND)),
+        _ => UnixTime::since_unix_epoch(Duration::from_secs(NO_EXPIRY_TIMESTAMP)),
     };
     (begins.as_secs(), ends.as_secs())
 }
 
 /// The names in the certificate: localhost and every address that is listened on.
-fn names(places: &Places) -> Vec<String> {
+fn list_subject_names(places: &Places) -> Vec<String> {
     let loopback = [IpAddr::V4([127, 0, 0, 1].into()), IpAddr::V6(1u128.to_be_bytes().into())];
     let mut addresses = loopback.to_vec();
     for address in places.all().map(|place| place.ip()) {
@@ -522,7 +522,7 @@ pub(crate) fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
 const ADDRESSES_MAX: usize = 16;
 
 /// Encodes DER as PEM (RFC 7468).
-pub(crate) fn pem(label: &str, der: &[u8]) -> String {
+pub(crate) fn encode_pem(label: &str, der: &[u8]) -> String {
     let text = BASE64.encode(der);
     let mut out = format!("-----BEGIN {label}-----\n");
     for line in text.as_bytes().chunks(64) {
@@ -533,7 +533,7 @@ pub(crate) fn pem(label: &str, der: &[u8]) -> String {
 }
 
 /// Writes a temporary file and renames it, so that the file is always complete.
-fn write(
+fn write_atomically(
     path: &Path,
     text: &str,
     create: fn(&Path) -> io::Result<File>,
@@ -574,14 +574,14 @@ mod tests {
     }
 
     fn stored(dir: &Path) -> Vec<u8> {
-        fs::read(dir.join(OWN)).unwrap()
+        fs::read(dir.join(SELF_SIGNED_FILE)).unwrap()
     }
 
     #[test]
     fn a_renewed_certificate_keeps_its_key() {
         let dir = tempfile::tempdir().unwrap();
         let first = begin(dir.path(), "127.0.0.1:853", NOW).unwrap();
-        assert!(permissions::is_private(&dir.path().join(OWN_KEY)));
+        assert!(permissions::is_private(&dir.path().join(SELF_SIGNED_KEY_FILE)));
         let text = stored(dir.path());
         let pin = first.shown().pin;
         assert_eq!(BASE64.decode(pin.as_bytes()).unwrap().len(), 32);
@@ -596,22 +596,22 @@ mod tests {
         let text = stored(dir.path());
         begin(dir.path(), "192.0.2.1:853", last + 1).unwrap();
         assert_ne!(stored(dir.path()), text, "another address is listened on");
-        let [certificate] = &chain(&dir.path().join(OWN)).unwrap()[..] else { panic!() };
+        let [certificate] = &read_chain(&dir.path().join(SELF_SIGNED_FILE)).unwrap()[..] else { panic!() };
         assert!(
-            check(certificate, Timestamp(last + 2 - DAY)).is_ok(),
+            validate_at(certificate, Timestamp(last + 2 - DAY)).is_ok(),
             "for a clock that is behind"
         );
         let begins = last + 1 - DNS_CERTIFICATE_BEFORE.as_secs();
         assert!(
-            check(certificate, Timestamp(begins)).is_ok()
-                && check(certificate, Timestamp(begins - 1)).is_err()
+            validate_at(certificate, Timestamp(begins)).is_ok()
+                && validate_at(certificate, Timestamp(begins - 1)).is_err()
         );
         // Apple counts both the first and the last second.
         let ends = begins + DNS_CERTIFICATE_LIFE.as_secs() - 1;
-        assert_eq!(span(certificate), (begins, ends));
+        assert_eq!(read_validity_period(certificate), (begins, ends));
         assert!(
-            check(certificate, Timestamp(ends)).is_ok()
-                && check(certificate, Timestamp(ends + 1)).is_err()
+            validate_at(certificate, Timestamp(ends)).is_ok()
+                && validate_at(certificate, Timestamp(ends + 1)).is_err()
         );
     }
 
@@ -631,9 +631,9 @@ mod tests {
     #[test]
     fn a_read_only_directory_has_a_certificate() {
         let dir = tempfile::tempdir().unwrap();
-        let files = own_files(dir.path());
+        let files = self_signed_files(dir.path());
         let load =
-            |now| load_unsaved(&files, &["localhost".to_owned()], Timestamp(now)).unwrap().shown;
+            |now| load_self_signed_read_only(&files, &["localhost".to_owned()], Timestamp(now)).unwrap().shown;
         assert!(load(NOW).ends > NOW && !files.key.exists());
         let saved = begin(dir.path(), "127.0.0.1:853", NOW).unwrap().shown();
         assert_eq!(load(saved.ends), saved, "it is due, but valid");
@@ -644,20 +644,20 @@ mod tests {
     #[test]
     fn names_are_localhost_and_listening_addresses() {
         let check = |dot: &str, expect: &[&str]| {
-            let found = names(&places(dot));
+            let found = list_subject_names(&places(dot));
             assert_eq!(found, [&["localhost", "127.0.0.1", "::1"], expect].concat());
         };
         check("127.0.0.1:853", &[]);
         check("192.0.2.1:853", &["192.0.2.1"]);
         check("[2001:db8::1]:853", &["2001:db8::1"]);
-        assert!(names(&places("0.0.0.0:853")).iter().all(|name| name != "0.0.0.0"));
+        assert!(list_subject_names(&places("0.0.0.0:853")).iter().all(|name| name != "0.0.0.0"));
     }
 
     #[test]
     fn readable_and_invalid_keys_are_not_used() {
         let dir = tempfile::tempdir().unwrap();
         begin(dir.path(), "127.0.0.1:853", NOW).unwrap();
-        let key = dir.path().join(OWN_KEY);
+        let key = dir.path().join(SELF_SIGNED_KEY_FILE);
         let said = || begin(dir.path(), "127.0.0.1:853", NOW).err().unwrap().to_string();
         permissions::make_public(&key).unwrap();
         assert!(said().contains("other users can read the key"), "{}", said());
@@ -670,15 +670,15 @@ mod tests {
         let text = stored(dir.path());
         begin(dir.path(), "127.0.0.1:853", NOW).unwrap();
         assert_ne!(stored(dir.path()), text, "the certificate was of another key");
-        fs::write(dir.path().join(OWN), "half").unwrap();
+        fs::write(dir.path().join(SELF_SIGNED_FILE), "half").unwrap();
         assert!(begin(dir.path(), "127.0.0.1:853", NOW).is_ok(), "it is made again");
     }
 
     #[test]
     fn an_expiring_certificate_is_reported_in_time() {
         let dir = tempfile::tempdir().unwrap();
-        let files = own_files(dir.path());
-        let pair = make_key(&files.key).unwrap();
+        let files = self_signed_files(dir.path());
+        let pair = generate_key(&files.key).unwrap();
         let above = rcgen::KeyPair::generate().unwrap();
         let params = rcgen::CertificateParams::new(vec!["ca.example".to_owned()]).unwrap();
         let issuer = rcgen::Issuer::new(params, above);
@@ -686,7 +686,7 @@ mod tests {
         let date = |seconds| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
         (params.not_before, params.not_after) = (date(NOW - 90 * DAY), date(NOW));
         let certificate = params.signed_by(&pair, &issuer).unwrap();
-        write(&files.certificate, &pem("CERTIFICATE", certificate.der()), create_public).unwrap();
+        write_atomically(&files.certificate, &encode_pem("CERTIFICATE", certificate.der()), create_public).unwrap();
         let said = |now| look(&files, now).unwrap().unwrap_or_default();
         let early = NOW - DNS_CERTIFICATE_TOLD.as_secs();
         assert_eq!(said(early), "");
@@ -705,13 +705,13 @@ mod tests {
     fn invalid_new_files_leave_the_certificate_in_use() {
         let dir = tempfile::tempdir().unwrap();
         let mine = tempfile::tempdir().unwrap();
-        let files = own_files(mine.path());
-        load_own(&files, &["dns.example".to_owned()], Timestamp(NOW)).unwrap();
+        let files = self_signed_files(mine.path());
+        load_self_signed(&files, &["dns.example".to_owned()], Timestamp(NOW)).unwrap();
         let place = places("127.0.0.1:853");
         let used = Certificate::begin(dir.path(), place.clone(), Some(&files), NOW).unwrap();
         let shown = used.shown();
         assert_eq!((&shown.file, shown.is_own), (&files.certificate, false));
-        assert!(!dir.path().join(OWN_KEY).exists());
+        assert!(!dir.path().join(SELF_SIGNED_KEY_FILE).exists());
         assert!(!used.refresh(Some(&files), NOW).unwrap());
         let check = |file: &Path, text: &str, expect: &str| {
             let old = fs::read(file).unwrap();
@@ -727,15 +727,15 @@ mod tests {
         };
         check(&files.certificate, "x", "has no certificate in PEM");
         check(&files.key, "x", "has no private key in PEM");
-        let other = pem("PRIVATE KEY", &rcgen::KeyPair::generate().unwrap().serialize_der());
+        let other = encode_pem("PRIVATE KEY", &rcgen::KeyPair::generate().unwrap().serialize_der());
         let said = format!("{} is not the key of", files.key.display());
         check(&files.key, &other, &said);
         let locked = other.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");
         check(&files.key, &locked, "is encrypted with a passphrase");
-        check(&files.certificate, &pem("CERTIFICATE", b"none"), "not a usable certificate");
+        check(&files.certificate, &encode_pem("CERTIFICATE", b"none"), "not a usable certificate");
         check(&files.certificate, &"x".repeat(100_000), "longer than");
         fs::remove_file(&files.key).unwrap();
-        load_own(&files, &["dns.example".to_owned()], Timestamp(NOW)).unwrap();
+        load_self_signed(&files, &["dns.example".to_owned()], Timestamp(NOW)).unwrap();
         assert!(used.refresh(Some(&files), NOW).unwrap());
         assert_ne!(used.shown().pin, shown.pin);
         fs::remove_file(&files.key).unwrap();

@@ -12,13 +12,13 @@ use crate::{
 };
 
 /// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.
-pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: NetworkChanges) {
+pub(super) async fn keep_names_current(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: NetworkChanges) {
     loop {
         let following = node.clone();
         let peers = peers.clone();
         let pass = move || {
             following.wait_until_loaded();
-            follower::update_followed_names(&following, &|| evidence(peers.get()))
+            follower::update_followed_names(&following, &|| collect_address_evidence(peers.get()))
         };
         let again = spawn_blocking(pass).await.ok().flatten();
         tokio::select! {
@@ -30,7 +30,7 @@ pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: N
 }
 
 /// This machine's addresses according to the interfaces and the peers.
-pub(super) fn evidence(peers: Option<&Peers>) -> AddressEvidence {
+pub(super) fn collect_address_evidence(peers: Option<&Peers>) -> AddressEvidence {
     let outside = peers.map(Peers::address_evidence).unwrap_or_default();
     AddressEvidence { interfaces: discovery::lasting_addresses(), ..outside }
 }

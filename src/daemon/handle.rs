@@ -13,7 +13,7 @@ use arc_swap::ArcSwap;
 use tokio::{runtime::Handle, time::sleep};
 
 use super::{
-    certificate::Certificate, hourly_counts::Hours, log_buffer::LogBuffer, log_output,
+    certificate::Certificate, hourly_counts::HourlyTotals, log_buffer::LogBuffer, log_output,
     secondaries::Notifier, unused_settings::UnusedSettings,
 };
 use crate::{
@@ -69,7 +69,7 @@ pub struct DaemonHandle {
     /// Counts all answers, and logs them if the query log is on.
     pub witness: QueryObserver,
     /// The same by hour.
-    pub(crate) hours: Hours,
+    pub(crate) hours: HourlyTotals,
     /// The addresses for plain DNS.
     pub dns: Vec<SocketAddr>,
     /// The address for HTTP.
@@ -134,7 +134,7 @@ impl DaemonHandle {
             forward: Opaque::new(forward),
             asked: Opaque::default(),
             witness: QueryObserver::new(clock::microseconds),
-            hours: Hours::default(),
+            hours: HourlyTotals::default(),
             dns,
             needs: Mutex::default(),
             http: Mutex::default(),
@@ -178,7 +178,7 @@ impl DaemonHandle {
 
     /// Records the upstream resolvers that the forwarder uses.
     pub fn asks_by(&self, settings: &Settings) {
-        self.asked.store(UpstreamSettings::of(settings).into());
+        self.asked.store(UpstreamSettings::from_settings(settings).into());
     }
 
     /// Checks in the background whether an upstream resolver sends queries back to djdns.
@@ -221,7 +221,7 @@ impl DaemonHandle {
         let of_transfers = self.notifier().into_iter().flat_map(|notifier| notifier.problems());
         problems.extend(of_transfers.map(Problem::from));
         problems.extend(Features::listener_problems(self));
-        problems.extend(log_output::problem());
+        problems.extend(log_output::dropped_lines_problem());
         problems
     }
 
@@ -243,17 +243,17 @@ impl DaemonHandle {
             problems.push(DaemonProblem::FirewallBlocks { rule, is_outbound }.into());
         }
         problems.extend(self.upstream_problems());
-        problems.extend(self.refused_answers());
+        problems.extend(self.refused_answers_problem());
         problems.extend(self.home_network_problems());
         problems
     }
 
     /// `None` until the daemon has read its settings.
-    pub(crate) fn needs(&self) -> Option<ResolverNeeds> {
+    pub(crate) fn resolver_needs(&self) -> Option<ResolverNeeds> {
         *lock(&self.needs)
     }
 
-    pub(super) fn set_needs(&self, needs: ResolverNeeds) {
+    pub(super) fn set_resolver_needs(&self, needs: ResolverNeeds) {
         *lock(&self.needs) = Some(needs);
     }
 
@@ -284,8 +284,8 @@ impl DaemonHandle {
     }
 
     /// The state of each secondary that gets NOTIFY. `None` if zone transfers are off.
-    pub(crate) fn secondaries(&self) -> Option<Vec<SecondaryState>> {
-        self.notifier()?.states()
+    pub(crate) fn secondary_states(&self) -> Option<Vec<SecondaryState>> {
+        self.notifier()?.secondary_states()
     }
 
     pub fn set_http(&self, address: Option<SocketAddr>) {
@@ -349,11 +349,11 @@ impl DaemonHandle {
     /// Resolves what the answer of the pages leaves to other servers. Must not be called on the thread that answers
     /// DNS.
     pub fn follow<'v>(&self, view: &'v View, begun: Answer<'v>, wanted: Wanted) -> Answer<'v> {
-        self.follow_fetching(view, begun, wanted, None)
+        self.follow_and_fetch_pages(view, begun, wanted, None)
     }
 
     /// [`DaemonHandle::follow`], which also fetches the pages that have the names of delegated servers.
-    pub(crate) fn follow_fetching<'v>(
+    pub(crate) fn follow_and_fetch_pages<'v>(
         &self,
         view: &'v View,
         begun: Answer<'v>,
@@ -366,49 +366,49 @@ impl DaemonHandle {
     }
 
     /// A delegated server for `name` that has answered for a name outside its zone, and that name.
-    pub(crate) fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+    pub(crate) fn find_out_of_zone_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
         self.forward.find_out_of_zone_answer(name)
     }
 
     /// The upstream resolvers and their state.
     pub(crate) fn upstreams(&self) -> Upstreams {
         let asked = self.upstreams_in_use();
-        let clock = Clock::read();
+        let clock = ClockReading::read();
         Upstreams {
             from: asked.from.clone(),
-            all: self.forward.upstreams().iter().map(|server| report(server, clock)).collect(),
+            all: self.forward.upstreams().iter().map(|server| report_upstream(server, clock)).collect(),
             defaults: texts(&asked.defaults),
-            rules: asked.rules.iter().map(rule).collect(),
+            rules: asked.rules.iter().map(report_forward_rule).collect(),
             left_out: asked.left_out.clone(),
         }
     }
 
     /// Validates a name and returns its chain of trust, if validation is on. Blocks as [`DaemonHandle::follow`] does.
-    pub(crate) fn chain(&self, name: &QueryName) -> Option<TrustChain> {
+    pub(crate) fn fetch_dnssec_chain(&self, name: &QueryName) -> Option<TrustChain> {
         self.dns_runtime.block_on(self.forward.chain_of_trust(name))
     }
 }
 
 /// The current time of both clocks.
 #[derive(Clone, Copy)]
-struct Clock {
+struct ClockReading {
     now: Timestamp,
     ticks: Tick,
 }
 
-impl Clock {
-    fn read() -> Clock {
-        Clock { now: clock::timestamp(), ticks: clock::tick() }
+impl ClockReading {
+    fn read() -> ClockReading {
+        ClockReading { now: clock::timestamp(), ticks: clock::tick() }
     }
 
     /// The date of one of the forwarder's ticks.
-    fn date(self, ticks: u64) -> Timestamp {
+    fn tick_to_timestamp(self, ticks: u64) -> Timestamp {
         self.now - self.ticks.since(Tick(ticks))
     }
 }
 
 impl UpstreamSettings {
-    fn of(settings: &Settings) -> UpstreamSettings {
+    fn from_settings(settings: &Settings) -> UpstreamSettings {
         UpstreamSettings {
             defaults: settings.upstreams.usual().to_vec(),
             rules: settings.rules.clone(),
@@ -421,14 +421,14 @@ impl UpstreamSettings {
         }
     }
 
-    fn problems(&self, servers: &[Server], clock: Clock) -> Vec<Problem> {
+    fn problems(&self, servers: &[Server], clock: ClockReading) -> Vec<Problem> {
         let rules = self.rules.iter();
-        let rules = rules.filter_map(|(domain, asked)| rule_fails(domain, asked, servers, clock));
-        self.default_problems(servers, clock).into_iter().chain(rules).map(Problem::new).collect()
+        let rules = rules.filter_map(|(domain, asked)| find_rule_outage(domain, asked, servers, clock));
+        self.default_resolver_problems(servers, clock).into_iter().chain(rules).map(Problem::new).collect()
     }
 
     /// The problems of the resolvers for names without a rule, and all loops.
-    fn default_problems(&self, servers: &[Server], clock: Clock) -> Vec<ProblemKind> {
+    fn default_resolver_problems(&self, servers: &[Server], clock: ClockReading) -> Vec<ProblemKind> {
         if let Some(left_out) = self.no_upstream.clone() {
             return vec![ProblemKind::NoUpstream { left_out }];
         }
@@ -436,7 +436,7 @@ impl UpstreamSettings {
         let (looped, asked): (Vec<&Server>, Vec<&Server>) = defaults.partition(|server| server.looped);
         let failing = |times| {
             let failing = asked.iter().copied();
-            failing.filter(move |server| fails(server, times)).collect::<Vec<_>>()
+            failing.filter(move |server| has_consecutive_failures(server, times)).collect::<Vec<_>>()
         };
         let gone = failing(FORWARD_FAILURES_OUTAGE);
         let silent = failing(FORWARD_FAILURES_TOLD);
@@ -452,12 +452,12 @@ impl UpstreamSettings {
         } else if !works {
             let is_refused = gone.iter().any(|server| server.refusal.is_some());
             kinds
-                .insert(0, ProblemKind::UpstreamsDown { outage: outage(&gone, clock), is_refused });
+                .insert(0, ProblemKind::UpstreamsDown { outage: describe_outage(&gone, clock), is_refused });
         } else if !silent.is_empty() && silent.len() == asked.len() {
-            kinds.push(ProblemKind::QueryUnanswered { outage: outage(&silent, clock) });
+            kinds.push(ProblemKind::QueryUnanswered { outage: describe_outage(&silent, clock) });
         } else {
             kinds.extend(gone.iter().map(|server| ProblemKind::UpstreamDown {
-                outage: outage(&[server], clock),
+                outage: describe_outage(&[server], clock),
                 source: self.from.clone(),
             }));
         }
@@ -465,51 +465,51 @@ impl UpstreamSettings {
     }
 }
 
-fn report(server: &Server, clock: Clock) -> UpstreamReport {
+fn report_upstream(server: &Server, clock: ClockReading) -> UpstreamReport {
     let is_failing = server.failures > 0;
     UpstreamReport {
         upstream: server.upstream.to_string(),
         round_trip_seconds: server.round_trip.map(|time| time.as_secs_f64()),
         failures: server.failures,
-        failing_since: is_failing.then(|| clock.date(server.failing_since).0),
+        failing_since: is_failing.then(|| clock.tick_to_timestamp(server.failing_since).0),
         last_error: server.last_error.clone().filter(|_| is_failing),
         looped: server.looped,
     }
 }
 
-fn rule((domain, upstreams): &(Name, Vec<Upstream>)) -> Rule {
+fn report_forward_rule((domain, upstreams): &(Name, Vec<Upstream>)) -> Rule {
     Rule { domain: domain.to_string(), upstreams: texts(upstreams) }
 }
 
 /// The problem if all resolvers of a rule fail.
-fn rule_fails(
+fn find_rule_outage(
     domain: &Name,
     asked: &[Upstream],
     servers: &[Server],
-    clock: Clock,
+    clock: ClockReading,
 ) -> Option<ProblemKind> {
     let of_rule = servers.iter().filter(|server| asked.contains(&server.upstream));
     let of_rule: Vec<&Server> = of_rule.filter(|server| !server.looped).collect();
-    let is_out = |server: &&Server| fails(server, FORWARD_FAILURES_TOLD);
+    let is_out = |server: &&Server| has_consecutive_failures(server, FORWARD_FAILURES_TOLD);
     if of_rule.is_empty() || !of_rule.iter().all(is_out) {
         return None;
     }
-    Some(ProblemKind::RuleDown { domain: domain.clone(), outage: outage(&of_rule, clock) })
+    Some(ProblemKind::RuleDown { domain: domain.clone(), outage: describe_outage(&of_rule, clock) })
 }
 
 /// Which resolvers do not respond, since when and why.
-fn outage(servers: &[&Server], clock: Clock) -> Outage {
+fn describe_outage(servers: &[&Server], clock: ClockReading) -> Outage {
     let upstreams = servers.iter().map(|server| server.upstream.to_string()).collect();
     let since = servers.iter().map(|server| server.failing_since).max().unwrap_or_default();
     let mut errors: Vec<String> =
         servers.iter().filter_map(|server| server.last_error.clone()).collect();
     errors.dedup();
-    Outage { upstreams, since: clock.date(since), now: clock.now, errors }
+    Outage { upstreams, since: clock.tick_to_timestamp(since), now: clock.now, errors }
 }
 
 /// Whether an upstream failed this many times in a row. SERVFAIL does not count: a broken zone
 /// causes it too.
-fn fails(server: &Server, times: u32) -> bool {
+fn has_consecutive_failures(server: &Server, times: u32) -> bool {
     server.failures >= times && server.refusal != Some(Rcode::SERVFAIL)
 }
 
@@ -529,7 +529,7 @@ mod tests {
     use super::*;
     use crate::{api::problem::Severity, dns::forward::pool::Pool};
 
-    const CLOCK: Clock = Clock { now: Timestamp(1_800_000_100), ticks: Tick(100_000) };
+    const CLOCK: ClockReading = ClockReading { now: Timestamp(1_800_000_100), ticks: Tick(100_000) };
 
     fn upstream(n: u8) -> Upstream {
         Upstream::plain([192, 0, 2, n].into())

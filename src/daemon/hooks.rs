@@ -2,7 +2,7 @@
 
 use std::{any::Any, net::SocketAddr, sync::Arc};
 
-use super::{ServeOptions, handle::DaemonHandle, live_config::LiveConfig, ports::Ports};
+use super::{ServeOptions, handle::DaemonHandle, live_config::LiveConfig, ports::FallbackPorts};
 use crate::{
     api::problem::Problem,
     config::door::HttpListen,
@@ -25,7 +25,7 @@ pub(crate) trait DaemonHooks {
     fn bind_sockets(
         options: &ServeOptions,
         web: Option<HttpListen>,
-        ports: &mut Ports,
+        ports: &mut FallbackPorts,
         access: &Access,
         problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Self::Sockets>;
@@ -48,5 +48,5 @@ pub(crate) trait DaemonHooks {
     ) -> anyhow::Result<Box<dyn Any>>;
 
     /// The lines that features add to the greeting of `djdns serve`.
-    fn greeting(daemon: &DaemonHandle) -> Vec<String>;
+    fn startup_message_lines(daemon: &DaemonHandle) -> Vec<String>;
 }

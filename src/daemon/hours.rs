@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::{handle::DaemonHandle, hourly_counts::HOUR};
+use super::{handle::DaemonHandle, hourly_counts::HOUR_SECONDS};
 use crate::{
     api::report::day::{HourReport, Latency},
     node::Node,
@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The counts of each hour of the last day, oldest first. The newest hour has not ended.
-pub(crate) fn day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
+pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
     let counted = daemon.witness.counted();
     let latencies = [&counted.here, &counted.cache, &counted.upstream].map(|times| Latency {
         count: times.buckets.iter().sum(),
@@ -20,19 +20,19 @@ pub(crate) fn day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
     let sources =
         counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree();
     let (received_bytes, sent_bytes) = daemon.peers().map(Peers::traffic).unwrap_or_default();
-    daemon.hours.note(now, &HourReport { start: 0, sources, latencies, received_bytes, sent_bytes })
+    daemon.hours.record_totals(now, &HourReport { start: 0, sources, latencies, received_bytes, sent_bytes })
 }
 
 /// Notes the counters at the start of each hour, as long as the daemon runs.
-pub(crate) fn watch(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
+pub(crate) fn sample_counters_hourly(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
     let watched = Arc::downgrade(node);
     let counted = daemon.clone();
     daemon.runtime().spawn(async move {
         while let Some(node) = watched.upgrade() {
             let now = node.now();
-            day(&counted, now);
+            report_last_day(&counted, now);
             drop(node);
-            tokio::time::sleep(Duration::from_secs(HOUR - now % HOUR)).await;
+            tokio::time::sleep(Duration::from_secs(HOUR_SECONDS - now % HOUR_SECONDS)).await;
         }
     });
 }

@@ -9,7 +9,7 @@ use hyper::{Response, body::Bytes};
 
 use super::{
     handle::DaemonHandle,
-    handlers::{Api, keys, session::NodeSession, stats::stats, status::in_order},
+    handlers::{Api, keys, session::NodeSession, stats::collect_stats, status::in_order},
     log_output,
 };
 use crate::{
@@ -89,13 +89,13 @@ pub(crate) fn serve(
 
 impl StatusProvider for StatusSource {
     fn metrics(&self) -> Vec<Family> {
-        let mut families = families(&stats(&self.node, &self.daemon));
-        families.extend(self.daemon.peers().into_iter().flat_map(relaying));
-        families.push(problems(&Api::new(&self.node, &self.daemon).node_status().problems));
-        families.push(seal_ages(&self.node));
+        let mut families = all_metrics(&collect_stats(&self.node, &self.daemon));
+        families.extend(self.daemon.peers().into_iter().flat_map(relay_metrics));
+        families.push(problem_count_metric(&Api::new(&self.node, &self.daemon).node_status().problems));
+        families.push(seal_age_metric(&self.node));
         let help = "Log lines that were dropped because standard error was not read.";
         let dropped = Family::counter("djdns_log_lines_dropped_total", help);
-        families.push(dropped.is(log_output::dropped().total as f64));
+        families.push(dropped.is(log_output::dropped_line_counts().total as f64));
         families
     }
 
@@ -109,7 +109,7 @@ impl StatusProvider for StatusSource {
             (key, name)
         };
         let people =
-            People::new(keys::names(&self.node).into_iter().map(with_key)).with_whole_keys();
+            People::new(keys::list_key_names(&self.node).into_iter().map(with_key)).with_whole_keys();
         let words = [summary(&report.problems)]
             .into_iter()
             .chain(details(&report.problems).map(|problem| problem.named(&people)))
@@ -130,7 +130,7 @@ impl StatusProvider for StatusSource {
 }
 
 /// All metrics, named by the rules of Prometheus: seconds, bytes, and `_total` for counters.
-pub(crate) fn families(stats: &Stats) -> Vec<Family> {
+pub(crate) fn all_metrics(stats: &Stats) -> Vec<Family> {
     let version = vec![("version", stats.version.clone())];
     let process = [
         Family::gauge("djdns_build_info", "The running version.").with(version, 1.0),
@@ -144,18 +144,18 @@ pub(crate) fn families(stats: &Stats) -> Vec<Family> {
         Family::gauge("process_resident_memory_bytes", "Resident memory.").is(bytes as f64)
     });
     let mut families: Vec<Family> = process.into_iter().chain(memory).collect();
-    families.extend(queries(stats));
-    families.extend(forwarding(stats));
-    families.extend(upstreams(&stats.upstreams));
-    families.extend(stats.peers.iter().flat_map(peers));
-    families.extend(stats.mirrors.iter().flat_map(mirrors));
-    families.extend(pages(&stats.pages));
-    families.extend(content(stats));
+    families.extend(query_metrics(stats));
+    families.extend(forwarding_metrics(stats));
+    families.extend(upstream_metrics(&stats.upstreams));
+    families.extend(stats.peers.iter().flat_map(peer_metrics));
+    families.extend(stats.mirrors.iter().flat_map(secondary_metrics));
+    families.extend(page_metrics(&stats.pages));
+    families.extend(content_metrics(stats));
     families
 }
 
 /// Metrics of content, by the names of the music network and in base units.
-fn content(stats: &Stats) -> Vec<Family> {
+fn content_metrics(stats: &Stats) -> Vec<Family> {
     let content = &stats.content;
     let gauge = |name, help, number: f64| Family::gauge(name, help).is(number);
     let counter = |name, help, number: u64| Family::counter(name, help).is(number as f64);
@@ -195,7 +195,7 @@ fn content(stats: &Stats) -> Vec<Family> {
     ]
 }
 
-fn queries(stats: &Stats) -> Vec<Family> {
+fn query_metrics(stats: &Stats) -> Vec<Family> {
     let queries = &stats.queries;
     let spread = |times: &Times| {
         let buckets = times.buckets.iter();
@@ -206,11 +206,11 @@ fn queries(stats: &Stats) -> Vec<Family> {
     let from = |word: &str| vec![("from", word.to_owned())];
     vec![
         Family::counter("djdns_queries_total", "Answered queries, by transport.")
-            .by("transport", numbers(&queries.transports)),
+            .by("transport", to_labelled_samples(&queries.transports)),
         Family::counter("djdns_responses_total", "Answers, by response code.")
-            .by("rcode", numbers(&queries.rcodes)),
+            .by("rcode", to_labelled_samples(&queries.rcodes)),
         Family::counter("djdns_answers_total", "Answers, by where they came from.")
-            .by("source", numbers(&queries.sources)),
+            .by("source", to_labelled_samples(&queries.sources)),
         Family::counter("djdns_truncated_answers_total", "Truncated answers.")
             .is(queries.truncated as f64),
         Family::counter(
@@ -233,7 +233,7 @@ fn queries(stats: &Stats) -> Vec<Family> {
     ]
 }
 
-fn forwarding(stats: &Stats) -> Vec<Family> {
+fn forwarding_metrics(stats: &Stats) -> Vec<Family> {
     let numbers = &stats.forwarding;
     let counter = |name, help, number: u64| Family::counter(name, help).is(number as f64);
     let gauge = |name, help, number: u64| Family::gauge(name, help).is(number as f64);
@@ -273,7 +273,7 @@ fn forwarding(stats: &Stats) -> Vec<Family> {
     ]
 }
 
-fn upstreams(upstreams: &[UpstreamReport]) -> Vec<Family> {
+fn upstream_metrics(upstreams: &[UpstreamReport]) -> Vec<Family> {
     let each = |number: fn(&UpstreamReport) -> Option<f64>| {
         upstreams.iter().filter_map(move |report| Some((report.upstream.clone(), number(report)?)))
     };
@@ -291,7 +291,7 @@ fn upstreams(upstreams: &[UpstreamReport]) -> Vec<Family> {
     ]
 }
 
-fn peers(peers: &PeerStats) -> Vec<Family> {
+fn peer_metrics(peers: &PeerStats) -> Vec<Family> {
     let gauge = |name, words, value: u64| Family::gauge(name, words).is(value as f64);
     vec![
         gauge("djdns_peers", "Connected peers.", peers.connected),
@@ -308,7 +308,7 @@ fn peers(peers: &PeerStats) -> Vec<Family> {
     ]
 }
 
-fn relaying(peers: &crate::peers::Peers) -> Vec<Family> {
+fn relay_metrics(peers: &crate::peers::Peers) -> Vec<Family> {
     let (relay, relayed) = peers.relay_stats();
     let forwarded = [("own", relay.own_bytes), ("strangers", relay.stranger_bytes)];
     vec![
@@ -323,25 +323,25 @@ fn relaying(peers: &crate::peers::Peers) -> Vec<Family> {
     ]
 }
 
-fn mirrors(mirrors: &MirrorStats) -> Vec<Family> {
+fn secondary_metrics(mirrors: &MirrorStats) -> Vec<Family> {
     let is_sound = |mirror: &Mirror| f64::from(u8::from(mirror.troubles.is_empty()));
     let each = mirrors.mirrors.iter().map(|mirror| (mirror.address.clone(), is_sound(mirror)));
     vec![
         Family::gauge("djdns_mirror_sound", "1 if a secondary has no problems, else 0.")
             .by("mirror", each),
         Family::counter("djdns_transfers_total", "Zone transfers to secondaries, by kind.")
-            .by("kind", numbers(&mirrors.transfers)),
+            .by("kind", to_labelled_samples(&mirrors.transfers)),
         Family::counter(
             "djdns_transfers_refused_total",
             "Refused requests of secondaries, by reason.",
         )
-        .by("reason", numbers(&mirrors.refused)),
+        .by("reason", to_labelled_samples(&mirrors.refused)),
         Family::counter("djdns_transfers_sent_bytes_total", "Bytes sent in zone transfers.")
             .is(mirrors.sent_bytes as f64),
     ]
 }
 
-fn pages(pages: &[PageStats]) -> Vec<Family> {
+fn page_metrics(pages: &[PageStats]) -> Vec<Family> {
     let each = |family: Family, number: fn(&PageStats) -> u64| {
         pages.iter().take(METRICS_PAGES_MAX).fold(family, |family, page| {
             let labels = vec![("page", page.name.clone()), ("page_id", page.page_id.clone())];
@@ -362,7 +362,7 @@ fn pages(pages: &[PageStats]) -> Vec<Family> {
 }
 
 /// The number of problems. Every series always exists, so that an alert ends when its problem does.
-fn problems(problems: &[Problem]) -> Family {
+fn problem_count_metric(problems: &[Problem]) -> Family {
     const SEVERITIES: [(Severity, &str); 3] =
         [(Severity::Error, "error"), (Severity::Warning, "warning"), (Severity::Info, "info")];
     const AREAS: [(ProblemArea, &str); 7] = [
@@ -389,7 +389,7 @@ fn problems(problems: &[Problem]) -> Family {
     family
 }
 
-fn seal_ages(node: &Node) -> Family {
+fn seal_age_metric(node: &Node) -> Family {
     let help = "Time since the newest seal of a page that this node hosts.";
     let hosted = in_order(node).into_iter().filter(|page| node.is_hosted(page));
     let now = node.now();
@@ -404,6 +404,6 @@ fn seal_ages(node: &Node) -> Family {
     family
 }
 
-fn numbers(counted: &BTreeMap<String, u64>) -> impl Iterator<Item = (String, f64)> {
+fn to_labelled_samples(counted: &BTreeMap<String, u64>) -> impl Iterator<Item = (String, f64)> {
     counted.iter().map(|(word, count)| (word.clone(), *count as f64))
 }

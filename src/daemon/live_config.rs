@@ -19,7 +19,7 @@ use super::{
     handle::DaemonHandle,
     handlers::status::QUERY_LOG_IS_ON,
     secondaries::TransferService,
-    unused_settings::Start,
+    unused_settings::StartupOptions,
 };
 use crate::{
     api::{
@@ -79,36 +79,36 @@ pub(crate) struct LiveConfig {
     pub access: Arc<ArcSwap<Access>>,
     pub forward: Forward,
     pub transfers: Arc<TransferService>,
-    start: Start,
+    start: StartupOptions,
     /// The names of reverse proxies in front of the HTTP servers.
     pub http_names: ProxyNames,
     /// Whether the hosts file is so large that it is read after the start.
     defers_hosts: bool,
-    state: Mutex<State>,
+    state: Mutex<LiveConfigState>,
     /// Held while the last good configuration is written.
     saving: Mutex<()>,
 }
 
-struct State {
+struct LiveConfigState {
     config: Config,
     settings: Settings,
     public_address: PublicAddressSetting,
     relay: RelaySettings,
 }
 
-impl State {
+impl LiveConfigState {
     fn validation(&self) -> Option<&ValidationSettings> {
         self.settings.upstreams.validation.as_ref()
     }
 
-    fn consent(&self) -> Option<bool> {
+    fn network_resolver_consent(&self) -> Option<bool> {
         self.settings.upstreams.home.consent
     }
 }
 
 /// Why a configuration was rejected.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum ConfigRejection {
     #[error(transparent)]
     Config(#[from] ConfigError),
     #[error(transparent)]
@@ -119,10 +119,10 @@ pub(crate) enum Refusal {
     Transfer(#[from] TransferError),
 }
 
-impl Refusal {
-    pub(crate) fn fault(&self) -> ConfigFault {
+impl ConfigRejection {
+    pub(crate) fn to_config_fault(&self) -> ConfigFault {
         match self {
-            Refusal::Config(error) => error.into(),
+            ConfigRejection::Config(error) => error.into(),
             other => ConfigFault::Unusable { cause: other.to_string() },
         }
     }
@@ -130,14 +130,14 @@ impl Refusal {
 
 /// The result of a reload.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Reloaded {
+pub(crate) struct ReloadOutcome {
     /// Settings that have changed.
     pub changed: Vec<&'static str>,
     /// Settings that differ in the file and need a restart.
     pub restart: Vec<&'static str>,
 }
 
-impl fmt::Display for Reloaded {
+impl fmt::Display for ReloadOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.changed[..] {
             [] => f.write_str("nothing changed")?,
@@ -154,14 +154,14 @@ impl LiveConfig {
     /// Applies the arguments, the configuration and the system's own files.
     ///
     /// # Errors
-    /// A [`Refusal`].
-    pub(crate) fn begin(
+    /// A [`ConfigRejection`].
+    pub(crate) fn new(
         node: &Arc<Node>,
         options: &ServeOptions,
         dns_addresses: &[SocketAddr],
         web: &[SocketAddr],
         certificate: Option<Arc<Certificate>>,
-    ) -> Result<LiveConfig, Refusal> {
+    ) -> Result<LiveConfig, ConfigRejection> {
         let config = options.config.clone();
         let defers_hosts = config.hosts != Some(false)
             && fs::metadata(system_dns::hosts_file())
@@ -176,23 +176,23 @@ impl LiveConfig {
         let order = upstream_order::load(&config)?;
         settings.set_order(order);
         settings.set_network_consent(home_network::load(&config)?);
-        let access = check(&config, dns_addresses)?;
+        let access = build_access_list(&config, dns_addresses)?;
         let rules = config.transfer_rules()?;
-        log_left_out(&settings);
+        log_ignored_settings(&settings);
         node.serve_by(&config);
         node.set_local_names(settings.overrides.clone());
         if defers_hosts {
             node.await_hosts_file();
         }
         let ambient = Ambient { now: clock::ticks, random: random::words };
-        let forward = Forward::new(self::rules(&settings), ambient);
+        let forward = Forward::new(self::forwarding_rules(&settings), ambient);
         set_network_zones(node, &settings, &forward);
         hooks::Settings::load(&config)?.apply(node);
         node.set_light_copies_allowed(light::load(&config)?.unwrap_or(true));
         let http_names = ProxyNames::default();
         http_names.set(http_names::load(&config)?);
         let transfers = TransferService::new(node);
-        transfers.apply(rules, config.transfer.notify.clone());
+        transfers.configure(rules, config.transfer.notify.clone());
         Ok(LiveConfig {
             node: node.clone(),
             daemon: OnceLock::new(),
@@ -205,11 +205,11 @@ impl LiveConfig {
             access: Arc::new(ArcSwap::from_pointee(access)),
             forward,
             transfers,
-            start: Start::new(options, dns_addresses, web),
+            start: StartupOptions::new(options, dns_addresses, web),
             http_names,
             defers_hosts,
             saving: Mutex::default(),
-            state: Mutex::new(State {
+            state: Mutex::new(LiveConfigState {
                 relay: RelaySettings::load(&config)?,
                 config,
                 settings,
@@ -234,8 +234,8 @@ impl LiveConfig {
     /// Loads the configuration file again and applies it.
     ///
     /// # Errors
-    /// A [`Refusal`]. The previous configuration stays in force.
-    pub(crate) fn reload(&self) -> Result<Reloaded, Refusal> {
+    /// A [`ConfigRejection`]. The previous configuration stays in force.
+    pub(crate) fn reload(&self) -> Result<ReloadOutcome, ConfigRejection> {
         let file = fallback::file_to_reload(&self.state().config);
         // The file may be slow, so it is read before the lock is taken.
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
@@ -249,13 +249,13 @@ impl LiveConfig {
         let order = upstream_order::load(&config)?;
         let consent = home_network::load(&config)?;
         let mut state = self.state();
-        let mut settings = self.read(&config, validation.as_ref(), consent);
+        let mut settings = self.read_settings(&config, validation.as_ref(), consent);
         settings.set_order(order);
-        let access = check(&config, &self.dns_addresses)?;
+        let access = build_access_list(&config, &self.dns_addresses)?;
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
-        let mut reloaded = compare(&state.config, &config);
-        reloaded.restart.extend(self.start.pending(&config));
+        let mut reloaded = diff_configs(&state.config, &config);
+        reloaded.restart.extend(self.start.settings_needing_restart(&config));
         if self.refresh_certificate(&config)? {
             reloaded.changed.push("the certificate");
         }
@@ -265,7 +265,7 @@ impl LiveConfig {
         if is_same && let (Some(before), Some(rules)) = (&before, &rules) {
             reloaded.changed.extend(before.find_differing_setting(rules));
         }
-        self.transfers.apply(rules, config.transfer.notify.clone());
+        self.transfers.configure(rules, config.transfer.notify.clone());
         self.access.store(Arc::new(access));
         if self.http_names.set(http_names) {
             reloaded.changed.push(http_names::NAME);
@@ -281,17 +281,17 @@ impl LiveConfig {
         if std::mem::replace(&mut *lock(&self.upstream_order), order) != order {
             reloaded.changed.push(upstream_order::NAME);
         }
-        if consent != state.consent() {
+        if consent != state.network_resolver_consent() {
             reloaded.changed.push(home_network::NAME);
         }
         if settings != state.settings {
-            self.apply(&mut state, settings, false);
+            self.apply_settings(&mut state, settings, false);
         }
-        self.log_queries(config.query_log);
+        self.set_query_logging(config.query_log);
         if config.peers.contact != state.config.peers.contact
             && let Some(peers) = self.running_peers()
         {
-            peers.set_contacts(contacts(&self.peers, &config));
+            peers.set_contacts(merge_configured_peers(&self.peers, &config));
         }
         if public_address != state.public_address.configured {
             reloaded.changed.push("peers.public-address");
@@ -316,19 +316,19 @@ impl LiveConfig {
         if std::mem::replace(&mut state.relay, relay).limits() != relay.limits() {
             reloaded.changed.push("peers.relay");
         }
-        self.check_unused(&config);
+        self.record_unused_settings(&config);
         state.config = config;
-        self.report_needs(&state);
+        self.publish_resolver_needs(&state);
         Ok(reloaded)
     }
 
     /// Records why the reload failed, for `djdns status`, or `None` after a successful one.
-    pub(crate) fn record_refusal(&self, problem: Option<Problem>) {
+    pub(crate) fn record_reload_problem(&self, problem: Option<Problem>) {
         self.daemon.get().inspect(|running| running.set_reload_problem(problem));
     }
 
     /// The problem that the file is refused for this cause.
-    pub(super) fn refusal_problem(&self, cause: ConfigFault) -> Problem {
+    pub(super) fn rejected_config_problem(&self, cause: ConfigFault) -> Problem {
         match fallback::fault(&self.state().config) {
             Some(_) => InternalProblem::LastGoodSettings { cause }.into(),
             None => DaemonProblem::NotReloaded { at: clock::timestamp(), cause }.into(),
@@ -369,7 +369,7 @@ impl LiveConfig {
     }
 
     /// Watches the system's own files and the clock. It first reads a large hosts file.
-    pub(crate) fn follow_machine(self: Arc<Self>, runtime: &Spawner) {
+    pub(crate) fn watch_system_changes(self: Arc<Self>, runtime: &Spawner) {
         let watch = Watch::of_system(Path::new("/"));
         let config = self.clone();
         let start = move || {
@@ -381,7 +381,7 @@ impl LiveConfig {
             loop {
                 let config = self.clone();
                 let check = move || {
-                    watcher.check().inspect(|change| config.apply_change(change));
+                    watcher.check().inspect(|change| config.on_system_change(change));
                     config.bypass_forwarders();
                     watcher
                 };
@@ -414,7 +414,7 @@ impl LiveConfig {
 
         if servers.iter().any(|server| server.looped) {
             lock(&self.forwarders).extend(addresses);
-            self.apply_change(&Change { files: true, slept: false });
+            self.on_system_change(&Change { files: true, slept: false });
         } else if let Some(daemon) = self.daemon.get() {
             // The server may not have run yet at the first probe.
             daemon.find_loops();
@@ -424,38 +424,38 @@ impl LiveConfig {
     fn read_deferred_hosts(&self) {
         if self.defers_hosts {
             let mut state = self.state();
-            let settings = self.read(&state.config, state.validation(), state.consent());
+            let settings = self.read_settings(&state.config, state.validation(), state.network_resolver_consent());
             tracing::info!(names = settings.hosts_names, "the hosts file is loaded");
-            self.apply(&mut state, settings, false);
+            self.apply_settings(&mut state, settings, false);
             drop(state);
             // The clock may have been set meanwhile.
-            self.renew_dated();
+            self.renew_certificate_and_beacon();
         }
     }
 
     /// Reads the system's files again, after one of them or the clock has changed.
-    fn apply_change(&self, change: &Change) {
+    fn on_system_change(&self, change: &Change) {
         if change.slept {
             // These sleep until a time of day, by a timer that has stood still.
             self.node.alarm.raise();
             Features::on_clock_jumped(&self.node);
-            self.renew_dated();
+            self.renew_certificate_and_beacon();
         }
         let mut state = self.state();
         if self.defers_hosts {
             // The upstreams of a new network do not wait for a large hosts file.
-            let quick = self.read_without_hosts(&state);
+            let quick = self.read_settings_without_hosts(&state);
             if change.slept || quick.upstreams != state.settings.upstreams {
-                self.forward.set_rules(rules(&quick));
+                self.forward.set_rules(forwarding_rules(&quick));
             }
         }
-        let settings = self.read(&state.config, state.validation(), state.consent());
-        self.apply(&mut state, settings, change.slept);
+        let settings = self.read_settings(&state.config, state.validation(), state.network_resolver_consent());
+        self.apply_settings(&mut state, settings, change.slept);
         tracing::info!(from = %state.settings.upstreams_from, "upstream resolvers reloaded");
     }
 
     /// Renews the certificate and the beacon if they do not fit the date any more.
-    fn renew_dated(&self) {
+    fn renew_certificate_and_beacon(&self) {
         self.renew_certificate();
         if let Some(peers) = self.running_peers() {
             peers.check_beacon();
@@ -465,21 +465,21 @@ impl LiveConfig {
     /// Applies the system's files again if new subnets change which resolvers are part of this network.
     pub(super) fn check_nearby_resolvers(&self) {
         let state = self.state();
-        let nearby = self.read_without_hosts(&state).upstreams.home.nearby;
+        let nearby = self.read_settings_without_hosts(&state).upstreams.home.nearby;
         let has_changed = nearby != state.settings.upstreams.home.nearby;
         drop(state);
 
         if has_changed {
-            self.apply_change(&Change { files: true, slept: false });
+            self.on_system_change(&Change { files: true, slept: false });
         }
     }
 
-    fn read_without_hosts(&self, state: &State) -> Settings {
+    fn read_settings_without_hosts(&self, state: &LiveConfigState) -> Settings {
         let config = Config { hosts: Some(false), ..state.config.clone() };
-        self.read(&config, state.validation(), state.consent())
+        self.read_settings(&config, state.validation(), state.network_resolver_consent())
     }
 
-    fn read(
+    fn read_settings(
         &self,
         config: &Config,
         validation: Option<&ValidationSettings>,
@@ -500,13 +500,13 @@ impl LiveConfig {
     /// Applies new upstream settings. Unless only local names changed, the forwarder starts without
     /// a history of its servers, since the machine may have moved to another network where the same
     /// addresses are other servers.
-    fn apply(&self, state: &mut State, settings: Settings, slept: bool) {
-        log_left_out(&settings);
-        let only_names = !slept && only_names_differ(&state.settings, &settings);
+    fn apply_settings(&self, state: &mut LiveConfigState, settings: Settings, slept: bool) {
+        log_ignored_settings(&settings);
+        let only_names = !slept && only_local_names_differ(&state.settings, &settings);
         match only_names {
             // Earlier answers for these names do not count any more.
             true => self.forward.set_overrides(Overrides::default()),
-            false => self.forward.set_rules(rules(&settings)),
+            false => self.forward.set_rules(forwarding_rules(&settings)),
         }
         self.node.set_local_names(settings.overrides.clone());
         set_network_zones(&self.node, &settings, &self.forward);
@@ -525,9 +525,9 @@ impl LiveConfig {
         let daemon = self.daemon.get_or_init(|| daemon);
         daemon.asks_by(&state.settings);
         daemon.find_loops();
-        self.log_queries(state.config.query_log);
-        self.check_unused(&state.config);
-        self.report_needs(&state);
+        self.set_query_logging(state.config.query_log);
+        self.record_unused_settings(&state.config);
+        self.publish_resolver_needs(&state);
 
         if let Some(cause) = fallback::fault(&state.config) {
             let problem = Problem::from(InternalProblem::LastGoodSettings { cause });
@@ -536,9 +536,9 @@ impl LiveConfig {
         }
     }
 
-    fn report_needs(&self, State { config, settings, .. }: &State) {
+    fn publish_resolver_needs(&self, LiveConfigState { config, settings, .. }: &LiveConfigState) {
         let Some(running) = self.daemon.get() else { return };
-        running.set_needs(ResolverNeeds {
+        running.set_resolver_needs(ResolverNeeds {
             is_protected: settings.upstreams.uses_encryption_or_dnssec(),
             is_encrypted: settings.upstreams.is_any_default_encrypted(),
             wants_all_names: settings.concern_other_names(config),
@@ -546,15 +546,15 @@ impl LiveConfig {
     }
 
     /// Records for `djdns status` which settings have no effect.
-    fn check_unused(&self, config: &Config) {
+    fn record_unused_settings(&self, config: &Config) {
         let Some(running) = self.daemon.get() else { return };
-        let mut pending = compare(&self.start.config, config).restart;
-        pending.extend(self.start.pending(config));
-        running.unused.store(Arc::new(self.start.check(config, &pending)));
+        let mut pending = diff_configs(&self.start.config, config).restart;
+        pending.extend(self.start.settings_needing_restart(config));
+        running.unused.store(Arc::new(self.start.find_unused_settings(config, &pending)));
     }
 
     /// Turns the query log on or off, with a warning in the log itself.
-    fn log_queries(&self, on: bool) {
+    fn set_query_logging(&self, on: bool) {
         let Some(running) = self.daemon.get() else { return };
         if on && !running.witness.is_logging() {
             tracing::warn!("{QUERY_LOG_IS_ON}");
@@ -566,25 +566,25 @@ impl LiveConfig {
         self.daemon.get()?.peers()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LiveConfigState> {
         lock(&self.state)
     }
 }
 
 /// The configured peers, of the arguments and of the configuration.
-pub(crate) fn contacts(arguments: &[Contact], config: &Config) -> Vec<Contact> {
+pub(crate) fn merge_configured_peers(arguments: &[Contact], config: &Config) -> Vec<Contact> {
     arguments.iter().chain(&config.peers.contact).cloned().collect()
 }
 
 /// Checks that an access list covers all public addresses. Returns the list.
-fn check(config: &Config, dns_addresses: &[SocketAddr]) -> Result<Access, Refusal> {
+fn build_access_list(config: &Config, dns_addresses: &[SocketAddr]) -> Result<Access, ConfigRejection> {
     let access = Access::new(config.allow.clone());
     access.check(dns_addresses)?;
     Ok(access)
 }
 
 /// Logs settings that were left out, and why.
-fn log_left_out(settings: &Settings) {
+fn log_ignored_settings(settings: &Settings) {
     if let Some(reason) = &settings.nobody {
         tracing::warn!("names outside the pages do not resolve: {reason}");
     }
@@ -597,7 +597,7 @@ fn log_left_out(settings: &Settings) {
 }
 
 /// Whether the upstream resolvers are the same, and only local names differ.
-fn only_names_differ(old: &Settings, new: &Settings) -> bool {
+fn only_local_names_differ(old: &Settings, new: &Settings) -> bool {
     new.upstreams == old.upstreams && new.overrides != old.overrides
 }
 
@@ -606,7 +606,7 @@ fn set_network_zones(node: &Node, settings: &Settings, forward: &Forward) {
     node.set_network_zones(&settings.network_zones, search);
 }
 
-fn rules(settings: &Settings) -> Rules {
+fn forwarding_rules(settings: &Settings) -> Rules {
     let upstreams = &settings.upstreams;
     let secure = |upstream: &Upstream| upstream.transport != upstream::Transport::Plain;
     let any_secure = upstreams.all_resolvers().into_iter().any(secure);
@@ -619,7 +619,7 @@ fn rules(settings: &Settings) -> Rules {
 }
 
 /// Compares two configurations.
-fn compare(old: &Config, new: &Config) -> Reloaded {
+fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
     // The pattern names every setting, so that a new one cannot be forgotten.
     let Config {
         data_dir,
@@ -679,7 +679,7 @@ fn compare(old: &Config, new: &Config) -> Reloaded {
     let names = |rows: &[(&'static str, bool)]| {
         rows.iter().filter(|(_, differs)| *differs).map(|(name, _)| *name).collect()
     };
-    Reloaded { changed: names(&live), restart: names(&restart) }
+    ReloadOutcome { changed: names(&live), restart: names(&restart) }
 }
 
 #[cfg(test)]
@@ -691,7 +691,7 @@ mod tests {
     fn a_reload_names_changed_and_pending_settings() {
         let old = Config::default();
         let check = |new: Config, expect: &str| {
-            assert_eq!(compare(&old, &new).to_string(), expect);
+            assert_eq!(diff_configs(&old, &new).to_string(), expect);
         };
         check(Config::default(), "nothing changed");
         let hosts = Some(false);
@@ -722,7 +722,7 @@ mod tests {
         };
         let old = read(&["192.0.2.1".parse().unwrap()]);
         let check = |new: Settings, expect: bool| {
-            assert_eq!(only_names_differ(&old, &new), expect);
+            assert_eq!(only_local_names_differ(&old, &new), expect);
         };
         let mut overrides = Overrides::default();
         let printer = Name::parse("printer.lan").unwrap();
@@ -738,7 +738,7 @@ mod tests {
         let lan = "0.0.0.0:53".parse().unwrap();
         let home = "127.0.0.1:53".parse().unwrap();
         let checked = |config: &Config, dns_addresses: &[SocketAddr]| {
-            check(config, dns_addresses).map_err(|refusal| refusal.to_string())
+            build_access_list(config, dns_addresses).map_err(|refusal| refusal.to_string())
         };
         let closed = Config::default();
         let allow = vec!["192.0.2.0/24".parse().unwrap()];

@@ -25,20 +25,20 @@ use crate::{
 
 /// A ring buffer of log lines. Clones share their contents.
 #[derive(Clone, Debug, Default)]
-pub struct LogBuffer(Arc<Inner>);
+pub struct LogBuffer(Arc<LogBufferInner>);
 
 #[doc(hidden)]
 #[deprecated(note = "renamed to `LogBuffer`")]
 pub type Recent = LogBuffer;
 
 #[derive(Debug, Default)]
-struct Inner {
-    kept: Mutex<Kept>,
+struct LogBufferInner {
+    kept: Mutex<LogRing>,
     more: Condvar,
 }
 
 #[derive(Debug, Default)]
-struct Kept {
+struct LogRing {
     lines: VecDeque<LogLine>,
     /// The number of the next line. The first has number 0.
     next: u64,
@@ -48,7 +48,7 @@ impl LogBuffer {
     /// The lines from number `from` on. If there are none, waits for the next one up to `patience`.
     pub fn read(&self, from: u64, patience: Duration) -> LogPart {
         let kept = lock(&self.0.kept);
-        let is_behind = |kept: &mut Kept| kept.next <= from;
+        let is_behind = |kept: &mut LogRing| kept.next <= from;
         let kept = self.0.more.wait_timeout_while(kept, patience, is_behind);
         let kept = kept.unwrap_or_else(PoisonError::into_inner).0;
         let oldest = kept.next - kept.lines.len() as u64;
@@ -58,7 +58,7 @@ impl LogBuffer {
         LogPart { lines: kept.lines.iter().skip(skipped).cloned().collect(), next: kept.next }
     }
 
-    fn keep(&self, line: LogLine) {
+    fn push_line(&self, line: LogLine) {
         let mut kept = lock(&self.0.kept);
         if kept.lines.len() >= LOG_LINES_MAX {
             kept.lines.pop_front();
@@ -71,7 +71,7 @@ impl LogBuffer {
 
 impl<S: Subscriber> Layer<S> for LogBuffer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        let mut words = Words::default();
+        let mut words = EventFieldVisitor::default();
         event.record(&mut words);
         let message =
             (words.message + &words.fields).chars().take(LOG_LINE_CHARACTERS_MAX).collect();
@@ -83,18 +83,18 @@ impl<S: Subscriber> Layer<S> for LogBuffer {
             Level::TRACE => "trace",
         };
         let target = event.metadata().target().to_owned();
-        self.keep(LogLine { time: clock::now(), level: level.to_owned(), target, message });
+        self.push_line(LogLine { time: clock::now(), level: level.to_owned(), target, message });
     }
 }
 
 /// The message of an event, followed by its fields as `name=value`.
 #[derive(Default)]
-struct Words {
+struct EventFieldVisitor {
     message: String,
     fields: String,
 }
 
-impl Visit for Words {
+impl Visit for EventFieldVisitor {
     fn record_str(&mut self, field: &Field, value: &str) {
         self.record_debug(field, &format_args!("{value}"));
     }

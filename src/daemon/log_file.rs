@@ -9,7 +9,7 @@ use std::{
 /// Appends lines. If they do not fit into `bytes_max`, the file first replaces the older log, `NAME.old`.
 ///
 /// The file does not stay open, so Windows lets other programs move and delete it.
-pub(super) fn append(path: &Path, lines: &[u8], bytes_max: u64) -> io::Result<()> {
+pub(super) fn append_with_rotation(path: &Path, lines: &[u8], bytes_max: u64) -> io::Result<()> {
     let length = path.metadata().map_or(0, |file| file.len());
     let is_full = length > 0 && length + lines.len() as u64 > bytes_max;
     // Windows does not rename a file that some viewers have open.
@@ -28,7 +28,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("djdns.log");
         for number in 0..7 {
-            append(&path, format!("{number}\n").as_bytes(), 4).unwrap();
+            append_with_rotation(&path, format!("{number}\n").as_bytes(), 4).unwrap();
         }
         assert_eq!(fs::read_to_string(&path).unwrap(), "6\n");
         assert_eq!(fs::read_to_string(dir.path().join("djdns.old")).unwrap(), "4\n5\n");

@@ -14,7 +14,7 @@ use std::{
 
 use super::{
     log_file,
-    output_queue::{Dropped, OutputQueue},
+    output_queue::{DropCounts, OutputQueue},
 };
 use crate::{
     api::problem::{Problem, ProblemKind},
@@ -26,15 +26,15 @@ static QUEUE: OnceLock<OutputQueue> = OnceLock::new();
 static FILE: OnceLock<PathBuf> = OnceLock::new();
 
 /// Sends all further lines to a file of limited size instead of standard error.
-pub(crate) fn use_file(path: PathBuf) {
+pub(crate) fn redirect_to_file(path: PathBuf) {
     // A process runs one service.
     let _ = FILE.set(path);
 }
 
 /// A failure cannot be reported anywhere.
-fn write_out(lines: &[u8]) {
+fn write_unqueued(lines: &[u8]) {
     let _ = match FILE.get() {
-        Some(path) => log_file::append(path, lines, SERVICE_LOG_BYTES_MAX),
+        Some(path) => log_file::append_with_rotation(path, lines, SERVICE_LOG_BYTES_MAX),
         None => io::stderr().write_all(lines),
     };
 }
@@ -76,7 +76,7 @@ pub(crate) fn start_thread() -> io::Result<FlushOnDrop> {
             let note = format!("djdns: {dropped} log lines were dropped: the log was not read\n");
             text.extend_from_slice(note.as_bytes());
         }
-        write_out(&text);
+        write_unqueued(&text);
     })?;
     // A process runs one daemon.
     let _ = QUEUE.set(queue);
@@ -87,20 +87,20 @@ pub(crate) fn start_thread() -> io::Result<FlushOnDrop> {
             BacktraceStatus::Captured => format!("\n{trace}"),
             _ => String::new(),
         };
-        line(&format!("thread '{}' {panic}{trace}", thread.name().unwrap_or("<unnamed>")));
+        write_line(&format!("thread '{}' {panic}{trace}", thread.name().unwrap_or("<unnamed>")));
     }));
     Ok(FlushOnDrop)
 }
 
 /// Writes one line.
-pub(super) fn line(text: &str) {
+pub(super) fn write_line(text: &str) {
     write_lines(format!("{text}\n").as_bytes());
 }
 
 fn write_lines(lines: &[u8]) {
     match QUEUE.get() {
         Some(queue) => queue.push(lines),
-        None => write_out(lines),
+        None => write_unqueued(lines),
     }
 }
 
@@ -112,12 +112,12 @@ pub(crate) fn flush() {
 }
 
 /// The numbers of dropped lines.
-pub(super) fn dropped() -> Dropped {
-    QUEUE.get().map(OutputQueue::dropped).unwrap_or_default()
+pub(super) fn dropped_line_counts() -> DropCounts {
+    QUEUE.get().map(OutputQueue::drop_counts).unwrap_or_default()
 }
 
 /// The problem while lines are being dropped.
-pub(super) fn problem() -> Option<Problem> {
-    let count = dropped().recent;
+pub(super) fn dropped_lines_problem() -> Option<Problem> {
+    let count = dropped_line_counts().recent;
     (count > 0).then(|| Problem::new(ProblemKind::LogLinesDropped { count }))
 }

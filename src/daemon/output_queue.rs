@@ -10,26 +10,26 @@ use std::{
 use crate::util::mutex::lock;
 
 /// The sending side. The thread runs until the process ends.
-pub(super) struct OutputQueue(Arc<Shared>);
+pub(super) struct OutputQueue(Arc<SharedOutputQueue>);
 
-struct Shared {
-    state: Mutex<State>,
+struct SharedOutputQueue {
+    state: Mutex<OutputQueueState>,
     bytes_max: usize,
     filled: Condvar,
     drained: Condvar,
 }
 
 #[derive(Default)]
-struct State {
+struct OutputQueueState {
     messages: Vec<Vec<u8>>,
     bytes: usize,
     is_writing: bool,
-    dropped: Dropped,
+    dropped: DropCounts,
 }
 
 /// Numbers of messages that did not fit into the queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Dropped {
+pub(super) struct DropCounts {
     /// Since the start.
     pub total: u64,
     /// Since the thread last took messages. Not zero: the reader is still behind.
@@ -49,11 +49,11 @@ impl OutputQueue {
         let state = Default::default();
         let filled = Default::default();
         let drained = Default::default();
-        let shared = Arc::new(Shared { state, bytes_max, filled, drained });
+        let shared = Arc::new(SharedOutputQueue { state, bytes_max, filled, drained });
         let queue = OutputQueue(shared.clone());
         thread::Builder::new().name(name.to_owned()).spawn(move || {
             loop {
-                let (messages, dropped) = shared.take();
+                let (messages, dropped) = shared.wait_and_drain();
                 write(&messages, dropped);
             }
         })?;
@@ -79,19 +79,19 @@ impl OutputQueue {
 
     /// Waits until all messages are written, at most for `patience`.
     pub(crate) fn flush(&self, patience: Duration) {
-        let is_busy = |state: &mut State| state.is_writing || !state.messages.is_empty();
+        let is_busy = |state: &mut OutputQueueState| state.is_writing || !state.messages.is_empty();
         drop(self.0.drained.wait_timeout_while(lock(&self.0.state), patience, is_busy));
     }
 
     /// The numbers of dropped messages.
-    pub(crate) fn dropped(&self) -> Dropped {
+    pub(crate) fn drop_counts(&self) -> DropCounts {
         lock(&self.0.state).dropped
     }
 }
 
-impl Shared {
+impl SharedOutputQueue {
     /// Waits for messages, and takes all of them.
-    fn take(&self) -> (Vec<Vec<u8>>, u64) {
+    fn wait_and_drain(&self) -> (Vec<Vec<u8>>, u64) {
         let mut state = lock(&self.state);
         state.is_writing = false;
         self.drained.notify_all();
@@ -123,10 +123,10 @@ mod tests {
             queue.push(message);
         }
         queue.flush(Duration::from_millis(1));
-        assert_eq!(queue.dropped(), Dropped { total: 2, recent: 2 });
+        assert_eq!(queue.drop_counts(), DropCounts { total: 2, recent: 2 });
         drop(resume);
         queue.flush(Duration::from_secs(20));
         assert_eq!(written.try_recv().unwrap(), (b"bbcc".to_vec(), 2));
-        assert_eq!(queue.dropped(), Dropped { total: 2, recent: 0 });
+        assert_eq!(queue.drop_counts(), DropCounts { total: 2, recent: 0 });
     }
 }

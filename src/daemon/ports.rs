@@ -32,32 +32,32 @@ use crate::{
 
 mod port_53;
 
-pub(crate) use port_53::{Port53, SECOND_LOOPBACK};
+pub(crate) use port_53::{Port53Conflicts, SECOND_LOOPBACK};
 
 /// The names of the core's listeners. Each is the name of its setting.
-pub(crate) const DNS: &str = "dns";
-pub(crate) const PEERS: &str = "peers.listen";
-const HTTP: &str = "http";
-const CONTENT: &str = "content.listen";
-const DHT: &str = "peers.dht";
+pub(crate) const DNS_LISTENER: &str = "dns";
+pub(crate) const PEERS_LISTENER: &str = "peers.listen";
+const HTTP_LISTENER: &str = "http";
+const CONTENT_LISTENER: &str = "content.listen";
+const DHT_LISTENER: &str = "peers.dht";
 
 /// The address for DNS if port 53 is taken or not permitted.
 pub(crate) const DNS_FALLBACK: SocketAddr =
     SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5300);
 
 /// The distance between two candidates (choice: a port keeps its last digit, so no listener gets the port of another).
-const STEP: u16 = 10;
+const CANDIDATE_PORT_STEP: u16 = 10;
 /// The distance from a default to its first candidate (choice: the ports that messages advise stay free).
 const FIRST_OFFSET: u16 = 100;
 /// The candidates for each port (choice: all are below the ports that Linux assigns by itself).
-const CANDIDATES: u16 = 100;
+const CANDIDATE_COUNT: u16 = 100;
 /// The candidates at which a search can begin. Nodes begin at different candidates, so that a node rarely takes the ports of a
 /// node that is not running.
-const STARTS: u8 = 16;
+const START_POSITION_COUNT: u8 = 16;
 
 /// The kind of sockets that a listener needs.
 #[derive(Clone, Copy)]
-pub(crate) enum Transport {
+pub(crate) enum ListenerTransport {
     Tcp,
     Udp,
     Dns,
@@ -65,32 +65,32 @@ pub(crate) enum Transport {
 
 /// The ports that a node uses in place of the defaults.
 #[derive(Debug, Default)]
-pub(crate) struct Ports {
+pub(crate) struct FallbackPorts {
     by_listener: BTreeMap<String, u16>,
     /// The candidate at which a search begins. `None` if no port may move.
     start: Option<u16>,
     /// The listeners that have moved at this start, each with the port that was taken.
     moved: Vec<(&'static str, u16)>,
-    pub port_53: Port53,
+    pub port_53: Port53Conflicts,
 }
 
 /// The addresses of the core's listeners, except DNS. `None` stands for a default that may move.
-pub(crate) struct Configured {
+pub(crate) struct ListenerAddresses {
     pub http: Option<HttpListen>,
     pub content: Option<HttpListen>,
     pub peers: Option<PeerListen>,
     pub dht: Option<DhtListen>,
 }
 
-impl Configured {
+impl ListenerAddresses {
     /// The settings of a configuration.
     ///
     /// The package's file for all users spells out the defaults, so these values are no choice of a user.
-    pub(crate) fn new(config: &Config, env: Environment<'_>) -> Configured {
+    pub(crate) fn new(config: &Config, env: Environment<'_>) -> ListenerAddresses {
         let is_shared = config.file == Some(directories::system_file(env));
         let is_chosen = |is_default: bool| !(is_shared && is_default);
 
-        Configured {
+        ListenerAddresses {
             http: config.http.filter(|at| is_chosen(*at == HttpListen::default())),
             content: config
                 .content
@@ -102,27 +102,27 @@ impl Configured {
     }
 
     /// Whether the listener with this name is one of these, and has a default that may move.
-    pub(crate) fn is_default(&self, listener: &str) -> bool {
+    pub(crate) fn uses_movable_default(&self, listener: &str) -> bool {
         match listener {
-            HTTP => self.http.is_none(),
-            CONTENT => self.content.is_none(),
-            PEERS => self.peers.is_none(),
-            DHT => self.dht.is_none(),
+            HTTP_LISTENER => self.http.is_none(),
+            CONTENT_LISTENER => self.content.is_none(),
+            PEERS_LISTENER => self.peers.is_none(),
+            DHT_LISTENER => self.dht.is_none(),
             _ => false,
         }
     }
 }
 
-impl Ports {
+impl FallbackPorts {
     /// Reads the ports of a data directory, which need not exist. After damage, the ports are chosen again.
-    pub(crate) fn load(data_dir: &Path) -> Ports {
+    pub(crate) fn load(data_dir: &Path) -> FallbackPorts {
         let hash = Id::hash(&[data_dir.as_os_str().as_encoded_bytes()]);
 
-        Ports {
+        FallbackPorts {
             by_listener: read_json(data_dir, PORTS),
-            start: Some((hash.as_bytes()[0] % STARTS).into()),
+            start: Some((hash.as_bytes()[0] % START_POSITION_COUNT).into()),
             moved: Vec::new(),
-            port_53: Port53::load(data_dir),
+            port_53: Port53Conflicts::load(data_dir),
         }
     }
 
@@ -150,72 +150,72 @@ impl Ports {
         self.by_listener.remove(listener);
     }
 
-    /// Gives an address to each listener that has none and cannot have its default. The DHT binds later, and uses [`Ports::dht`].
-    pub(crate) fn assign(&mut self, configured: &mut Configured) {
+    /// Gives an address to each listener that has none and cannot have its default. The DHT binds later, and uses [`FallbackPorts::dht_port`].
+    pub(crate) fn assign_free_ports(&mut self, configured: &mut ListenerAddresses) {
         if configured.http.is_none()
             && let Some(default) = HttpListen::default().address()
         {
-            configured.http = self.choose_http(HTTP, default);
+            configured.http = self.choose_http(HTTP_LISTENER, default);
         }
         if configured.content.is_none() {
-            configured.content = self.choose_http(CONTENT, content::USUAL);
+            configured.content = self.choose_http(CONTENT_LISTENER, content::USUAL);
         }
 
         let mut have_peers_moved = false;
         if configured.peers.is_none() {
-            let moved = self.choose(PEERS, Transport::Udp, PeerListen::default().addresses());
+            let moved = self.choose_addresses(PEERS_LISTENER, ListenerTransport::Udp, PeerListen::default().addresses());
             have_peers_moved = moved.is_some();
             configured.peers = moved.map(PeerListen::At);
         }
 
         if configured.dht.is_some() {
-            self.forget(DHT);
+            self.forget(DHT_LISTENER);
             return;
         }
         // The other daemon binds the DHT's port only while it uses the DHT.
-        self.choose_by(DHT, dht::USUAL.port(), |port| match port == dht::USUAL.port() {
+        self.choose_port(DHT_LISTENER, dht::USUAL.port(), |port| match port == dht::USUAL.port() {
             true => have_peers_moved,
-            false => is_taken(Transport::Udp, SocketAddr::new((*dht::USUAL.ip()).into(), port)),
+            false => is_address_in_use(ListenerTransport::Udp, SocketAddr::new((*dht::USUAL.ip()).into(), port)),
         });
     }
 
-    /// The DHT's port in place of its default, after [`Ports::assign`].
-    pub(crate) fn dht(&self) -> Option<u16> {
-        self.get(DHT)
+    /// The DHT's port in place of its default, after [`FallbackPorts::assign_free_ports`].
+    pub(crate) fn dht_port(&self) -> Option<u16> {
+        self.get(DHT_LISTENER)
     }
 
     /// Whether the peers have left their default port. Unlike the ports for HTTP, no other program is likely to have it.
     pub(crate) fn is_second_daemon(&self) -> bool {
-        self.get(PEERS).is_some()
+        self.get(PEERS_LISTENER).is_some()
     }
 
     /// Keeps a port for DNS in place of port 53.
-    pub(crate) fn keep_dns(&mut self, port: u16) {
-        if self.by_listener.insert(DNS.to_owned(), port).is_none() {
-            self.moved.push((DNS, 53));
+    pub(crate) fn set_dns_port(&mut self, port: u16) {
+        if self.by_listener.insert(DNS_LISTENER.to_owned(), port).is_none() {
+            self.moved.push((DNS_LISTENER, 53));
         }
     }
 
     fn choose_http(&mut self, listener: &'static str, default: SocketAddr) -> Option<HttpListen> {
-        self.choose(listener, Transport::Tcp, &[default])?.pop().map(HttpListen::At)
+        self.choose_addresses(listener, ListenerTransport::Tcp, &[default])?.pop().map(HttpListen::At)
     }
 
     /// The addresses of a listener whose `defaults` have one port. `None` if it keeps these.
-    pub(crate) fn choose(
+    pub(crate) fn choose_addresses(
         &mut self,
         listener: &'static str,
-        transport: Transport,
+        transport: ListenerTransport,
         defaults: &[SocketAddr],
     ) -> Option<Vec<SocketAddr>> {
         let at = |port| defaults.iter().map(move |default| SocketAddr::new(default.ip(), port));
-        let is_in_use = |port| at(port).any(|address| is_taken(transport, address));
+        let is_in_use = |port| at(port).any(|address| is_address_in_use(transport, address));
 
-        let port = self.choose_by(listener, defaults.first()?.port(), is_in_use)?;
+        let port = self.choose_port(listener, defaults.first()?.port(), is_in_use)?;
         Some(at(port).collect())
     }
 
     /// The port of a listener in place of `default`.
-    fn choose_by(
+    fn choose_port(
         &mut self,
         listener: &'static str,
         default: u16,
@@ -230,7 +230,7 @@ impl Ports {
         };
 
         let mut candidates =
-            (0..CANDIDATES).map(|n| default + FIRST_OFFSET + (start + n) % CANDIDATES * STEP);
+            (0..CANDIDATE_COUNT).map(|n| default + FIRST_OFFSET + (start + n) % CANDIDATE_COUNT * CANDIDATE_PORT_STEP);
         if let Some(port) = candidates.find(|port| !is_in_use(*port)) {
             self.by_listener.insert(listener.to_owned(), port);
             self.moved.push((listener, taken));
@@ -255,15 +255,15 @@ fn save_json(store: &Store, file: &'static Declared, content: &impl Serialize) {
 }
 
 /// Binds an address as its listener would, and closes it again. The listener reports any other failure.
-fn is_taken(transport: Transport, address: SocketAddr) -> bool {
+fn is_address_in_use(transport: ListenerTransport, address: SocketAddr) -> bool {
     let reason = match transport {
-        Transport::Tcp => {
+        ListenerTransport::Tcp => {
             Http::bind(address).err().map(|error| BindFailure::of_tcp(address, &error).reason)
         }
-        Transport::Udp => peers::sockets::bind(address)
+        ListenerTransport::Udp => peers::sockets::bind(address)
             .err()
             .map(|error| BindFailure::of_udp(address, &error).reason),
-        Transport::Dns => match Listeners::bind(&[address]) {
+        ListenerTransport::Dns => match Listeners::bind(&[address]) {
             Err(ListenError::Taken { holder, .. }) => Some(BindReason::Taken(holder)),
             _ => None,
         },
@@ -278,13 +278,13 @@ mod tests {
 
     use super::*;
 
-    fn ports(start: u16) -> Ports {
-        Ports { start: Some(start), ..Ports::default() }
+    fn ports(start: u16) -> FallbackPorts {
+        FallbackPorts { start: Some(start), ..FallbackPorts::default() }
     }
 
     /// Chooses the port for HTTP while these ports are in use.
-    fn choose(ports: &mut Ports, taken: &[u16]) -> Option<u16> {
-        ports.choose_by(HTTP, 8053, |port| taken.contains(&port))
+    fn choose(ports: &mut FallbackPorts, taken: &[u16]) -> Option<u16> {
+        ports.choose_port(HTTP_LISTENER, 8053, |port| taken.contains(&port))
     }
 
     #[test]
@@ -292,7 +292,7 @@ mod tests {
         assert_eq!(choose(&mut ports(0), &[]), None);
         assert_eq!(choose(&mut ports(0), &[8053, 8153]), Some(8163));
         assert_eq!(choose(&mut ports(3), &[8053]), Some(8183));
-        assert_eq!(choose(&mut Ports::default(), &[8053]), None);
+        assert_eq!(choose(&mut FallbackPorts::default(), &[8053]), None);
     }
 
     #[test]
@@ -302,7 +302,7 @@ mod tests {
 
         assert_eq!(choose(&mut ports, &[]), Some(8153));
         assert_eq!(choose(&mut ports, &[8153]), Some(8163));
-        assert_eq!(ports.moved, [(HTTP, 8053), (HTTP, 8153)]);
+        assert_eq!(ports.moved, [(HTTP_LISTENER, 8053), (HTTP_LISTENER, 8153)]);
     }
 
     #[test]
@@ -313,18 +313,18 @@ mod tests {
         let bytes = atomic_file::framed(&magic, br#"{"http":8153}"#);
 
         fs::write(&file, &bytes).unwrap();
-        assert_eq!(Ports::load(dir.path()).get(HTTP), Some(8153));
+        assert_eq!(FallbackPorts::load(dir.path()).get(HTTP_LISTENER), Some(8153));
 
         fs::write(&file, &bytes[1..]).unwrap();
-        assert_eq!(Ports::load(dir.path()).get(HTTP), None);
+        assert_eq!(FallbackPorts::load(dir.path()).get(HTTP_LISTENER), None);
     }
 
     #[test]
     fn defaults_in_the_shared_file_are_no_choice() {
         let mut config = Config::parse(crate::config::EXAMPLE).unwrap();
         let defaults = |config: &Config| {
-            let configured = Configured::new(config, &|_| None);
-            [HTTP, CONTENT, PEERS, DHT].map(|listener| configured.is_default(listener))
+            let configured = ListenerAddresses::new(config, &|_| None);
+            [HTTP_LISTENER, CONTENT_LISTENER, PEERS_LISTENER, DHT_LISTENER].map(|listener| configured.uses_movable_default(listener))
         };
 
         config.file = Some("own.toml".into());

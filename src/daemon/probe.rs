@@ -8,7 +8,7 @@ use std::{
 
 use hickory_proto::op::{Message, MessageType, ResponseCode};
 
-use super::systemd::notify::{TEST_QUERY, reachable};
+use super::systemd::notify::{TEST_QUERY, probe_address};
 use crate::dns::is_present;
 
 /// The queries to one address, and the wait for each answer (choice: an overloaded socket drops single queries).
@@ -23,7 +23,7 @@ pub(crate) fn query_all(addresses: &[SocketAddr]) -> Vec<(SocketAddr, io::Result
         (address, (1..TRIES).fold(attempt(), |result, _| result.or_else(|_| attempt())))
     };
 
-    present.map(reachable).map(with_retries).collect()
+    present.map(probe_address).map(with_retries).collect()
 }
 
 fn query(address: SocketAddr, timeout: Duration) -> io::Result<()> {

@@ -15,14 +15,14 @@ use crate::{
 
 /// How this machine is attached to its network.
 #[derive(PartialEq, Eq)]
-struct Attachment {
+struct NetworkAttachment {
     routes: [Option<Route>; 2],
     subnets: Subnets,
 }
 
-impl Attachment {
-    fn read() -> Attachment {
-        Attachment { routes: default_routes(), subnets: Subnets::of_this_machine() }
+impl NetworkAttachment {
+    fn read() -> NetworkAttachment {
+        NetworkAttachment { routes: default_routes(), subnets: Subnets::of_this_machine() }
     }
 
     /// A machine that gets no address by DHCP may give itself a link-local address and a route that leads nowhere.
@@ -33,8 +33,8 @@ impl Attachment {
 }
 
 /// Tells the forwarder about the current routes, and starts a task that reports their changes.
-pub(super) fn follow(config: Arc<LiveConfig>, mut changes: NetworkChanges, runtime: &Spawner) {
-    let mut last = Attachment::read();
+pub(super) fn watch_routes(config: Arc<LiveConfig>, mut changes: NetworkChanges, runtime: &Spawner) {
+    let mut last = NetworkAttachment::read();
     config.forward.on_routes_changed(last.has_ipv4_route());
 
     runtime.spawn(async move {
@@ -43,16 +43,16 @@ pub(super) fn follow(config: Arc<LiveConfig>, mut changes: NetworkChanges, runti
             sleep(INTERFACES_SETTLE).await;
 
             let config = config.clone();
-            let Ok(current) = spawn_blocking(move || update(&config, &last)).await else { return };
+            let Ok(current) = spawn_blocking(move || apply_current_routes(&config, &last)).await else { return };
             last = current;
         }
     });
 }
 
-fn update(config: &LiveConfig, last: &Attachment) -> Attachment {
+fn apply_current_routes(config: &LiveConfig, last: &NetworkAttachment) -> NetworkAttachment {
     root_names::publish_to_dns_view(&config.node);
 
-    let current = Attachment::read();
+    let current = NetworkAttachment::read();
     if current != *last {
         config.forward.on_routes_changed(current.has_ipv4_route());
     }

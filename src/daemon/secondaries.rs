@@ -1,7 +1,7 @@
 //! Provides sealed pages to secondaries, the DNS servers that copy them by zone transfer.
 //!
 //! The pages are read on the shared runtime, so that queries do not wait. Each name has one zone: the page that the user
-//! means, or a public domain with its subpages ([`Domains`]). [`Notifier`] sends NOTIFY for new serials.
+//! means, or a public domain with its subpages ([`PublicDomains`]). [`Notifier`] sends NOTIFY for new serials.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,26 +29,26 @@ use crate::{
 mod domains;
 mod notifier;
 
-use domains::Domains;
+use domains::PublicDomains;
 pub(crate) use notifier::Notifier;
 
 /// Zone transfers and NOTIFY for this node's pages.
 pub(crate) struct TransferService {
     node: Arc<Node>,
     pub notifier: Arc<Notifier>,
-    pending: Arc<Pending>,
+    pending: Arc<PendingZoneWork>,
 }
 
 /// Work for the task that reads the pages.
 #[derive(Default)]
-struct Pending {
-    changed: Mutex<Changed>,
+struct PendingZoneWork {
+    changed: Mutex<PageChanges>,
     woken: Notify,
 }
 
 /// What has changed since the last look.
 #[derive(Default)]
-struct Changed {
+struct PageChanges {
     pages: BTreeSet<Id>,
     all: bool,
     /// Serials that secondaries have, and that are higher than the zone's.
@@ -57,16 +57,16 @@ struct Changed {
 
 /// The state of the task that reads the pages.
 #[derive(Default)]
-struct Zones {
+struct ZoneReaderState {
     /// The name of each stored page, which is still needed when the page is gone.
     names: BTreeMap<Id, Name>,
     /// The page that was offered last under each name that is no public domain.
     offered: BTreeMap<Name, Id>,
-    domains: Domains,
+    domains: PublicDomains,
 }
 
-impl Pending {
-    fn add(&self, change: impl FnOnce(&mut Changed)) {
+impl PendingZoneWork {
+    fn record_change(&self, change: impl FnOnce(&mut PageChanges)) {
         change(&mut lock(&self.changed));
         self.woken.notify_one();
     }
@@ -75,32 +75,32 @@ impl Pending {
 impl TransferService {
     /// Starts without rules: no secondary may transfer anything.
     pub(crate) fn new(node: &Arc<Node>) -> Arc<TransferService> {
-        let pending = Arc::<Pending>::default();
+        let pending = Arc::<PendingZoneWork>::default();
         let notifier = Notifier::new(pending.clone());
         Arc::new(TransferService { node: node.clone(), notifier, pending })
     }
 
     /// Sets the rules of transfers, and the addresses that get NOTIFY.
-    pub(crate) fn apply(&self, rules: Option<Rules>, secondaries: Vec<SocketAddr>) {
+    pub(crate) fn configure(&self, rules: Option<Rules>, secondaries: Vec<SocketAddr>) {
         self.notifier.apply(rules, secondaries);
-        self.pending.add(|changed| changed.all = true);
+        self.pending.record_change(|changed| changed.all = true);
     }
 
     /// Follows the pages on `runtime`, and runs the notifier on the current runtime. `fetch` gets missing subpages.
-    pub(crate) fn follow(self: Arc<Self>, runtime: &Spawner, fetch: Arc<dyn Fetch>) {
+    pub(crate) fn spawn_tasks(self: Arc<Self>, runtime: &Spawner, fetch: Arc<dyn Fetch>) {
         let pending = self.pending.clone();
-        let listener = move |page: &Id| pending.add(|changed| changed.pages.extend([*page]));
+        let listener = move |page: &Id| pending.record_change(|changed| changed.pages.extend([*page]));
         self.node.on_change_for_secondaries(Box::new(listener));
         tokio::spawn(self.notifier.clone().run());
-        runtime.spawn(self.follow_changes(fetch));
+        runtime.spawn(self.watch_page_changes(fetch));
     }
 
-    async fn follow_changes(self: Arc<Self>, fetch: Arc<dyn Fetch>) {
-        let mut zones = Zones::default();
+    async fn watch_page_changes(self: Arc<Self>, fetch: Arc<dyn Fetch>) {
+        let mut zones = ZoneReaderState::default();
         let mut pause = NOTIFY_FIRST_WAIT;
         loop {
             let woken = self.pending.woken.notified();
-            if !zones.domains.is_waiting() {
+            if !zones.domains.awaits_missing_page() {
                 pause = NOTIFY_FIRST_WAIT;
                 woken.await;
             } else if timeout(pause, woken).await.is_err() {
@@ -111,20 +111,20 @@ impl TransferService {
                 // Without rules no state is kept for transfers.
                 self.notifier.forget(&self.notifier.transfers.keep(|_| false));
                 self.notifier.set_domain_problems(Vec::new());
-                zones = Zones::default();
+                zones = ZoneReaderState::default();
                 continue;
             };
             let service = self.clone();
             let read = move || {
-                service.read_pages(&mut zones, &rules, &changed);
+                service.refresh_zones(&mut zones, &rules, &changed);
                 zones
             };
             zones = spawn_blocking(read).await.unwrap_or_default();
-            zones.domains.request_missing(&*fetch);
+            zones.domains.request_missing_subpages(&*fetch);
         }
     }
 
-    fn read_pages(&self, zones: &mut Zones, rules: &Rules, changed: &Changed) {
+    fn refresh_zones(&self, zones: &mut ZoneReaderState, rules: &Rules, changed: &PageChanges) {
         let touched = self.touched_names(&mut zones.names, changed);
         zones.domains.update(&self.node, &self.notifier, rules, &touched, changed);
         // A link or an anchor decides which page a name below it means.
@@ -144,9 +144,9 @@ impl TransferService {
                     if let Some(before) = zones.offered.insert(name.clone(), id) {
                         self.continue_serials(before, id);
                     }
-                    self.put(&page);
+                    self.offer_page(&page);
                 }
-                None => self.notifier.withdraw(name),
+                None => self.notifier.withdraw_zone(name),
             }
         }
         zones.offered.retain(|_, page| zones.names.contains_key(page));
@@ -162,7 +162,7 @@ impl TransferService {
     }
 
     /// The names of the changed pages. Brings `names` up to date.
-    fn touched_names(&self, names: &mut BTreeMap<Id, Name>, changed: &Changed) -> BTreeSet<Name> {
+    fn touched_names(&self, names: &mut BTreeMap<Id, Name>, changed: &PageChanges) -> BTreeSet<Name> {
         let mut touched = BTreeSet::new();
         let pages: Vec<Governance> = if changed.all {
             touched.extend(std::mem::take(names).into_values());
@@ -179,7 +179,7 @@ impl TransferService {
     }
 
     /// Offers a page that is no public domain.
-    fn put(&self, page: &Governance) {
+    fn offer_page(&self, page: &Governance) {
         let page = page.page();
         let transfers = &self.notifier.transfers;
         // A zone's serial has 32 bits and wraps around (RFC 1982).

@@ -13,7 +13,7 @@ use super::{
     ServeOptions,
     hooks::DaemonHooks,
     http, log_output,
-    ports::{self, DNS_FALLBACK, Ports, Transport},
+    ports::{self, DNS_FALLBACK, FallbackPorts, ListenerTransport},
 };
 use crate::{
     api::{
@@ -56,25 +56,25 @@ pub type Doors = BoundSockets;
 /// # Errors
 /// When no address can be bound, or a public one is not covered by an access list.
 pub fn open(options: &ServeOptions) -> anyhow::Result<BoundSockets> {
-    open_with(options, None, &mut Ports::default())
+    bind_all(options, None, &mut FallbackPorts::default())
 }
 
 /// [`open`] with the argument `--web`, for which the released [`ServeOptions`] has no field, and with `ports` in place of
 /// defaults.
-pub(crate) fn open_with(
+pub(crate) fn bind_all(
     options: &ServeOptions,
     web: Option<HttpListen>,
-    ports: &mut Ports,
+    ports: &mut FallbackPorts,
 ) -> anyhow::Result<BoundSockets> {
     let mut bound = BoundSockets::bind_dns(options, ports)?;
     let access = Access::new(options.config.allow.clone());
     access.check(&bound.listeners.doors())?;
-    bound.encrypted = encrypted(options, &access)?;
+    bound.encrypted = bind_encrypted(options, &access)?;
     bound.http = http::bind(options.http, &access, &mut bound.problems)?;
     bound.features = Features::bind_sockets(options, web, ports, &access, &mut bound.problems)?;
     let PeerSockets { sockets, problems } = PeerSockets::open(&peer_addresses(options));
     bound.peers = sockets;
-    bound.dht_port = ports.dht();
+    bound.dht_port = ports.dht_port();
     bound.problems.extend(problems);
     bound.notes = bound.problems.iter().map(Problem::to_string).collect();
     // A system without capabilities refuses, and has none to drop.
@@ -114,12 +114,12 @@ impl BoundSockets {
     }
 
     /// Prints the notices.
-    pub(super) fn print_notes(&self, options: &ServeOptions) {
+    pub(super) fn print_notices(&self, options: &ServeOptions) {
         for problem in &self.problems {
-            log_output::line(&format!("djdns: {}", at_start(problem)));
+            log_output::write_line(&format!("djdns: {}", at_start(problem)));
         }
         for absent in options.dns.iter().filter(|address| !is_present(address.ip())) {
-            log_output::line(&format!(
+            log_output::write_line(&format!(
                 "djdns: this machine does not have the address {} now. DNS is answered there once the address \
                  exists",
                 absent.ip()
@@ -151,13 +151,13 @@ impl BoundSockets {
     }
 
     /// Sockets for plain DNS that lack port 53 of an address, and answer on `instead`.
-    fn instead_of(failure: BindFailure, listeners: Listeners, instead: SocketAddr) -> BoundSockets {
+    fn with_substitute_address(failure: BindFailure, listeners: Listeners, instead: SocketAddr) -> BoundSockets {
         let problems = vec![Problem::new(ProblemKind::DefaultPortUnavailable { failure, instead })];
         BoundSockets { problems, ..BoundSockets::dns_only(listeners) }
     }
 
     /// The sockets passed by systemd and those in the options, or else the defaults.
-    fn bind_dns(options: &ServeOptions, ports: &mut Ports) -> anyhow::Result<BoundSockets> {
+    fn bind_dns(options: &ServeOptions, ports: &mut FallbackPorts) -> anyhow::Result<BoundSockets> {
         let (udp, tcp) =
             service_manager::sockets().context("cannot use the sockets passed by systemd")?;
         if !udp.is_empty() || !tcp.is_empty() {
@@ -174,52 +174,52 @@ impl BoundSockets {
     }
 
     /// Port 53 of both loopback addresses. If that of IPv4 cannot be bound, another port.
-    fn bind_default(ports: &mut Ports) -> anyhow::Result<BoundSockets> {
+    fn bind_default(ports: &mut FallbackPorts) -> anyhow::Result<BoundSockets> {
         // Port 53 stays with the other daemon, even while that is not running.
-        if ports.get(ports::DNS).is_some()
-            && let Some(kept) = ports.choose(ports::DNS, Transport::Dns, &[DNS_FALLBACK])
+        if ports.get(ports::DNS_LISTENER).is_some()
+            && let Some(kept) = ports.choose_addresses(ports::DNS_LISTENER, ListenerTransport::Dns, &[DNS_FALLBACK])
         {
             return Ok(BoundSockets::dns_only(bind(&kept)?));
         }
 
         let [v4, v6] = [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)]
             .map(|ip| SocketAddr::new(ip, 53));
-        if ports.port_53.was_left(v4.ip()) {
-            return BoundSockets::bind_fallback(left_to_other_server(v4), ports);
+        if ports.port_53.belonged_to_other_server(v4.ip()) {
+            return BoundSockets::bind_fallback(other_server_failure(v4), ports);
         }
         let listeners = match Listeners::bind(&[v4]) {
             Ok(listeners) => listeners,
-            Err(error) => return BoundSockets::bind_fallback(failure(v4, &error), ports),
+            Err(error) => return BoundSockets::bind_fallback(describe_bind_failure(v4, &error), ports),
         };
 
-        if ports.port_53.was_left(v6.ip()) {
-            return Ok(BoundSockets::instead_of(left_to_other_server(v6), listeners, v4));
+        if ports.port_53.belonged_to_other_server(v6.ip()) {
+            return Ok(BoundSockets::with_substitute_address(other_server_failure(v6), listeners, v4));
         }
         Ok(match Listeners::bind(&[v6]) {
             Ok(more) => BoundSockets::dns_only(listeners.and(more)),
             // Without IPv6 on this machine, IPv4 is enough.
             Err(ListenError::NoSuchAddress(_)) => BoundSockets::dns_only(listeners),
-            Err(error) => BoundSockets::instead_of(failure(v6, &error), listeners, v4),
+            Err(error) => BoundSockets::with_substitute_address(describe_bind_failure(v6, &error), listeners, v4),
         })
     }
 
     /// Another port in place of port 53. Beside another daemon that is the normal state, and no problem.
-    fn bind_fallback(failure: BindFailure, ports: &mut Ports) -> anyhow::Result<BoundSockets> {
-        if let Some(moved) = ports.choose(ports::DNS, Transport::Dns, &[DNS_FALLBACK]) {
+    fn bind_fallback(failure: BindFailure, ports: &mut FallbackPorts) -> anyhow::Result<BoundSockets> {
+        if let Some(moved) = ports.choose_addresses(ports::DNS_LISTENER, ListenerTransport::Dns, &[DNS_FALLBACK]) {
             return Ok(BoundSockets::dns_only(bind(&moved)?));
         }
 
         let listeners = bind(&[DNS_FALLBACK]).with_context(|| failure.cause.clone())?;
         if ports.is_second_daemon() {
-            ports.keep_dns(DNS_FALLBACK.port());
+            ports.set_dns_port(DNS_FALLBACK.port());
             return Ok(BoundSockets::dns_only(listeners));
         }
-        Ok(BoundSockets::instead_of(failure, listeners, DNS_FALLBACK))
+        Ok(BoundSockets::with_substitute_address(failure, listeners, DNS_FALLBACK))
     }
 }
 
 /// Why a default address cannot be bound.
-fn failure(address: SocketAddr, error: &ListenError) -> BindFailure {
+fn describe_bind_failure(address: SocketAddr, error: &ListenError) -> BindFailure {
     let (reason, is_udp) = match error {
         ListenError::Taken { holder, transport, .. } => {
             (BindReason::Taken(holder.clone()), *transport == "udp")
@@ -227,11 +227,11 @@ fn failure(address: SocketAddr, error: &ListenError) -> BindFailure {
         ListenError::NotAllowed(_) => (BindReason::NotAllowed, true),
         _ => (BindReason::Other, true),
     };
-    BindFailure { address, is_udp, reason, cause: sentence(error) }
+    BindFailure { address, is_udp, reason, cause: format_listen_error(error) }
 }
 
 /// Why a default address is not even tried. The other server may not run yet.
-fn left_to_other_server(address: SocketAddr) -> BindFailure {
+fn other_server_failure(address: SocketAddr) -> BindFailure {
     let holder = port_owner::of("udp", address);
     let cause = format!("{address} is left to the server that had it before");
 
@@ -254,7 +254,7 @@ fn bind(addresses: &[SocketAddr]) -> anyhow::Result<Listeners> {
 }
 
 /// Binds the addresses for encrypted DNS.
-fn encrypted(options: &ServeOptions, access: &Access) -> anyhow::Result<Encrypted> {
+fn bind_encrypted(options: &ServeOptions, access: &Access) -> anyhow::Result<Encrypted> {
     let places: Vec<SocketAddr> = options.encrypted.all().collect();
     access.check(&places)?;
     Encrypted::bind(&options.encrypted).map_err(|error| match error {
@@ -277,7 +277,7 @@ const ROOT_NOTICE: &str = match Platform::CURRENT {
 };
 
 /// An error with its cause, in one line.
-fn sentence(error: &ListenError) -> String {
+fn format_listen_error(error: &ListenError) -> String {
     let source = std::error::Error::source(error);
     source.map_or_else(|| error.to_string(), |source| format!("{error}: {source}"))
 }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The options with which a daemon was started. A reload changes none of it.
-pub(super) struct Start {
+pub(super) struct StartupOptions {
     pub config: Config,
     features: hooks::Settings,
     connections: ConnectionSettings,
@@ -40,15 +40,15 @@ pub(crate) struct UnusedSettings {
     public: Vec<Name>,
 }
 
-impl Start {
+impl StartupOptions {
     /// `plain` are the addresses for plain DNS, including sockets from systemd, and `web` those for sites.
-    pub(crate) fn new(options: &ServeOptions, plain: &[SocketAddr], web: &[SocketAddr]) -> Start {
+    pub(crate) fn new(options: &ServeOptions, plain: &[SocketAddr], web: &[SocketAddr]) -> StartupOptions {
         let dns: Vec<SocketAddr> = plain.iter().copied().chain(options.encrypted.all()).collect();
         let http = [Some(options.http), options.config.content.door()];
         let http = http.into_iter().flatten().filter_map(HttpListen::address);
         let mut listeners = dns.iter().chain(web).copied().chain(http);
         let peers = options.peers.iter().filter_map(unused::unusable_name).cloned();
-        Start {
+        StartupOptions {
             config: options.config.clone(),
             features: hooks::Settings::load(&options.config).unwrap_or_default(),
             connections: ConnectionSettings::load(&options.config).unwrap_or_default(),
@@ -61,7 +61,7 @@ impl Start {
     }
 
     /// The settings outside [`Config`] that have changed since the start, and need a restart.
-    pub(crate) fn pending(&self, config: &Config) -> Vec<&'static str> {
+    pub(crate) fn settings_needing_restart(&self, config: &Config) -> Vec<&'static str> {
         let mut pending = hooks::Settings::load(config)
             .map(|now| now.settings_needing_restart(&self.features))
             .unwrap_or_default();
@@ -72,7 +72,7 @@ impl Start {
     }
 
     /// Checks a configuration that was just read. `pending` are its changed settings that need a restart.
-    pub(crate) fn check(&self, config: &Config, pending: &[&str]) -> UnusedSettings {
+    pub(crate) fn find_unused_settings(&self, config: &Config, pending: &[&str]) -> UnusedSettings {
         let env = |name: &str| env::var_os(name);
         let mut problems = [self.problems.clone(), config.problems(&env)].concat();
         let mut settings: Vec<String> = pending.iter().map(ToString::to_string).collect();

@@ -28,7 +28,7 @@ use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use self::{chunks::Chunks, early_response::EarlyResponseStream};
-use crate::runtime::{self, OwnedTask};
+use crate::runtime::{self, AbortOnDropTask};
 
 /// Header lines of a response (choice: an application that deletes a browser's 180 cookies for several paths).
 const HEADERS_MAX: usize = 2048;
@@ -41,7 +41,7 @@ type Body = UnsyncBoxBody<Bytes, Box<dyn Error + Send + Sync>>;
 pub(crate) struct Upstream {
     sender: SendRequest<Body>,
     expects_head: Arc<AtomicBool>,
-    _task: OwnedTask<hyper::Result<()>>,
+    _task: AbortOnDropTask<hyper::Result<()>>,
 }
 
 impl Upstream {
@@ -63,7 +63,7 @@ impl Upstream {
             .max_headers(HEADERS_MAX)
             .handshake(TokioIo::new(stream));
         let (sender, connection) = handshake.await?;
-        let _task = OwnedTask(runtime::spawn(connection.with_upgrades()));
+        let _task = AbortOnDropTask(runtime::spawn(connection.with_upgrades()));
         Ok(Upstream { sender, expects_head, _task })
     }
 

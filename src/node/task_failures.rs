@@ -14,7 +14,7 @@ struct TaskFailures(Mutex<BTreeMap<&'static str, Problem>>);
 impl Node {
     /// Records the result of a task. A failure is a problem until the task succeeds.
     pub(crate) fn record_task_result(&self, task: &'static str, failure: Option<ProblemKind>) {
-        let mut failures = lock(&self.features.get::<TaskFailures>().0);
+        let mut failures = lock(&self.features.get_or_default::<TaskFailures>().0);
         match failure {
             Some(kind) => failures.insert(task, Problem::new(kind)),
             None => failures.remove(task),
@@ -22,6 +22,6 @@ impl Node {
     }
 
     pub(crate) fn task_failures(&self) -> Vec<Problem> {
-        lock(&self.features.get::<TaskFailures>().0).values().cloned().collect()
+        lock(&self.features.get_or_default::<TaskFailures>().0).values().cloned().collect()
     }
 }

@@ -14,7 +14,7 @@ use crate::{
         hooks::CliHooks,
     },
     client::{Client, Result, status::UserStatus},
-    daemon::ports::Port53,
+    daemon::ports::Port53Conflicts,
     features::{agents, gateway, music, services, sites, system, updates},
     hooks::Features,
     mcp::tools::{Tool, ToolHooks},
@@ -69,7 +69,7 @@ impl CliHooks for Features {
         std::env::var_os(system::daemon::SERVICE_DIR_VARIABLE).map(PathBuf::from)
     }
 
-    fn add_service_addresses(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
+    fn add_service_addresses(dns: &mut Vec<SocketAddr>, port_53: &Port53Conflicts) {
         system::cli::runner::add_port_53(dns, port_53);
     }
 

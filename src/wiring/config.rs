@@ -9,16 +9,16 @@ use crate::{
 
 /// The settings of features. They are no fields of [`Config`], which is released.
 #[derive(Clone, Default)]
-pub(crate) struct Settings {
+pub(crate) struct CombinedFeatureSettings {
     pub public: Option<gateway::public::PublicSettings>,
     sites: sites::config::SiteSettings,
     pub web: Option<HttpListen>,
 }
 
-impl Settings {
-    fn parse(text: &str) -> Result<Settings, toml::de::Error> {
+impl CombinedFeatureSettings {
+    fn parse(text: &str) -> Result<CombinedFeatureSettings, toml::de::Error> {
         let sites = sites::config::SiteSettings::parse(text)?;
-        Ok(Settings {
+        Ok(CombinedFeatureSettings {
             public: gateway::config::public::parse(text)?,
             sites,
             web: gateway::config::parse(text)?,
@@ -26,9 +26,9 @@ impl Settings {
     }
 }
 
-impl FeatureSettings for Settings {
-    fn load(config: &Config) -> Result<Settings, ConfigError> {
-        config.load_settings(Settings::parse)
+impl FeatureSettings for CombinedFeatureSettings {
+    fn load(config: &Config) -> Result<CombinedFeatureSettings, ConfigError> {
+        config.load_settings(CombinedFeatureSettings::parse)
     }
 
     fn apply(&self, node: &Node) -> Vec<&'static str> {
@@ -38,7 +38,7 @@ impl FeatureSettings for Settings {
         sites.into_iter().chain(public).collect()
     }
 
-    fn settings_needing_restart(&self, at_start: &Settings) -> Vec<&'static str> {
+    fn settings_needing_restart(&self, at_start: &CombinedFeatureSettings) -> Vec<&'static str> {
         let [now, before] = [self, at_start].map(|settings| settings.public.as_ref().map(|public| public.listen));
         let web = (self.web != at_start.web).then_some(gateway::config::NAME);
         web.into_iter().chain((now != before).then_some("gateway.listen")).collect()
@@ -60,6 +60,6 @@ impl ConfigHooks for Features {
     const CONTENT_NAMES: &[&str] = &sites::config::NAMES;
 
     fn check_settings(text: &str) -> Result<(), toml::de::Error> {
-        Settings::parse(text).map(drop)
+        CombinedFeatureSettings::parse(text).map(drop)
     }
 }

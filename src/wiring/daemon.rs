@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::config::Settings;
+use super::config::CombinedFeatureSettings;
 use crate::{
     api::problem::{BindFailure, Problem},
     config::door::HttpListen,
@@ -17,7 +17,7 @@ use crate::{
         handle::{DaemonHandle, ListenerHooks},
         hooks::DaemonHooks,
         live_config::LiveConfig,
-        ports::{Ports, Transport},
+        ports::{FallbackPorts, ListenerTransport},
     },
     dns::{Access, service::SignedMessageHandler},
     features::{
@@ -36,7 +36,7 @@ use crate::{
 
 /// The sockets of the features.
 #[derive(Default)]
-pub(crate) struct Sockets {
+pub(crate) struct FeatureSockets {
     players: Option<Http>,
     default_players: Option<BindFailure>,
     /// For the gateway's `NAME.localhost`.
@@ -45,31 +45,31 @@ pub(crate) struct Sockets {
 }
 
 impl DaemonHooks for Features {
-    type Sockets = Sockets;
+    type Sockets = FeatureSockets;
 
-    fn web_addresses(sockets: &Sockets) -> Vec<SocketAddr> {
+    fn web_addresses(sockets: &FeatureSockets) -> Vec<SocketAddr> {
         sockets.web.iter().flat_map(TcpListener::local_addr).collect()
     }
 
     fn bind_sockets(
         options: &ServeOptions,
         web: Option<HttpListen>,
-        ports: &mut Ports,
+        ports: &mut FallbackPorts,
         access: &Access,
         problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Self::Sockets> {
         let players = music::daemon::bind(options.config.content.door(), access, problems);
-        let settings = Settings::load(&options.config)?;
+        let settings = CombinedFeatureSettings::load(&options.config)?;
         let configured = web.or(settings.web);
         let mut web = gateway::config::addresses(configured, options.http);
         if configured.is_none() {
-            web = ports.choose(gateway::config::NAME, Transport::Tcp, &web).unwrap_or(web);
+            web = ports.choose_addresses(gateway::config::NAME, ListenerTransport::Tcp, &web).unwrap_or(web);
         }
         let web = gateway::daemon::bind(&web, access, problems)?;
         let default_players = players.as_ref().err().cloned();
         let public =
             settings.public.map(|public| gateway::daemon::public::bind(&public, access)).transpose()?;
-        Ok(Sockets { players: players.ok().flatten(), default_players, web, public })
+        Ok(FeatureSockets { players: players.ok().flatten(), default_players, web, public })
     }
 
     fn extend_listeners(
@@ -89,7 +89,7 @@ impl DaemonHooks for Features {
         sockets: Self::Sockets,
         dns: Vec<SocketAddr>,
     ) -> anyhow::Result<Box<dyn Any>> {
-        let Sockets { players, default_players, web, public } = sockets;
+        let FeatureSockets { players, default_players, web, public } = sockets;
 
         let _ = daemon.features.cell::<Arc<Sites>>().set(Sites::start(runtime, node, peers));
 
@@ -116,7 +116,7 @@ impl DaemonHooks for Features {
         Ok(Box::new((players, web, public)))
     }
 
-    fn greeting(daemon: &DaemonHandle) -> Vec<String> {
+    fn startup_message_lines(daemon: &DaemonHandle) -> Vec<String> {
         let url = daemon.web().map(|web| web::host::introduction_url(web.port()));
         Vec::from_iter(url.map(|url| format!("open: {url}")))
     }

@@ -16,10 +16,10 @@ use crate::{
         handle::DaemonHandle,
         handlers::{
             Api,
-            carry_over::CarryHooks,
+            carry_over::CarryOverHooks,
             grants::{GrantHooks, GrantSearch},
             hooks::{EarlierChange, FeatureSession, HandlerHooks, ReviewHooks},
-            session::running,
+            session::require_daemon,
         },
     },
     features::{agents, gateway, music, services, sites, updates},
@@ -69,7 +69,7 @@ impl HandlerHooks for Features {
                 Answer::Gateway(gateway::handlers::report(api, name.as_ref())?)
             }
             Request::Https(request) => {
-                let https = running(api)?.https();
+                let https = require_daemon(api)?.https();
                 Answer::Https(
                     https.map(|https| https.handle(api.node, request)).unwrap_or_default(),
                 )
@@ -117,7 +117,7 @@ impl HandlerHooks for Features {
         problems
     }
 
-    fn destination(api: Api<'_>, name: &Name) -> Option<Web> {
+    fn browser_destination(api: Api<'_>, name: &Name) -> Option<Web> {
         gateway::handlers::web_of(api, name)
     }
 
@@ -127,12 +127,12 @@ impl HandlerHooks for Features {
 }
 
 impl GrantHooks for Features {
-    fn recorded_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
+    fn add_recorded_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
         agents::handlers::grants::recorded(api, search);
         services::handlers::grants::recorded(search);
     }
 
-    fn local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
+    fn add_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
         updates::handlers::grants(api, search);
         music::handlers::grants::local(api, search);
         agents::handlers::grants::local(api, search);
@@ -141,8 +141,8 @@ impl GrantHooks for Features {
     }
 }
 
-impl CarryHooks for Features {
-    fn bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
+impl CarryOverHooks for Features {
+    fn list_bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
         let node = api.node;
         let old = &pages.old;
 
@@ -174,23 +174,23 @@ impl CarryHooks for Features {
 }
 
 impl ReviewHooks for Features {
-    fn summarize(page: &Governance, entries: &[&EntryChange], into: &mut Operations) {
+    fn summarize_batch(page: &Governance, entries: &[&EntryChange], into: &mut Operations) {
         into.music = music::handlers::review::of(page, entries);
     }
 
-    fn preview(api: Api<'_>, entry: &EntryChange) -> Option<String> {
+    fn preview_url(api: Api<'_>, entry: &EntryChange) -> Option<String> {
         sites::handlers::entry_preview(api, entry)
     }
 
-    fn complete(api: Api<'_>, page: &Governance, changes: &mut [Change]) {
+    fn add_change_details(api: Api<'_>, page: &Governance, changes: &mut [Change]) {
         sites::handlers::compare_sites(api, page, changes);
     }
 
-    fn complete_lines(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>) {
+    fn add_proposal_details(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>) {
         sites::handlers::add_changed_files(api, proposals);
     }
 
-    fn undone_files(
+    fn find_reverted_files(
         api: Api<'_>,
         changes: &[EarlierChange],
         entry: &ProposedEntry,

@@ -13,7 +13,7 @@ use crate::{
 };
 
 impl NodeHooks for Features {
-    type Settings = super::config::Settings;
+    type Settings = super::config::CombinedFeatureSettings;
 
     fn open_state(store: &Store) -> Extensions {
         let state = Extensions::default();

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::{
     api::{error::note::ActionNote, report::AnswerRow, request::PageSelector},
     client::{Client, ClientError, Page, Result},
-    control::calls::{self, ContentsPart},
+    control::calls::{self, PageEntriesChunk},
     governance::{covered::is_covered, seal::SealRecord},
     id::Kind,
     page::{
@@ -108,7 +108,7 @@ struct Source {
 
 impl Source {
     /// The records after this owner, and whether more follow.
-    fn part(&self, client: &mut Client, after: Option<Owner>) -> Result<(ContentsPart, bool)> {
+    fn part(&self, client: &mut Client, after: Option<Owner>) -> Result<(PageEntriesChunk, bool)> {
         client.call(calls::contents(&self.page, self.height, after))
     }
 }
@@ -164,7 +164,7 @@ pub(crate) fn some_records(
 fn each_part<T>(
     client: &mut Client,
     source: &Source,
-    take: &mut dyn FnMut(&Client, ContentsPart) -> Result<T>,
+    take: &mut dyn FnMut(&Client, PageEntriesChunk) -> Result<T>,
 ) -> Result<T> {
     let mut after = None;
     loop {
@@ -262,7 +262,7 @@ fn encode(value: &impl Serialize) -> Result<Vec<u8>> {
         .map_err(|error| ClientError::refused(format!("cannot write the page as JSON: {error}")))
 }
 
-fn rows(part: &ContentsPart) -> Result<Vec<AnswerRow>> {
+fn rows(part: &PageEntriesChunk) -> Result<Vec<AnswerRow>> {
     let mut rows = Vec::new();
     for (owner, sets) in &part.entries {
         let name = owner.at(&part.name).map_err(ClientError::refused)?.to_string();
@@ -339,7 +339,7 @@ mod tests {
             rdata: vec![Rdata(Box::new([192, 0, 2, 1])), Rdata(Box::new([192, 0, 2, 2]))],
         }];
         let part =
-            ContentsPart { name, serial: 7, entries: vec![(owner, sets)], refused: Vec::new() };
+            PageEntriesChunk { name, serial: 7, entries: vec![(owner, sets)], refused: Vec::new() };
         let text = encode(&rows(&part).unwrap()).unwrap();
         let expect = concat!(
             r#"[{"name":"www.ct.","type":"A","ttl":60,"data":"192.0.2.1"},"#,

@@ -36,7 +36,7 @@ impl DaemonLink {
     /// Exchanges the versions, unless that is done. Returns false if the daemon closes the connection instead.
     pub(crate) fn greet_once(&mut self) -> Result<bool, Failure> {
         if self.version.is_none() {
-            self.version = self.connection.greet()?;
+            self.version = self.connection.exchange_versions()?;
             self.used_at = clock::tick();
         }
         Ok(self.version.is_some())
@@ -59,7 +59,7 @@ impl DaemonLink {
         }
 
         // A connection without a greeting has carried nothing, so a new connection is as good.
-        let is_open = self.version.is_some() && matches!(self.connection.greet(), Ok(Some(_)));
+        let is_open = self.version.is_some() && matches!(self.connection.exchange_versions(), Ok(Some(_)));
         if is_open {
             self.used_at = now;
         }

@@ -17,18 +17,18 @@ impl DaemonHandle {
 
         let resolvers = texts(self.forward.dns64_resolvers_needing_consent());
         if !resolvers.is_empty() {
-            problems.push(problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }));
+            problems.push(to_problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }));
         }
 
         let resolvers = texts(self.forward.unresponsive_home_resolvers());
         if !resolvers.is_empty() {
-            problems.push(problem(HomeNetworkProblem::Silent { resolvers }));
+            problems.push(to_problem(HomeNetworkProblem::Silent { resolvers }));
         }
         problems
     }
 
     /// Says which resolvers get a name of the home. `None` if the name goes to the upstreams.
-    pub(crate) fn home_reason(&self, name: &QueryName) -> Option<Reason> {
+    pub(crate) fn explain_home_name(&self, name: &QueryName) -> Option<Reason> {
         let resolvers = texts(self.forward.home_resolvers(name));
         if resolvers.is_empty() {
             return None;
@@ -37,16 +37,16 @@ impl DaemonHandle {
     }
 
     /// Says how to give consent, if the network's resolver would then get this name.
-    pub(crate) fn consent_reason(&self, name: &QueryName) -> Option<Reason> {
+    pub(crate) fn explain_missing_consent(&self, name: &QueryName) -> Option<Reason> {
         let resolvers = texts(self.forward.resolvers_needing_consent_for(name));
         if resolvers.is_empty() {
             return None;
         }
-        Some(Reason::Problem(problem(HomeNetworkProblem::NameNeedsConsent { resolvers })))
+        Some(Reason::Problem(to_problem(HomeNetworkProblem::NameNeedsConsent { resolvers })))
     }
 
     /// Says whether DNS64 makes the IPv6 addresses of a name. Blocks as [`DaemonHandle::follow`] does.
-    pub(crate) fn dns64_reason(&self, name: &QueryName) -> Option<Reason> {
+    pub(crate) fn explain_dns64(&self, name: &QueryName) -> Option<Reason> {
         Some(match self.dns_runtime.block_on(self.forward.check_dns64_use(name))? {
             Dns64Use::Synthesized(nat64) => {
                 let prefixes = texts(&nat64.prefixes);
@@ -54,12 +54,12 @@ impl DaemonHandle {
             }
             Dns64Use::AwaitingConsent(resolvers) => {
                 let resolvers = texts(resolvers);
-                Reason::Problem(problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }))
+                Reason::Problem(to_problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }))
             }
         })
     }
 }
 
-fn problem(problem: HomeNetworkProblem) -> Problem {
+fn to_problem(problem: HomeNetworkProblem) -> Problem {
     InternalProblem::HomeNetwork(problem).into()
 }

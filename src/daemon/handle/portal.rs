@@ -18,11 +18,11 @@ use crate::{
     util::plural::texts,
 };
 
-const ENDED: &str = "portal mode has ended";
+const PORTAL_ENDED_MESSAGE: &str = "portal mode has ended";
 
 impl DaemonHandle {
     /// Handles the request of a client of the control socket. Returns portal mode if it is on afterwards.
-    pub(crate) fn change_portal(
+    pub(crate) fn handle_portal_request(
         &self,
         request: PortalRequest,
     ) -> Result<Option<PortalMode>, PortalError> {
@@ -30,7 +30,7 @@ impl DaemonHandle {
             PortalRequest::Start(duration) => self.start_portal(duration)?,
             PortalRequest::End => {
                 if self.forward.end_portal_mode_if(|_| true) {
-                    tracing::info!("{ENDED}");
+                    tracing::info!("{PORTAL_ENDED_MESSAGE}");
                     self.find_loops();
                 }
             }
@@ -85,7 +85,7 @@ async fn end_when_due(forward: Forward, until: Tick, routes: [Option<Route>; 2])
     }
 
     if forward.end_portal_mode_if(|deadline| deadline == until) {
-        tracing::info!("{ENDED}");
+        tracing::info!("{PORTAL_ENDED_MESSAGE}");
         forward.find_loops().await;
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Clock, DaemonHandle, UpstreamSettings};
+use super::{ClockReading, DaemonHandle, UpstreamSettings};
 use crate::{
     api::{
         problem::{Problem, ProblemKind},
@@ -21,9 +21,9 @@ impl DaemonHandle {
     pub(crate) fn upstream_problems(&self) -> Vec<Problem> {
         let settings = self.upstreams_in_use();
         let faults = self.forward.validation_faults();
-        let mut problems = diagnose(&settings, &self.forward.upstreams(), &faults, Clock::read());
+        let mut problems = diagnose_upstreams(&settings, &self.forward.upstreams(), &faults, ClockReading::read());
 
-        if may_be_portal(&settings, &problems)
+        if may_be_captive_portal(&settings, &problems)
             && self.forward.can_start_portal()
             && default_routes().iter().any(Option::is_some)
         {
@@ -34,12 +34,12 @@ impl DaemonHandle {
     }
 
     /// Whether answers are validated by DNSSEC now.
-    pub(crate) fn validates(&self) -> bool {
+    pub(crate) fn is_validating_dnssec(&self) -> bool {
         self.upstreams_in_use().validates
     }
 
     /// How many answers validation has refused in this network, if any.
-    pub(super) fn refused_answers(&self) -> Option<Problem> {
+    pub(super) fn refused_answers_problem(&self) -> Option<Problem> {
         let (count, ago) = self.forward.validation_faults().refused?;
         Some(PublicNamesProblem::AnswersRefused { count, ago }.into())
     }
@@ -60,11 +60,11 @@ impl DaemonHandle {
     }
 }
 
-fn diagnose(
+fn diagnose_upstreams(
     settings: &UpstreamSettings,
     servers: &[Server],
     faults: &ValidationFaults,
-    clock: Clock,
+    clock: ClockReading,
 ) -> Vec<Problem> {
     let defaults: Vec<&Server> =
         servers.iter().filter(|server| settings.defaults.contains(&server.upstream)).collect();
@@ -88,10 +88,10 @@ fn diagnose(
     }
 
     if !problems.iter().any(is_outage) {
-        problems.splice(0..0, only_servfail(&defaults));
+        problems.splice(0..0, detect_servfail_outage(&defaults));
     }
 
-    problems.extend(upstream_faults(faults, &settings.from));
+    problems.extend(list_validation_problems(faults, &settings.from));
 
     // Root keys that come without signatures say nothing about the trust anchor or the clock.
     let are_keys_unsigned = has_no_valid_answers && !faults.stripping.is_empty();
@@ -105,7 +105,7 @@ fn diagnose(
 }
 
 /// The problem if every upstream is down or fails every query. The pool counts that far only if different domains fail.
-fn only_servfail(defaults: &[&Server]) -> Option<Problem> {
+fn detect_servfail_outage(defaults: &[&Server]) -> Option<Problem> {
     if defaults.iter().any(|server| server.failures < FORWARD_FAILURES_OUTAGE) {
         return None;
     }
@@ -116,7 +116,7 @@ fn only_servfail(defaults: &[&Server]) -> Option<Problem> {
 }
 
 /// One problem for each upstream whose answers fail validation.
-fn upstream_faults(faults: &ValidationFaults, source: &str) -> Vec<Problem> {
+fn list_validation_problems(faults: &ValidationFaults, source: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     for upstream in &faults.stripping {
         problems.push(Problem::new(ProblemKind::SignaturesStripped {
@@ -136,7 +136,7 @@ fn upstream_faults(faults: &ValidationFaults, source: &str) -> Vec<Problem> {
 }
 
 /// Whether no public name resolves, in a way that a login page can cause. It cannot block an upstream on this machine.
-fn may_be_portal(settings: &UpstreamSettings, problems: &[Problem]) -> bool {
+fn may_be_captive_portal(settings: &UpstreamSettings, problems: &[Problem]) -> bool {
     let is_remote = |upstream: &Upstream| !upstream.address.ip().to_canonical().is_loopback();
     settings.defaults.iter().any(is_remote) && problems.iter().any(is_outage)
 }
@@ -175,11 +175,11 @@ mod tests {
     fn report(pool: &Pool, faults: &ValidationFaults) -> (String, bool) {
         let defaults = pool.servers().iter().map(|server| server.upstream.clone()).collect();
         let settings = UpstreamSettings { defaults, is_protected: true, ..Default::default() };
-        let clock = Clock { now: Timestamp(1_800_000_000), ticks: Tick::START };
+        let clock = ClockReading { now: Timestamp(1_800_000_000), ticks: Tick::START };
 
-        let problems = diagnose(&settings, pool.servers(), faults, clock);
+        let problems = diagnose_upstreams(&settings, pool.servers(), faults, clock);
         let text = format!("{}\n{}", summary(&problems), joined(&problems, "\n"));
-        (text, may_be_portal(&settings, &problems))
+        (text, may_be_captive_portal(&settings, &problems))
     }
 
     #[test]

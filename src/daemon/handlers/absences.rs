@@ -10,8 +10,8 @@ use std::{
 
 use super::{
     Api,
-    quorum::{Attendance, Seats},
-    survey::Survey,
+    quorum::{NodeAttendance, SeatAvailability},
+    survey::NodeSurvey,
 };
 use crate::{
     api::{
@@ -54,19 +54,19 @@ pub(super) struct Absences(BTreeMap<PublicKey, Absence>);
 
 impl Absences {
     /// Empty until this node has listened for the nodes of the page.
-    pub(crate) fn find(page: &Governance, attendance: &Attendance<'_>, now: Timestamp) -> Absences {
+    pub(crate) fn find(page: &Governance, attendance: &NodeAttendance<'_>, now: Timestamp) -> Absences {
         if page.seating().power() == 0 {
             return Absences::default();
         }
         let Some(listened) = attendance.listening_since(page) else { return Absences::default() };
 
-        let last_seen = |key: &PublicKey| attendance.last_heard(page, key).unwrap_or_default();
+        let last_seen = |key: &PublicKey| attendance.member_last_seen(page, key).unwrap_or_default();
 
-        let found = Absences::decide(page, &attendance.lost_nodes(page), &last_seen, listened, now);
-        if found.is_empty() { found } else { found.gone_after(attendance.gone_after(page)) }
+        let found = Absences::from_last_seen(page, &attendance.lost_nodes(page), &last_seen, listened, now);
+        if found.is_empty() { found } else { found.with_gone_threshold(attendance.gone_threshold(page)) }
     }
 
-    fn gone_after(mut self, silence: Option<Duration>) -> Absences {
+    fn with_gone_threshold(mut self, silence: Option<Duration>) -> Absences {
         for absence in self.0.values_mut() {
             absence.is_gone = absence.is_away && silence.is_some_and(|threshold| absence.time >= threshold);
         }
@@ -78,7 +78,7 @@ impl Absences {
     }
 
     /// `last_seen` is when a member was last heard.
-    fn decide(
+    fn from_last_seen(
         page: &Governance,
         lost_nodes: &BTreeMap<PublicKey, Duration>,
         last_seen: &dyn Fn(&PublicKey) -> Timestamp,
@@ -130,13 +130,13 @@ impl Absences {
     }
 
     /// For how long a member has been away, if that is a week or more.
-    pub(crate) fn away_for(&self, key: &PublicKey) -> Option<Duration> {
+    pub(crate) fn absence_duration(&self, key: &PublicKey) -> Option<Duration> {
         self.0.get(key).filter(|absence| absence.is_away).map(|absence| absence.time)
     }
 
     /// Whether a member is asked to vote. Beyond [`Governance::should_ask_to_vote`], a lender is asked if a part of her vote ends with
     /// a member who is away, or if too few present members vote themselves.
-    pub(crate) fn asks_to_vote(&self, page: &Governance, key: &PublicKey) -> bool {
+    pub(crate) fn should_ask_to_vote(&self, page: &Governance, key: &PublicKey) -> bool {
         if page.should_ask_to_vote(key) {
             return true;
         }
@@ -151,23 +151,23 @@ impl Absences {
     }
 
     pub(crate) fn is_present(&self, key: &PublicKey) -> bool {
-        self.away_for(key).is_none()
+        self.absence_duration(key).is_none()
     }
 
     /// The members who are gone, and whose seat or vote the page misses, also if no warning is due.
-    pub(crate) fn vanished(&self, page: &Governance) -> Vec<PublicKey> {
+    pub(crate) fn list_gone_members(&self, page: &Governance) -> Vec<PublicKey> {
         if self.0.is_empty() {
             return Vec::new();
         }
 
         let (votes, _) = page.tally_choices(&|key| self.is_present(key).then_some(Choice::Approve));
         let has_votes = votes.approve >= votes.needed(Track::Two, page.page().parameters());
-        let missed = self.missed(page, has_votes).into_iter().map(|(key, _)| key);
+        let missed = self.list_unreachable_members(page, has_votes).into_iter().map(|(key, _)| key);
         missed.filter(|key| self.is_gone(key)).collect()
     }
 
     /// The members whose votes or seats are out of reach. `has_votes`: the present members can still change the members.
-    fn missed(&self, page: &Governance, has_votes: bool) -> Vec<(PublicKey, Duration)> {
+    fn list_unreachable_members(&self, page: &Governance, has_votes: bool) -> Vec<(PublicKey, Duration)> {
         // A present member's lent seat is missing because of her delegate, who is listed.
         let seatless = self.0.iter().filter(|(_, absence)| {
             absence.is_seat_out && (absence.is_away || !absence.is_seat_lent)
@@ -176,12 +176,12 @@ impl Absences {
 
         // While the page has its votes, half of a lender's vote may abstain.
         let least_cast = if has_votes { BASIS_POINTS / 2 } else { BASIS_POINTS };
-        missed.extend(self.uncast(page, &|key| self.is_present(key), least_cast));
-        self.longest_first(missed)
+        missed.extend(self.find_uncast_absentees(page, &|key| self.is_present(key), least_cast));
+        self.sort_by_longest_absence(missed)
     }
 
     /// How many lenders who are away have to return, so that a successor without `left_out` can seal. Loans do not carry over.
-    fn lenders_to_return(&self, page: &Governance, left_out: &[PublicKey]) -> usize {
+    fn count_lenders_needed(&self, page: &Governance, left_out: &[PublicKey]) -> usize {
         let left_out: BTreeSet<&PublicKey> = left_out.iter().collect_tree();
         let mut total = 0;
         let mut lenders: Vec<u64> = Vec::new();
@@ -210,7 +210,7 @@ impl Absences {
 
     /// The members who are away without a ballot, if a proposal cannot pass with the approval of all present members who have
     /// not voted. The order is that of a warning.
-    pub(crate) fn needed_for(&self, page: &Governance, proposal: &Proposal) -> Vec<(PublicKey, Duration)> {
+    pub(crate) fn find_needed_absent_voters(&self, page: &Governance, proposal: &Proposal) -> Vec<(PublicKey, Duration)> {
         if self.0.is_empty() {
             return Vec::new();
         }
@@ -233,7 +233,7 @@ impl Absences {
         {
             self.0.keys().copied().filter(|key| choice(key).is_none()).collect_tree()
         } else {
-            self.uncast(page, &|key| choice(key).is_some(), BASIS_POINTS).into_iter().collect_tree()
+            self.find_uncast_absentees(page, &|key| choice(key).is_some(), BASIS_POINTS).into_iter().collect_tree()
         };
 
         let (with_absent, _) = page.tally_choices(&|key| {
@@ -242,11 +242,11 @@ impl Absences {
         if !with_absent.is_eligible(track, parameters, members) {
             return Vec::new();
         }
-        self.longest_first(needed)
+        self.sort_by_longest_absence(needed)
     }
 
     /// The members who are away and no voters, and of whose vote less than `share` reaches a voter.
-    fn uncast(
+    fn find_uncast_absentees(
         &self,
         page: &Governance,
         is_voter: &dyn Fn(&PublicKey) -> bool,
@@ -269,7 +269,7 @@ impl Absences {
     }
 
     /// The lenders of seats come last, after their delegates.
-    fn longest_first(
+    fn sort_by_longest_absence(
         &self,
         members: impl IntoIterator<Item = PublicKey>,
     ) -> Vec<(PublicKey, Duration)> {
@@ -282,7 +282,7 @@ impl Absences {
     }
 
     /// `None` unless absences endanger the page.
-    pub(crate) fn warning(&self, page: &Governance) -> Option<LockWarning> {
+    pub(crate) fn lockout_warning(&self, page: &Governance) -> Option<LockWarning> {
         if self.0.is_empty() {
             return None;
         }
@@ -291,13 +291,13 @@ impl Absences {
         let is_present = |key: &PublicKey| self.is_present(key);
 
         let needed = quorum(parameters.track2_bp, roster.total());
-        let seats = self.count_seats(page);
+        let seats = self.sum_seat_power(page);
         let (votes, strongest_vote) =
             page.tally_choices(&|key| is_present(key).then_some(Choice::Approve));
         let needed_votes = votes.needed(Track::Two, parameters);
         let has_votes = votes.approve >= needed_votes;
 
-        let absent = self.missed(page, has_votes);
+        let absent = self.list_unreachable_members(page, has_votes);
         if absent.is_empty() {
             return None;
         }
@@ -329,7 +329,7 @@ impl Absences {
         let needs_machines = away.is_empty() || risk == LockRisk::Locked && !is_lost;
         let is_early = !needs_machines && (gone.is_empty() || is_lost && gone != away);
         let lenders_needed =
-            if is_lost && !is_early { self.lenders_to_return(page, &away) } else { 0 };
+            if is_lost && !is_early { self.count_lenders_needed(page, &away) } else { 0 };
         let step = if needs_machines || is_early {
             LockStep::ReplaceMachines
         } else if lenders_needed > 0 {
@@ -337,7 +337,7 @@ impl Absences {
         } else if is_lost {
             LockStep::Renew(away)
         } else {
-            removal(page, gone)
+            suggest_removal(page, gone)
         };
 
         let has_unlent_seats = absent
@@ -355,8 +355,8 @@ impl Absences {
         })
     }
 
-    fn count_seats(&self, page: &Governance) -> SeatCount {
-        let mut count = SeatCount::default();
+    fn sum_seat_power(&self, page: &Governance) -> SeatPower {
+        let mut count = SeatPower::default();
         // For each node the seats that are lent to it, and the strongest other seat.
         let mut nodes: BTreeMap<Option<PublicKey>, (u64, u64)> = BTreeMap::new();
 
@@ -381,15 +381,15 @@ impl Absences {
     }
 }
 
-/// [`Absences::asks_to_vote`], which searches for absences only for a lender.
-pub(super) fn asks_to_vote(api: Api<'_>, page: &Governance, key: &PublicKey) -> bool {
+/// [`Absences::should_ask_to_vote`], which searches for absences only for a lender.
+pub(super) fn should_ask_to_vote(api: Api<'_>, page: &Governance, key: &PublicKey) -> bool {
     page.should_ask_to_vote(key)
-        || Absences::find(page, &Attendance::of(api), api.node.timestamp()).asks_to_vote(page, key)
+        || Absences::find(page, &NodeAttendance::collect(api), api.node.timestamp()).should_ask_to_vote(page, key)
 }
 
 /// The power of a page's seats.
 #[derive(Default)]
-struct SeatCount {
+struct SeatPower {
     signing: u64,
     /// The most that stops signing with one member.
     strongest: u64,
@@ -403,7 +403,7 @@ fn has_lent_seat(page: &Governance, key: &PublicKey) -> bool {
 }
 
 /// The step that removes these members, without the removals that are proposed.
-fn removal(page: &Governance, mut members: Vec<PublicKey>) -> LockStep {
+fn suggest_removal(page: &Governance, mut members: Vec<PublicKey>) -> LockStep {
     let proposed: BTreeSet<RawKey> = page.pending_removals().map(|(key, _)| key).collect_tree();
 
     members.retain(|key| !proposed.contains(&key.raw()));
@@ -412,22 +412,22 @@ fn removal(page: &Governance, mut members: Vec<PublicKey>) -> LockStep {
 }
 
 /// The warnings of the pages in which this node is a member's machine.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let own_node = survey.node.key();
     let now = survey.node.timestamp();
 
     let mut problems = Vec::new();
-    for page in survey.voting().filter(|page| page.seating().includes_node(&own_node)) {
-        let Some(presumed) = survey.attendance.presumed(page) else {
+    for page in survey.votable_pages().filter(|page| page.seating().includes_node(&own_node)) {
+        let Some(presumed) = survey.attendance.assume_no_peer_news(page) else {
             let absences = Absences::find(page, &survey.attendance, now);
-            problems.extend(absences.warning(page).map(|warning| problem(page, warning)));
+            problems.extend(absences.lockout_warning(page).map(|warning| warning_to_problem(page, warning)));
             continue;
         };
 
         // It is too early to blame a member, and also too early for "all is well".
         let absences = Absences::find(page, &presumed, now);
         let is_doubtful = !absences.is_empty()
-            && (absences.warning(page).is_some() || !Seats::of(page, &presumed).are_enough());
+            && (absences.lockout_warning(page).is_some() || !SeatAvailability::new(page, &presumed).can_reach_quorum());
         if is_doubtful {
             problems
                 .push(InternalProblem::AwaitingNews { page: page.page().name().clone() }.into());
@@ -437,7 +437,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// The released kind of problem, where that can express the warning.
-fn problem(page: &Governance, warning: LockWarning) -> Problem {
+fn warning_to_problem(page: &Governance, warning: LockWarning) -> Problem {
     let page = page.page().name().clone();
     let remedy: Option<Remedy> = match &warning.step {
         LockStep::Remove(members) => match members[..] {
@@ -481,12 +481,12 @@ mod tests {
             Timestamp(if is_active { NOW } else { NOW - days * DAY })
         };
 
-        Absences::decide(page, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
-            .gone_after(Some(NODE_LOST_AFTER))
+        Absences::from_last_seen(page, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
+            .with_gone_threshold(Some(NODE_LOST_AFTER))
     }
 
     fn warning(page: &Governance, lost: &[u8], days: u64, active: &[u8]) -> Option<LockWarning> {
-        absences(page, lost, days, active).warning(page)
+        absences(page, lost, days, active).lockout_warning(page)
     }
 
     fn risk(page: &Governance, lost: &[u8], days: u64) -> Option<LockRisk> {
@@ -509,8 +509,8 @@ mod tests {
         let club = page(5, &[]);
         let is_early = |days, gone_after| {
             absences(&club, &[4, 5], days, &[])
-                .gone_after(gone_after)
-                .warning(&club)
+                .with_gone_threshold(gone_after)
+                .lockout_warning(&club)
                 .unwrap()
                 .is_early
         };
@@ -555,16 +555,16 @@ mod tests {
         let mut club = page(10, &[9]);
         lend(&mut club, 9, 1, 1);
         let [delegate, lender] = [1, 9].map(|n| key(n).public());
-        assert!(!absences(&club, &[2], 8, &[]).asks_to_vote(&club, &lender));
+        assert!(!absences(&club, &[2], 8, &[]).should_ask_to_vote(&club, &lender));
 
         let week = Duration::from_secs(7 * DAY);
         let lost = BTreeMap::from([(key(101).public(), week)]);
         let last_seen = |_: &PublicKey| Timestamp(NOW - 300 * DAY);
-        let found = Absences::decide(&club, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
-            .gone_after(Some(NODE_LOST_AFTER));
-        assert_eq!(found.away_for(&lender), Some(week));
-        assert_eq!(found.vanished(&club), [delegate, lender]);
-        assert!(found.asks_to_vote(&club, &lender));
+        let found = Absences::from_last_seen(&club, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
+            .with_gone_threshold(Some(NODE_LOST_AFTER));
+        assert_eq!(found.absence_duration(&lender), Some(week));
+        assert_eq!(found.list_gone_members(&club), [delegate, lender]);
+        assert!(found.should_ask_to_vote(&club, &lender));
     }
 
     #[test]

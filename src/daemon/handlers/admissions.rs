@@ -1,6 +1,6 @@
 //! Reports the open operations that admit participants or end the founding of a page (G14).
 
-use super::survey::Survey;
+use super::survey::NodeSurvey;
 use crate::{
     api::{
         admissions::{Addition, Admissions, HeldAdmissions},
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The open additions and the founder's handover.
-pub(crate) fn of(page: &Governance) -> Admissions {
+pub(crate) fn list_open_admissions(page: &Governance) -> Admissions {
     let is_open =
         |proposal: &&Proposal| matches!(page.state(proposal), State::Open | State::Passed);
     let of_roster =
@@ -23,7 +23,7 @@ pub(crate) fn of(page: &Governance) -> Admissions {
     let open = || page.proposals().filter(of_roster).filter(is_open);
     let handover = open().find(|proposal| page.is_founder_handover(proposal));
     let additions =
-        open().filter(|proposal| page.has_founders_approval(proposal)).filter_map(addition);
+        open().filter(|proposal| page.has_founders_approval(proposal)).filter_map(as_member_addition);
     Admissions {
         additions: additions.take(ROSTER_CHAIN_MAX).collect(),
         handover: handover.map(|proposal| proposal.statement().id()),
@@ -36,10 +36,10 @@ pub(crate) fn of(page: &Governance) -> Admissions {
 }
 
 /// A problem for each page whose next addition waits for the nodes of earlier newcomers.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
 
-    for page in survey.voting().filter(|page| page.holds_back_addition()) {
+    for page in survey.votable_pages().filter(|page| page.holds_back_addition()) {
         let mut newcomers = page.newcomers_without_node().copied();
         let held = HeldAdmissions {
             page: page.page().name().clone(),
@@ -53,7 +53,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn addition(proposal: &Proposal) -> Option<Addition> {
+fn as_member_addition(proposal: &Proposal) -> Option<Addition> {
     let Change::SetRoster(SetRoster { change: RosterChange::Add(new), .. }) =
         &proposal.operation().change
     else {

@@ -1,6 +1,6 @@
 //! Finds what worked on the machine of a restored backup, and does not work here yet, and what the backup has opened again.
 
-use super::{Api, grants, hooks::HandlerHooks, survey::Survey};
+use super::{Api, grants, hooks::HandlerHooks, survey::NodeSurvey};
 use crate::{
     api::{
         files::{OldMachine, is_nameserver},
@@ -17,11 +17,11 @@ use crate::{
 };
 
 /// The steps that are left. The old machine is forgotten when none is left.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let api = survey.api;
     let Some(old) = api.node.restored_machine_setup() else { return Vec::new() };
     let mut problems = old_node_problems(survey);
-    problems.extend(steps(api, &old));
+    problems.extend(list_local_restore_steps(api, &old));
     match problems.last_mut().map(|last| &mut last.kind) {
         Some(ProblemKind::AfterRestore { is_last, .. }) => *is_last = true,
         // The next call tries again.
@@ -32,12 +32,12 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// The pages whose participants still name the node of the backup, or the node that has replaced it.
-pub(super) fn old_node_problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn old_node_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let Some(old) = survey.node.restored_machine_setup() else { return Vec::new() };
-    survey.pages.iter().filter_map(|page| hosting(survey, &old, page)).collect()
+    survey.pages.iter().filter_map(|page| check_old_node_hosting(survey, &old, page)).collect()
 }
 
-fn problem(step: RestoreStep, remedy: Remedy) -> Problem {
+fn step_to_problem(step: RestoreStep, remedy: Remedy) -> Problem {
     Problem::new(ProblemKind::AfterRestore { step, is_last: false }).with(remedy)
 }
 
@@ -51,34 +51,34 @@ pub(super) fn missing_secrets(
 }
 
 /// The steps that need no other participant.
-pub(super) fn steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
-    let mut steps = Vec::from_iter(reopened(api));
-    if let Some(old) = replaced_node(api, old) {
-        steps.extend(old_listings(api, old));
+pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
+    let mut steps = Vec::from_iter(warn_of_restored_grants(api));
+    if let Some(old) = replaced_node_key(api, old) {
+        steps.extend(find_old_machine_listings(api, old));
         steps.extend(Features::node_key_problems(api));
     }
     for file in missing_secrets(api, old) {
         let file = file.name.to_owned();
-        steps.push(problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
+        steps.push(step_to_problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
     }
     steps.extend(
-        Features::restore_steps(api).into_iter().map(|(step, remedy)| problem(step, remedy)),
+        Features::restore_steps(api).into_iter().map(|(step, remedy)| step_to_problem(step, remedy)),
     );
     if old.had_daemon && api.daemon.is_none() {
-        steps.push(problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
+        steps.push(step_to_problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
     }
     if old.was_nameserver && !is_nameserver() {
-        steps.push(problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
+        steps.push(step_to_problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
     }
     if old.had_https && !api.daemon.is_some_and(Features::serves_https) {
-        steps.push(problem(RestoreStep::NoHttps, Remedy::EnableHttps));
+        steps.push(step_to_problem(RestoreStep::NoHttps, Remedy::EnableHttps));
     }
     steps
 }
 
 /// What this machine grants to others than members. A backup cannot know what was closed after it.
-fn reopened(api: Api<'_>) -> Option<Problem> {
-    let open = grants::local(api).listed;
+fn warn_of_restored_grants(api: Api<'_>) -> Option<Problem> {
+    let open = grants::list_local_grants(api).listed;
     if open.is_empty() {
         return None;
     }
@@ -88,16 +88,16 @@ fn reopened(api: Api<'_>) -> Option<Problem> {
 }
 
 /// The key of the backup's node, unless this node has it.
-fn replaced_node(api: Api<'_>, old: &OldMachine) -> Option<PublicKey> {
+fn replaced_node_key(api: Api<'_>, old: &OldMachine) -> Option<PublicKey> {
     PublicKey::parse(old.node.as_deref()?).ok().filter(|old| *old != api.node.key())
 }
 
 /// The pages in which the old machine has stopped sealing, but still opens the members' services.
-fn old_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
+fn find_old_machine_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
     let of = GrantsOf { nodes: vec![old], ..GrantsOf::default() };
     let mut problems: Vec<Problem> = Vec::new();
 
-    for grant in grants::list_within(api, &of, ROUTINE_SEARCH_MAX).listed {
+    for grant in grants::list_grants_of_small_pages(api, &of, ROUTINE_SEARCH_MAX).listed {
         if let Right::Machine { name: Some(machine), is_sealing: false } = grant.right
             && let Some(page) = grant.page.filter(|_| grant.holder == Holder::Node(old))
         {
@@ -111,7 +111,7 @@ fn old_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
 }
 
 /// The step for a page whose participants still name the old node.
-fn hosting(survey: &Survey<'_>, old: &OldMachine, page: &Governance) -> Option<Problem> {
+fn check_old_node_hosting(survey: &NodeSurvey<'_>, old: &OldMachine, page: &Governance) -> Option<Problem> {
     let api = survey.api;
     let own = api.node.key();
     let old =
@@ -128,16 +128,16 @@ fn hosting(survey: &Survey<'_>, old: &OldMachine, page: &Governance) -> Option<P
     let names_old_node = |key| last_own_node(page, key).is_some_and(|node| old.contains(&node));
     let count = page.page().roster().iter().filter(|(key, _)| names_old_node(key)).count();
     if count == 0 {
-        return later_machine(survey, &old, page);
+        return check_replacement_machine(survey, &old, page);
     }
 
     let page = page.page().name();
     let step = RestoreStep::OldNodeSigns { page: page.clone(), participants: count, new_node: own };
-    Some(problem(step, Remedy::Host { selector: page.to_string() }))
+    Some(step_to_problem(step, Remedy::Host { selector: page.to_string() }))
 }
 
 /// The problem of a page in which a later machine has replaced an old node. Its loss may be the reason for the restore.
-fn later_machine(survey: &Survey<'_>, old: &[PublicKey], page: &Governance) -> Option<Problem> {
+fn check_replacement_machine(survey: &NodeSurvey<'_>, old: &[PublicKey], page: &Governance) -> Option<Problem> {
     if survey.node.is_hosted(page) {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use super::{Api, survey::Survey};
+use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
         page::{Freshness, FreshnessReason},
@@ -22,13 +22,13 @@ use crate::{
 };
 
 /// The answer to `djdns attestations`.
-pub(crate) fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness) {
+pub(crate) fn build_report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness) {
     let page = governance.page();
     let field = api.node.field(&page.id());
     let picture = field.picture(governance, api.node.now());
-    let seats = seats_of(governance);
+    let seats = group_seats_by_node(governance);
     let candidates = picture.candidates.iter().take(FIELD_ROWS_MAX);
-    let freshness = freshness(api, governance, &picture);
+    let freshness = explain_freshness(api, governance, &picture);
     let report = FieldReport {
         page: page.name().to_string(),
         page_id: page.id().to_string(),
@@ -40,14 +40,14 @@ pub(crate) fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Fre
         coherence_bp: picture.coherence_bp,
         fresh: freshness.is_fresh(),
         freshness: String::new(),
-        candidates: candidates.map(|seal| candidate(seal, picture.total, &seats)).collect(),
-        contradictions: field.evidence().take(FIELD_ROWS_MAX).map(contradiction).collect(),
+        candidates: candidates.map(|seal| report_candidate(seal, picture.total, &seats)).collect(),
+        contradictions: field.evidence().take(FIELD_ROWS_MAX).map(report_contradiction).collect(),
     };
     (report, freshness)
 }
 
 /// Why the page is served as stale, or `None` if it is not.
-pub(crate) fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
+pub(crate) fn find_stale_reason(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
     let node = api.node;
     let id = page.page().id();
     let forked = node.forked_at(&id).map(|height| StaleReason::Forked { height });
@@ -58,18 +58,18 @@ pub(crate) fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Optio
     };
     forked.or_else(in_repair).or_else(awaited).or_else(|| {
         let attestations::Freshness::Stale(reason) = picture.freshness else { return None };
-        if is_ahead(node, page) {
+        if is_seal_dated_ahead(node, page) {
             let Head { height, time, .. } = page.page().head();
             return Some(StaleReason::Ahead { height, sealed: Timestamp(time) });
         }
         let last_seen =
-            matches!(reason, Stale::Behind(_)).then(|| last_seen(api, picture)).flatten();
+            matches!(reason, Stale::Behind(_)).then(|| find_last_confirming_node(api, picture)).flatten();
         Some(StaleReason::Unconfirmed { reason, last_seen })
     })
 }
 
 /// The stale pages. Forked and damaged pages have a problem of their own.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let problem = |page: &Governance| {
         let id = page.page().id();
@@ -77,9 +77,9 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         if node.forked_at(&id).is_some() || node.repair_target(&id).is_some() {
             return None;
         }
-        let reason = stale(survey.api, page, &node.picture(page))?;
+        let reason = find_stale_reason(survey.api, page, &node.picture(page))?;
         let kind =
-            ProblemKind::PageStale { page: name.clone(), is_ahead: is_ahead(node, page), reason };
+            ProblemKind::PageStale { page: name.clone(), is_ahead: is_seal_dated_ahead(node, page), reason };
         Some(Problem::new(kind).with(Remedy::ShowAttestations { page: name.clone() }))
     };
 
@@ -98,12 +98,12 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// Whether the newest seal here is dated so far ahead that peers do not accept it yet (T7).
-pub(crate) fn is_ahead(node: &Node, page: &Governance) -> bool {
+pub(crate) fn is_seal_dated_ahead(node: &Node, page: &Governance) -> bool {
     page.page().head().time > node.now().saturating_add(SEAL_AHEAD.as_secs())
 }
 
 /// The node that last confirmed a missing seal and the time since, if none that did is connected.
-fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
+fn find_last_confirming_node(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
     let node = api.node;
     let voices = &picture.candidates.first()?.voices;
     let newest = voices.iter().max_by_key(|voice| voice.time)?;
@@ -116,11 +116,11 @@ fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
 }
 
 /// Why the page is fresh or stale.
-pub(crate) fn freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> Freshness {
+pub(crate) fn explain_freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> Freshness {
     // The text about a stale page already names its own seal.
-    let peers = api.peers().filter(|_| !is_ahead(api.node, page));
+    let peers = api.peers().filter(|_| !is_seal_dated_ahead(api.node, page));
     let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));
-    let reason = match (stale(api, page, picture), picture.freshness) {
+    let reason = match (find_stale_reason(api, page, picture), picture.freshness) {
         (Some(reason), _) => FreshnessReason::Stale(reason),
         (_, attestations::Freshness::Demonstration) => FreshnessReason::Demonstration,
         (_, attestations::Freshness::Unsealable) => FreshnessReason::Unsealable,
@@ -130,7 +130,7 @@ pub(crate) fn freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> F
 }
 
 /// The participants that each node seals for.
-fn seats_of(page: &Governance) -> BTreeMap<PublicKey, Vec<PublicKey>> {
+fn group_seats_by_node(page: &Governance) -> BTreeMap<PublicKey, Vec<PublicKey>> {
     let mut seats: BTreeMap<PublicKey, Vec<PublicKey>> = BTreeMap::new();
     for (participant, node) in page.seats() {
         let named = seats.entry(node).or_default();
@@ -141,7 +141,7 @@ fn seats_of(page: &Governance) -> BTreeMap<PublicKey, Vec<PublicKey>> {
     seats
 }
 
-fn candidate(
+fn report_candidate(
     candidate: &Candidate,
     total: u64,
     seats: &BTreeMap<PublicKey, Vec<PublicKey>>,
@@ -165,7 +165,7 @@ fn candidate(
     }
 }
 
-fn contradiction((one, other): &(Attestation, Attestation)) -> Contradiction {
+fn report_contradiction((one, other): &(Attestation, Attestation)) -> Contradiction {
     let seal = |said: &Attestation| (said.height(), said.seal().to_string());
     let seals = [one, other].map(seal).to_vec();
     Contradiction { node: one.node().to_string(), time: one.time(), seals }

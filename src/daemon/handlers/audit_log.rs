@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::sealed_nodes::SealedNodes;
+use super::sealed_nodes::SealedNodeTracker;
 use crate::{
     api::{
         change::Subject,
@@ -44,10 +44,10 @@ use crate::{
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn of(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
-    let mut reader = Reader::default();
+pub(crate) fn read_all_rows(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
+    let mut reader = RowBuilder::default();
     let read = node.store.read(page, Cursor::START, &mut |record| {
-        reader.take(record.kind, &record.bytes);
+        reader.add_record(record.kind, &record.bytes);
     });
     read.map_err(sentence)?;
     Ok(reader.rows)
@@ -60,18 +60,18 @@ pub(crate) fn of(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn before(
+pub(crate) fn read_rows_before(
     node: &Node,
     page: &Id,
     end: Cursor,
     bytes: u64,
 ) -> Result<(Vec<Row>, Cursor), Failure> {
-    let mut reader = Reader::default();
+    let mut reader = RowBuilder::default();
     let read = node.store.read_before(page, end, bytes, &mut |record| {
-        reader.take(record.kind, &record.bytes);
+        reader.add_record(record.kind, &record.bytes);
     });
     let start = read.map_err(sentence)?;
-    let Reader { mut rows, needs_earlier, .. } = reader;
+    let RowBuilder { mut rows, needs_earlier, .. } = reader;
     if start == Cursor::START {
         return Ok((rows, start));
     }
@@ -80,16 +80,16 @@ pub(crate) fn before(
     let missing: Vec<_> =
         listed.filter(|(_, contents)| matches!(contents, Contents::Unknown)).collect();
     if needs_earlier || missing.len() as u64 * LOG_LOOKUP_BYTES > start.offset() {
-        return before(node, page, end, u64::MAX);
+        return read_rows_before(node, page, end, u64::MAX);
     }
     for (id, contents) in missing {
         let statement = node.stored_statement(page, id);
         *contents =
-            statement.and_then(|statement| applied(&statement)).unwrap_or(Contents::Unknown);
+            statement.and_then(|statement| summarize_applied(&statement)).unwrap_or(Contents::Unknown);
     }
     // One note dates all records of an import, which fill many frames.
     if rows.first().is_some_and(|row| row.time.is_none())
-        && let Some(note) = note_before(node, page, start)?
+        && let Some(note) = find_note_before(node, page, start)?
     {
         for row in rows.iter_mut().take_while(|row| row.time.is_none()) {
             row.time = Some(Timestamp(note.time));
@@ -100,7 +100,7 @@ pub(crate) fn before(
 }
 
 /// The last note before a position in a log.
-fn note_before(node: &Node, page: &Id, mut end: Cursor) -> Result<Option<Note>, Failure> {
+fn find_note_before(node: &Node, page: &Id, mut end: Cursor) -> Result<Option<Note>, Failure> {
     let mut note = None;
     let mut bytes = LOG_LOOKUP_BYTES;
     while note.is_none() && end != Cursor::START {
@@ -115,7 +115,7 @@ fn note_before(node: &Node, page: &Id, mut end: Cursor) -> Result<Option<Note>, 
 }
 
 #[derive(Default)]
-struct Reader {
+struct RowBuilder {
     /// Whether a row is correct only if the reader has processed all earlier records.
     needs_earlier: bool,
     note: Option<Note>,
@@ -124,32 +124,32 @@ struct Reader {
     /// The seals so far, by height, with their signatures.
     seals: BTreeMap<u64, (Id, Signed)>,
     /// The nodes of the participants under the last seal.
-    nodes: SealedNodes,
+    nodes: SealedNodeTracker,
     /// The number of state entries since the last snapshot.
     leaves: usize,
     rows: Vec<Row>,
 }
 
-impl Reader {
-    fn take(&mut self, kind: u8, bytes: &[u8]) {
+impl RowBuilder {
+    fn add_record(&mut self, kind: u8, bytes: &[u8]) {
         match (kind, Kind::from_tag(kind)) {
-            (replay::NOTE, _) => self.note(bytes),
-            (replay::FORK, _) => self.seal(bytes, true),
-            (replay::DECISION, _) => self.decision(bytes),
+            (replay::NOTE, _) => self.add_note(bytes),
+            (replay::FORK, _) => self.add_seal(bytes, true),
+            (replay::DECISION, _) => self.add_fork_decision(bytes),
             (bundle::LEAVES | bundle::PART, _) => {
                 let leaves = decode_leaves(kind, bytes);
                 self.leaves += leaves.len();
-                leaves.iter().for_each(|(_, value)| self.nodes.leaf(&value.0));
+                leaves.iter().for_each(|(_, value)| self.nodes.on_snapshot_leaf(&value.0));
             }
-            (bundle::JUMP, _) => self.jump(bytes),
-            (_, Some(Kind::Genesis)) => self.genesis(bytes),
-            (_, Some(Kind::Seal)) => self.seal(bytes, false),
-            (_, Some(kind)) if replay::is_said(kind) => self.statement(bytes),
+            (bundle::JUMP, _) => self.add_snapshot(bytes),
+            (_, Some(Kind::Genesis)) => self.add_genesis(bytes),
+            (_, Some(Kind::Seal)) => self.add_seal(bytes, false),
+            (_, Some(kind)) if replay::is_said(kind) => self.add_statement(bytes),
             _ => {}
         }
     }
 
-    fn note(&mut self, bytes: &[u8]) {
+    fn add_note(&mut self, bytes: &[u8]) {
         let note = Note::read(bytes);
         // The first note follows the genesis, and says how the page came here.
         if let (None, [founding], Some(note)) = (&self.note, &mut self.rows[..], &note) {
@@ -158,7 +158,7 @@ impl Reader {
         self.note = note;
     }
 
-    fn genesis(&mut self, bytes: &[u8]) {
+    fn add_genesis(&mut self, bytes: &[u8]) {
         let Ok(genesis) = Genesis::decode(bytes) else { return };
         let raw = genesis.raw();
         self.rows.push(Row {
@@ -174,7 +174,7 @@ impl Reader {
     }
 
     /// Adds a row for a snapshot. The log does not contain the history before it.
-    fn jump(&mut self, bytes: &[u8]) {
+    fn add_snapshot(&mut self, bytes: &[u8]) {
         let leaves = std::mem::take(&mut self.leaves);
         self.needs_earlier = true;
         let Ok(landing) = bundle::read_landing(bytes) else { return };
@@ -182,19 +182,19 @@ impl Reader {
             return;
         }
         let contents = Contents::Snapshot { height: landing.height, leaves };
-        self.push(RowKind::Jump, landing.seal, None, contents, None);
+        self.push_row(RowKind::Jump, landing.seal, None, contents, None);
     }
 
-    fn decision(&mut self, bytes: &[u8]) {
+    fn add_fork_decision(&mut self, bytes: &[u8]) {
         let Ok(Decision { height, seal, .. }) = Decision::decode(bytes) else { return };
-        self.push(RowKind::Decision, seal, None, Contents::Decision { height }, None);
+        self.push_row(RowKind::Decision, seal, None, Contents::Decision { height }, None);
     }
 
-    fn statement(&mut self, bytes: &[u8]) {
+    fn add_statement(&mut self, bytes: &[u8]) {
         let Ok(statement) = Statement::reopen(bytes) else { return };
-        self.nodes.statement(&statement);
+        self.nodes.on_statement(&statement);
         let (kind, contents) = match statement.body() {
-            Body::Operation(operation) => (RowKind::Operation, with_records(operation)),
+            Body::Operation(operation) => (RowKind::Operation, summarize_with_records(operation)),
             Body::Ballot(ballot) => {
                 let rows = ballot.rows.clone();
                 let reason = ballot.reason.clone();
@@ -208,12 +208,12 @@ impl Reader {
             }
         };
         let id = statement.id();
-        self.applied.extend(applied(&statement).map(|contents| (id, contents)));
-        self.push(kind, id, Some(statement.author()), contents, None);
+        self.applied.extend(summarize_applied(&statement).map(|contents| (id, contents)));
+        self.push_row(kind, id, Some(statement.author()), contents, None);
     }
 
     /// Adds a row for a seal. With `is_fork` it contradicts a seal of this page (T4).
-    fn seal(&mut self, bytes: &[u8], is_fork: bool) {
+    fn add_seal(&mut self, bytes: &[u8], is_fork: bool) {
         let Ok(record) = SealRecord::decode(bytes) else { return };
         let seal = &record.seal;
         let contents = &record.contents;
@@ -231,12 +231,12 @@ impl Reader {
             contradicts = self.seals.get(&height).cloned();
         } else {
             self.seals.insert(height, (seal.id(), signed.clone()));
-            self.nodes.sealed(contents);
+            self.nodes.on_seal(contents);
         }
         let sealed = Sealed { height, time, signed, applied, contradicts, voted_twice: Vec::new() };
         let operations = contents.operations.len();
         let presences = contents.presences.len();
-        self.push(
+        self.push_row(
             if is_fork { RowKind::Fork } else { RowKind::Seal },
             seal.id(),
             None,
@@ -245,7 +245,7 @@ impl Reader {
         );
     }
 
-    fn push(
+    fn push_row(
         &mut self,
         kind: RowKind,
         id: Id,
@@ -260,9 +260,9 @@ impl Reader {
 }
 
 /// An operation or a presence, for the seal that applies it.
-fn applied(statement: &Statement) -> Option<Contents> {
+fn summarize_applied(statement: &Statement) -> Option<Contents> {
     match statement.body() {
-        Body::Operation(operation) => Some(with_records(operation)),
+        Body::Operation(operation) => Some(summarize_with_records(operation)),
         Body::Presence(presence) => Some(Contents::SealedPresence(Box::new(presence.clone()))),
         _ => None,
     }
@@ -270,10 +270,10 @@ fn applied(statement: &Statement) -> Option<Contents> {
 
 /// The longest text of records in a summary, in characters (choice: enough to recognize a long
 /// record).
-const RECORDS_CHARS: usize = 200;
+const RECORDS_CHARS_MAX: usize = 200;
 
 /// An operation with the records that it sets. The audit log hashes their text, so it must not change.
-fn with_records(operation: &Operation) -> Contents {
+fn summarize_with_records(operation: &Operation) -> Contents {
     let of_set = |set: &RecordSet| {
         let rtype = set.rtype;
         let line = move |rdata: &Rdata| format!("{rtype} {}", data_text(rtype, &rdata.0));
@@ -283,6 +283,6 @@ fn with_records(operation: &Operation) -> Contents {
         Change::SetEntry(set) => set.sets.iter().flat_map(of_set).collect(),
         _ => Vec::new(),
     };
-    let records = shortened(records.join(", "), RECORDS_CHARS);
+    let records = shortened(records.join(", "), RECORDS_CHARS_MAX);
     Contents::Operation { subject: Subject::of(&operation.change, None), records }
 }

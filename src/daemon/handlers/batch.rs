@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use super::{operations, quorum::Seats};
+use super::{operations, quorum::SeatAvailability};
 use crate::{
     api::{
         proposal::{Batch, Proposal, ProposalState, Rival},
@@ -16,13 +16,13 @@ use crate::{
 };
 
 /// The number of operations that are listed with a batch (choice: a few lines).
-pub(super) const FIRST: usize = 3;
+pub(super) const LISTED_OPERATIONS_MAX: usize = 3;
 
 /// The reports of some items: the batches, and the other operations.
-pub(crate) fn of_items<'i>(
+pub(crate) fn report_agenda_items<'i>(
     node: &Node,
     page: &Governance,
-    seats: &Seats,
+    seats: &SeatAvailability,
     items: impl Iterator<Item = &'i AgendaItem<'i>>,
 ) -> (Vec<Batch>, Vec<Proposal>) {
     let mut batches = Vec::new();
@@ -30,23 +30,23 @@ pub(crate) fn of_items<'i>(
     for item in items {
         match item.statement.as_batch() {
             Some(batch) => {
-                batches.push(report(node, page, seats, item.statement, &batch.operations));
+                batches.push(report_batch(node, page, seats, item.statement, &batch.operations));
             }
-            None => proposals.extend(operations::open_or_ended(node, page, seats, &item.id())),
+            None => proposals.extend(operations::report_open_or_ended(node, page, seats, &item.id())),
         }
     }
     (batches, proposals)
 }
 
 /// All batches that a page remembers, also the withdrawn and the closed. The set has their ids, and the ids of their operations.
-pub(crate) fn all(node: &Node, page: &Governance, seats: &Seats) -> (Vec<Batch>, HashSet<Id>) {
+pub(crate) fn report_all_batches(node: &Node, page: &Governance, seats: &SeatAvailability) -> (Vec<Batch>, HashSet<Id>) {
     let mut reports = Vec::new();
     let mut batched = HashSet::new();
     let closed = page.closed().filter(|(_, ended)| ended.tally.is_none());
-    let closed: Vec<Statement> = closed.filter_map(|(id, _)| statement(node, page, id)).collect();
+    let closed: Vec<Statement> = closed.filter_map(|(id, _)| find_statement(node, page, id)).collect();
     for batch in page.batches().chain(&closed) {
         let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
-        reports.push(report(node, page, seats, batch, ids));
+        reports.push(report_batch(node, page, seats, batch, ids));
         batched.insert(batch.id());
         batched.extend(ids.iter().copied());
     }
@@ -54,24 +54,24 @@ pub(crate) fn all(node: &Node, page: &Governance, seats: &Seats) -> (Vec<Batch>,
 }
 
 /// The signed statement with this id, open or closed.
-pub(crate) fn statement(node: &Node, page: &Governance, id: &Id) -> Option<Statement> {
+pub(crate) fn find_statement(node: &Node, page: &Governance, id: &Id) -> Option<Statement> {
     page.batch(id).cloned().or_else(|| operations::read_statement(node, id))
 }
 
 /// The state of a batch's operations, with the range of their votes.
-pub(crate) fn report(
+pub(crate) fn report_batch(
     node: &Node,
     page: &Governance,
-    seats: &Seats,
+    seats: &SeatAvailability,
     batch: &Statement,
     ids: &[Id],
 ) -> Batch {
     let mut states: BTreeMap<&str, (ProposalState, usize)> = BTreeMap::new();
     for id in ids {
-        let state = operations::state(page, id).unwrap_or(ProposalState::Unknown);
+        let state = operations::find_operation_state(page, id).unwrap_or(ProposalState::Unknown);
         states.entry(state.word()).or_insert((state, 0)).1 += 1;
     }
-    let tallies: Vec<Tally> = ids.iter().filter_map(|id| tally(page, id)).collect();
+    let tallies: Vec<Tally> = ids.iter().filter_map(|id| find_tally(page, id)).collect();
     let range = |of: fn(&Tally) -> u128| {
         [tallies.iter().map(of).min(), tallies.iter().map(of).max()]
             .map(|end| Power(end.unwrap_or(0)))
@@ -79,7 +79,7 @@ pub(crate) fn report(
     let open = || ids.iter().filter_map(|id| page.proposal(id));
     let expires = open().map(|p| Timestamp(p.base_time()) + OPERATION_LIFE).min();
     let first =
-        ids.iter().take(FIRST).filter_map(|id| operations::open_or_ended(node, page, seats, id));
+        ids.iter().take(LISTED_OPERATIONS_MAX).filter_map(|id| operations::report_open_or_ended(node, page, seats, id));
     let item = AgendaItem::find(page, &batch.id());
     let is_stranded = item.as_ref().is_some_and(AgendaItem::is_stranded);
     Batch {
@@ -92,21 +92,21 @@ pub(crate) fn report(
         votes_needed: open()
             .filter(|_| !is_stranded)
             .min_by_key(|proposal| proposal.tally().approve)
-            .and_then(|proposal| operations::least_votes(page, proposal)),
+            .and_then(|proposal| operations::min_votes_needed(page, proposal)),
         expires_at: expires,
         expires_in: expires.map(|at| at.since(Timestamp(page.page().head().time))),
         first: first.collect(),
-        rivals: item.map(|item| rivals(page, &item)).unwrap_or_default(),
+        rivals: item.map(|item| find_rivals(page, &item)).unwrap_or_default(),
         is_stranded,
         names: Vec::new(),
     }
 }
 
 /// The first proposals that compete with a batch for a name. Another batch is named once.
-fn rivals(page: &Governance, item: &AgendaItem<'_>) -> Vec<Rival> {
+fn find_rivals(page: &Governance, item: &AgendaItem<'_>) -> Vec<Rival> {
     let mut rivals: Vec<Rival> = Vec::new();
     for operation in item.votable_operations() {
-        for rival in operations::rivals_of(page, operation, &page.state(operation)) {
+        for rival in operations::find_rivals(page, operation, &page.state(operation)) {
             let id = rival.listed_id();
             if id != item.id() && rivals.iter().all(|known| known.listed_id() != id) {
                 rivals.push(rival);
@@ -119,7 +119,7 @@ fn rivals(page: &Governance, item: &AgendaItem<'_>) -> Vec<Rival> {
     rivals
 }
 
-fn tally(page: &Governance, id: &Id) -> Option<Tally> {
+fn find_tally(page: &Governance, id: &Id) -> Option<Tally> {
     match page.proposal(id) {
         Some(proposal) => Some(proposal.tally()),
         None => page.ended(id)?.tally,

@@ -60,7 +60,7 @@ pub fn named(node: &Node, name: &Name) -> Vec<Beacon> {
 
 /// The published beacons of this node that have expired or will soon. The node has no
 /// participant's key, so it cannot propose new ones itself.
-pub(crate) fn problems(node: &Node) -> Vec<Problem> {
+pub(crate) fn find_problems(node: &Node) -> Vec<Problem> {
     let (Some(key), now) = (node.nameable_key(), node.now()) else { return Vec::new() };
     let mut problems = Vec::new();
     // Any page can copy a beacon.
@@ -93,5 +93,5 @@ pub(crate) fn problems(node: &Node) -> Vec<Problem> {
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn report(node: &Node, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
-    attached::api(node).beacon_report(port, letters)
+    attached::api_for_node(node).beacon_report(port, letters)
 }

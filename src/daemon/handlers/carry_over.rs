@@ -2,7 +2,7 @@
 //!
 //! Every step can be repeated, and the successor is noted last. So a call that was interrupted is completed by the next call.
 
-use super::{Api, grants, light, survey::Survey};
+use super::{Api, grants, light, survey::NodeSurvey};
 use crate::{
     api::{
         carry_over::{
@@ -24,9 +24,9 @@ use crate::{
 };
 
 /// Implemented by [`Features`].
-pub(crate) trait CarryHooks {
+pub(crate) trait CarryOverHooks {
     /// The settings and stored items of features that belong to the old page.
-    fn bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding>;
+    fn list_bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding>;
 
     /// Moves these bindings to the new page, as far as that is possible.
     fn carry_over(api: Api<'_>, pages: &Replacement) -> Result<(), Failure>;
@@ -42,27 +42,27 @@ pub(super) fn handle(
     Ok(match request {
         CarryRequest::Carry { old, new } => {
             let carried =
-                carry(api, node.select_stored_page(&old)?, node.select_stored_page(&new)?, progress)?;
+                move_to_successor(api, node.select_stored_page(&old)?, node.select_stored_page(&new)?, progress)?;
             CarryAnswer::Carried(Some(Box::new(carried)))
         }
         CarryRequest::CarryIfRenewed { old, new } => {
             let is_meant = node.is_renewal(&old, &new) && !demo::has_page(&old);
-            let carried = if is_meant { Some(carry(api, old, new, progress)?) } else { None };
+            let carried = if is_meant { Some(move_to_successor(api, old, new, progress)?) } else { None };
             CarryAnswer::Carried(carried.map(Box::new))
         }
         CarryRequest::Neighbors { page } => CarryAnswer::Neighbors(Neighbors {
             predecessor: node.migrated_from(&page).map(|(old, _)| old.page().id()),
-            successor: node.active_migration_target(&page).and_then(|new| named(node, new)),
+            successor: node.active_migration_target(&page).and_then(|new| find_page_label(node, new)),
         }),
         CarryRequest::EarlierPresence { page, member } => {
-            CarryAnswer::EarlierPresence(earlier_presence(api, &page, &member).map(Box::new))
+            CarryAnswer::EarlierPresence(find_predecessor_presence(api, &page, &member).map(Box::new))
         }
     })
 }
 
-fn carry(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarriedOver, Failure> {
+fn move_to_successor(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarriedOver, Failure> {
     let node = api.node;
-    let pages = replacement(node, old, new)
+    let pages = describe_replacement(node, old, new)
         .ok_or_else(|| Failure::refused("a page has not arrived yet, or is damaged"))?;
     if old == new {
         return Err(Failure::refused("the old page and the new page are the same"));
@@ -79,10 +79,10 @@ fn carry(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarriedOv
 
     // The user may have changed to a rival of the new page first.
     let rival = node.final_migration_target(&old).filter(|page| *page != new);
-    let rival = rival.and_then(|rival| replacement(node, rival, new));
-    let mut before = bindings(api, &pages);
+    let rival = rival.and_then(|rival| describe_replacement(node, rival, new));
+    let mut before = list_bindings(api, &pages);
     if let Some(from_rival) = &rival {
-        before.extend(bindings(api, from_rival));
+        before.extend(list_bindings(api, from_rival));
         Features::carry_over(api, from_rival)?;
         node.record_predecessor(from_rival.old.id, new, false)?;
     }
@@ -96,7 +96,7 @@ fn carry(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarriedOv
     }
     of_features?;
 
-    let mut left = bindings(api, &pages);
+    let mut left = list_bindings(api, &pages);
     let mut moved = before;
     moved.retain(|binding| binding.is_movable() && !left.contains(binding));
     moved.extend(has_settings.then_some(Binding::FollowSettings));
@@ -132,11 +132,11 @@ fn copy_settings(api: Api<'_>, pages: &Replacement, progress: Progress) -> Resul
 }
 
 /// What belongs to the old page, and would not work for the new page.
-fn bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
+fn list_bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
     let Replacement { old, new } = pages;
-    let mut found = Features::bindings(api, pages);
+    let mut found = Features::list_bindings(api, pages);
 
-    let mut granted = grants::local(api).listed;
+    let mut granted = grants::list_local_grants(api).listed;
     granted.retain(|grant| grant.page.as_ref() == Some(old));
     found.extend(granted.iter().filter_map(|grant| Binding::of_right(&grant.right)));
 
@@ -164,7 +164,7 @@ fn bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
 /// A problem for each replaced page that still has settings on which other people rely.
 ///
 /// That happens if a parent's link has changed, if a successor was trusted before it arrived, or if the user has gone back.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
 
     let problem = |page: &Governance| {
@@ -175,9 +175,9 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
             })
         };
         let new = node.page_role(page.page()).successor().or_else(|| Some(returned()?.0.page().id()))?;
-        let pages = replacement(node, old, new)?;
+        let pages = describe_replacement(node, old, new)?;
 
-        let mut left = bindings(survey.api, &pages);
+        let mut left = list_bindings(survey.api, &pages);
         left.retain(Binding::concerns_others);
         if left.is_empty() {
             return None;
@@ -197,7 +197,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// A member's name and machines on the predecessor of a page. Loans are signed for one page, and do not move.
-fn earlier_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<EarlierPresence> {
+fn find_predecessor_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<EarlierPresence> {
     let node = api.node;
     let (old, _) = node.migrated_from(page)?;
     let new = node.page(page)?;
@@ -225,10 +225,10 @@ fn earlier_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<Earli
     Some(EarlierPresence { settings, sealer })
 }
 
-fn replacement(node: &Node, old: Id, new: Id) -> Option<Replacement> {
-    Some(Replacement { old: named(node, old)?, new: named(node, new)? })
+fn describe_replacement(node: &Node, old: Id, new: Id) -> Option<Replacement> {
+    Some(Replacement { old: find_page_label(node, old)?, new: find_page_label(node, new)? })
 }
 
-fn named(node: &Node, id: Id) -> Option<GrantPage> {
+fn find_page_label(node: &Node, id: Id) -> Option<GrantPage> {
     Some(GrantPage { name: stored_name(node, &id)?, id })
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{quorum::Seats, survey::Survey};
+use super::{quorum::SeatAvailability, survey::NodeSurvey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, sealing::is_far_ahead},
@@ -10,9 +10,9 @@ use crate::{
     time::Timestamp,
 };
 
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
-    let ahead = survey.own.iter().filter_map(|page| after_clock(survey, page));
-    let mut far_ahead = Vec::from_iter(survey.voting().filter_map(|page| far_ahead(survey, page)));
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
+    let ahead = survey.own.iter().filter_map(|page| check_own_seal_ahead(survey, page));
+    let mut far_ahead = Vec::from_iter(survey.votable_pages().filter_map(|page| check_seal_far_ahead(survey, page)));
 
     // A clock that is behind is one problem, however many pages show it.
     let mut is_reported = false;
@@ -21,11 +21,11 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
             || !std::mem::replace(&mut is_reported, true)
     });
 
-    unconfirmed(survey).into_iter().chain(ahead).chain(far_ahead).collect()
+    check_unconfirmed_clock(survey).into_iter().chain(ahead).chain(far_ahead).collect()
 }
 
 /// This node dates the seals of a page earlier than its clock says.
-fn unconfirmed(survey: &Survey<'_>) -> Option<Problem> {
+fn check_unconfirmed_clock(survey: &NodeSurvey<'_>) -> Option<Problem> {
     let node = survey.node;
     let hosted = survey.own.iter().filter(|page| page.is_named(&node.key()));
     let lag = hosted.map(|page| node.clock_lag(page)).max().filter(|lag| !lag.is_zero())?;
@@ -35,11 +35,11 @@ fn unconfirmed(survey: &Survey<'_>) -> Option<Problem> {
 
 /// The newest seal of a page is dated ahead, this node seals the page alone, and no peer has reported the same.
 /// Then either the date or this machine's clock may be wrong.
-fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
+fn check_own_seal_ahead(survey: &NodeSurvey<'_>, page: &Governance) -> Option<Problem> {
     let now = survey.node.now();
     let id = page.page().id();
     page.check_clock(now).err()?;
-    let seats = Seats::of(page, &survey.attendance);
+    let seats = SeatAvailability::new(page, &survey.attendance);
     if seats.own < seats.quorum
         || survey.api.peers().is_some_and(|peers| peers.postponed(&id).is_some())
     {
@@ -51,7 +51,7 @@ fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
 }
 
 /// The newest seal of a page, here or on a peer, is dated far ahead, or this machine's clock is far behind.
-fn far_ahead(survey: &Survey<'_>, governance: &Governance) -> Option<Problem> {
+fn check_seal_far_ahead(survey: &NodeSurvey<'_>, governance: &Governance) -> Option<Problem> {
     let node = survey.node;
     let page = governance.page();
     let held_back = survey.api.peers().and_then(|peers| peers.postponed(&page.id()));

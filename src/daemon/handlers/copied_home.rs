@@ -1,6 +1,6 @@
 //! Asks whether the machine that this data directory was copied from is gone (S5).
 
-use super::survey::Survey;
+use super::survey::NodeSurvey;
 use crate::{
     api::{
         copied_home::CopyStage,
@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The question, or the step that is left after the answer.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let Some(stage) = survey.node.copy_stage() else { return Vec::new() };
 
     // A key that no page knows can fork nothing.

@@ -2,7 +2,7 @@
 
 mod site_version;
 
-use self::site_version::SiteVersion;
+use self::site_version::SiteVersionMatch;
 use super::operations;
 use crate::{
     api::{
@@ -26,29 +26,29 @@ use crate::{
 };
 
 /// Later changes of an entry that are listed (choice: a line for each).
-const LATER_MAX: usize = 3;
+const LATER_CHANGES_MAX: usize = 3;
 /// Statements that are looked up one by one (choice: a batch within the default number of slots).
-const LOOKED_UP_MAX: usize = 300;
+const STATEMENT_LOOKUPS_MAX: usize = 300;
 
 /// The effect of the operation or batch whose id starts with `prefix`, without its first `after` operations.
 /// `prefix` may also begin the id of a site's version.
 ///
 /// # Errors
 /// [`Failure`] when none or several match, or an operation has changed nothing.
-pub(crate) fn of(
+pub(crate) fn report_effect(
     node: &Node,
     page: &Governance,
     prefix: &str,
     after: usize,
     progress: Progress,
 ) -> Result<Effect, Failure> {
-    let versions = versions(node, page, prefix)?;
+    let versions = load_versions(node, page, prefix)?;
     if versions.ids_with_prefix(prefix).is_empty()
-        && let Some(version) = site_version::find(node, page, prefix)?
+        && let Some(version) = site_version::find_by_prefix(node, page, prefix)?
     {
         return match version {
-            SiteVersion::PublishedBy(id) => of(node, page, &id.to_string(), after, progress),
-            SiteVersion::Earlier(effect) => Ok(*effect),
+            SiteVersionMatch::PublishedBy(id) => report_effect(node, page, &id.to_string(), after, progress),
+            SiteVersionMatch::Earlier(effect) => Ok(*effect),
         };
     }
 
@@ -56,13 +56,13 @@ pub(crate) fn of(
         Some(Outcome::Sealed(height)) => Some(height),
         _ => versions.sealed_height(id),
     };
-    let id = find(page, &versions, prefix)?;
+    let id = find_id_by_prefix(page, &versions, prefix)?;
     let batch = versions.statement(&id).and_then(|statement| statement.as_batch());
     let ids = batch.map_or(std::slice::from_ref(&id), |batch| &batch.operations);
     let mut effect = Effect {
         page: page.page().name().clone(),
         id,
-        subject: subject(&versions, &id),
+        subject: find_subject(&versions, &id),
         batch: batch.map(|batch| batch.operations.len()),
         entries: Vec::new(),
         others: Vec::new(),
@@ -80,7 +80,7 @@ pub(crate) fn of(
         let register = change.register();
         let is_applied = sealed_at(id).is_some() || page.chain(&register).contains(id);
         if !is_applied && batch.is_none() {
-            return Err(Failure::refused(without_effect(page, &versions, id)));
+            return Err(Failure::refused(explain_nothing_to_undo(page, &versions, id)));
         }
         if !is_applied {
             continue;
@@ -97,9 +97,9 @@ pub(crate) fn of(
             let before = before.and_then(|height| node.page_at(page, height, progress).ok());
             let before = before.as_ref().map(Governance::page);
             let entry = versions.entry_change(id).and_then(|changed| changed.before);
-            let previous = Box::new(previous(change, before, entry.as_ref()));
+            let previous = Box::new(find_previous_value(change, before, entry.as_ref()));
             let why =
-                subject(&versions, id).map(|subject| Irreversible::NotNames(subject, previous));
+                find_subject(&versions, id).map(|subject| Irreversible::NotNames(subject, previous));
             effect.others.extend(why.map(|why| (*id, why)));
             continue;
         };
@@ -107,11 +107,11 @@ pub(crate) fn of(
             effect.others.push((*id, Irreversible::RecordsNotStored(changed.owner)));
             continue;
         };
-        bytes += size(&before) + size(&changed.after);
+        bytes += estimate_entry_bytes(&before) + estimate_entry_bytes(&changed.after);
         let before = before.into_vec();
         let after = changed.after.into_vec();
         let entry = ChangedEntry { owner: changed.owner, before, after, later: Vec::new() };
-        effect.entries.push((entry, later(page, &versions, &register, id)));
+        effect.entries.push((entry, list_later_changes(page, &versions, &register, id)));
     }
     Ok(effect)
 }
@@ -119,13 +119,13 @@ pub(crate) fn of(
 /// The statements with this prefix, the operations of their batches, and the newest changes of the same entries.
 ///
 /// Reads the whole log for a large batch, and for an operation whose outcome is no longer in memory.
-fn versions(node: &Node, page: &Governance, prefix: &str) -> Result<EntryVersionLog, Failure> {
+fn load_versions(node: &Node, page: &Governance, prefix: &str) -> Result<EntryVersionLog, Failure> {
     let stored = |id: &Id| node.stored_statement(&page.page().id(), id);
     let mut ids = node.store.ids_with_prefix(prefix).map_err(sentence)?;
-    ids.truncate(LOOKED_UP_MAX + 1);
+    ids.truncate(STATEMENT_LOOKUPS_MAX + 1);
     let found: Vec<Statement> = ids.iter().filter_map(stored).collect();
     ids.extend(found.iter().filter_map(Statement::as_batch).flat_map(|batch| &batch.operations));
-    if ids.len() > LOOKED_UP_MAX {
+    if ids.len() > STATEMENT_LOOKUPS_MAX {
         return EntryVersionLog::read(node, page.page());
     }
     for statement in ids.clone().iter().filter_map(stored) {
@@ -135,18 +135,18 @@ fn versions(node: &Node, page: &Governance, prefix: &str) -> Result<EntryVersion
         }
         let newest = page.version(&operation.change.register());
         let parent = |id: &Id| Some(stored(id)?.as_operation()?.change.parent());
-        ids.extend(std::iter::successors(Some(newest), parent).take(LATER_MAX));
+        ids.extend(std::iter::successors(Some(newest), parent).take(LATER_CHANGES_MAX));
     }
     EntryVersionLog::read_for_operations(node, page.page(), &ids)
 }
 
 /// Bytes of an entry in a message (about).
-fn size(sets: &RecordSets) -> usize {
+fn estimate_entry_bytes(sets: &RecordSets) -> usize {
     let records = sets.iter().flat_map(|set| &set.rdata);
     records.map(|rdata| rdata.0.len() + 16).sum::<usize>() + 64
 }
 
-fn find(page: &Governance, versions: &EntryVersionLog, prefix: &str) -> Result<Id, Failure> {
+fn find_id_by_prefix(page: &Governance, versions: &EntryVersionLog, prefix: &str) -> Result<Id, Failure> {
     match &versions.ids_with_prefix(prefix)[..] {
         [id] => Ok(*id),
         [] => Err(ProposalError::NotInHistory {
@@ -160,14 +160,14 @@ fn find(page: &Governance, versions: &EntryVersionLog, prefix: &str) -> Result<I
     }
 }
 
-fn subject(versions: &EntryVersionLog, id: &Id) -> Option<Subject> {
+fn find_subject(versions: &EntryVersionLog, id: &Id) -> Option<Subject> {
     let change = &versions.operation(id)?.change;
     let changed = versions.entry_change(id).filter(|_| matches!(change, Change::SetEntry(_)));
     Some(changed.map_or_else(|| Subject::of(change, None), |changed| Subject::of_entry(&changed)))
 }
 
 /// `before` is the page before the change, and `entry` the entry that it relinked, if they are known.
-fn previous(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) -> Previous {
+fn find_previous_value(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) -> Previous {
     let key = match change {
         Change::SetRoster(set) => match &set.change {
             RosterChange::Remove(key) => Some(*key),
@@ -184,15 +184,15 @@ fn previous(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) 
 }
 
 /// Why there is nothing to undo, and what to do instead.
-fn without_effect(page: &Governance, versions: &EntryVersionLog, id: &Id) -> String {
+fn explain_nothing_to_undo(page: &Governance, versions: &EntryVersionLog, id: &Id) -> String {
     let short = id.short();
-    let change = subject(versions, id).map(|subject| subject.to_string()).unwrap_or_default();
+    let change = find_subject(versions, id).map(|subject| subject.to_string()).unwrap_or_default();
     if let Some(outcome) = page.outcome(id) {
         return format!(
             "{short} ({change}) never took effect: {outcome}. There is nothing to undo"
         );
     }
-    match operations::state(page, id) {
+    match operations::find_operation_state(page, id) {
         Some(_) => {
             ProposalError::NotInEffect { page: page.page().name().clone(), operation: *id, change }
                 .to_string()
@@ -202,14 +202,14 @@ fn without_effect(page: &Governance, versions: &EntryVersionLog, id: &Id) -> Str
 }
 
 /// The newest changes of a value since an operation, newest first.
-fn later(page: &Governance, versions: &EntryVersionLog, register: &Register, id: &Id) -> Vec<LaterChange> {
+fn list_later_changes(page: &Governance, versions: &EntryVersionLog, register: &Register, id: &Id) -> Vec<LaterChange> {
     let mut later = Vec::new();
     let mut version = page.version(register);
     while version != *id
-        && later.len() < LATER_MAX
+        && later.len() < LATER_CHANGES_MAX
         && let Some(statement) = versions.statement(&version)
         && let Some(operation) = statement.as_operation()
-        && let Some(subject) = subject(versions, &version)
+        && let Some(subject) = find_subject(versions, &version)
     {
         later.push(LaterChange { id: version, author: statement.author(), subject });
         version = operation.change.parent();

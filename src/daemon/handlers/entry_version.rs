@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// The record sets in a version of an entry.
-pub(crate) fn at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
+pub(crate) fn find_records_at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
     if version == page.page().version(owner) {
         return page.page().entry(owner).map(|entry| entry.sets).unwrap_or_default();
     }

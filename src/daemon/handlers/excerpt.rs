@@ -21,35 +21,35 @@ use crate::{
 };
 
 /// Participants that are listed as signers of the newest seal (choice: a line).
-const SIGNERS_SHOWN: usize = 8;
+const LISTED_SIGNERS_MAX: usize = 8;
 /// Records of one name and type that are listed (choice: more than the console's table shows).
-const RECORDS_SHOWN: usize = 8;
+const LISTED_RECORDS_MAX: usize = 8;
 
 /// The requested part of a page.
 ///
 /// # Errors
 /// [`Failure`] when the history cannot be read.
-pub(crate) fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Answer, Failure> {
+pub(crate) fn read_excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Answer, Failure> {
     let node = api.node;
     let mut excerpt = Excerpt::default();
     let mut details = None;
     match &of.subject {
         Subject::Overview => {
             if of.names > 0 {
-                (excerpt.names, excerpt.more) = names(page, of);
+                (excerpt.names, excerpt.more) = list_names(page, of);
             }
-            (excerpt.sealed_by, excerpt.sealed_by_count) = signers(node, page);
+            (excerpt.sealed_by, excerpt.sealed_by_count) = list_seal_signers(node, page);
             details = Some(Box::new(api.page_details(page, of.participants)));
         }
-        Subject::History(part) => return history::part(node, page, part).map(Answer::HistoryRows),
-        Subject::People => excerpt.people = Some(keys::names_on(node, page)),
+        Subject::History(part) => return history::read_history_part(node, page, part).map(Answer::HistoryRows),
+        Subject::People => excerpt.people = Some(keys::list_key_names_on_page(node, page)),
     }
     Ok(PageAnswer::Excerpt(Box::new(excerpt), details).into())
 }
 
 /// The first names after a given name, and the number of remaining names.
-fn names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
-    let search = Search::new(&of.find, page.page().name());
+fn list_names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
+    let search = TextSearch::new(&of.find, page.page().name());
     let mut found: Vec<(Owner, Ratified)> = page
         .outline()
         .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
@@ -63,19 +63,19 @@ fn names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
     }
     found.truncate(of.names);
     found.order_by(by_name);
-    (found.into_iter().map(|(owner, entry)| row(owner, &entry)).collect(), more)
+    (found.into_iter().map(|(owner, entry)| build_name_row(owner, &entry)).collect(), more)
 }
 
 /// A text that is looked for in names and in the readable data of their records.
-struct Search<'p> {
+struct TextSearch<'p> {
     /// In lower case.
     text: String,
     page: &'p Name,
 }
 
-impl<'p> Search<'p> {
-    fn new(text: &str, page: &'p Name) -> Search<'p> {
-        Search { text: text.to_lowercase(), page }
+impl<'p> TextSearch<'p> {
+    fn new(text: &str, page: &'p Name) -> TextSearch<'p> {
+        TextSearch { text: text.to_lowercase(), page }
     }
 
     fn matches(&self, owner: &Owner, types: &[RecordType], entry: &Ratified) -> bool {
@@ -123,7 +123,7 @@ impl<'p> Search<'p> {
     }
 }
 
-fn row(owner: Owner, entry: &Ratified) -> NameRow {
+fn build_name_row(owner: Owner, entry: &Ratified) -> NameRow {
     let sets = entry.sets();
     let line = |set: &RecordSet| {
         let rtype = set.rtype;
@@ -133,7 +133,7 @@ fn row(owner: Owner, entry: &Ratified) -> NameRow {
             ttl,
             data: data_text(rtype, data),
         };
-        set.rdata.iter().take(RECORDS_SHOWN).map(|data| row(&data.0)).collect::<Vec<_>>()
+        set.rdata.iter().take(LISTED_RECORDS_MAX).map(|data| row(&data.0)).collect::<Vec<_>>()
     };
     let count: usize = sets.iter().map(|set| set.rdata.len()).sum();
     let records: Vec<RecordRow> = sets.iter().flat_map(line).collect();
@@ -142,11 +142,11 @@ fn row(owner: Owner, entry: &Ratified) -> NameRow {
 }
 
 /// Some of the participants whose seats signed the newest seal, and their number.
-fn signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
+fn list_seal_signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
     let certificates = node.lock_state().certificates(page);
     let newest = certificates.newest_seal_signers().filter(|(seal, _)| seal.id() == page.page().seal());
     let signers = newest.map_or(&[][..], |(_, signers)| signers);
 
-    let strongest = page.strongest_participants(signers.iter().copied(), SIGNERS_SHOWN);
+    let strongest = page.strongest_participants(signers.iter().copied(), LISTED_SIGNERS_MAX);
     (strongest.iter().map(ToString::to_string).collect(), signers.len())
 }

@@ -4,8 +4,8 @@ use super::{
     Api,
     hooks::ReviewHooks,
     operations,
-    quorum::{Attendance, Seats},
-    resolve::{code, fetch, light_doubt, page_source, source, steps},
+    quorum::{NodeAttendance, SeatAvailability},
+    resolve::{to_response_code, fetch_missing_pages, light_copy_caveat, page_source, find_answering_entry, list_lookup_steps},
 };
 use crate::{
     api::{
@@ -35,18 +35,18 @@ use crate::{
 };
 
 /// Explains the answer for a name.
-pub(crate) fn explain(api: Api<'_>, name: &Name) -> Explained {
+pub(crate) fn explain_name(api: Api<'_>, name: &Name) -> Explained {
     let mut explained = explain_pages(api, name);
     explain_delegation(api, &mut explained);
-    explain_hidden(api.node, &mut explained);
-    explained.reasons.extend(missing_consent(api, name));
+    explain_hidden_root_entry(api.node, &mut explained);
+    explained.reasons.extend(explain_missing_consent(api, name));
     explained
 }
 
 /// Says how to give consent, if that is all that keeps a name from the network's resolver.
-fn missing_consent(api: Api<'_>, name: &Name) -> Option<Reason> {
+fn explain_missing_consent(api: Api<'_>, name: &Name) -> Option<Reason> {
     let name = QueryName::from(name);
-    let reason = api.daemon?.consent_reason(&name)?;
+    let reason = api.daemon?.explain_missing_consent(&name)?;
 
     let view = api.node.view().load();
     let would_be_forwarded = match Answer::look_up(&view, &name, RecordType::A).source {
@@ -68,9 +68,9 @@ fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
 
     let of_pages = begun.errors.clone();
     let wanted = Wanted { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false };
-    let answer = daemon.follow_fetching(&view, begun, wanted, page_source(api));
+    let answer = daemon.follow_and_fetch_pages(&view, begun, wanted, page_source(api));
     if !has_answer(&answer) {
-        explained.code = Some(code(answer.rcode));
+        explained.code = Some(to_response_code(answer.rcode));
     }
 
     let reasons = &mut explained.reasons;
@@ -78,17 +78,17 @@ fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
     reasons.push(Reason::Delegated {
         zone: zone.to_name(),
         servers: servers.iter().map(QueryName::to_name).collect(),
-        response: told.map(|told| (told.by.to_string(), code(answer.rcode))),
+        response: told.map(|told| (told.by.to_string(), to_response_code(answer.rcode))),
     });
     let errors = answer.errors.iter().filter(|error| !of_pages.contains(error));
     reasons.extend(errors.map(|error| Reason::Extended(error.text.to_string())));
-    if let Some((server, name)) = daemon.foreign_answer(&name) {
+    if let Some((server, name)) = daemon.find_out_of_zone_answer(&name) {
         reasons.push(Reason::ForeignRecords { server: server.to_string(), name });
     }
 }
 
 /// Says first if the root page has an entry for the name that is not served.
-fn explain_hidden(node: &Node, explained: &mut Explained) {
+fn explain_hidden_root_entry(node: &Node, explained: &mut Explained) {
     let name = QueryName::from(&explained.name);
     if !node.view().load().hides_root_page_name(&name) {
         return;
@@ -113,7 +113,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
     let mut view = node.view().load_full();
     let lacking = Answer::look_up(&view, &path, RecordType::ANY).lacking;
     if lacking.is_some_and(|_| !view.walk(name).is_empty()) {
-        fetch(api, &path, RecordType::ANY);
+        fetch_missing_pages(api, &path, RecordType::ANY);
         view = node.view().load_full();
     }
     let answer = Answer::look_up(&view, &path, RecordType::ANY);
@@ -128,25 +128,25 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
     let reasons = Default::default();
     let operations = Default::default();
     let outside = Explained { name, page, owner, status, code: None, reasons, operations };
-    if let Some(reasons) = upstream_answer(api, &answer, &path) {
+    if let Some(reasons) = explain_upstream_answer(api, &answer, &path) {
         return Explained { reasons, ..outside };
     }
     if answer.source == Source::Override
         && let Some(entry) = view.local_overrides().find_entry(&outside.name)
     {
         let reasons = vec![Reason::Extended(answer_source::local_entry(&outside.name, &entry))];
-        return Explained { code: Some(code(answer.rcode)), reasons, ..outside };
+        return Explained { code: Some(to_response_code(answer.rcode)), reasons, ..outside };
     }
-    let mut way = steps(api, &view, &outside.name);
+    let mut way = list_lookup_steps(api, &view, &outside.name);
     let page = way.pop();
-    let code = Some(code(answer.rcode));
+    let code = Some(to_response_code(answer.rcode));
     let mut explained = Explained { page, code, status: AnswerStatus::NotFound, ..outside };
     if let Some(light) = explained.page.as_ref().filter(|page| page.is_light && has_answer(&answer))
     {
         let has_records = !answer.answer.is_empty() || !answer.authoritative;
         let first = Reason::LightCopy { page: light.name.clone(), has_records };
         let status = if has_records { AnswerStatus::Final } else { AnswerStatus::NotFound };
-        let doubt = light_doubt(api, light, &explained.name, &answer);
+        let doubt = light_copy_caveat(api, light, &explained.name, &answer);
         let wildcard = matches!(doubt, Some(Note::FarWildcard)).then_some(Reason::FarWildcard);
         return Explained {
             status,
@@ -160,21 +160,21 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
         && suffix::strip(&path).is_none();
     let place = find_answering_page(node, &view, &explained.name).filter(|_| has_answer(&answer) && !is_special);
     let Some((governance, owner)) = place else {
-        let missing = answer.lacking.as_ref().and_then(|lacking| missing_page(api, lacking));
+        let missing = answer.lacking.as_ref().and_then(|lacking| explain_missing_page(api, lacking));
         return Explained { reasons: errors.chain(missing).collect(), ..explained };
     };
-    let source = source(&view, &governance, &owner);
+    let source = find_answering_entry(&view, &governance, &owner);
     if source != owner {
         let page = governance.page().name().clone();
         explained.reasons.push(Reason::Inherited { page, owner: source.clone() });
     }
     explain_entry(api, &governance, source, &mut explained);
-    explain_way(node, &way, &mut explained);
+    explain_ancestor_pages(node, &way, &mut explained);
     explained
 }
 
 /// Why a link does not lead to its page.
-fn missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason> {
+fn explain_missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason> {
     api.node.parent_of(name, page)?;
 
     let stored_as = api.node.lock_state().page_name(page).cloned();
@@ -196,9 +196,9 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
         page.proposals().filter(move |proposal| proposal.operation().change.register() == register)
     };
     let entry = || on(Register::Entry(owner.clone()));
-    let attendance = Attendance::of(api);
-    let seats = Seats::of(page, &attendance);
-    let report = |proposal: &Proposal| operations::operation(page, &seats, proposal);
+    let attendance = NodeAttendance::collect(api);
+    let seats = SeatAvailability::new(page, &attendance);
+    let report = |proposal: &Proposal| operations::report_open_operation(page, &seats, proposal);
     let mut operations: Vec<Reported> = entry().map(report).collect();
 
     // Each report knows only its own operation.
@@ -221,16 +221,16 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
     if operations.iter().any(|operation| operation.state.awaits_seal()) {
         let node = api.node;
         let id = page.page().id();
-        let seal = if seats.are_enough() {
-            seats.progress(page).map(ProblemKind::SealPending)
+        let seal = if seats.can_reach_quorum() {
+            seats.seal_progress(page).map(ProblemKind::SealPending)
         } else {
-            Some(ProblemKind::SealBlocked(Box::new(seats.obstacle(page))))
+            Some(ProblemKind::SealBlocked(Box::new(seats.list_unable_signers(page))))
         };
         let here =
             forks::missing_chosen_seal_problem(page, &node.decisions(&id)).or_else(|| node.seal_held_back_problem(&id));
         reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(Reason::Problem));
     }
-    Features::complete_lines(api, operations.iter_mut().map(|operation| (page, operation)).collect());
+    Features::add_proposal_details(api, operations.iter_mut().map(|operation| (page, operation)).collect());
     (explained.status, explained.owner, explained.operations) = (status, Some(owner), operations);
 }
 
@@ -257,7 +257,7 @@ fn entry_state(
 }
 
 /// Adds the forks, stale pages and links that are not final. `way` has the pages above the answering page.
-fn explain_way(node: &Node, way: &[Step], explained: &mut Explained) {
+fn explain_ancestor_pages(node: &Node, way: &[Step], explained: &mut Explained) {
     let Explained { page, reasons, status, .. } = explained;
     let steps = way.iter().chain(page.as_ref());
     let is_on_way = |problem: &Problem| matches!(problem.kind, ProblemKind::PageForked { page, .. } if steps.clone().any(|step| step.page == page));
@@ -274,24 +274,24 @@ fn explain_way(node: &Node, way: &[Step], explained: &mut Explained) {
 }
 
 /// Explains that upstream resolvers answer a name, or returns `None` if the pages do.
-fn upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Vec<Reason>> {
+fn explain_upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Vec<Reason>> {
     answer.outside.filter(|outside| outside.wire() == path.wire() && !has_answer(answer))?;
     let daemon = api.daemon?;
-    let mut reasons = Vec::from_iter(unlinked_page(api.node, path));
-    if let Some(home) = daemon.home_reason(path) {
+    let mut reasons = Vec::from_iter(explain_unlinked_page(api.node, path));
+    if let Some(home) = daemon.explain_home_name(path) {
         reasons.push(home);
         return Some(reasons);
     }
 
-    reasons.push(upstreams_of(daemon, &path.to_name())?);
-    reasons.extend(daemon.chain(path).map(validation));
-    reasons.extend(daemon.dns64_reason(path));
+    reasons.push(explain_chosen_upstreams(daemon, &path.to_name())?);
+    reasons.extend(daemon.fetch_dnssec_chain(path).map(explain_dnssec_chain));
+    reasons.extend(daemon.explain_dns64(path));
     reasons.extend(daemon.upstream_problems().into_iter().map(Reason::Problem));
     Some(reasons)
 }
 
 /// The upstream resolvers of the closest rule, or else the default resolvers. `None` if there are none.
-fn upstreams_of(daemon: &DaemonHandle, name: &Name) -> Option<Reason> {
+fn explain_chosen_upstreams(daemon: &DaemonHandle, name: &Name) -> Option<Reason> {
     let all = daemon.upstreams();
     let rules = all.rules.iter().filter_map(|rule| Some((Name::parse(&rule.domain).ok()?, rule)));
     let above = rules.filter(|(domain, _)| name.is_at_or_below(domain));
@@ -303,7 +303,7 @@ fn upstreams_of(daemon: &DaemonHandle, name: &Name) -> Option<Reason> {
     (!upstreams.is_empty()).then_some(Reason::Upstreams { upstreams, from })
 }
 
-fn validation(TrustChain { links, verdict }: TrustChain) -> Reason {
+fn explain_dnssec_chain(TrustChain { links, verdict }: TrustChain) -> Reason {
     let verdict = match verdict {
         dnssec::ValidationVerdict::Secure => Verdict::Secure,
         dnssec::ValidationVerdict::Insecure => Verdict::Insecure,
@@ -320,7 +320,7 @@ fn validation(TrustChain { links, verdict }: TrustChain) -> Reason {
 }
 
 /// A stored page that would answer the name if a link led to it.
-fn unlinked_page(node: &Node, path: &QueryName) -> Option<Reason> {
+fn explain_unlinked_page(node: &Node, path: &QueryName) -> Option<Reason> {
     let pages = node.pages();
     let above = pages.iter().filter(|page| path.cut_at(page.page().name().wire()).is_some());
     let page = above.max_by_key(|page| page.page().name().wire().len())?.page();

@@ -26,8 +26,8 @@ pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport,
     let mut wanted: Vec<_> = lost.collect();
     if let Some(old) = node.restored_machine_setup() {
         wanted.extend(after_restore::missing_secrets(api, &old).map(|file| (file, None)));
-        steps = after_restore::steps(api, &old);
-        steps.extend(super::names::problems(node));
+        steps = after_restore::list_local_restore_steps(api, &old);
+        steps.extend(super::names::find_problems(node));
         let pages = node.pages();
         let pages = pages.iter().filter(|page| super::survey::concerns_user(node, page));
         steps.extend(pages.filter_map(|page| node.behind_problem(&node.lock_state(), page)));

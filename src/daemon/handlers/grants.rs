@@ -27,19 +27,19 @@ use crate::{
 /// Implemented by [`Features`].
 pub(crate) trait GrantHooks {
     /// Reports the rights that the records of features give, such as a name that leads to a service.
-    fn recorded_grants(api: Api<'_>, search: &mut GrantSearch<'_>);
+    fn add_recorded_grants(api: Api<'_>, search: &mut GrantSearch<'_>);
 
     /// Reports the rights that this machine's settings and secrets give.
-    fn local_grants(api: Api<'_>, search: &mut GrantSearch<'_>);
+    fn add_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>);
 }
 
 /// The grants that this machine knows of.
-pub(crate) fn list(api: Api<'_>, of: &GrantsOf) -> Grants {
-    list_within(api, of, usize::MAX)
+pub(crate) fn list_grants(api: Api<'_>, of: &GrantsOf) -> Grants {
+    list_grants_of_small_pages(api, of, usize::MAX)
 }
 
-/// [`list`] without the pages that have more than `size_max` entries and members.
-pub(super) fn list_within(api: Api<'_>, of: &GrantsOf, size_max: usize) -> Grants {
+/// [`list_grants`] without the pages that have more than `size_max` entries and members.
+pub(super) fn list_grants_of_small_pages(api: Api<'_>, of: &GrantsOf, size_max: usize) -> Grants {
     run(api, GrantSearch::new(api.node, of, size_max))
 }
 
@@ -58,17 +58,17 @@ fn run(api: Api<'_>, mut search: GrantSearch<'_>) -> Grants {
         search.add_owned_names(&page);
     }
     search.add_own_claims();
-    Features::recorded_grants(api, &mut search);
-    Features::local_grants(api, &mut search);
+    Features::add_recorded_grants(api, &mut search);
+    Features::add_local_grants(api, &mut search);
 
     search.finish()
 }
 
 /// The grants that this machine's own settings give. This reads no page's entries.
-pub(crate) fn local(api: Api<'_>) -> Grants {
+pub(crate) fn list_local_grants(api: Api<'_>) -> Grants {
     let of = GrantsOf::default();
     let mut search = GrantSearch::new(api.node, &of, ROUTINE_SEARCH_MAX);
-    Features::local_grants(api, &mut search);
+    Features::add_local_grants(api, &mut search);
     search.finish()
 }
 
@@ -131,8 +131,8 @@ impl<'a> GrantSearch<'a> {
         right: Right,
         node: Option<PublicKey>,
     ) {
-        let mut people = node.map(|node| self.people_of(&node)).unwrap_or_default();
-        let proposer = self.proposer(page, owner);
+        let mut people = node.map(|node| self.find_machine_owners(&node)).unwrap_or_default();
+        let proposer = self.find_proposer(page, owner);
         let is_listed = proposer.is_some_and(|proposer| people.contains(&proposer));
         let is_sure = is_listed && people.len() == 1;
         if is_listed || people.is_empty() {
@@ -140,7 +140,7 @@ impl<'a> GrantSearch<'a> {
         }
 
         let holder = node.map_or(Holder::Unknown, Holder::Node);
-        self.add(Grant { right, page: Some(grant_page(page)), holder, people, is_sure });
+        self.add(Grant { right, page: Some(to_grant_page(page)), holder, people, is_sure });
     }
 
     /// Adds a right that a setting of this machine gives. `person` is its holder's person, if that is known for certain.
@@ -158,14 +158,14 @@ impl<'a> GrantSearch<'a> {
 
         let people = match (person, holder) {
             (Some(person), _) => vec![person],
-            (None, Holder::Node(node)) => self.people_of(&node),
-            (None, Holder::Key(key)) => [vec![key], self.people_of(&key)].concat(),
-            (None, Holder::Anyone | Holder::Unknown) => self.people_of(&self.node.key()),
+            (None, Holder::Node(node)) => self.find_machine_owners(&node),
+            (None, Holder::Key(key)) => [vec![key], self.find_machine_owners(&key)].concat(),
+            (None, Holder::Anyone | Holder::Unknown) => self.find_machine_owners(&self.node.key()),
         };
         let is_sure = person.is_some()
             || (people.len() == 1 && matches!(holder, Holder::Key(_) | Holder::Anyone));
 
-        self.add(Grant { right, page: page.as_ref().map(grant_page), holder, people, is_sure });
+        self.add(Grant { right, page: page.as_ref().map(to_grant_page), holder, people, is_sure });
     }
 
     fn add(&mut self, grant: Grant) {
@@ -180,14 +180,14 @@ impl<'a> GrantSearch<'a> {
         }
     }
 
-    fn add_certain(&mut self, page: &Governance, right: Right, holder: Holder, person: PublicKey) {
-        let page = Some(grant_page(page));
+    fn add_with_known_person(&mut self, page: &Governance, right: Right, holder: Holder, person: PublicKey) {
+        let page = Some(to_grant_page(page));
         self.add(Grant { right, page, holder, people: vec![person], is_sure: true });
     }
 
     fn add_seats(&mut self, page: &Governance) {
         // The seat of a name key is reported as a claimed name.
-        if is_claimed(page) {
+        if is_claimed_name_page(page) {
             return;
         }
 
@@ -201,7 +201,7 @@ impl<'a> GrantSearch<'a> {
 
         for key in &members {
             let Some(power) = roster.power(key) else { continue };
-            self.add_certain(page, Right::Vote { power }, Holder::Key(*key), *key);
+            self.add_with_known_person(page, Right::Vote { power }, Holder::Key(*key), *key);
 
             let Some(presence) = presence_of(page, key) else { continue };
             let listed = MachineList::from_presence(presence);
@@ -209,7 +209,7 @@ impl<'a> GrantSearch<'a> {
                 let name = listed.get(&node.raw()).map(|machine| machine.name.clone());
                 let is_sealing = presence.node() == Some(node);
                 let right = Right::Machine { name, is_sealing };
-                self.add_certain(page, right, Holder::Node(node), *key);
+                self.add_with_known_person(page, right, Holder::Node(node), *key);
             }
         }
     }
@@ -228,10 +228,10 @@ impl<'a> GrantSearch<'a> {
 
     fn add_borrowed_seats(&mut self, page: &Governance) {
         for (node, seats) in page.seats_by_node().into_iter().filter(|(_, seats)| seats.borrowed > 0) {
-            let people = self.people_of(&node);
+            let people = self.find_machine_owners(&node);
             self.add(Grant {
                 right: Right::BorrowedSeats { count: seats.borrowed },
-                page: Some(grant_page(page)),
+                page: Some(to_grant_page(page)),
                 holder: Holder::Node(node),
                 is_sure: people.len() == 1,
                 people,
@@ -240,7 +240,7 @@ impl<'a> GrantSearch<'a> {
     }
 
     fn add_links(&mut self, page: &Governance) {
-        for (owner, sets) in entries_with(page, RecordType::PAGE) {
+        for (owner, sets) in entries_with_type(page, RecordType::PAGE) {
             let Some(link) = sets.page_link() else { continue };
             let Ok(name) = owner.at(page.page().name()) else { continue };
             let right = Right::ClaimedName { name, subpage: link.page };
@@ -252,11 +252,11 @@ impl<'a> GrantSearch<'a> {
             };
             // A page with several participants belongs to no one person.
             let Some(key) = only_participant(&subpage) else { continue };
-            if is_claimed(&subpage) {
+            if is_claimed_name_page(&subpage) {
                 let node = presence_of(&subpage, &key).and_then(Presence::node);
                 self.add_recorded(page, &owner, right, node);
             } else {
-                self.add_certain(page, right, Holder::Key(key), key);
+                self.add_with_known_person(page, right, Holder::Key(key), key);
             }
         }
     }
@@ -275,14 +275,14 @@ impl<'a> GrantSearch<'a> {
 
             let node = presence_of(&page, &key.public_key()).and_then(Presence::node);
             let right = Right::ClaimedName { name: key.name().clone(), subpage: key.page() };
-            let people = self.people_of(&self.node.key());
+            let people = self.find_machine_owners(&self.node.key());
             let holder = node.map_or(Holder::Unknown, Holder::Node);
             self.add(Grant { right, page: None, holder, is_sure: people.len() == 1, people });
         }
     }
 
     fn add_owned_names(&mut self, page: &Governance) {
-        for (record, sets) in entries_with(page, RecordType::TXT) {
+        for (record, sets) in entries_with_type(page, RecordType::TXT) {
             let Some(owner) = owned_name_for_record(&record) else { continue };
             let Some(OwnerRecord { key, .. }) = OwnerRecord::from_record_sets(sets.as_slice()) else {
                 continue;
@@ -291,30 +291,30 @@ impl<'a> GrantSearch<'a> {
             if nearest_owner_key(page, &owner) == Some(key)
                 && let Ok(name) = owner.at(page.page().name())
             {
-                self.add_certain(page, Right::OwnedName { name }, Holder::Key(key), key);
+                self.add_with_known_person(page, Right::OwnedName { name }, Holder::Key(key), key);
             }
         }
     }
 
     /// The members and removed members who list a machine.
-    fn people_of(&mut self, node: &PublicKey) -> Vec<PublicKey> {
+    fn find_machine_owners(&mut self, node: &PublicKey) -> Vec<PublicKey> {
         let former =
-            self.former_listing.get_or_insert_with(|| former_listing(self.node, &self.pages));
+            self.former_listing.get_or_insert_with(|| map_removed_members_machines(self.node, &self.pages));
         let mut people = former.get(node).cloned().unwrap_or_default();
 
-        for page in self.pages.iter().filter(|page| !is_claimed(page)) {
+        for page in self.pages.iter().filter(|page| !is_claimed_name_page(page)) {
             people.extend(page.members_with_machine(node));
         }
         people.into_iter().collect()
     }
 
     /// The present key of the member who proposed an entry's records.
-    fn proposer(&mut self, page: &Governance, owner: &Owner) -> Option<PublicKey> {
-        self.proposer_within(page, owner, CHAIN_MAX)
+    fn find_proposer(&mut self, page: &Governance, owner: &Owner) -> Option<PublicKey> {
+        self.find_proposer_in_predecessors(page, owner, CHAIN_MAX)
     }
 
     /// The records with which a successor was founded were proposed on one of the `earlier` pages before it.
-    fn proposer_within(
+    fn find_proposer_in_predecessors(
         &mut self,
         page: &Governance,
         owner: &Owner,
@@ -327,7 +327,7 @@ impl<'a> GrantSearch<'a> {
             if old.ratified(owner).0 != page.ratified(owner).0 {
                 return None;
             }
-            self.proposer_within(&old, owner, earlier.checked_sub(1)?)?
+            self.find_proposer_in_predecessors(&old, owner, earlier.checked_sub(1)?)?
         } else {
             self.node.stored_statement(&id, &version)?.author()
         };
@@ -344,7 +344,7 @@ impl<'a> GrantSearch<'a> {
 }
 
 /// The entries of a page that have records of a type, as they are served.
-pub(crate) fn entries_with(
+pub(crate) fn entries_with_type(
     page: &Governance,
     rtype: RecordType,
 ) -> impl Iterator<Item = (Owner, RecordSets)> {
@@ -368,7 +368,7 @@ fn is_selected(node: &Node, of: &GrantsOf, page: &Page) -> bool {
         && node.is_linked(page)
 }
 
-pub(super) fn grant_page(page: &Governance) -> GrantPage {
+pub(super) fn to_grant_page(page: &Governance) -> GrantPage {
     GrantPage { name: page.page().name().clone(), id: page.page().id() }
 }
 
@@ -382,7 +382,7 @@ fn only_participant(page: &Governance) -> Option<PublicKey> {
 }
 
 /// Whether a page was founded as the page of a claimed name, and still has one participant.
-fn is_claimed(page: &Governance) -> bool {
+fn is_claimed_name_page(page: &Governance) -> bool {
     let parameters = page.page().parameters();
 
     page.page().roster().len() == 1
@@ -390,10 +390,10 @@ fn is_claimed(page: &Governance) -> bool {
         && parameters.soft_ttl_max == FOLLOW_TTL_SECONDS
 }
 
-fn former_listing(node: &Node, pages: &[Governance]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
+fn map_removed_members_machines(node: &Node, pages: &[Governance]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
     let mut listing: BTreeMap<PublicKey, BTreeSet<PublicKey>> = BTreeMap::new();
 
-    for page in pages.iter().filter(|page| !is_claimed(page)) {
+    for page in pages.iter().filter(|page| !is_claimed_name_page(page)) {
         for former in node.former_members(page) {
             for machine in former.machines {
                 listing.entry(machine).or_default().insert(former.key);

@@ -25,29 +25,29 @@ use crate::{
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
+pub(crate) fn read_full_history(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
     let id = page.page().id();
-    let rows = audit_log::of(node, &id)?;
+    let rows = audit_log::read_all_rows(node, &id)?;
     let contradicting = node.double_voters(&id);
-    Ok(rows.into_iter().rev().map(|row| completed(row, &contradicting, None).into()).collect())
+    Ok(rows.into_iter().rev().map(|row| add_row_details(row, &contradicting, None).into()).collect())
 }
 
 /// A part of the history, oldest first, with the records that each operation removes and adds.
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
+pub(crate) fn read_history_with_diffs(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
     let id = page.page().id();
     let versions = EntryVersionLog::read(node, page.page())?;
     let contradicting = node.double_voters(&id);
-    let mut rows = audit_log::of(node, &id)?.into_iter().skip(after).peekable();
+    let mut rows = audit_log::read_all_rows(node, &id)?.into_iter().skip(after).peekable();
     let mut events = Vec::new();
     let mut bytes = 0;
     while bytes < CONTROL_PART_BYTES
         && let Some(row) = rows.next()
     {
-        let row = completed(row, &contradicting, Some(&versions));
-        bytes += size(&row);
+        let row = add_row_details(row, &contradicting, Some(&versions));
+        bytes += estimate_row_bytes(&row);
         events.push(row.into());
     }
     Ok(Answer::HistoryDiff { events, more: rows.peek().is_some() })
@@ -57,7 +57,7 @@ pub(crate) fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read, or was replaced since the previous part.
-pub(crate) fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Failure> {
+pub(crate) fn read_history_part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Failure> {
     let id = page.page().id();
     let log = node.store.log_id(&id).map_err(sentence)?;
     let newest = || Position { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
@@ -68,7 +68,7 @@ pub(crate) fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Row
             page.page().name()
         )));
     }
-    let rows = rows_from(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
+    let rows = read_rows_before(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
     let versions = of.diff.then(|| {
         let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect_tree();
         EntryVersionLog::read_for_operations(node, page.page(), &Vec::from_iter(ids))
@@ -78,8 +78,8 @@ pub(crate) fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Row
     let mut part = Rows { rows: Vec::new(), next: None };
     let mut bytes = 0;
     for (row, next) in rows {
-        let row = completed(row, &contradicting, versions.as_ref());
-        bytes += size(&row);
+        let row = add_row_details(row, &contradicting, versions.as_ref());
+        bytes += estimate_row_bytes(&row);
         part.rows.push(row);
         part.next = next;
         if bytes >= CONTROL_PART_BYTES {
@@ -90,7 +90,7 @@ pub(crate) fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Row
 }
 
 /// Up to `count` rows before a position, newest first, each with the position of the next older row.
-fn rows_from(
+fn read_rows_before(
     node: &Node,
     page: &Id,
     from: Position,
@@ -100,7 +100,7 @@ fn rows_from(
     let mut next = Some(from);
     let mut bytes = count * EVENT_BYTES;
     while let Some(from) = next.filter(|_| rows.len() < count) {
-        let (found, start) = audit_log::before(node, page, Cursor::at(from.end), bytes as u64)?;
+        let (found, start) = audit_log::read_rows_before(node, page, Cursor::at(from.end), bytes as u64)?;
         let total = found.len();
         let earlier =
             Position { end: start.offset(), sent: from.sent.saturating_sub(total), ..from };
@@ -120,7 +120,7 @@ fn operations_in(row: &Row) -> impl Iterator<Item = Id> {
 }
 
 /// Adds the nodes that voted twice, and with `versions` the records that an operation removes and adds.
-fn completed(mut row: Row, contradicting: &[(PublicKey, u64)], versions: Option<&EntryVersionLog>) -> Row {
+fn add_row_details(mut row: Row, contradicting: &[(PublicKey, u64)], versions: Option<&EntryVersionLog>) -> Row {
     let changed = |id: &Id| versions?.entry_change(id);
     let with_types = |changed: &EntryChange| Contents::Operation {
         subject: Subject::of_entry(changed),
@@ -141,7 +141,7 @@ fn completed(mut row: Row, contradicting: &[(PublicKey, u64)], versions: Option<
 }
 
 /// Bytes of a row in a message, as data or as a released event (about).
-fn size(row: &Row) -> usize {
+fn estimate_row_bytes(row: &Row) -> usize {
     let (applied, keys) = row.seal.as_ref().map_or((0, 0), |seal| {
         (seal.applied.len(), seal.signed.signers.len() + seal.signed.nodes.len())
     });
@@ -155,15 +155,15 @@ const EVENT_BYTES: usize = 300;
 const KEY_BYTES: usize = 60;
 
 /// Rows in one audit response (choice: some megabytes).
-const AUDIT_PART: usize = 20_000;
+const AUDIT_ROWS_MAX: usize = 20_000;
 
 /// The audit rows after number `after`, oldest first. Each row contains a hash over the one before.
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
+pub(crate) fn read_audit_rows(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
     let mut rows: Vec<AuditRow> = Vec::new();
-    for (number, row) in (1..).zip(audit_log::of(node, &page.page().id())?) {
+    for (number, row) in (1..).zip(audit_log::read_all_rows(node, &page.page().id())?) {
         let by = texts(row.signers());
         let what = row.audited(&People::unnamed());
         let mut audited = AuditRow {
@@ -180,12 +180,12 @@ pub(crate) fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer
         rows.push(audited);
     }
     rows.retain(|row| row.number > after);
-    let more = rows.len() > AUDIT_PART;
-    rows.truncate(AUDIT_PART);
+    let more = rows.len() > AUDIT_ROWS_MAX;
+    rows.truncate(AUDIT_ROWS_MAX);
     Ok(Answer::Audit { rows, more })
 }
 
 /// Converts a decision about a fork for reports.
-pub(crate) fn decided(decision: &Decision) -> Decided {
+pub(crate) fn report_fork_decision(decision: &Decision) -> Decided {
     Decided { height: decision.height, seal: decision.seal.to_string() }
 }

@@ -49,7 +49,7 @@ pub(crate) trait HandlerHooks {
     fn node_key_problems(api: Api<'_>) -> Vec<Problem>;
 
     /// The destination that a name opens in a browser.
-    fn destination(api: Api<'_>, name: &Name) -> Option<Web>;
+    fn browser_destination(api: Api<'_>, name: &Name) -> Option<Web>;
 
     /// Adds the numbers of the features.
     fn complete_stats(node: &Node, stats: &mut ContentStats);
@@ -82,19 +82,19 @@ pub(crate) struct EarlierChange {
 /// What the review of a change needs from features.
 pub(crate) trait ReviewHooks {
     /// Adds what the changed entries of a batch mean as a whole, such as albums.
-    fn summarize(page: &Governance, entries: &[&EntryChange], into: &mut Operations);
+    fn summarize_batch(page: &Governance, entries: &[&EntryChange], into: &mut Operations);
 
     /// The address at which a browser shows an open change of an entry.
-    fn preview(api: Api<'_>, entry: &EntryChange) -> Option<String>;
+    fn preview_url(api: Api<'_>, entry: &EntryChange) -> Option<String>;
 
     /// Adds details that may take a moment to fetch, such as the changed files of a site.
-    fn complete(api: Api<'_>, page: &Governance, changes: &mut [Change]);
+    fn add_change_details(api: Api<'_>, page: &Governance, changes: &mut [Change]);
 
     /// Does the same for the lines of open proposals, each with its page.
-    fn complete_lines(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>);
+    fn add_proposal_details(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>);
 
     /// The files that a proposed entry takes back to an earlier version, with the number of each change that this undoes.
-    fn undone_files(
+    fn find_reverted_files(
         api: Api<'_>,
         changes: &[EarlierChange],
         entry: &ProposedEntry,

@@ -1,6 +1,6 @@
 //! Finds the pages in which this host's addresses differ from its settings (D6).
 
-use super::survey::Survey;
+use super::survey::NodeSurvey;
 use crate::{
     api::problem::{PeerProblem, Problem, Remedy},
     governance::{machines::MachineList, presence::Presence, statement::Statement},
@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The daemon has no participant's key, so it cannot write the addresses itself.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let Some(configured) = survey.api.peers().map(Peers::host_addresses) else { return Vec::new() };
     let node = survey.node;
     let key = node.key();
@@ -26,7 +26,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         let own = presences.filter(|presence| {
             presence.own_node() == Some(key) && MachineList::from_presence(presence).get(&key.raw()).is_some()
         });
-        let is_current = own.map(|presence| has_addresses(node, presence, &configured)).max();
+        let is_current = own.map(|presence| are_addresses_current(node, presence, &configured)).max();
 
         if is_current == Some(false) {
             let page = page.page().name().clone();
@@ -38,7 +38,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// Whether `djdns host` would write the same addresses. The expiry of a beacon does not count.
-fn has_addresses(node: &Node, presence: &Presence, configured: &[String]) -> bool {
+fn are_addresses_current(node: &Node, presence: &Presence, configured: &[String]) -> bool {
     let mut updated = presence.clone();
     updated.set_addresses(configured);
 

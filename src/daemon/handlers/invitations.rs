@@ -12,7 +12,7 @@ use crate::{
 /// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
 ///
 /// With `is_shared`, the page is announced unless the user has said otherwise, so that other members' invitations lead here.
-pub(crate) fn enter_dht(api: Api<'_>, page: Option<Id>, is_shared: bool) -> Result<Answer, Failure> {
+pub(crate) fn permit_public_dht(api: Api<'_>, page: Option<Id>, is_shared: bool) -> Result<Answer, Failure> {
     let node = api.node;
     let held = page.and_then(|page| node.page(&page));
     if held.is_some_and(|held| held.page().is_demonstration()) {
@@ -33,7 +33,7 @@ pub(crate) fn enter_dht(api: Api<'_>, page: Option<Id>, is_shared: bool) -> Resu
 }
 
 /// The line that invites to a page.
-pub(crate) fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
+pub(crate) fn create_invitation(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
     let held = api.node.select(page)?;
     let hints =
         api.peers().map(|peers| peers.invitation_hints(&held.page().id())).unwrap_or_default();
@@ -57,7 +57,7 @@ pub(crate) fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failur
 }
 
 /// Begins to meet the node that made an invitation.
-pub(crate) fn accept(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
+pub(crate) fn accept_invitation(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
     let invitation: Invitation = line.parse().map_err(Failure::refused)?;
     // Participants need the whole page.
     if api.node.light_choice(&invitation.page) == Some(true) {

@@ -13,10 +13,10 @@ use crate::{
 };
 
 /// The largest number of matches (choice: two already show that the prefix is too short).
-const FOUND_MAX: usize = 6;
+const MATCHES_MAX: usize = 6;
 
 /// Keys whose short form starts with `prefix`.
-pub(crate) fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
+pub(crate) fn find_by_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
     let node = api.node;
     let mut found = BTreeSet::from([node.key()]);
     found.retain(|key| has_prefix(key, prefix));
@@ -24,49 +24,49 @@ pub(crate) fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
         let participants = page.page().roster().iter().map(|(key, _)| *key);
         let nodes = page.hosted().map(|(_, node)| node);
         let meant = participants.chain(nodes).filter(|key| has_prefix(key, prefix));
-        found.extend(meant.take(FOUND_MAX));
+        found.extend(meant.take(MATCHES_MAX));
         let asking =
             inbox::list_rows(node, &page.page().id(), false, node.timestamp()).unwrap_or_default();
         let asking = asking.iter().map(|row| row.petition.author());
-        found.extend(asking.filter(|key| has_prefix(key, prefix)).take(FOUND_MAX));
+        found.extend(asking.filter(|key| has_prefix(key, prefix)).take(MATCHES_MAX));
     }
     let peers = api.peers();
-    let known = peers.map(|peers| peers.known(FOUND_MAX, |key| has_prefix(key, prefix)));
+    let known = peers.map(|peers| peers.known(MATCHES_MAX, |key| has_prefix(key, prefix)));
     found.extend(known.into_iter().flatten());
-    found.iter().take(FOUND_MAX).map(PublicKey::to_string).collect()
+    found.iter().take(MATCHES_MAX).map(PublicKey::to_string).collect()
 }
 
 /// The names that participants, former participants, and people who request to join, give themselves, with their keys.
-pub(crate) fn names(node: &Node) -> Vec<(String, String)> {
+pub(crate) fn list_key_names(node: &Node) -> Vec<(String, String)> {
     let mut names = Vec::new();
     let mut former = Vec::new();
     for page in node.pages_without_unchosen_successors() {
-        former.extend(former_names(node, &page));
+        former.extend(list_former_member_names(node, &page));
 
         let rows = page.seat_table().rows().iter();
         names.extend(
             rows.filter_map(|row| Some((row.member.to_string(), row.name.as_deref()?.to_owned()))),
         );
-        names.extend(newcomers::names(node, &page));
+        names.extend(newcomers::list_newcomer_names(node, &page));
     }
-    with_former(names, former)
+    merge_former_members(names, former)
 }
 
 /// [`names`] for the people of one page.
-pub(crate) fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
+pub(crate) fn list_key_names_on_page(node: &Node, page: &Governance) -> Vec<(String, String)> {
     let named = node.named_participants(page).into_iter();
     let named = named.map(|(key, name)| (key.to_string(), name));
-    with_former(named.chain(newcomers::names(node, page)).collect(), former_names(node, page))
+    merge_former_members(named.chain(newcomers::list_newcomer_names(node, page)).collect(), list_former_member_names(node, page))
 }
 
-fn former_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
+fn list_former_member_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
     let former = node.former_members(page).into_iter();
     former.filter_map(|member| Some((member.key.raw(), member.name?))).collect()
 }
 
 /// Adds the former members whose keys and names are not in use, and sorts the list. A namesake would make the name of a present
 /// member ambiguous.
-fn with_former(
+fn merge_former_members(
     mut names: Vec<(String, String)>,
     former: Vec<(RawKey, String)>,
 ) -> Vec<(String, String)> {

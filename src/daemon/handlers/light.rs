@@ -1,6 +1,6 @@
 //! Reports light copies, and changes pages between light and whole (N12).
 
-use super::{Api, survey::Survey};
+use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
         error::page::{PageError, WholeReason},
@@ -31,15 +31,15 @@ pub(super) fn handle(
                 || api.node.light_copies(),
                 |page| Vec::from_iter(api.node.select_light_copy(&page)),
             );
-            let copies = all.iter().map(|copy| report(api, copy)).collect();
+            let copies = all.iter().map(|copy| report_light_copy(api, copy)).collect();
             return Ok(PageAnswer::LightCopies(copies).into());
         }
         LightRequest::BeforeJoin { name, page } => {
-            check_allowed(api, Some(&name))?;
+            check_light_copy_allowed(api, Some(&name))?;
             let before = api.node.light_choice(&page);
             let copy = api.node.page(&page).map(|_| CopyState::AlreadyWhole(name));
             if copy.is_none() {
-                choose_light(api, &page)?;
+                store_light_choice(api, &page)?;
             }
             return Ok(PageAnswer::CopyChosen { before, copy }.into());
         }
@@ -53,8 +53,8 @@ pub(super) fn handle(
         LightRequest::Follow { page, is_light } => {
             let (id, name) = follow_policy::resolve_page_selector(api.node, &page)?;
             let copy = match is_light {
-                true => make_light(api, &id, name.as_ref())?,
-                false => make_whole(api, &id, name, progress)?,
+                true => convert_to_light_copy(api, &id, name.as_ref())?,
+                false => convert_to_full_copy(api, &id, name, progress)?,
             };
             (id, Some(copy))
         }
@@ -63,7 +63,7 @@ pub(super) fn handle(
     Ok(PageAnswer::CopyChosen { before: api.node.light_choice(&id), copy }.into())
 }
 
-fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
+fn check_light_copy_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
     if api.node.forbids_light_copies() {
         return Err(Failure::refused(
             "the configuration forbids light copies\nRemove `light-copies = false` from [peers], or leave out --light",
@@ -78,7 +78,7 @@ fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
 }
 
 /// Stores the choice, and ends a download of the whole page that would replace a light copy.
-fn choose_light(api: Api<'_>, id: &Id) -> Result<(), Failure> {
+fn store_light_choice(api: Api<'_>, id: &Id) -> Result<(), Failure> {
     api.node.set_light_choice(id, Some(true))?;
     if api.node.has_light_copy(id) {
         api.peers().into_iter().for_each(|peers| peers.cancel_fetch(id));
@@ -87,10 +87,10 @@ fn choose_light(api: Api<'_>, id: &Id) -> Result<(), Failure> {
     Ok(())
 }
 
-fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<CopyState, Failure> {
-    check_allowed(api, name)?;
+fn convert_to_light_copy(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<CopyState, Failure> {
+    check_light_copy_allowed(api, name)?;
     let Some(whole) = api.node.page(id) else {
-        choose_light(api, id)?;
+        store_light_choice(api, id)?;
         let is_here = api.node.has_light_copy(id);
         return Ok(if is_here { CopyState::Light } else { CopyState::LightOnceFetched });
     };
@@ -130,7 +130,7 @@ fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason>
     })
 }
 
-fn make_whole(
+fn convert_to_full_copy(
     api: Api<'_>,
     id: &Id,
     name: Option<Name>,
@@ -154,7 +154,7 @@ fn make_whole(
     }
 }
 
-fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
+fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
     let node = api.node;
     let id = copy.id();
     let newest = copy.seal.newest;
@@ -189,7 +189,7 @@ fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
 }
 
 /// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let api = survey.api;
     let mut problems = Vec::new();
     let copies = api.node.light_copies();
@@ -217,7 +217,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// A light copy on the way to a name. Its support is the power that signed its seal.
-pub(super) fn step(api: Api<'_>, copy: &LightCopy, proof: Proof) -> Step {
+pub(super) fn build_lookup_step(api: Api<'_>, copy: &LightCopy, proof: Proof) -> Step {
     let stale = copy.staleness(api.node.timestamp());
     let (power, total) = copy.seal.signed();
     let share = power * u64::from(BASIS_POINTS) / total.max(1);

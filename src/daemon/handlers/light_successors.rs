@@ -2,7 +2,7 @@
 
 use super::{
     Api, petitions,
-    successor_summary::{ITEMS_MAX, comparison, of_light_copy, selector, shares},
+    successor_summary::{ITEMS_MAX, compare_with_genesis, summarize_light_copy, light_copy_selector, member_vote_shares},
 };
 use crate::{
     api::{
@@ -44,11 +44,11 @@ pub(super) fn handle(
             if let Some(peers) = api.peers() {
                 peers.fetch_endorsements(id);
             }
-            Some(SuccessorAnswer::Successions(vec![succession(node, &copy)]))
+            Some(SuccessorAnswer::Successions(vec![report_succession(node, &copy)]))
         }
         SuccessorRequest::Fetch { successor, .. } => {
             if let Some(genesis) = genesis(successor) {
-                petitions::light::fetch(api, genesis.raw().name.clone(), *successor)?;
+                petitions::light::fetch_page_for_request(api, genesis.raw().name.clone(), *successor)?;
             }
             Some(SuccessorAnswer::Fetched(stored_name(node, successor).is_some()))
         }
@@ -68,10 +68,10 @@ pub(super) fn handle(
 }
 
 /// The news for the reader of a light copy. `None` if she is not told.
-pub(super) fn news(node: &Node, id: &Id) -> Option<ReaderNews> {
+pub(super) fn build_reader_news(node: &Node, id: &Id) -> Option<ReaderNews> {
     let report = node.endorsement_report(id)?;
     let copy = node.light_copy(id)?;
-    let news = of_light_copy(node, &copy, &report);
+    let news = summarize_light_copy(node, &copy, &report);
 
     let is_news = |candidate: &Candidate| {
         news.support(candidate) != SuccessorSupport::Few
@@ -80,7 +80,7 @@ pub(super) fn news(node: &Node, id: &Id) -> Option<ReaderNews> {
     news.successors.iter().any(is_news).then_some(news)
 }
 
-fn succession(node: &Node, copy: &LightCopy) -> Succession {
+fn report_succession(node: &Node, copy: &LightCopy) -> Succession {
     let id = copy.id();
     let report = node.endorsement_report(&id);
     let report = report.as_deref();
@@ -97,15 +97,15 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
         power: endorsed.power,
         is_endorsed_by_user: false,
         is_declined: node.is_declined_for_light_copy(&id, &endorsed.page, endorsed.power, total_power),
-        stored: report.and_then(|report| stored(node, copy, report, &endorsed.page)),
+        stored: report.and_then(|report| report_stored_successor(node, copy, report, &endorsed.page)),
     };
     let first = endorsed.iter().take(SUCCESSORS_MAX).map(successor).collect();
 
     Succession {
         page: id,
         name: copy.name.clone(),
-        selector: selector(node, copy),
-        shares: report.map_or(Shares::unequal(total_power), shares),
+        selector: light_copy_selector(node, copy),
+        shares: report.map_or(Shares::unequal(total_power), member_vote_shares),
         total_power,
         track1_power: quorum(parameters.track1_bp, total_power),
         track2_power: quorum(parameters.track2_bp, total_power),
@@ -120,12 +120,12 @@ fn succession(node: &Node, copy: &LightCopy) -> Succession {
 }
 
 /// A successor as it was founded. Who hosts it is not known.
-fn stored(node: &Node, copy: &LightCopy, report: &EndorsementReport, id: &Id) -> Option<StoredSuccessor> {
+fn report_stored_successor(node: &Node, copy: &LightCopy, report: &EndorsementReport, id: &Id) -> Option<StoredSuccessor> {
     let genesis = report.successor_genesis(id)?;
     let name = &genesis.raw().name;
     let roster = genesis.roster();
 
-    let comparison = comparison(report, genesis);
+    let comparison = compare_with_genesis(report, genesis);
     let left_out = comparison.iter().flat_map(|comparison| &comparison.left_out.first);
     let last_seen = left_out.map(|(key, _)| report.last_attested(key)).collect();
     let current = node.page_replaced_by(name, id);

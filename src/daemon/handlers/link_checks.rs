@@ -19,7 +19,7 @@ const SEAL_LOOKUPS_MAX: usize = 2;
 /// The new link that a proposal makes, while it needs votes.
 pub(super) fn proposed_link(parent: &Governance, proposal: &Proposal) -> Option<NewLink> {
     let link = match &proposal.operation().change {
-        Change::SetEntry(set) => new_link(parent, &set.owner, &set.sets)?,
+        Change::SetEntry(set) => find_new_link(parent, &set.owner, &set.sets)?,
         Change::SetLink(link) => NewLink {
             name: link.owner.at(parent.page().name()).ok()?,
             page: *link.page.first()?,
@@ -31,7 +31,7 @@ pub(super) fn proposed_link(parent: &Governance, proposal: &Proposal) -> Option<
     (parent.state(proposal) == State::Open).then_some(link)
 }
 
-fn new_link(parent: &Governance, owner: &Owner, sets: &[RecordSet]) -> Option<NewLink> {
+fn find_new_link(parent: &Governance, owner: &Owner, sets: &[RecordSet]) -> Option<NewLink> {
     let link = NewLink::in_records(parent.page().name(), owner, sets)?;
     let present = parent.ratified(owner).0.page_link();
 
@@ -43,35 +43,35 @@ fn new_link(parent: &Governance, owner: &Owner, sets: &[RecordSet]) -> Option<Ne
 }
 
 /// Adds the checks of their links to the requests that wait for this node's participants.
-pub(super) fn check_requests(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) {
+pub(super) fn check_requested_links(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) {
     let links_of = |request: &Petition| -> Vec<NewLink> {
         if request.link.is_none() || request.state != PetitionState::Waiting {
             return Vec::new();
         }
 
         let links = request.parts.iter().filter_map(|part| {
-            let stored = petition_changes::find(api.node, parent, &part.id).ok()??;
-            new_link(parent, &part.owner, &stored.requested_sets(parent))
+            let stored = petition_changes::find_stored_petition(api.node, parent, &part.id).ok()??;
+            find_new_link(parent, &part.owner, &stored.requested_record_sets(parent))
         });
         links.collect()
     };
     let links: Vec<Vec<NewLink>> = requests.iter().map(links_of).collect();
 
-    look_up(api, &links.concat(), LookupPurpose::Request);
+    look_up_linked_pages(api, &links.concat(), LookupPurpose::Request);
 
     for (request, links) in requests.iter_mut().zip(links) {
-        request.checked_links = check(api, Some(parent), links);
-        link_endorsements::add(api, parent, &mut request.checked_links);
+        request.checked_links = check_links(api, Some(parent), links);
+        link_endorsements::add_endorsements(api, parent, &mut request.checked_links);
     }
 
     let proposed = parent
         .proposals()
         .filter_map(|proposal| Some((proposal.statement().id(), proposed_link(parent, proposal)?)));
-    link_standing::add(api, parent, proposed, requests);
+    link_standing::add_link_standings(api, parent, proposed, requests);
 }
 
 /// Asks peers about the linked pages that are not stored here.
-pub(super) fn look_up(api: Api<'_>, links: &[NewLink], purpose: LookupPurpose) {
+pub(super) fn look_up_linked_pages(api: Api<'_>, links: &[NewLink], purpose: LookupPurpose) {
     let Some(peers) = api.peers() else { return };
 
     let missing = links.iter().filter(|link| select::stored_name(api.node, &link.page).is_none());
@@ -79,7 +79,7 @@ pub(super) fn look_up(api: Api<'_>, links: &[NewLink], purpose: LookupPurpose) {
 }
 
 /// Checks links against what this node knows now. `parent` is `None` for a light copy.
-pub(super) fn check(
+pub(super) fn check_links(
     api: Api<'_>,
     parent: Option<&Governance>,
     links: Vec<NewLink>,
@@ -88,7 +88,7 @@ pub(super) fn check(
     let checked = |(position, link): (usize, NewLink)| {
         let asks_peers = position < SEAL_LOOKUPS_MAX;
         let seal =
-            parent.and_then(|parent| link_seals::check_change(api, parent, &link, asks_peers));
+            parent.and_then(|parent| link_seals::check_seal_change(api, parent, &link, asks_peers));
 
         let NewLink { name, page, .. } = link;
         let stored = select::stored_name(api.node, &page);

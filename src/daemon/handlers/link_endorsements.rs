@@ -2,7 +2,7 @@
 
 use super::{
     Api,
-    successor_summary::{of_light_copy, of_page},
+    successor_summary::{summarize_light_copy, summarize_full_page},
 };
 use crate::{
     api::{
@@ -19,7 +19,7 @@ use crate::{
 const REVIEWED_LINKS_MAX: usize = 2;
 
 /// Adds the endorsements to the links that would replace a link of the parent.
-pub(super) fn add(api: Api<'_>, parent: &Governance, links: &mut [CheckedLink]) {
+pub(super) fn add_endorsements(api: Api<'_>, parent: &Governance, links: &mut [CheckedLink]) {
     let replacing = links.iter_mut().filter_map(|link| {
         let label = link.name.relative_to(parent.page().name()).ok()?;
         let old = parent.ratified(&label).0.page_link()?.page;
@@ -29,13 +29,13 @@ pub(super) fn add(api: Api<'_>, parent: &Governance, links: &mut [CheckedLink]) 
     });
 
     for (old, link) in replacing.take(REVIEWED_LINKS_MAX) {
-        let endorsements = endorsements(api, old, link);
+        let endorsements = fetch_endorsements(api, old, link);
         link.replaces = Some(Box::new(ReplacedPage { page: old, endorsements }));
     }
 }
 
 /// Fetches the linked page. The new page is fetched only if that page endorses it, because any stranger can request a link.
-fn endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<ReaderNews> {
+fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<ReaderNews> {
     let node = api.node;
     let fetch = |page: Id| {
         if let Some(peers) = api.peers().filter(|_| !node.has_light_copy(&page)) {
@@ -47,7 +47,7 @@ fn endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<ReaderNews>
     let Some(whole) = node.page(&old) else {
         let copy = node.light_copy(&old)?;
         api.peers()?.fetch_endorsements(old);
-        return Some(of_light_copy(node, &copy, &*node.endorsement_report(&old)?));
+        return Some(summarize_light_copy(node, &copy, &*node.endorsement_report(&old)?));
     };
 
     if whole.endorsed_successors().iter().take(SUCCESSORS_MAX).any(|endorsed| endorsed.page == link.page) {
@@ -57,7 +57,7 @@ fn endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<ReaderNews>
         }
     }
 
-    let mut news = of_page(node, &whole);
+    let mut news = summarize_full_page(node, &whole);
     let is_listed = news.successors.iter().any(|candidate| candidate.page == link.page);
     let weaker = whole.endorsed_successors().into_iter().find(|endorsed| !is_listed && endorsed.page == link.page);
     news.successors.extend(weaker.map(|endorsed| Candidate {

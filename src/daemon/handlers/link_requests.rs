@@ -14,11 +14,11 @@ use crate::{
 };
 
 /// The links that are to be requested now, each with its parent.
-pub(super) fn due(node: &Node) -> Result<Vec<(Id, NewLink)>, Failure> {
+pub(super) fn list_due_links(node: &Node) -> Result<Vec<(Id, NewLink)>, Failure> {
     let mut pages = node.pages();
     pages.retain(|page| {
         !page.page().is_demonstration()
-            && link_seals::weakness(node, page).is_some()
+            && link_seals::find_link_weakness(node, page).is_some()
             && node.page_role(page.page()).is_current()
     });
     if pages.is_empty() {
@@ -26,35 +26,35 @@ pub(super) fn due(node: &Node) -> Result<Vec<(Id, NewLink)>, Failure> {
     }
 
     let requests = petitions::list_own(node, node.timestamp())?.petitions;
-    Ok(pages.iter().filter_map(|page| due_link(node, page, &requests)).collect())
+    Ok(pages.iter().filter_map(|page| find_due_link(node, page, &requests)).collect())
 }
 
 /// Remembers that a seal was requested or proposed, or that the user does not want that. A refused request is not kept for good.
-pub(super) fn note_asked(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+pub(super) fn record_requested_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
     let text = known.to_string();
     node.store.set_page_file(page, PageFile::AskedSeal, Some(text.as_bytes())).map_err(sentence)
 }
 
-fn last_asked(node: &Node, page: &Id) -> Option<KnownSeal> {
+fn last_requested_seal(node: &Node, page: &Id) -> Option<KnownSeal> {
     let text = node.store.page_file(page, PageFile::AskedSeal)?;
     str::from_utf8(&text).ok()?.parse().ok()
 }
 
 /// `requests` are this machine's requests, newest first.
-fn due_link(node: &Node, page: &Governance, requests: &[Petition]) -> Option<(Id, NewLink)> {
-    let (parent, link) = link_seals::newer_link(node, page)?;
+fn find_due_link(node: &Node, page: &Governance, requests: &[Petition]) -> Option<(Id, NewLink)> {
+    let (parent, link) = link_seals::build_link_with_newer_seal(node, page)?;
     if is_proposed(node, &parent, &link.page) {
         return None;
     }
 
-    let (_, present) = link_seals::present_link(node, page)?;
-    let seals = Seals {
+    let (_, present) = link_seals::find_parent_link(node, page)?;
+    let seals = KnownSeals {
         linked: KnownSeal::in_link(&present.beacons),
-        asked: last_asked(node, &link.page),
+        asked: last_requested_seal(node, &link.page),
         own: KnownSeal::in_link(&link.beacons)?,
     };
     let latest = requests.iter().find(|request| request.page_id == parent && request.link == Some(link.page));
-    seals.is_due(latest).then_some((parent, link))
+    seals.is_request_due(latest).then_some((parent, link))
 }
 
 /// Whether the parent's members are voting on the link, for whichever member.
@@ -65,15 +65,15 @@ fn is_proposed(node: &Node, parent: &Id, page: &Id) -> bool {
 }
 
 /// The known seals of a page whose link does not protect.
-struct Seals {
+struct KnownSeals {
     linked: Option<KnownSeal>,
     asked: Option<KnownSeal>,
     own: KnownSeal,
 }
 
-impl Seals {
+impl KnownSeals {
     /// `latest` is this machine's last request for the link.
-    fn is_due(&self, latest: Option<&Petition>) -> bool {
+    fn is_request_due(&self, latest: Option<&Petition>) -> bool {
         let Some(asked) = self.asked else { return true };
         if asked == self.own {
             return latest.is_some_and(|request| request.state == PetitionState::Expired || request.has_lapsed());
@@ -92,8 +92,8 @@ mod tests {
 
     fn is_due(linked: u64, asked: Option<u64>, own: u64, latest: Option<PetitionState>) -> bool {
         let seal = |height| KnownSeal { height, id: Id::ZERO };
-        let seals = Seals { linked: Some(seal(linked)), asked: asked.map(seal), own: seal(own) };
-        seals.is_due(latest.map(|state| Petition::example(1, state)).as_ref())
+        let seals = KnownSeals { linked: Some(seal(linked)), asked: asked.map(seal), own: seal(own) };
+        seals.is_request_due(latest.map(|state| Petition::example(1, state)).as_ref())
     }
 
     #[test]

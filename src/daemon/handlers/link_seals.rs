@@ -19,17 +19,17 @@ use crate::{
 };
 
 /// How long a list of proposals waits for one peer (choice: a few round trips).
-const TIMEOUT: Duration = Duration::from_secs(1);
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parent that links a page, and its link.
-pub(super) fn present_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
+pub(super) fn find_parent_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
     let Parent::Stored { page: parent, .. } = node.trusted_or_reported_parent(page.page()) else { return None };
     Some((parent, known_seals::served_link(&node.lock_state(), &parent, &page.page().id())?))
 }
 
 /// The link keeps its beacons, so that all members ask for the same change.
-pub(super) fn newer_link(node: &Node, page: &Governance) -> Option<(Id, NewLink)> {
-    let (parent, mut link) = present_link(node, page)?;
+pub(super) fn build_link_with_newer_seal(node: &Node, page: &Governance) -> Option<(Id, NewLink)> {
+    let (parent, mut link) = find_parent_link(node, page)?;
     let own = known_seals::advertised_seal(node, &link.page)?;
     if KnownSeal::in_link(&link.beacons) == Some(own) {
         return None;
@@ -43,13 +43,13 @@ pub(super) fn newer_link(node: &Node, page: &Governance) -> Option<(Id, NewLink)
 }
 
 /// Why the link to a hosted page needs a newer known seal.
-pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
+pub(super) fn find_link_weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
     let id = page.page().id();
     // The page of a claimed name has one key for good.
     if !node.is_hosted(page) || node.name_key(&id).is_some() {
         return None;
     }
-    let (_, link) = present_link(node, page)?;
+    let (_, link) = find_parent_link(node, page)?;
     let ladder = node.ladder(&id)?;
     let own = ladder.known_seal()?;
 
@@ -82,7 +82,7 @@ pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
 }
 
 /// Checks a link that keeps its page and changes its known seal. Only with `asks_peers` does it wait for the network.
-pub(super) fn check_change(
+pub(super) fn check_seal_change(
     api: Api<'_>,
     parent: &Governance,
     link: &NewLink,
@@ -113,7 +113,7 @@ pub(super) fn check_change(
     // A former member can prove her own history from the earlier seal too, so the stored copy has to agree.
     let is_proved = seals.iter().all(is_proved_here)
         || peers.filter(|_| old.is_some()).is_some_and(|peers| {
-            let peers = peers.of_page(link.page, TIMEOUT);
+            let peers = peers.of_page(link.page, PEER_TIMEOUT);
             peers.prove(&seals) && peers.compare(new) == KnownSealAgreement::Agrees
         });
 

@@ -29,14 +29,14 @@ use crate::{
 };
 
 /// A request that changes only the known seal of a link.
-struct NewSeal {
+struct SealUpdateRequest {
     page: Id,
     old: Option<KnownSeal>,
     new: KnownSeal,
 }
 
 /// Adds the standings to requests whose links are checked. `proposed` are the links on which the parent is voting, with their proposals.
-pub(super) fn add(
+pub(super) fn add_link_standings(
     api: Api<'_>,
     parent: &Governance,
     proposed: impl Iterator<Item = (Id, NewLink)>,
@@ -45,13 +45,13 @@ pub(super) fn add(
     let mut new_seals = Vec::new();
 
     for request in requests.iter_mut().filter(|request| request.state == PetitionState::Waiting) {
-        let seal = NewSeal::proved_in(api.node, parent, request);
-        if seal.as_ref().is_some_and(|seal| seal.is_followed(api.node, request)) {
+        let seal = SealUpdateRequest::from_proved_petition(api.node, parent, request);
+        if seal.as_ref().is_some_and(|seal| seal.has_independent_history(api.node, request)) {
             request.link_standing = Some(LinkStanding::FollowedSeal);
         } else if request.standing.and_then(AuthorRelation::is_from_owner) == Some(true) {
             let mut parts = request.parts.iter();
             request.link_standing =
-                parts.find_map(|part| judge_owner(api, parent, request, &part.id, &part.owner));
+                parts.find_map(|part| judge_owner_request(api, parent, request, &part.id, &part.owner));
         }
 
         new_seals.extend(seal.map(|seal| (seal, request)));
@@ -69,7 +69,7 @@ pub(super) fn add(
         return;
     }
 
-    let mut highest = highest_seals(api.node, proposed);
+    let mut highest = find_highest_proposed_seals(api.node, proposed);
     for (seal, request) in new_seals {
         match highest.get(&seal.page) {
             Some(&(height, other)) if height >= seal.new.height => {
@@ -83,7 +83,7 @@ pub(super) fn add(
 }
 
 /// For each linked page, the height of the highest proved seal among these proposals, and its proposal.
-fn highest_seals(
+fn find_highest_proposed_seals(
     node: &Node,
     proposals: impl Iterator<Item = (Id, NewLink)>,
 ) -> BTreeMap<Id, (u64, Id)> {
@@ -100,9 +100,9 @@ fn highest_seals(
     highest
 }
 
-impl NewSeal {
+impl SealUpdateRequest {
     /// `None` if the request changes anything else, or its seal is not proved.
-    fn proved_in(node: &Node, parent: &Governance, request: &Petition) -> Option<NewSeal> {
+    fn from_proved_petition(node: &Node, parent: &Governance, request: &Petition) -> Option<SealUpdateRequest> {
         let ([part], [link]) = (&request.parts[..], &request.checked_links[..]) else {
             return None;
         };
@@ -111,15 +111,15 @@ impl NewSeal {
         }
 
         let present = parent.ratified(&part.owner).0;
-        let stored = petition_changes::find(node, parent, &part.id).ok()??;
-        let new = find_seal_only_change(present.as_slice(), &stored.requested_sets(parent))?;
+        let stored = petition_changes::find_stored_petition(node, parent, &part.id).ok()??;
+        let new = find_seal_only_change(present.as_slice(), &stored.requested_record_sets(parent))?;
         let old = KnownSeal::in_link(&present.page_link()?.beacons);
-        Some(NewSeal { page: link.page, old, new })
+        Some(SealUpdateRequest { page: link.page, old, new })
     }
 
     /// Whether the stored history is independent of the request, and has no rival. A copy that was fetched only to check the
     /// request may have come from its author.
-    fn is_followed(&self, node: &Node, request: &Petition) -> bool {
+    fn has_independent_history(&self, node: &Node, request: &Petition) -> bool {
         if node.page(&self.page).is_none() {
             return false;
         }
@@ -133,7 +133,7 @@ impl NewSeal {
 }
 
 /// What the linked page says about one part of an owner's request. `None` if the name has no link, or she may decide.
-fn judge_owner(
+fn judge_owner_request(
     api: Api<'_>,
     parent: &Governance,
     request: &Petition,
@@ -145,7 +145,7 @@ fn judge_owner(
     let old_seal = KnownSeal::in_link(&present.beacons);
 
     // A new record of the owner keeps the link, and its removal gives the name up.
-    let sets = petition_changes::find(api.node, parent, part).ok()??.requested_sets(parent);
+    let sets = petition_changes::find_stored_petition(api.node, parent, part).ok()??.requested_record_sets(parent);
     let is_handover = name != *owner && !sets.is_empty();
     let requested = if is_handover { Some(present.clone()) } else { find_link(&sets) };
     let moves_link = requested.as_ref().is_some_and(|link| link.page != present.page);
@@ -153,7 +153,7 @@ fn judge_owner(
     let changes_seal = kept.as_ref().and_then(|link| KnownSeal::in_link(&link.beacons)) != old_seal;
     let drops_seal = kept.is_none() && changes_seal;
 
-    let Some(linked) = linked_page(api, parent, &name, &present) else {
+    let Some(linked) = fetch_linked_page(api, parent, &name, &present) else {
         return drops_seal.then_some(LinkStanding::OwnerUnchecked);
     };
 
@@ -172,7 +172,7 @@ fn judge_owner(
 }
 
 /// The whole copy of the page that a name links to. It is fetched if it is missing.
-fn linked_page(
+fn fetch_linked_page(
     api: Api<'_>,
     parent: &Governance,
     name: &Owner,

@@ -24,8 +24,8 @@ use crate::{
 
 impl Api<'_> {
     /// The page that a feature's request names. It is fetched if a link leads to it.
-    pub(crate) fn select(self, selector: &str) -> Result<Governance, Failure> {
-        self.fetch_linked(selector)?;
+    pub(crate) fn select_or_fetch_page(self, selector: &str) -> Result<Governance, Failure> {
+        self.fetch_linked_pages(selector)?;
         self.node.select(&selector.to_owned())
     }
 
@@ -33,12 +33,12 @@ impl Api<'_> {
     ///
     /// # Errors
     /// If a linked page does not arrive.
-    pub(crate) fn fetch_linked(self, selector: &str) -> Result<(), Failure> {
+    pub(crate) fn fetch_linked_pages(self, selector: &str) -> Result<(), Failure> {
         let Ok(name) = to_ascii(selector).and_then(|ascii| Name::parse(&ascii)) else {
             return Ok(());
         };
         let missing = match self.peers() {
-            Some(peers) => peers.fetch_in_turn(JOIN_PATIENCE, &|view| next_link(view, &name)),
+            Some(peers) => peers.fetch_in_turn(JOIN_PATIENCE, &|view| find_next_missing_link(view, &name)),
             None => self.node.missing_link(&name),
         };
 
@@ -59,7 +59,7 @@ impl Api<'_> {
 }
 
 /// The next page or bucket that is missing on the way to the page of a name. A missing anchor has a search of its own.
-fn next_link(view: &View, name: &Name) -> Option<Lacking> {
+fn find_next_missing_link(view: &View, name: &Name) -> Option<Lacking> {
     let last = view.walk(name).pop()?;
     if last.meta().name == *name && !view.is_page_held_back(&last.meta().id) {
         return None;
@@ -70,7 +70,7 @@ fn next_link(view: &View, name: &Name) -> Option<Lacking> {
 }
 
 /// The page that a request needs. Requests that remove or repair a stored page need none.
-pub(super) fn needed_by(request: &Request) -> Option<&str> {
+pub(super) fn page_needed_by(request: &Request) -> Option<&str> {
     use Request::*;
     match request {
         Page { page }

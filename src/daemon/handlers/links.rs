@@ -2,7 +2,7 @@
 
 use super::{
     Api,
-    link_checks::{check, look_up, proposed_link},
+    link_checks::{check_links, look_up_linked_pages, proposed_link},
     name_news, resolve,
 };
 use crate::{
@@ -41,17 +41,17 @@ pub(super) fn handle(
             LinksAnswer::Parent(parent.unwrap_or(Parent::None))
         }
         LinksRequest::Beacons { parent, page, invitation } => {
-            let fresh = beacons(api, page, invitation.as_deref())?;
+            let fresh = build_link_strings(api, page, invitation.as_deref())?;
             let parent = api.node.select(&parent).ok();
             let proposed = parent.and_then(|parent| proposed_beacons(&parent, page));
-            let proposed = proposed.filter(|texts| !has_foreign_seal(api, page, texts, &fresh));
+            let proposed = proposed.filter(|texts| !has_unproven_known_seal(api, page, texts, &fresh));
             LinksAnswer::Beacons(proposed.unwrap_or(fresh))
         }
-        LinksRequest::News { keys } => LinksAnswer::News(name_news::collect(api.node, &keys)?),
+        LinksRequest::News { keys } => LinksAnswer::News(name_news::collect_news(api.node, &keys)?),
         LinksRequest::Check { parent, links } => {
             let parent = api.node.select(&parent).ok();
-            look_up(api, &links, LookupPurpose::Signing);
-            LinksAnswer::Checked(check(api, parent.as_ref(), links))
+            look_up_linked_pages(api, &links, LookupPurpose::Signing);
+            LinksAnswer::Checked(check_links(api, parent.as_ref(), links))
         }
     })
 }
@@ -59,7 +59,7 @@ pub(super) fn handle(
 fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> Parent {
     let deadline = clock::tick() + JOIN_PATIENCE;
     loop {
-        resolve::fetch(api, &QueryName::from(name), RecordType::SOA);
+        resolve::fetch_missing_pages(api, &QueryName::from(name), RecordType::SOA);
 
         let parent = select::parent_page(api.node, name);
         if parent != Parent::Unavailable || api.peers().is_none() || clock::tick() >= deadline {
@@ -72,7 +72,7 @@ fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> Parent {
 }
 
 /// The beacons of the inviting node, and of the page's hosts, followed by the page's known seal (T9).
-fn beacons(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Failure> {
+fn build_link_strings(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Failure> {
     let stored = api.node.page(&page);
     let mut texts = Vec::new();
     let mut known = known_seals::advertised_seal(api.node, &page);
@@ -101,7 +101,7 @@ fn beacons(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Fa
 }
 
 /// Whether a proposed link has another known seal than the user's, which this machine cannot prove.
-fn has_foreign_seal(api: Api<'_>, page: Id, proposed: &[String], own: &[String]) -> bool {
+fn has_unproven_known_seal(api: Api<'_>, page: Id, proposed: &[String], own: &[String]) -> bool {
     let seals = KnownSeal::in_link(proposed).zip(KnownSeal::in_link(own));
     seals.is_some_and(|(proposed, own)| {
         proposed != own && !known_seals::is_proved_locally(api.node, &page, proposed)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     Api, operations,
-    quorum::{Attendance, Seats},
+    quorum::{NodeAttendance, SeatAvailability},
     status,
 };
 use crate::{
@@ -24,9 +24,9 @@ use crate::{
 const PAGES_MAX: usize = 12;
 const PARTICIPANTS_MAX: usize = 30;
 
-pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure> {
+pub(super) fn report_machines(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure> {
     let node = api.node;
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     let (pages, listed) = match of {
         MachinesOf::Nothing => (Vec::new(), 0),
         MachinesOf::Page(page) => (vec![node.select(page)?], 0),
@@ -51,17 +51,17 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
         page_id: page.page().id().to_string(),
         roster: if listed > 0 { api.page_details(page, listed).report.roster } else { Vec::new() },
         participants: page.page().roster().len(),
-        seal: next_seal(api, page, &Seats::of(page, &attendance)),
+        seal: report_next_seal(api, page, &SeatAvailability::new(page, &attendance)),
     };
     Ok(Machines { node: node.key().to_string(), pages: pages.iter().map(of_page).collect() })
 }
 
-fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
+fn report_next_seal(api: Api<'_>, page: &Governance, seats: &SeatAvailability<'_>) -> NextSeal {
     let accepted = page.proposals().map(|proposal| page.state(proposal));
     let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
     let progress = api.node.seal_progress(&page.page().id());
     let sealed = Timestamp(page.page().head().time);
-    let is_possible = seats.are_enough();
+    let is_possible = seats.can_reach_quorum();
     let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
         Some(AwaitedEvent::Votes(nodes)) => nodes.iter().copied().collect_tree(),
         Some(AwaitedEvent::Proposal { node, .. }) => node.iter().copied().collect_tree(),
@@ -76,14 +76,14 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
     let needs = SealNeeds {
         shares: Shares::of(page.page().roster().iter().map(|(_, power)| power)),
         quorum: seats.quorum,
-        delay: operations::unsealed(api.node, page).filter(|_| waiting > 0),
+        delay: operations::explain_missing_seal(api.node, page).filter(|_| waiting > 0),
         // The demonstration has no machines, and its reader need not change that.
-        obstacle: (!is_possible && !page.page().is_demonstration()).then(|| seats.obstacle(page)),
+        obstacle: (!is_possible && !page.page().is_demonstration()).then(|| seats.list_unable_signers(page)),
     };
     NextSeal {
         waiting,
         sealed,
-        due: operations::seal_due(page),
+        due: operations::earliest_seal_time(page),
         percent: progress.map_or(0, |progress| progress.percent),
         awaited: awaited.map(|speaker| speaker.participant.to_string()).collect(),
         needs: Some(needs),

@@ -23,10 +23,10 @@ use crate::{
 };
 
 /// The related requests that are named with a request (choice: a line).
-const RELATED_MAX: usize = 5;
+const RELATED_REQUESTS_MAX: usize = 5;
 
 /// Adds the marks to the waiting requests for records, and moves the requests for one name together.
-pub(super) fn marked(
+pub(super) fn annotate_requests(
     node: &Node,
     page: &Governance,
     mut requests: Vec<Petition>,
@@ -43,14 +43,14 @@ pub(super) fn marked(
     for request in requests.iter_mut().filter(|request| is_marked(request)) {
         let mut parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
         request.standing = registry.relation_for_request(parts.clone());
-        request.rejected_in = parts.find_map(|part| rejection(&registry, part));
+        request.rejected_in = parts.find_map(|part| find_defeated_proposal(&registry, part));
         request.zone_sender = zone_sender::classify_sender(&request.message, request.author, job);
     }
-    Ok(together(requests))
+    Ok(group_related_requests(requests))
 }
 
 /// The defeated proposal that makes the change of a petition.
-fn rejection(registry: &OwnerRegistry, petition: &petition::Petition) -> Option<Id> {
+fn find_defeated_proposal(registry: &OwnerRegistry, petition: &petition::Petition) -> Option<Id> {
     let asking = petition.asking();
     let sets = PetitionText::parse(asking).edit?.apply(&asking.sets, registry.record_sets(&asking.owner));
     registry.find_defeated_grant(&asking.owner, &sets, &petition.author())
@@ -61,7 +61,7 @@ fn is_marked(request: &Petition) -> bool {
 }
 
 /// Relates the requests for the same name, or for names above each other, and lists them after the earliest of them.
-fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
+fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
     let mut by_name: BTreeMap<Owner, Vec<usize>> = BTreeMap::new();
     for (at, request) in requests.iter().enumerate().filter(|(_, request)| is_marked(request)) {
         for part in &request.parts {
@@ -75,7 +75,7 @@ fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
         .iter()
         .map(|(name, all)| {
             let other = all.iter().find(|at| requests[**at].author != requests[all[0]].author);
-            (name, all.iter().take(RELATED_MAX + 1).chain(other).copied().collect())
+            (name, all.iter().take(RELATED_REQUESTS_MAX + 1).chain(other).copied().collect())
         })
         .collect_tree();
     for (name, all) in &by_name {
@@ -105,7 +105,7 @@ fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
         let mut others: Vec<Related> =
             others.map(|request| Related { id: request.id, author: request.author }).collect();
         others.order_by_key(|other| other.author == requests[at].author);
-        others.truncate(RELATED_MAX);
+        others.truncate(RELATED_REQUESTS_MAX);
         requests[at].related = others;
     }
     let mut ordered: Vec<(usize, Petition)> = first.into_iter().zip(requests).collect();
@@ -122,8 +122,8 @@ mod tests {
         let request = |((author, name), id): (&(u8, &str), u8)| {
             Petition::example_for(id, *author, name, AuthorRelation::Free)
         };
-        let requests = together(requests.iter().zip(0..).map(request).collect());
-        assert!(requests.iter().all(|request| request.related.len() <= RELATED_MAX));
+        let requests = group_related_requests(requests.iter().zip(0..).map(request).collect());
+        assert!(requests.iter().all(|request| request.related.len() <= RELATED_REQUESTS_MAX));
         requests.iter().map(|request| (request.id.as_bytes()[0], request.mark())).collect()
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Api, grants, survey::Survey};
+use super::{Api, grants, survey::NodeSurvey};
 use crate::{
     api::{
         grants::{
@@ -20,9 +20,9 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: MemberRequest) -> Result<MemberAnswer, Failure> {
     Ok(match request {
         MemberRequest::Holdings { page, member } => {
-            MemberAnswer::Holdings(holdings(api, &api.node.select(&page)?, member))
+            MemberAnswer::Holdings(find_holdings(api, &api.node.select(&page)?, member))
         }
-        MemberRequest::Left { page } => MemberAnswer::Left(left(api, &api.node.select(&page)?)),
+        MemberRequest::Left { page } => MemberAnswer::Left(list_removed_members_grants(api, &api.node.select(&page)?)),
     })
 }
 
@@ -35,7 +35,7 @@ pub(super) struct LastingGrants {
 }
 
 /// One search serves all members, because one vote can remove thousands.
-pub(super) fn lasting(api: Api<'_>, page: &Governance, members: &[RawKey]) -> LastingGrants {
+pub(super) fn list_grants_after_removal(api: Api<'_>, page: &Governance, members: &[RawKey]) -> LastingGrants {
     let keys: Vec<PublicKey> =
         members.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
     if keys.is_empty() {
@@ -43,24 +43,24 @@ pub(super) fn lasting(api: Api<'_>, page: &Governance, members: &[RawKey]) -> La
     }
 
     let nodes = keys.iter().flat_map(|key| machines(api, page, key)).collect();
-    let found = grants::list_lasting(api, &selection(api, page, keys.clone(), nodes));
+    let found = grants::list_lasting(api, &build_grant_filter(api, page, keys.clone(), nodes));
 
     let mut by_member = BTreeMap::new();
     for key in keys.into_iter().filter(|_| !found.listed.is_empty()) {
-        let of = selection(api, page, vec![key], machines(api, page, &key));
-        by_member.insert(key.raw(), share_of(page, key, &of, &found).lasting());
+        let of = build_grant_filter(api, page, vec![key], machines(api, page, &key));
+        by_member.insert(key.raw(), select_member_grants(page, key, &of, &found).lasting());
     }
     LastingGrants { by_member, is_incomplete: found.has_skipped_page || found.unlisted > 0 }
 }
 
 /// A problem for each removed member who still holds something that this machine's user can end.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
 
-    for page in survey.voting() {
+    for page in survey.votable_pages() {
         let is_members = page.is_members_machine(&survey.node.key());
 
-        for mut left in left(survey.api, page) {
+        for mut left in list_removed_members_grants(survey.api, page) {
             left.grants.retain(|grant| is_members || grant.right.ending() == Ending::OnThisMachine);
             if !left.grants.is_empty() {
                 let remedy =
@@ -74,9 +74,9 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn holdings(api: Api<'_>, page: &Governance, member: PublicKey) -> Holdings {
-    let of = selection(api, page, vec![member], machines(api, page, &member));
-    share_of(page, member, &of, &grants::list(api, &of))
+fn find_holdings(api: Api<'_>, page: &Governance, member: PublicKey) -> Holdings {
+    let of = build_grant_filter(api, page, vec![member], machines(api, page, &member));
+    select_member_grants(page, member, &of, &grants::list_grants(api, &of))
 }
 
 /// The machines of a present or former member.
@@ -90,7 +90,7 @@ fn machines(api: Api<'_>, page: &Governance, member: &PublicKey) -> Vec<PublicKe
     machines.unwrap_or_default()
 }
 
-fn selection(
+fn build_grant_filter(
     api: Api<'_>,
     page: &Governance,
     keys: Vec<PublicKey>,
@@ -102,7 +102,7 @@ fn selection(
 }
 
 /// One member's part of the grants that a search has found. `of` selects the member and her machines.
-fn share_of(page: &Governance, member: PublicKey, of: &GrantsOf, found: &Grants) -> Holdings {
+fn select_member_grants(page: &Governance, member: PublicKey, of: &GrantsOf, found: &Grants) -> Holdings {
     let is_hers = |grant: &&Grant| {
         grant.people.contains(&member)
             || (matches!(grant.right, Right::Machine { .. }) && of.selects(grant))
@@ -110,7 +110,7 @@ fn share_of(page: &Governance, member: PublicKey, of: &GrantsOf, found: &Grants)
     let listed = found.listed.iter().filter(is_hers).cloned().collect();
 
     Holdings {
-        page: grants::grant_page(page),
+        page: grants::to_grant_page(page),
         member,
         takes_part: page.page().roster().power(&member).is_some(),
         grants: Grants { listed, ..*found },
@@ -118,7 +118,7 @@ fn share_of(page: &Governance, member: PublicKey, of: &GrantsOf, found: &Grants)
 }
 
 /// What the members who were removed lately still hold.
-fn left(api: Api<'_>, page: &Governance) -> Vec<LeftGrants> {
+fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<LeftGrants> {
     let begin = api.node.now().saturating_sub(LEFT_GRANTS_DAYS * 86_400);
     let renewed = api.node.migrated_from(&page.page().id()).map(|(_, since)| since.0);
     let is_recent = |former: &FormerMember| match former.height {
@@ -135,14 +135,14 @@ fn left(api: Api<'_>, page: &Governance) -> Vec<LeftGrants> {
     // One search serves all, because one vote can remove many members.
     let keys = recent.iter().map(|former| former.key).collect();
     let nodes = recent.iter().flat_map(|former| former.machines.iter().copied()).collect();
-    let found = grants::list_within(api, &selection(api, page, keys, nodes), ROUTINE_SEARCH_MAX);
+    let found = grants::list_grants_of_small_pages(api, &build_grant_filter(api, page, keys, nodes), ROUTINE_SEARCH_MAX);
 
     let left = |former: FormerMember| {
-        let of = selection(api, page, vec![former.key], former.machines);
+        let of = build_grant_filter(api, page, vec![former.key], former.machines);
         LeftGrants {
             page: page.page().name().clone(),
             member: former.key,
-            grants: share_of(page, former.key, &of, &found).endable(),
+            grants: select_member_grants(page, former.key, &of, &found).endable(),
         }
     };
     recent.into_iter().map(left).filter(|left| !left.grants.is_empty()).collect()

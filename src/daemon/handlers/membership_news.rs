@@ -13,7 +13,7 @@ use crate::{
 /// The pages that are searched (choice: a person is in a few clubs).
 const PAGES_MAX: usize = 32;
 
-pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
+pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     let pages = survey::in_order(node).into_iter().filter(|page| {
         !page.page().is_demonstration()
             && survey::concerns_user(node, page)
@@ -21,14 +21,14 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     });
 
     let news = pages.take(PAGES_MAX).filter_map(|page| {
-        let items = vec![newest(node, &page, keys)?];
+        let items = vec![find_newest_member_change(node, &page, keys)?];
         Some(ClubNews { page: page.page().name().clone(), page_id: page.page().id(), items })
     });
     news.collect()
 }
 
 /// The newest recent change of members that concerns one of the keys.
-fn newest(node: &Node, page: &Governance, keys: &[PublicKey]) -> Option<NewsItem> {
+fn find_newest_member_change(node: &Node, page: &Governance, keys: &[PublicKey]) -> Option<NewsItem> {
     let now = node.timestamp();
     let recent = page.known_seals().filter(|head| now < Timestamp(head.time) + SUPERSEDED_TOLD);
     let oldest_height = recent.map(|head| head.height).min()?;

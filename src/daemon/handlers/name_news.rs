@@ -31,12 +31,12 @@ use crate::{
 };
 
 /// How long a lost link or name is news (choice: longer than a holiday).
-const LOSS_KEPT: Duration = Duration::from_hours(30 * 24);
+const LOSS_NEWS_LIFETIME: Duration = Duration::from_hours(30 * 24);
 /// The pages that are searched for each kind of news (choice: a person uses a few).
 const PAGES_MAX: usize = 32;
 
 /// A decision about one name.
-struct Decision {
+struct NameDecision {
     name: Name,
     event: NameEvent,
     /// The operation that made it.
@@ -45,15 +45,15 @@ struct Decision {
     time: Option<Timestamp>,
 }
 
-impl Decision {
+impl NameDecision {
     fn is_news(&self, now: Timestamp) -> bool {
-        let kept = if self.event == NameEvent::Linked { SUPERSEDED_TOLD } else { LOSS_KEPT };
+        let kept = if self.event == NameEvent::Linked { SUPERSEDED_TOLD } else { LOSS_NEWS_LIFETIME };
         self.time.is_none_or(|time| now < time + kept)
     }
 }
 
 /// The news for these keys. Without keys, the news for all members.
-pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
+pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let now = node.timestamp();
     let mut requests = petitions::list_own(node, now)?.petitions;
     requests.retain(|request| keys.contains(&request.author) && request.joins_as.is_none());
@@ -65,9 +65,9 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
 
     let mut news = Vec::new();
     let mut reported = Vec::new();
-    let mut report = |page: &Name, page_id: Id, decisions: Vec<Decision>| {
+    let mut report = |page: &Name, page_id: Id, decisions: Vec<NameDecision>| {
         let mut items = Vec::new();
-        for Decision { name, event, version, .. } in
+        for NameDecision { name, event, version, .. } in
             decisions.into_iter().filter(|decision| decision.is_news(now))
         {
             // The owner of an unlinked name may be a member of its page too.
@@ -90,7 +90,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
         report(
             page.name(),
             page.id(),
-            Vec::from_iter(links::decision(node, page, keys, &requests)),
+            Vec::from_iter(links::find_latest_decision(node, page, keys, &requests)),
         );
     }
     if keys.is_empty() {
@@ -99,17 +99,17 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
 
     let linked = others.iter().filter(|page| node.is_linked(page.page()));
     for page in chosen.iter().chain(linked).take(PAGES_MAX) {
-        report(page.page().name(), page.page().id(), owned::losses(node, page, keys, &requests));
+        report(page.page().name(), page.page().id(), owned::find_lost_names(node, page, keys, &requests));
     }
     for copy in hosts::light_copies_with_outbox(node).iter().take(PAGES_MAX) {
-        report(&copy.name, copy.id(), owned::losses_in_light_copy(copy, &requests));
+        report(&copy.name, copy.id(), owned::find_lost_names_in_light_copy(copy, &requests));
     }
 
     Ok(news)
 }
 
 /// When an operation took effect, or arrived here if that was later.
-fn decided_at(node: &Node, page: &Governance, operation: &Id) -> Option<Timestamp> {
+fn decision_time(node: &Node, page: &Governance, operation: &Id) -> Option<Timestamp> {
     let height = page.outcome(operation).map(Outcome::height);
     let sealed = page.known_seals().find(|head| Some(head.height) == height).map(|head| head.time);
     let stored = requested::statement_stored_at(node, &page.page().id(), operation);
@@ -118,7 +118,7 @@ fn decided_at(node: &Node, page: &Governance, operation: &Id) -> Option<Timestam
 }
 
 /// The entry at a name in a light copy, also if it is deleted.
-fn light_entry(copy: &LightCopy, name: &Owner) -> Option<Entry> {
+fn find_entry_in_light_copy(copy: &LightCopy, name: &Owner) -> Option<Entry> {
     let key = entry_key(name);
     copy.entry(&key, copy.buckets.leaves().get(&key)?)
 }

@@ -8,7 +8,7 @@ use crate::{
         problem::{NameProblem, Problem, ProblemKind, Remedy},
         request::{Answer, Failure, PageSelector},
     },
-    daemon::follower::evidence,
+    daemon::follower::collect_address_evidence,
     governance::{Governance, State},
     hooks::Features,
     id::Id,
@@ -35,18 +35,18 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: NameRequest) -> Result<Answer, Failure> {
     let node = api.node;
     Ok(Answer::Claims(match request {
-        NameRequest::Claim { name, parent } => vec![claim(node, &name, parent.as_ref())?],
-        NameRequest::Release { name } => vec![release(node, &name)?],
-        NameRequest::Follow { name, scope } => vec![follow(api, &name, scope)?],
+        NameRequest::Claim { name, parent } => vec![claim_name(node, &name, parent.as_ref())?],
+        NameRequest::Release { name } => vec![release_name(node, &name)?],
+        NameRequest::Follow { name, scope } => vec![set_address_following(api, &name, scope)?],
         NameRequest::List => {
-            let mut all: Vec<_> = node.name_keys()?.iter().map(|key| report(node, key)).collect();
+            let mut all: Vec<_> = node.name_keys()?.iter().map(|key| report_claim(node, key)).collect();
             all.sort_by_cached_key(|claim| claim.name.to_string());
             all
         }
     }))
 }
 
-fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<ClaimReport, Failure> {
+fn claim_name(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<ClaimReport, Failure> {
     let _one_at_a_time = node.lock_name_claims();
     if name.is_root() || name.labels().any(|label| label == b"*") {
         return Err(Failure::refused(format!(
@@ -83,7 +83,7 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
     if parent.is_none() {
         node.join(name, &key.page())?;
     }
-    Ok(report(node, &key))
+    Ok(report_claim(node, &key))
 }
 
 /// The records that a name has in its parent page. They move into the subpage, so that the name keeps resolving.
@@ -121,18 +121,18 @@ fn records_to_move(
 }
 
 /// Deletes a name key. A subpage is emptied first, because its link stays until the participants remove it.
-fn release(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
+fn release_name(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
     let _one_at_a_time = node.lock_name_claims();
     let key = node
         .name_key_covering(name)?
         .filter(|key| key.name() == name)
-        .ok_or_else(|| unclaimed(name))?;
-    let before = report(node, &key);
+        .ok_or_else(|| not_claimed_error(name))?;
+    let before = report_claim(node, &key);
     if before.state != ClaimState::Trusted && node.require_hosted_name_page(&key).is_ok() {
         key.followed_names().keys().try_for_each(|name| node.follow_name(&key.page(), name, None))?;
         // Waits for a pass that has read the followed names already.
         follower::wait_for_running_update(node);
-        empty(node, &key)?;
+        delete_page_entries(node, &key)?;
     }
     node.remove_name_key(&key.page())?;
     if before.state == ClaimState::NotGranted && node.store.has(&key.page()) {
@@ -142,7 +142,7 @@ fn release(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
 }
 
 /// Deletes all names of a page, except the links to its own subpages.
-fn empty(node: &Node, key: &NameKey) -> Result<(), Failure> {
+fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
     let contents = node.page(&key.page()).map(|page| page.contents()).unwrap_or_default();
     let owners = contents.iter().filter(|(_, sets)| sets.page_link().is_none());
     let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
@@ -158,11 +158,11 @@ fn empty(node: &Node, key: &NameKey) -> Result<(), Failure> {
     Ok(())
 }
 
-fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport, Failure> {
+fn set_address_following(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport, Failure> {
     let node = api.node;
-    let key = node.name_key_covering(name)?.ok_or_else(|| unclaimed(name))?;
+    let key = node.name_key_covering(name)?.ok_or_else(|| not_claimed_error(name))?;
     match scope {
-        Some(_) => check_can_follow(&node.require_hosted_name_page(&key).map_err(Failure::refused)?, name)?,
+        Some(_) => check_can_follow_address(&node.require_hosted_name_page(&key).map_err(Failure::refused)?, name)?,
         None if key.followed_names().contains_key(name) => {}
         None => {
             return Err(ClaimError::NotFollowed { name: name.clone() }.into());
@@ -170,15 +170,15 @@ fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport
     }
     node.follow_name(&key.page(), name, scope)?;
     if api.daemon.is_some() {
-        follower::update_followed_names(node, &|| evidence(api.peers()));
+        follower::update_followed_names(node, &|| collect_address_evidence(api.peers()));
         // The daemon's task sets the timers.
         node.follower.due.notify_one();
     }
-    Ok(report(node, &node.name_key(&key.page()).unwrap_or(key)))
+    Ok(report_claim(node, &node.name_key(&key.page()).unwrap_or(key)))
 }
 
 /// Refuses a name whose address records would be invalid or never served.
-fn check_can_follow(page: &Governance, name: &Name) -> Result<(), Failure> {
+fn check_can_follow_address(page: &Governance, name: &Name) -> Result<(), Failure> {
     let owner = name.relative_to(page.page().name()).map_err(Failure::refused)?;
     for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
         let is_in_the_way = |rtype: &RecordType| match *rtype {
@@ -197,11 +197,11 @@ fn check_can_follow(page: &Governance, name: &Name) -> Result<(), Failure> {
     Ok(())
 }
 
-fn unclaimed(name: &Name) -> Failure {
+fn not_claimed_error(name: &Name) -> Failure {
     ClaimError::NotClaimed { name: name.clone() }.into()
 }
 
-fn report(node: &Node, key: &NameKey) -> ClaimReport {
+fn report_claim(node: &Node, key: &NameKey) -> ClaimReport {
     let id = key.page();
     let name = key.name();
     let parent = name.parent().and_then(|parent| node.select(&parent.to_string()).ok());
@@ -217,7 +217,7 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
     let state = match () {
         () if is_linked => ClaimState::Granted,
         () if node.anchors().get(name) == Some(&id) => ClaimState::Trusted,
-        () if proposal.is_some() || is_petitioned(node, &id) => ClaimState::Waiting,
+        () if proposal.is_some() || has_open_link_petition(node, &id) => ClaimState::Waiting,
         () => ClaimState::NotGranted,
     };
     let page = node.page(&id);
@@ -244,13 +244,13 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
 }
 
 /// Whether an undecided petition of this machine requests a link to the page.
-fn is_petitioned(node: &Node, page: &Id) -> bool {
+fn has_open_link_petition(node: &Node, page: &Id) -> bool {
     let own = super::petitions::list_own(node, node.timestamp());
     own.is_ok_and(|own| own.petitions.iter().any(|petition| petition.awaits_link_to(page)))
 }
 
 /// The claimed names that cannot be kept current, and the names that have a lost address.
-pub(super) fn problems(node: &Node) -> Vec<Problem> {
+pub(super) fn find_problems(node: &Node) -> Vec<Problem> {
     let mut problems = Vec::new();
     match node.name_keys() {
         // The list of lost files has this problem.
@@ -276,11 +276,11 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
         }
     }
     let outdated = addresses::outdated_names(node);
-    problems.extend(outdated.iter().filter_map(|name| lost_address(node, name)));
+    problems.extend(outdated.iter().filter_map(|name| check_lost_address(node, name)));
     problems
 }
 
-fn lost_address(node: &Node, outdated: &OutdatedName) -> Option<Problem> {
+fn check_lost_address(node: &Node, outdated: &OutdatedName) -> Option<Problem> {
     let OutdatedName { page, owner, address, lost_at, successor } = outdated;
     let kind = ProblemKind::AddressLost {
         name: owner.at(page.page().name()).ok()?,

@@ -23,11 +23,11 @@ const CHANGES_READ_MAX: usize = 8;
 const BALLOTS_READ_MAX: usize = 32;
 
 /// Keys with their names. The request to join has the name. A node without the request finds it in the proposer's vote.
-pub(super) fn names(
+pub(super) fn list_newcomer_names(
     node: &Node,
     page: &Governance,
 ) -> impl Iterator<Item = (String, String)> + use<> {
-    let mut names: BTreeMap<RawKey, String> = of_admitted(node, page).into_iter().collect_tree();
+    let mut names: BTreeMap<RawKey, String> = list_admitted_names(node, page).into_iter().collect_tree();
     for proposal in page.proposals_on(&Register::Roster) {
         if let Some(RosterChange::Add(new)) = proposal.roster_change() {
             let author = proposal.statement().author();
@@ -35,7 +35,7 @@ pub(super) fn names(
             names.extend(
                 proposal
                     .vote_by(&author)
-                    .and_then(|cast| name_in(&cast.ballot, &id))
+                    .and_then(|cast| read_name_from_ballot(&cast.ballot, &id))
                     .map(|name| (new.key, name)),
             );
         }
@@ -59,7 +59,7 @@ pub(super) fn names(
 }
 
 /// The participants without a presence, with the names in the votes that their seals list.
-fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
+fn list_admitted_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
     let id = page.page().id();
     let roster = page.page().roster();
     let is_nameless = |key: &PublicKey| roster.power(key).is_some() && page.presence(key).is_none();
@@ -80,13 +80,13 @@ fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
             .iter()
             .take(BALLOTS_READ_MAX)
             .filter_map(|ballot| node.stored_statement(&id, ballot));
-        Some((key, ballots.find_map(|ballot| name_in(&ballot, &sealed.id))?))
+        Some((key, ballots.find_map(|ballot| read_name_from_ballot(&ballot, &sealed.id))?))
     });
     named.collect()
 }
 
 /// The name in the proposer's vote on an admission that may have ended. Reads the whole log.
-pub(super) fn name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<String> {
+pub(super) fn find_name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<String> {
     let proposer = node.stored_statement(page, operation)?.author();
     let mut name = None;
     let read = node.store.read(page, Cursor::START, &mut |record| {
@@ -95,13 +95,13 @@ pub(super) fn name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<Stri
             && let Ok(ballot) = Statement::reopen(&record.bytes)
             && ballot.author() == proposer
         {
-            name = name_in(&ballot, operation);
+            name = read_name_from_ballot(&ballot, operation);
         }
     });
     read.ok().and(name)
 }
 
-fn name_in(statement: &Statement, operation: &Id) -> Option<String> {
+fn read_name_from_ballot(statement: &Statement, operation: &Id) -> Option<String> {
     let ballot = statement.as_ballot().filter(|ballot| ballot.choice(operation).is_some())?;
     Joining::parse_name_from_reason(strip_reason_marks(&ballot.reason)).map(str::to_owned)
 }

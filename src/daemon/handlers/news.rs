@@ -11,7 +11,7 @@ use super::{
     Api, absences,
     people::own_proposals,
     petitions,
-    quorum::{Attendance, Seats},
+    quorum::{NodeAttendance, SeatAvailability},
     survey,
 };
 use crate::{
@@ -38,18 +38,18 @@ use crate::{
 /// The longest wait for a change (choice). Expiry raises no event, and the session of a client that has left must end.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Seconds before its expiry at which a proposal is news (choice: time to remind friends).
-const EXPIRY_WARNING: Duration = Duration::from_hours(3 * 24);
+const EXPIRY_WARNING_SECONDS: Duration = Duration::from_hours(3 * 24);
 /// Seconds after a request's expiry for which its answer is news (choice: a proposal is open for 30 days).
-const ANSWER_KEPT: Duration = Duration::from_hours(30 * 24);
+const ANSWER_NEWS_SECONDS: Duration = Duration::from_hours(30 * 24);
 /// Seconds that a daemon has to find its peers before a machine counts as missing (choice).
-const PEER_SEARCH: Duration = Duration::from_secs(60);
+const PEER_SEARCH_SECONDS: Duration = Duration::from_secs(60);
 /// The most clubs, and the most proposals of each (choice: far more than a person reads).
 const CLUBS_MAX: usize = 32;
 const ITEMS_MAX: usize = 1000;
 /// The most ended batches that are read from the log of a page (choice).
 const BATCHES_MAX: usize = 64;
 /// The most members whose missing machines are named (choice: one line).
-const OFFLINE_MAX: usize = 4;
+const OFFLINE_MEMBERS_MAX: usize = 4;
 
 /// Waits until the count of changes differs from `known`, and returns the count.
 pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -> u64 {
@@ -57,10 +57,10 @@ pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -
 }
 
 /// The news for these keys. Without keys, the news for all members.
-pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
+pub(crate) fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let node = api.node;
     let mut clubs = Vec::new();
-    let setbacks = own_proposals::of(api, keys)?;
+    let setbacks = own_proposals::list_setbacks(api, keys)?;
     for page in survey::in_order(node) {
         let id = page.page().id();
         let is_member = |key: &PublicKey| page.page().roster().power(key).is_some();
@@ -74,8 +74,8 @@ pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
             continue;
         }
         let asked: Vec<PublicKey> =
-            own.iter().copied().filter(|key| absences::asks_to_vote(api, &page, key)).collect();
-        let mut items = proposals(node, &page, &own, &asked);
+            own.iter().copied().filter(|key| absences::should_ask_to_vote(api, &page, key)).collect();
+        let mut items = collect_proposal_news(node, &page, &own, &asked);
         items.extend(setbacks.iter().filter(|proposal| proposal.page == id).map(|proposal| {
             NewsItem { id: proposal.change.id, kind: NewsKind::Setback(Box::new(proposal.clone())) }
         }));
@@ -84,7 +84,7 @@ pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
         }
         let mut requests = Vec::new();
         if own.is_empty() || !asked.is_empty() {
-            requests = petitions::petitions(node, &page, false, node.timestamp())?;
+            requests = petitions::list_inbox_petitions(node, &page, false, node.timestamp())?;
         }
         for request in requests {
             let kind = match request.joins_as.clone() {
@@ -94,27 +94,27 @@ pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
             items.push(NewsItem { id: request.id, kind });
         }
         let seal = page.page().head().seal;
-        items.extend(needed_machine(api, &page, &own).map(|kind| NewsItem { id: seal, kind }));
+        items.extend(news_for_offline_machines(api, &page, &own).map(|kind| NewsItem { id: seal, kind }));
         clubs.push(ClubNews { page: page.page().name().clone(), page_id: id, items });
         if clubs.len() == CLUBS_MAX {
             break;
         }
     }
-    add_answers(node, keys, &mut clubs)?;
+    add_request_answers(node, keys, &mut clubs)?;
     Ok(clubs)
 }
 
 /// Adds the answers to the requests that these keys have made on this machine.
-fn add_answers(node: &Node, keys: &[PublicKey], clubs: &mut Vec<ClubNews>) -> Result<(), Failure> {
+fn add_request_answers(node: &Node, keys: &[PublicKey], clubs: &mut Vec<ClubNews>) -> Result<(), Failure> {
     let now = node.timestamp();
     let mut own = petitions::list_own(node, now)?.petitions;
     own.retain(|request| {
         keys.contains(&request.author)
             && request.joins_as.is_none()
-            && now < request.expires_at + ANSWER_KEPT
+            && now < request.expires_at + ANSWER_NEWS_SECONDS
     });
     for request in own.into_iter().take(ITEMS_MAX) {
-        let Some(answer) = answer(&request) else { continue };
+        let Some(answer) = to_request_answer(&request) else { continue };
         let Petition { id, page, page_id, owner: name, parts, .. } = request;
         let more = parts.len().saturating_sub(1);
         let item = NewsItem { id, kind: NewsKind::Answered { name, more, answer } };
@@ -126,7 +126,7 @@ fn add_answers(node: &Node, keys: &[PublicKey], clubs: &mut Vec<ClubNews>) -> Re
     Ok(())
 }
 
-fn answer(request: &Petition) -> Option<RequestAnswer> {
+fn to_request_answer(request: &Petition) -> Option<RequestAnswer> {
     use ProposalState::*;
     Some(match (request.state, request.proposal_state) {
         (PetitionState::Refused, _) if request.is_withdrawn() => return None,
@@ -147,7 +147,7 @@ fn answer(request: &Petition) -> Option<RequestAnswer> {
 
 /// The news about open and recently ended proposals. A batch counts as one proposal. Only `asked` are asked to vote,
 /// and hear of other members' decisions.
-fn proposals(
+fn collect_proposal_news(
     node: &Node,
     page: &Governance,
     own: &[PublicKey],
@@ -174,7 +174,7 @@ fn proposals(
             batches_read += 1;
             batches.extend(node.stored_statement(&page.page().id(), id));
         }
-        ended_kinds.extend(of_ended(page, own, &ended).map(|kind| (*id, kind)));
+        ended_kinds.extend(news_for_ended_operation(page, own, &ended).map(|kind| (*id, kind)));
     }
     let mut batch_of: HashMap<Id, (Id, usize)> = HashMap::new();
     for statement in batches.iter().chain(agenda.iter().map(|item| item.statement)) {
@@ -185,16 +185,16 @@ fn proposals(
     let now = node.timestamp().max(Timestamp(page.page().head().time));
     let mut open_kinds = Vec::new();
     for item in &agenda {
-        let is_asked = asked.iter().any(|key| petitions::awaits(node, item, key));
+        let is_asked = asked.iter().any(|key| petitions::awaits_vote_of(node, item, key));
         for open in &item.operations {
-            let kind = of_open(page, own, is_asked, item, open, now);
+            let kind = news_for_open_operation(page, own, is_asked, item, open, now);
             open_kinds.extend(kind.map(|kind| (open.statement().id(), kind)));
         }
     }
 
     // Each item with the number of its batch's operations that have other news.
     let mut items: BTreeMap<(Id, &str), (NewsKind, usize)> = BTreeMap::new();
-    let notable = std::cell::LazyCell::new(|| decisions::notable(node, page));
+    let notable = std::cell::LazyCell::new(|| decisions::find_notable_operations(node, page));
     for (operation, kind) in open_kinds.into_iter().chain(ended_kinds) {
         if kind.is_decision_of_others() && (asked.is_empty() || !notable.contains_key(&operation)) {
             continue;
@@ -218,7 +218,7 @@ fn proposals(
 }
 
 /// The news about an operation of an item. `is_asked`: the item waits for the user's vote.
-fn of_open(
+fn news_for_open_operation(
     page: &Governance,
     own: &[PublicKey],
     is_asked: bool,
@@ -230,15 +230,15 @@ fn of_open(
     if !is_author && !own.is_empty() {
         return match page.state(open) {
             State::Ratified | State::Passed if page.find_blocking_operation(open).is_none() => {
-                of_others(Verdict::Accepted, None)
+                news_for_non_author(Verdict::Accepted, None)
             }
-            State::Defeated => of_others(Verdict::Rejected, None),
+            State::Defeated => news_for_non_author(Verdict::Rejected, None),
             _ => is_asked.then_some(NewsKind::Vote),
         };
     }
     let result = match page.state(open) {
         State::Open if item.is_operation_stranded(open) => return None,
-        State::Open if now + EXPIRY_WARNING >= Timestamp(page.expiry(open)) => {
+        State::Open if now + EXPIRY_WARNING_SECONDS >= Timestamp(page.expiry(open)) => {
             return Some(NewsKind::Expiring);
         }
         State::Open => return (!is_author).then_some(NewsKind::Vote),
@@ -249,10 +249,10 @@ fn of_open(
         State::Outvoted(_) => Verdict::Replaced,
         State::Displaced(_) | State::Faulty(_) => Verdict::Dropped,
     };
-    decided(result, Some(open.tally()), is_author)
+    news_for_verdict(result, Some(open.tally()), is_author)
 }
 
-fn of_ended(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsKind> {
+fn news_for_ended_operation(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsKind> {
     let is_author = own.contains(&ended.author?);
     // A proposal that its author has withdrawn has no approval.
     if ended.tally.is_some_and(|tally| tally.approve == 0) {
@@ -268,13 +268,13 @@ fn of_ended(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsK
     };
     if !is_author && !own.is_empty() {
         let seal = page.known_seals().find(|head| head.height == ended.outcome.height());
-        return of_others(result, seal.map(|head| Timestamp(head.time)));
+        return news_for_non_author(result, seal.map(|head| Timestamp(head.time)));
     }
-    decided(result, ended.tally, is_author)
+    news_for_verdict(result, ended.tally, is_author)
 }
 
 /// Only its author hears of a proposal that has ended without a decision.
-fn of_others(result: Verdict, ended_at: Option<Timestamp>) -> Option<NewsKind> {
+fn news_for_non_author(result: Verdict, ended_at: Option<Timestamp>) -> Option<NewsKind> {
     let is_decision = matches!(result, Verdict::Accepted | Verdict::Rejected);
     is_decision.then_some(NewsKind::Decided {
         result,
@@ -285,7 +285,7 @@ fn of_others(result: Verdict, ended_at: Option<Timestamp>) -> Option<NewsKind> {
 }
 
 /// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
-fn decided(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
+fn news_for_verdict(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
     let is_known = result != Verdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
     (!is_author || !is_known).then_some(NewsKind::Decided {
         result,
@@ -296,16 +296,16 @@ fn decided(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<New
 }
 
 /// The news that a change waits for its seal while too few machines are online (S8).
-fn needed_machine(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<NewsKind> {
+fn news_for_offline_machines(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<NewsKind> {
     let node = api.node;
     if api.peers().is_none() || !survey::waits_for_a_seal(page) {
         return None;
     }
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     let online = node.online_sealers(&page.page().id());
     let is_settled = online.as_ref().is_some_and(|online| online.is_settled);
-    let is_searching = !is_settled && node.timestamp() < node.started_at() + PEER_SEARCH;
-    if is_searching || Seats::of(page, &attendance).has_quorum_online {
+    let is_searching = !is_settled && node.timestamp() < node.started_at() + PEER_SEARCH_SECONDS;
+    if is_searching || SeatAvailability::new(page, &attendance).has_quorum_online {
         return None;
     }
     let is_online = |machine: &PublicKey| {
@@ -322,7 +322,7 @@ fn needed_machine(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<
     let machine = own.iter().find_map(machine_of);
     let members = page.page().roster().iter().map(|(key, _)| *key);
     let is_missing = |key: &PublicKey| !matches!(machine_of(key), None | Some(OwnMachine::This));
-    let offline = members.filter(is_missing).take(OFFLINE_MAX).collect();
+    let offline = members.filter(is_missing).take(OFFLINE_MEMBERS_MAX).collect();
     (own.is_empty() || machine.is_some())
         .then_some(NewsKind::MachineNeeded { own: machine, offline })
 }

@@ -24,13 +24,13 @@ const SEALS_MAX: usize = 4;
 const OPERATIONS_MAX: usize = 32;
 
 /// The objections to the proposals of these keys that still wait for votes. A defeat is a setback instead.
-pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
+pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     let mut clubs = Vec::new();
     for page in clubs_of(node, keys) {
         let mut items = Vec::new();
         for item in agenda::list_items(&page) {
             let correctable = item.viable_operations().filter(|operation| !item.is_operation_stranded(operation));
-            let kinds = news_of(&page, &rejections(correctable, keys));
+            let kinds = rejections_to_news(&page, &find_rejecting_ballots(correctable, keys));
             items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
         }
         clubs.extend(club_news(&page, items));
@@ -49,13 +49,13 @@ pub(super) fn collect_outvoted(node: &Node, keys: &[PublicKey]) -> Result<Vec<Cl
         let mut items = Vec::new();
         for item in agenda::list_items(&page) {
             let passed = item.operations.iter().copied().filter(has_passed);
-            let kinds = news_of(&page, &rejections(passed, keys));
+            let kinds = rejections_to_news(&page, &find_rejecting_ballots(passed, keys));
             items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
         }
 
         for operations in disputed_operations(&page, keys).values() {
             for (id, ballots) in outvoted_ballots(node, &page, operations)? {
-                let kinds = news_of(&page, &ballots.iter().collect());
+                let kinds = rejections_to_news(&page, &ballots.iter().collect());
                 items.extend(kinds.into_iter().map(|kind| NewsItem { id, kind }));
             }
         }
@@ -103,7 +103,7 @@ fn disputed_operations(page: &Governance, keys: &[PublicKey]) -> BTreeMap<u64, V
 }
 
 /// The ballot of each member who rejects one of the operations that one of these keys has proposed, and still approves.
-fn rejections<'p>(
+fn find_rejecting_ballots<'p>(
     operations: impl Iterator<Item = &'p Proposal>,
     keys: &[PublicKey],
 ) -> BTreeMap<&'p PublicKey, &'p Statement> {
@@ -121,7 +121,7 @@ fn rejections<'p>(
     ballots
 }
 
-fn news_of(page: &Governance, ballots: &BTreeMap<&PublicKey, &Statement>) -> Vec<NewsKind> {
+fn rejections_to_news(page: &Governance, ballots: &BTreeMap<&PublicKey, &Statement>) -> Vec<NewsKind> {
     if !ballots.is_empty() && page.page().roster().len() > SINGLE_OBJECTIONS_ROSTER_MAX {
         return vec![NewsKind::Objections { voters: ballots.len() }];
     }

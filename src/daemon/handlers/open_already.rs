@@ -15,18 +15,18 @@ use crate::{
 };
 
 /// The open operations that propose the changes with these fingerprints.
-pub(crate) fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
+pub(crate) fn find_equal_open_operations(page: &Governance, changes: &[Id]) -> OpenAlready {
     let stranded = agenda::stranded_operations(page);
     let open = page.proposals().filter(|proposal| {
         let is_stranded = stranded.contains(&proposal.statement().id());
-        may_stand_for_another(page, proposal)
+        can_substitute_new_operation(page, proposal)
             && (!is_stranded || page.state(proposal) == State::Defeated)
     });
     let open: HashMap<Id, Id> =
         open.map(|proposal| (fingerprint(&proposal.operation().change), proposal.statement().id())).collect();
     let mut operations: Vec<Option<Id>> =
         changes.iter().map(|change| open.get(change).copied()).collect();
-    leave_out_removals(page, &mut operations);
+    drop_partial_batch_removals(page, &mut operations);
 
     let all: Option<BTreeSet<Id>> = operations.iter().copied().collect();
     let is_of_these = |ids: &[Id]| all.as_ref().is_some_and(|all| all.iter().eq(ids));
@@ -36,7 +36,7 @@ pub(crate) fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
 }
 
 /// Forgets each found removal of a name whose batch is not found as a whole. Its author has agreed only to the whole batch.
-fn leave_out_removals(page: &Governance, operations: &mut [Option<Id>]) {
+fn drop_partial_batch_removals(page: &Governance, operations: &mut [Option<Id>]) {
     let found = BTreeSet::from_iter(operations.iter().flatten().copied());
     let mut examined: Vec<(Id, bool)> = Vec::new();
 
@@ -62,7 +62,7 @@ fn leave_out_removals(page: &Governance, operations: &mut [Option<Id>]) {
 /// Whether votes on an operation do what a new operation with its change would.
 ///
 /// An operation based on an earlier version would not take effect once that version has a successor.
-fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
+fn can_substitute_new_operation(page: &Governance, proposal: &Proposal) -> bool {
     let change = &proposal.operation().change;
     let is_current = match change {
         // Changes of the roster build on each other.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Api, entry_version::at_version, quorum::Seats, undone};
+use super::{Api, entry_version::find_records_at_version, quorum::SeatAvailability, undone};
 use crate::{
     api::{
         change::{Diff, EntryChange, PageContext, Subject},
@@ -30,20 +30,20 @@ use crate::{
     time::Timestamp,
 };
 
-pub(super) fn open_or_ended(
+pub(super) fn report_open_or_ended(
     node: &Node,
     page: &Governance,
-    seats: &Seats,
+    seats: &SeatAvailability,
     id: &Id,
 ) -> Option<Proposal> {
     match page.proposal(id) {
-        Some(proposal) => Some(operation(page, seats, proposal)),
-        None => ended(node, page, id),
+        Some(proposal) => Some(report_open_operation(page, seats, proposal)),
+        None => report_ended_operation(node, page, id),
     }
 }
 
 /// The state of an open or closed operation.
-pub(crate) fn state(page: &Governance, id: &Id) -> Option<ProposalState> {
+pub(crate) fn find_operation_state(page: &Governance, id: &Id) -> Option<ProposalState> {
     let Some(proposal) = page.proposal(id) else { return page.outcome(id).map(closed_state) };
     Some(open_state(proposal, &page.state(proposal)))
 }
@@ -82,7 +82,7 @@ pub(crate) fn read_statement(node: &Node, id: &Id) -> Option<Statement> {
 pub(super) fn add_seal_delay(
     api: Api<'_>,
     page: &Governance,
-    seats: &Seats,
+    seats: &SeatAvailability,
     operations: &mut [Proposal],
 ) {
     let node = api.node;
@@ -94,10 +94,10 @@ pub(super) fn add_seal_delay(
     let lag = node.clock_lag(page);
     let now = node.timestamp() - lag;
     let is_due = first.seal_due.is_some_and(|due| due <= now);
-    let delay = if !seats.are_enough() {
-        Delay::Obstacle(Box::new(seats.obstacle(page)))
-    } else if let Some(problem) = unsealed(node, page)
-        .or_else(|| Some(Problem::new(ProblemKind::SealPending(seats.progress(page)?))))
+    let delay = if !seats.can_reach_quorum() {
+        Delay::Obstacle(Box::new(seats.list_unable_signers(page)))
+    } else if let Some(problem) = explain_missing_seal(node, page)
+        .or_else(|| Some(Problem::new(ProblemKind::SealPending(seats.seal_progress(page)?))))
     {
         Delay::Sealing(Box::new(problem))
     } else if api.daemon.is_none() {
@@ -117,26 +117,26 @@ pub(super) fn add_seal_delay(
 }
 
 /// Why this node does not seal a page although it could.
-pub(crate) fn unsealed(node: &Node, page: &Governance) -> Option<Problem> {
+pub(crate) fn explain_missing_seal(node: &Node, page: &Governance) -> Option<Problem> {
     let id = page.page().id();
     forks::missing_chosen_seal_problem(page, &node.decisions(&id)).or_else(|| node.seal_held_back_problem(&id))
 }
 
 /// The earliest time of the page's next seal.
-pub(super) fn seal_due(page: &Governance) -> Timestamp {
+pub(super) fn earliest_seal_time(page: &Governance) -> Timestamp {
     Timestamp(page.page().head().time)
         + Duration::from_secs(page.page().parameters().seal_interval.into())
 }
 
 /// The report about an open operation.
-pub(crate) fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal {
+pub(crate) fn report_open_operation(page: &Governance, seats: &SeatAvailability, proposal: &Open) -> Proposal {
     let state = page.state(proposal);
-    let Awaited { named, more } = match state {
-        State::Open if !page.is_abandoned(proposal) => awaited(page, proposal),
-        _ => Awaited::default(),
+    let MissingVoters { named, more } = match state {
+        State::Open if !page.is_abandoned(proposal) => summarize_missing_voters(page, proposal),
+        _ => MissingVoters::default(),
     };
     let waits_for_a_seal = matches!(state, State::Ratified | State::Passed);
-    let due = seal_due(page);
+    let due = earliest_seal_time(page);
     let ballot = |(voter, cast): (&PublicKey, &Cast)| {
         let absorbed = page.absorbed(proposal, voter);
         Vote {
@@ -153,24 +153,24 @@ pub(crate) fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Pr
     };
     let expires = Timestamp(proposal.base_time()) + OPERATION_LIFE;
     let state_now = open_state(proposal, &state);
-    let cause = cause(page, seats, proposal, &state);
+    let cause = explain_state(page, seats, proposal, &state);
     let awaits_nodes = waits_for_a_seal && page.awaits_nodes(proposal);
     Proposal {
-        rivals: rivals_of(page, proposal, &state),
-        votes_needed: least_votes(page, proposal),
+        rivals: find_rivals(page, proposal, &state),
+        votes_needed: min_votes_needed(page, proposal),
         expires_at: Some(expires),
         expires_in: Some(expires.since(Timestamp(page.page().head().time))),
-        awaited_away: named.iter().filter_map(|key| away(page, key)).collect(),
+        awaited_away: named.iter().filter_map(|key| report_away_delegates(page, key)).collect(),
         awaited: named,
         awaited_more: more,
         seal_due: (waits_for_a_seal && seats.has_quorum_online && !awaits_nodes).then_some(due),
         delay: awaits_nodes.then_some(Delay::Unhosted),
         quorum_warning: quorum_warning(page, seats, proposal),
-        votes: votes(proposal).map(ballot).collect(),
-        batch: batch_of_names(page, proposal),
+        votes: list_votes(proposal).map(ballot).collect(),
+        batch: find_name_change_batch(page, proposal),
         is_stranded: AgendaItem::find(page, &proposal.statement().id())
             .is_some_and(|item| item.is_stranded()),
-        ..outline(
+        ..build_base_report(
             page,
             proposal.statement(),
             proposal.operation(),
@@ -182,7 +182,7 @@ pub(crate) fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Pr
 }
 
 /// The batch of a change of names. A name with the record of its owner counts as one change, which either id decides (G15).
-fn batch_of_names(page: &Governance, proposal: &Open) -> Option<Id> {
+fn find_name_change_batch(page: &Governance, proposal: &Open) -> Option<Id> {
     let batch = agenda::batch_of(page, proposal).filter(|_| proposal.sets().is_some())?;
     let is_owner_record = |id: &Id| {
         let register = page.proposal(id).map(Open::register);
@@ -194,19 +194,19 @@ fn batch_of_names(page: &Governance, proposal: &Open) -> Option<Id> {
 }
 
 /// How an operation that can still take effect would make seals harder.
-fn quorum_warning(page: &Governance, seats: &Seats, proposal: &Open) -> Option<QuorumWarning> {
+fn quorum_warning(page: &Governance, seats: &SeatAvailability, proposal: &Open) -> Option<QuorumWarning> {
     let Change::SetRoster(set) = &proposal.operation().change else { return None };
     let is_pending = matches!(page.state(proposal), State::Open | State::Passed | State::Waiting);
     is_pending.then(|| seats.quorum_warning(page, &set.change)).flatten()
 }
 
 /// The report about a closed operation, with its last tally.
-pub(crate) fn ended(node: &Node, page: &Governance, id: &Id) -> Option<Proposal> {
+pub(crate) fn report_ended_operation(node: &Node, page: &Governance, id: &Id) -> Option<Proposal> {
     let ended = page.ended(id)?;
     let statement = read_statement(node, id)?;
     let operation = statement.as_operation()?;
     let tally = ended.tally.unwrap_or(Tally::empty(page.page().roster()));
-    Some(outline(
+    Some(build_base_report(
         page,
         &statement,
         operation,
@@ -217,7 +217,7 @@ pub(crate) fn ended(node: &Node, page: &Governance, id: &Id) -> Option<Proposal>
 }
 
 /// The part of the report that open and closed operations share.
-fn outline(
+fn build_base_report(
     page: &Governance,
     statement: &Statement,
     operation: &Operation,
@@ -231,8 +231,8 @@ fn outline(
         id: statement.id(),
         track: track as u8,
         author: statement.author(),
-        subject: subject(page, operation),
-        lines: diff(page, statement.id(), operation).map_or_else(Vec::new, |diff| full(&diff)),
+        subject: describe_subject(page, operation),
+        lines: build_record_diff(page, statement.id(), operation).map_or_else(Vec::new, |diff| full(&diff)),
         state,
         cause,
         approving: Power(tally.approve),
@@ -267,10 +267,10 @@ fn outline(
 /// Rivals that are named with an operation, and those that are examined (choice: a line each, so
 /// that a list of five thousand operations is fast).
 pub(super) const RIVALS_MAX: usize = 3;
-pub(super) const RIVALS_SOUGHT_MAX: usize = 100;
+pub(super) const RIVALS_EXAMINED_MAX: usize = 100;
 
 /// The operations that an operation competes with.
-pub(super) fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
+pub(super) fn find_rivals(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
     if !matches!(state, State::Open | State::Ratified | State::Passed) {
         return Vec::new();
     }
@@ -283,51 +283,51 @@ pub(super) fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Ve
     let rival = |other: &Open| Rival {
         id: other.statement().id(),
         author: other.statement().author(),
-        subject: subject(page, other.operation()),
+        subject: describe_subject(page, other.operation()),
         batch: agenda::batch_of(page, other).map(Statement::id),
     };
-    let rivals = page.rivals(proposal).take(RIVALS_SOUGHT_MAX).filter(may_count);
+    let rivals = page.rivals(proposal).take(RIVALS_EXAMINED_MAX).filter(may_count);
     rivals.take(RIVALS_MAX).map(rival).collect()
 }
 
 /// Participants named as missing (choice: one line. More are counted).
-const AWAITED_MAX: usize = 8;
+const MISSING_VOTERS_MAX: usize = 8;
 
 /// Participants that have not voted, the strongest first, and how many more there are.
 #[derive(Default)]
-struct Awaited {
+struct MissingVoters {
     named: Vec<PublicKey>,
     more: usize,
 }
 
-fn awaited(page: &Governance, proposal: &Open) -> Awaited {
+fn summarize_missing_voters(page: &Governance, proposal: &Open) -> MissingVoters {
     let Some(silent) = missing_voters(page, proposal) else {
-        let spoken = votes(proposal).count();
-        return Awaited { named: Vec::new(), more: page.page().roster().len() - spoken };
+        let spoken = list_votes(proposal).count();
+        return MissingVoters { named: Vec::new(), more: page.page().roster().len() - spoken };
     };
-    let more = silent.len().saturating_sub(AWAITED_MAX);
-    Awaited { named: silent.into_iter().take(AWAITED_MAX).map(|(key, _)| key).collect(), more }
+    let more = silent.len().saturating_sub(MISSING_VOTERS_MAX);
+    MissingVoters { named: silent.into_iter().take(MISSING_VOTERS_MAX).map(|(key, _)| key).collect(), more }
 }
 
 /// Participants that have not voted, the strongest first. `None` if the page has too many to list.
 fn missing_voters(page: &Governance, proposal: &Open) -> Option<Vec<(PublicKey, u32)>> {
     let roster = page.page().roster();
-    if roster.len() > AWAITED_NAMED_MAX {
+    if roster.len() > VOTER_LIST_ROSTER_MAX {
         return None;
     }
-    let has_spoken = |key: &PublicKey| votes(proposal).any(|(voter, _)| voter == key);
+    let has_spoken = |key: &PublicKey| list_votes(proposal).any(|(voter, _)| voter == key);
     let silent = roster.iter().filter(|(key, _)| !has_spoken(key));
     let mut silent: Vec<(PublicKey, u32)> = silent.map(|(key, power)| (*key, power)).collect();
     silent.sort_by_key(|(key, power)| (std::cmp::Reverse(*power), *key));
     Some(silent)
 }
 
-fn votes(proposal: &Open) -> impl Iterator<Item = (&PublicKey, &Cast)> {
+fn list_votes(proposal: &Open) -> impl Iterator<Item = (&PublicKey, &Cast)> {
     proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw)
 }
 
 /// The delegates of a participant that is away.
-fn away(page: &Governance, key: &PublicKey) -> Option<Away> {
+fn report_away_delegates(page: &Governance, key: &PublicKey) -> Option<Away> {
     let presence = page.presence(key).and_then(Statement::as_presence);
     let presence = presence.filter(|_| page.is_away(key))?;
     let delegate = |key: &RawKey| PublicKey::admit(*key).map(|k| k.to_string()).unwrap_or_default();
@@ -336,14 +336,14 @@ fn away(page: &Governance, key: &PublicKey) -> Option<Away> {
 }
 
 /// The largest page whose missing voters are listed by name (choice: a longer list is not read).
-const AWAITED_NAMED_MAX: usize = 200;
+const VOTER_LIST_ROSTER_MAX: usize = 200;
 
-fn cause(page: &Governance, seats: &Seats, proposal: &Open, state: &State) -> Cause {
+fn explain_state(page: &Governance, seats: &SeatAvailability, proposal: &Open, state: &State) -> Cause {
     let shortfall = seats.shortfall;
     match state {
         State::Open if proposal.is_taken_back() || proposal.is_replaced() => Cause::Withdrawn,
         State::Open => Cause::NeedsVotes(votes_needed(page, proposal)),
-        State::Ratified => Cause::Ratified { undone_by: undone::by(page, proposal), shortfall },
+        State::Ratified => Cause::Ratified { undone_by: undone::find_undoing_change(page, proposal), shortfall },
         State::Passed => Cause::Passed { shortfall },
         State::Outvoted(by) => {
             let rival = page.proposal(by).map_or(0, |other| other.tally().approve);
@@ -364,13 +364,13 @@ fn votes_needed(page: &Governance, proposal: &Open) -> VotesNeeded {
     let track = proposal.operation().change.track();
     let page = page.page();
     let powers: Vec<u32> = silent.iter().map(|(_, power)| *power).collect();
-    fewest(&powers, proposal.tally(), |tally| {
+    count_fewest_votes(&powers, proposal.tally(), |tally| {
         tally.is_eligible(track, page.parameters(), page.roster().len())
     })
 }
 
 /// The fewest of these powers, the greatest first, that make a tally suffice.
-fn fewest(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> VotesNeeded {
+fn count_fewest_votes(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> VotesNeeded {
     let with = |tally: &mut Tally, power: &u32| {
         tally.approve += u128::from(*power) * POWER_UNITS;
         tally.approvers += 1;
@@ -387,7 +387,7 @@ fn fewest(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> Vo
 }
 
 /// The least number of further votes for an open operation, if it is known.
-pub(super) fn least_votes(page: &Governance, proposal: &Open) -> Option<usize> {
+pub(super) fn min_votes_needed(page: &Governance, proposal: &Open) -> Option<usize> {
     let is_open = matches!(page.state(proposal), State::Open) && !page.is_abandoned(proposal);
     match is_open.then(|| votes_needed(page, proposal))? {
         VotesNeeded::Any(n) | VotesNeeded::Strongest(n) => Some(n),
@@ -396,31 +396,31 @@ pub(super) fn least_votes(page: &Governance, proposal: &Open) -> Option<usize> {
 }
 
 /// The subject of an operation, with the record types.
-pub(crate) fn subject(page: &Governance, operation: &Operation) -> Subject {
+pub(crate) fn describe_subject(page: &Governance, operation: &Operation) -> Subject {
     let Change::SetEntry(set) = &operation.change else {
         return Subject::of(&operation.change, None);
     };
-    Subject::of(&operation.change, Some(&at_version(page, &set.owner, set.parent)))
+    Subject::of(&operation.change, Some(&find_records_at_version(page, &set.owner, set.parent)))
 }
 
 /// The records that an operation removes, adds and keeps. `None` for an operation on track 2.
-pub(super) fn diff(page: &Governance, id: Id, operation: &Operation) -> Option<Diff> {
+pub(super) fn build_record_diff(page: &Governance, id: Id, operation: &Operation) -> Option<Diff> {
     let Change::SetEntry(set) = &operation.change else { return None };
-    let before = Some(at_version(page, &set.owner, set.parent));
+    let before = Some(find_records_at_version(page, &set.owner, set.parent));
     let after = RecordSets::admit(set.sets.clone(), &set.owner, page.page().name());
     let entry = EntryChange { owner: set.owner.clone(), before, after: after.unwrap_or_default() };
-    let grant = page.proposal(&id).and_then(Open::sets).and_then(|_| grant(page, &entry));
+    let grant = page.proposal(&id).and_then(Open::sets).and_then(|_| link_grant_context(page, &entry));
     Some(Diff { id, entry, lists_unchanged: true, grant, site: None })
 }
 
 /// The page, if a change creates a link to a subpage and so grants a name away (U1).
-pub(super) fn grant(page: &Governance, entry: &EntryChange) -> Option<PageContext> {
+pub(super) fn link_grant_context(page: &Governance, entry: &EntryChange) -> Option<PageContext> {
     let is_new_link =
         entry.after.page_link().is_some() && page.ratified(&entry.owner).0.page_link().is_none();
-    is_new_link.then(|| context(page))
+    is_new_link.then(|| build_page_context(page))
 }
 
-pub(super) fn context(page: &Governance) -> PageContext {
+pub(super) fn build_page_context(page: &Governance) -> PageContext {
     PageContext { name: page.page().name().clone(), track2_bp: page.page().parameters().track2_bp }
 }
 
@@ -439,7 +439,7 @@ mod tests {
                 total: 10 * POWER_UNITS,
                 approvers: approve.len() as u32,
             };
-            let found = fewest(silent, tally, |tally| {
+            let found = count_fewest_votes(silent, tally, |tally| {
                 tally.approve > (3 * POWER_UNITS).max(tally.reject) && tally.approvers >= 2
             });
             assert_eq!(found, expect, "{approve:?} {reject} {silent:?}");

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use super::{superseded::last_choices, survey};
+use super::{superseded::read_last_choices, survey};
 use crate::{
     api::news::{ClubNews, NewsItem, NewsKind},
     governance::{
@@ -25,14 +25,14 @@ use crate::{
 };
 
 /// How long an overridden withdrawal is news (choice: longer than a holiday).
-const NEWS_KEPT: Duration = Duration::from_hours(30 * 24);
+const NEWS_LIFETIME: Duration = Duration::from_hours(30 * 24);
 /// The newest seals of a page that are read, and the most notices about it (choice: more than a person reads).
 const SEALS_MAX: usize = 16;
 const ITEMS_MAX: usize = 16;
 /// The newest operations of a page whose track is read from the log (choice: a few milliseconds).
 const LOOKUPS_MAX: usize = 64;
 
-pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
+pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     let mut clubs = Vec::new();
     for page in survey::in_order(node) {
         let is_member = |key: &&PublicKey| page.page().roster().power(key).is_some();
@@ -44,7 +44,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
         let mut ids = BTreeSet::new();
         for (seal, disputed) in disputed_operations(node, &page) {
             for voter in &voters {
-                ids.extend(overridden(node, &page, &seal, &disputed, voter));
+                ids.extend(find_overridden_operations(node, &page, &seal, &disputed, voter));
             }
         }
 
@@ -61,7 +61,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
 /// The recently sealed operations that lacked votes by the ballots on this machine, under the ids of their seals.
 fn disputed_operations(node: &Node, page: &Governance) -> BTreeMap<Id, BTreeSet<Id>> {
     let now = node.timestamp();
-    let recent = page.known_seals().filter(|head| now < Timestamp(head.time) + NEWS_KEPT);
+    let recent = page.known_seals().filter(|head| now < Timestamp(head.time) + NEWS_LIFETIME);
     let seals: BTreeMap<u64, Id> = recent.map(|head| (head.height, head.seal)).collect_tree();
     let rules = page.page().parameters();
     let members = page.page().roster().len();
@@ -79,7 +79,7 @@ fn disputed_operations(node: &Node, page: &Governance) -> BTreeMap<Id, BTreeSet<
         // A change of members or links needs more votes, and only the log says whether this is such a change.
         if passes(Track::One) {
             lookups += 1;
-            let change = (lookups <= LOOKUPS_MAX).then(|| change_of(node, page, id)).flatten();
+            let change = (lookups <= LOOKUPS_MAX).then(|| find_change(node, page, id)).flatten();
             if change.is_none_or(|change| change.track() == Track::One) {
                 continue;
             }
@@ -95,7 +95,7 @@ fn disputed_operations(node: &Node, page: &Governance) -> BTreeMap<Id, BTreeSet<
 
 /// The operations among `disputed` for which a seal lists an approval that the voter has taken back. A batch stands for
 /// its operations if that holds for all of them.
-fn overridden(
+fn find_overridden_operations(
     node: &Node,
     page: &Governance,
     seal: &Id,
@@ -103,17 +103,17 @@ fn overridden(
     voter: &PublicKey,
 ) -> Vec<Id> {
     let page_id = page.page().id();
-    let mut approvals = listed_approvals(node, &page_id, seal, voter);
+    let mut approvals = read_approvals_in_seal(node, &page_id, seal, voter);
     approvals.retain(|_, operations| operations.iter().any(|id| disputed.contains(id)));
     if approvals.is_empty() {
         return Vec::new();
     }
 
-    let votes = last_choices(node, &page_id, voter, disputed);
+    let votes = read_last_choices(node, &page_id, voter, disputed);
     let is_taken_back = |id: &Id| votes.get(id).is_some_and(|vote| vote.choice != Choice::Approve);
     // After another change of the same name there is nothing left to undo.
     let is_in_effect = |id: &Id| {
-        let register = change_of(node, page, id).map(|change| change.register());
+        let register = find_change(node, page, id).map(|change| change.register());
         register
             .is_some_and(|register| register == Register::Roster || page.version(&register) == *id)
     };
@@ -131,7 +131,7 @@ fn overridden(
 }
 
 /// The operations and batches that the voter approves in the ballots of a seal, each with its operations.
-fn listed_approvals(node: &Node, page: &Id, seal: &Id, voter: &PublicKey) -> BTreeMap<Id, Vec<Id>> {
+fn read_approvals_in_seal(node: &Node, page: &Id, seal: &Id, voter: &PublicKey) -> BTreeMap<Id, Vec<Id>> {
     let mut approvals = BTreeMap::new();
     let stored = node.store.find_in(page, seal).ok().flatten();
     let Some(SealRecord { contents, .. }) = stored.as_ref().and_then(decode_seal_record) else {
@@ -155,7 +155,7 @@ fn listed_approvals(node: &Node, page: &Id, seal: &Id, voter: &PublicKey) -> BTr
     approvals
 }
 
-fn change_of(node: &Node, page: &Governance, operation: &Id) -> Option<Change> {
+fn find_change(node: &Node, page: &Governance, operation: &Id) -> Option<Change> {
     let statement = node.stored_statement(&page.page().id(), operation)?;
     Some(statement.as_operation()?.change.clone())
 }

@@ -32,10 +32,10 @@ pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer
     Ok(match request {
         OwnersRequest::Registry { page, names } => {
             let page = node.select(&page.to_string())?;
-            OwnersAnswer::Registry(Box::new(registry(node, &page, &names)))
+            OwnersAnswer::Registry(Box::new(build_registry(node, &page, &names)))
         }
         OwnersRequest::Undecided { page } => {
-            OwnersAnswer::Undecided(Box::new(undecided(node, &node.select(&page.to_string())?)?))
+            OwnersAnswer::Undecided(Box::new(list_undecided_requests(node, &node.select(&page.to_string())?)?))
         }
         OwnersRequest::Companions { page, operations } => {
             OwnersAnswer::Companions(direct::find_owner_record_changes(&node.select(&page)?, &operations))
@@ -44,7 +44,7 @@ pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer
 }
 
 /// The registry around these names. The grant of a replaced request is no longer offered to voters, so it is not alive.
-fn registry(node: &Node, page: &Governance, names: &[Owner]) -> OwnerRegistry {
+fn build_registry(node: &Node, page: &Governance, names: &[Owner]) -> OwnerRegistry {
     let mut registry = OwnerRegistry::load_for_names(page, names);
     for open in registry.open.iter_mut().filter(|open| open.is_alive) {
         let proposal = page.proposal(&open.id);
@@ -54,7 +54,7 @@ fn registry(node: &Node, page: &Governance, names: &[Owner]) -> OwnerRegistry {
 }
 
 /// Requests of strangers cost a few lookups each. The page is walked only if an owner's request is undecided.
-fn undecided(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> {
+fn list_undecided_requests(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> {
     let now = node.now();
     let is_undecided = |row: &Row| match row.fate(now) {
         Fate::Waiting => true,
@@ -73,7 +73,7 @@ fn undecided(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> 
         .filter(|parts| parts.iter().any(is_from_owner))
         .flatten()
         .collect();
-    Ok(for_rule(node, page, &rows))
+    Ok(prepare_rule_input(node, page, &rows))
 }
 
 /// The requests to part with a name that the owner's key has withdrawn, and that no later request has outdated.
@@ -100,18 +100,18 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
         .filter(|parts| parts.iter().any(is_handover) && parts.iter().any(is_withdrawn))
         .flatten()
         .collect();
-    Ok(OwnersAnswer::Undecided(Box::new(for_rule(node, &page, &rows))))
+    Ok(OwnersAnswer::Undecided(Box::new(prepare_rule_input(node, &page, &rows))))
 }
 
 /// These petitions, with what the rule needs to know of the page.
-fn for_rule(node: &Node, page: &Governance, rows: &[Row]) -> OwnersRequests {
+fn prepare_rule_input(node: &Node, page: &Governance, rows: &[Row]) -> OwnersRequests {
     let signed =
         |row: &Row| Some((Rdata(row.petition.bytes().into()), requested::find_requested_edit(node, page, row)?));
     let names: Vec<Owner> = rows.iter().map(|row| row.petition.asking().owner.clone()).collect();
 
     OwnersRequests {
         petitions: rows.iter().filter_map(signed).collect(),
-        registry: registry(node, page, &names),
+        registry: build_registry(node, page, &names),
         moderators: page
             .hosted()
             .map(|(key, _)| key)

@@ -19,19 +19,19 @@ pub(super) fn handle(api: Api<'_>, request: PeopleRequest) -> Result<PeopleAnswe
     Ok(match request {
         PeopleRequest::Setbacks { authors } => {
             let authors = authors.into_iter().map(key).collect::<Result<Vec<_>, _>>()?;
-            PeopleAnswer::Setbacks(own_proposals::of(api, &authors)?)
+            PeopleAnswer::Setbacks(own_proposals::list_setbacks(api, &authors)?)
         }
         PeopleRequest::RosterParent { page, author, change, is_independent } => {
             let page = api.node.select(&page.to_string())?;
             PeopleAnswer::RosterParent(page.choose_roster_parent(&key(author)?, &change, is_independent))
         }
-        PeopleRequest::Changes { page, id } => PeopleAnswer::Changes(redo::changes(
+        PeopleRequest::Changes { page, id } => PeopleAnswer::Changes(redo::list_changes_to_redo(
             api.node,
             &api.node.select(&page.to_string())?,
             id,
         )?),
         PeopleRequest::NewcomerName { page, id } => {
-            PeopleAnswer::NewcomerName(newcomers::name_in_log(api.node, &page, &id))
+            PeopleAnswer::NewcomerName(newcomers::find_name_in_log(api.node, &page, &id))
         }
     })
 }

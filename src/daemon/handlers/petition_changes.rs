@@ -25,7 +25,7 @@ use crate::{
 /// The entry before and after a petition, as people are shown it.
 ///
 /// Without an edit, or with one that no longer fits the entry, it is the whole entry of the petition.
-pub(super) fn shown_change(
+pub(super) fn entry_change_for_display(
     page: &Name,
     petition: &Petition,
     edit: Option<&Edit>,
@@ -47,7 +47,7 @@ pub(super) fn shown_change(
 }
 
 /// The records that a petition changes. `operation` is the operation that proposes it.
-pub(super) fn diff(
+pub(super) fn build_record_diff(
     page: &Governance,
     petition: &Petition,
     edit: Option<&Edit>,
@@ -57,17 +57,17 @@ pub(super) fn diff(
     // An accepted petition may be ratified already. The diff shows the version that it changed.
     let before = match operation.and_then(|operation| page.proposal(&operation)) {
         Some(proposal) => {
-            entry_version::at_version(page, owner, proposal.operation().change.parent())
+            entry_version::find_records_at_version(page, owner, proposal.operation().change.parent())
         }
         None => page.ratified(owner).0,
     };
-    let entry = shown_change(page.page().name(), petition, edit, before);
-    let grant = operations::grant(page, &entry);
+    let entry = entry_change_for_display(page.page().name(), petition, edit, before);
+    let grant = operations::link_grant_context(page, &entry);
     Diff { id: petition.id(), entry, lists_unchanged: false, grant, site: None }
 }
 
 /// The ids of the other petitions of a petition's request, as far as they are here.
-pub(super) fn other_parts(
+pub(super) fn find_sibling_petitions(
     node: &Node,
     page: &Governance,
     first: &Petition,
@@ -91,16 +91,16 @@ pub(super) fn other_parts(
 }
 
 /// A petition in an inbox or an outbox.
-pub(super) struct Stored {
+pub(super) struct StoredPetition {
     pub petition: Petition,
     pub edit: Option<Edit>,
     /// The operation with which a participant has taken it up.
     pub operation: Option<Id>,
 }
 
-impl Stored {
+impl StoredPetition {
     /// The entry as it would be if the petition were granted now.
-    pub(crate) fn requested_sets(&self, page: &Governance) -> Vec<RecordSet> {
+    pub(crate) fn requested_record_sets(&self, page: &Governance) -> Vec<RecordSet> {
         let asking = self.petition.asking();
         match &self.edit {
             Some(edit) => edit.apply(&asking.sets, page.ratified(&asking.owner).0.as_slice()),
@@ -109,19 +109,19 @@ impl Stored {
     }
 }
 
-pub(super) fn find(node: &Node, page: &Governance, id: &Id) -> Result<Option<Stored>, Failure> {
+pub(super) fn find_stored_petition(node: &Node, page: &Governance, id: &Id) -> Result<Option<StoredPetition>, Failure> {
     let page_id = page.page().id();
     let now = node.timestamp();
     let sent = outbox::find_row(node, &page_id, id)?;
     let Some(row) = inbox::find_by_prefix(node, &page_id, &id.to_string())?.pop() else {
-        return Ok(sent.map(|sent| Stored {
+        return Ok(sent.map(|sent| StoredPetition {
             edit: Edit::split_from_message(sent.petition.asking()).1,
             operation: if let SentFate::TakenUp(id) = sent.fate(now.0) { Some(id) } else { None },
             petition: sent.petition,
         }));
     };
     let fate = outbox::effective_outcome(&row, sent.as_ref(), now);
-    Ok(Some(Stored {
+    Ok(Some(StoredPetition {
         edit: requested::find_requested_edit(node, page, &row),
         operation: if let Fate::TakenUp(id) = fate { Some(id) } else { None },
         petition: row.petition,

@@ -8,9 +8,9 @@ use std::cmp::Reverse;
 
 use super::{
     Api, absences, batch, link_checks,
-    marks::marked,
+    marks::annotate_requests,
     operations, petition_changes,
-    quorum::{Attendance, Seats},
+    quorum::{NodeAttendance, SeatAvailability},
     removed, superseded, survey,
 };
 use crate::{
@@ -69,7 +69,7 @@ use crate::{
 pub use crate::compat::paths::petitions::*;
 
 /// What a person needs to sign a request to a page, which may be a light copy.
-pub(crate) fn draft(
+pub(crate) fn prepare_request_draft(
     api: Api<'_>,
     page: &str,
     author: RawKey,
@@ -95,7 +95,7 @@ pub(crate) fn draft(
         }
         Err(failure) => {
             let copy = node.select_light_copy(page).ok_or(failure)?;
-            (light::draft(api, copy, &author, owners)?, Vec::new())
+            (light::prepare_request_draft(api, copy, &author, owners)?, Vec::new())
         }
     };
     let sent = outbox::list_rows(node, &draft.page, true, now)?;
@@ -108,7 +108,7 @@ pub(crate) fn draft(
 
 /// Accepts a petition made on this machine. It waits here if this node hosts the page or none does, and is sent to all others
 /// that do, now or later.
-pub(crate) fn submit(
+pub(crate) fn submit_petition(
     node: &Node,
     petition: &Rdata,
     now: Timestamp,
@@ -116,13 +116,13 @@ pub(crate) fn submit(
     if let Ok(petition) = Petition::admit(&petition.0)
         && let Some(TargetPage::Light(copy)) = TargetPage::find(node, &petition.page())
     {
-        light::send(node, &copy, &petition, now)?;
-        return answer_of_sent(node, &TargetPage::Light(copy), &petition, now);
+        light::queue_in_outbox(node, &copy, &petition, now)?;
+        return report_outbox_petition(node, &TargetPage::Light(copy), &petition, now);
     }
     let (page, petition) = inbox::validate_petition(node, &petition.0)?;
     node.record_page_used(&petition.page());
     if is_elsewhere(node, &page) {
-        return send(node, &page, &petition, now);
+        return queue_in_outbox(node, &page, &petition, now);
     }
     inbox::add_local_petition(node, &page, &petition, now)?;
     // A host may have been named meanwhile, and the inbox searched before this petition was in it.
@@ -133,40 +133,40 @@ pub(crate) fn submit(
         inbox::remove_petition(node, &petition)?;
         return Err(failure);
     }
-    answer(node, &page, &petition, now)
+    report_inbox_petition(node, &page, &petition, now)
 }
 
 /// Puts a petition into the outbox, for the hosts of its page.
-pub(crate) fn send(
+pub(crate) fn queue_in_outbox(
     node: &Node,
     page: &Governance,
     petition: &Petition,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
     outbox::enqueue_petition(node, petition, now)?;
-    answer_of_sent(node, &TargetPage::Whole(Box::new(page.clone())), petition, now)
+    report_outbox_petition(node, &TargetPage::Whole(Box::new(page.clone())), petition, now)
 }
 
 /// The petition whose id starts with `prefix`, on any page.
-pub(crate) fn find(node: &Node, prefix: &str, now: Timestamp) -> Result<ProposalAnswer, Failure> {
+pub(crate) fn find_by_prefix(node: &Node, prefix: &str, now: Timestamp) -> Result<ProposalAnswer, Failure> {
     let mut found = Vec::new();
     for page in node.pages() {
         let rows = inbox::find_by_prefix(node, &page.page().id(), prefix)?;
         for row in &rows {
-            found.push(answer(node, &page, &row.petition, now)?);
+            found.push(report_inbox_petition(node, &page, &row.petition, now)?);
         }
-        found.extend(find_sent(node, &page, prefix, now)?);
+        found.extend(find_sent_by_prefix(node, &page, prefix, now)?);
     }
     for page in hosts::light_copies_with_outbox(node).into_iter().map(TargetPage::Light) {
         for row in outbox::find_and_poll_soon(node, &page.id(), prefix)? {
-            found.push(answer_of_sent(node, &page, &row.petition, now)?);
+            found.push(report_outbox_petition(node, &page, &row.petition, now)?);
         }
     }
     match (found.len(), found.pop()) {
         (1, Some(only)) => Ok(only),
         (_, None) => Err(ProposalError::NoPetition { prefix: prefix.to_owned() }.into()),
         (count, Some(last)) => {
-            let ids: Vec<String> = found.iter().chain([&last]).take(5).filter_map(id_of).collect();
+            let ids: Vec<String> = found.iter().chain([&last]).take(5).filter_map(petition_id).collect();
             Err(Failure::refused(format!(
                 "`{prefix}` matches {count} requests, including {}: give more digits",
                 ids.join(", ")
@@ -175,7 +175,7 @@ pub(crate) fn find(node: &Node, prefix: &str, now: Timestamp) -> Result<Proposal
     }
 }
 
-fn id_of(answer: &ProposalAnswer) -> Option<String> {
+fn petition_id(answer: &ProposalAnswer) -> Option<String> {
     match answer {
         ProposalAnswer::Petition(petition, _) => Some(petition.id.to_string()),
         _ => None,
@@ -183,32 +183,32 @@ fn id_of(answer: &ProposalAnswer) -> Option<String> {
 }
 
 /// The sent petitions to a page whose ids start with `prefix`, except petitions in the local inbox.
-pub(crate) fn find_sent(
+pub(crate) fn find_sent_by_prefix(
     node: &Node,
     page: &Governance,
     prefix: &str,
     now: Timestamp,
 ) -> Result<Vec<ProposalAnswer>, Failure> {
-    let rows = sent_only(node, outbox::find_and_poll_soon(node, &page.page().id(), prefix)?)?;
+    let rows = exclude_inbox_petitions(node, outbox::find_and_poll_soon(node, &page.page().id(), prefix)?)?;
     let page = TargetPage::Whole(Box::new(page.clone()));
-    rows.iter().map(|row| answer_of_sent(node, &page, &row.petition, now)).collect()
+    rows.iter().map(|row| report_outbox_petition(node, &page, &row.petition, now)).collect()
 }
 
 /// The sent petitions that are not in an inbox here as well.
-fn sent_only(node: &Node, rows: Vec<Sent>) -> Result<Vec<Sent>, Failure> {
+fn exclude_inbox_petitions(node: &Node, rows: Vec<Sent>) -> Result<Vec<Sent>, Failure> {
     let rows = rows.into_iter().map(|row| Ok((inbox::contains_petition(node, &row.petition)?, row)));
     let rows = rows.filter(|row| !matches!(row, Ok((true, _))));
     rows.map(|row| row.map(|(_, row)| row)).collect()
 }
 
 /// The petitions to a page in order of arrival, then those sent from here to its hosts.
-pub(crate) fn list(
+pub(crate) fn list_for_page(
     node: &Node,
     page: &Governance,
     all: bool,
     now: Timestamp,
 ) -> Result<PetitionList, Failure> {
-    let mut petitions = marked(node, page, petitions(node, page, all, now)?, now)?;
+    let mut petitions = annotate_requests(node, page, list_inbox_petitions(node, page, all, now)?, now)?;
     petitions.extend(list_sent(node, page, all, now)?);
     Ok(PetitionList { page: page.page().name().to_string(), petitions })
 }
@@ -220,12 +220,12 @@ pub(crate) fn list_sent(
     all: bool,
     now: Timestamp,
 ) -> Result<Vec<Reported>, Failure> {
-    let rows = sent_only(node, outbox::list_rows(node, &page.page().id(), true, now)?)?;
+    let rows = exclude_inbox_petitions(node, outbox::list_rows(node, &page.page().id(), true, now)?)?;
     let is_listed =
         |row: &Sent| all || !row.is_final(now) && !inbox::has_joined(page, &row.petition);
     let mut requests = request::group_petitions(rows, |row| &row.petition);
     requests.retain(|request| request.parts.iter().any(is_listed));
-    Ok(requests.iter().map(|request| report_of_sent(page, request, now)).collect())
+    Ok(requests.iter().map(|request| report_sent_request(page, request, now)).collect())
 }
 
 /// The petitions made on this machine, to any page, newest first.
@@ -237,7 +237,7 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
         if rows.iter().any(|row| row.source == Source::Local) {
             for request in inbox::list_requests(node, &page, true, now)? {
                 if request.parts.iter().any(|row| row.source == Source::Local) {
-                    own.push(report(node, &page, &request, now)?);
+                    own.push(report_inbox_request(node, &page, &request, now)?);
                 }
             }
         }
@@ -246,24 +246,24 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
     for copy in hosts::light_copies_with_outbox(node) {
         let requests =
             request::group_petitions(outbox::list_rows(node, &copy.id(), true, now)?, |sent| &sent.petition);
-        own.extend(requests.iter().map(|request| light::report(&copy, request, now)));
+        own.extend(requests.iter().map(|request| light::report_sent_request(&copy, request, now)));
     }
     own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
     Ok(PetitionList { page: String::new(), petitions: own })
 }
 
 /// Records a participant's refusal of a petition.
-pub(crate) fn decline(
+pub(crate) fn decline_petition(
     node: &Node,
     refusal: &Rdata,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
     let (page, row) = inbox::record_refusal(node, &refusal.0, now)?;
-    answer(node, &page, &row.petition, now)
+    report_inbox_petition(node, &page, &row.petition, now)
 }
 
 /// Records the withdrawal of each part of a request, and reports the request.
-pub(crate) fn withdraw(node: &Node, withdrawals: &[Rdata]) -> Result<ProposalAnswer, Failure> {
+pub(crate) fn withdraw_request(node: &Node, withdrawals: &[Rdata]) -> Result<ProposalAnswer, Failure> {
     let now = node.timestamp();
     let mut last = None;
 
@@ -280,7 +280,7 @@ pub(crate) fn withdraw(node: &Node, withdrawals: &[Rdata]) -> Result<ProposalAns
         last = Some(id);
     }
 
-    find(node, &last.ok_or_else(|| Failure::refused("no withdrawal was sent"))?, now)
+    find_by_prefix(node, &last.ok_or_else(|| Failure::refused("no withdrawal was sent"))?, now)
 }
 
 impl Api<'_> {
@@ -288,35 +288,35 @@ impl Api<'_> {
     ///
     /// # Errors
     /// [`Failure`] when the key is invalid, or an inbox cannot be read.
-    pub(crate) fn awaiting(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
+    pub(crate) fn list_inbox(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
         let node = self.node;
         let key = PublicKey::admit(key).map_err(Failure::refused)?;
         let (mut pages, mut unsealed, mut unhosted, mut gone) =
             <(Vec<_>, Vec<_>, Vec<_>, Vec<_>)>::default();
-        let attendance = Attendance::of(self);
+        let attendance = NodeAttendance::collect(self);
         for page in survey::in_order(node) {
             if !node.page_role(page.page()).is_user_asked_to_vote() {
                 continue;
             }
             if page.page().roster().power(&key).is_none() {
-                gone.extend(removed::of(node, &page, &key, now.0));
+                gone.extend(removed::find_recent_removal(node, &page, &key, now.0));
                 continue;
             }
-            let seats = Seats::of(&page, &attendance);
-            let is_asked = absences::asks_to_vote(self, &page, &key);
+            let seats = SeatAvailability::new(&page, &attendance);
+            let is_asked = absences::should_ask_to_vote(self, &page, &key);
             let mut waiting = if is_asked { agenda::list_items(&page) } else { Vec::new() };
-            waiting.retain(|item| awaits(node, item, &key));
+            waiting.retain(|item| awaits_vote_of(node, item, &key));
             let authors =
                 waiting.iter().map(|item| item.votable_operations().next().map(|proposal| proposal.statement().author()));
             let listed = crate::util::turns::in_turns(authors, INBOX_OPERATIONS_MAX);
             let listed = listed.into_iter().map(|position| &waiting[position]);
-            let (batches, proposals) = batch::of_items(node, &page, &seats, listed);
-            let missing = survey::obstacle(&page, &attendance);
+            let (batches, proposals) = batch::report_agenda_items(node, &page, &seats, listed);
+            let missing = survey::find_seal_obstacle(&page, &attendance);
             let is_sealed = missing.is_none() && page.seating().power() > 0;
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
             let waits_for_host = is_sealed && page.presence(&key).is_none();
             unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
-            let requests = if is_asked { petitions(node, &page, false, now)? } else { Vec::new() };
+            let requests = if is_asked { list_inbox_petitions(node, &page, false, now)? } else { Vec::new() };
             let mut awaiting = PageInbox {
                 page: node.name_selector(page.page()),
                 page_id: page.page().id(),
@@ -324,10 +324,10 @@ impl Api<'_> {
                 batches,
                 proposals,
                 more: waiting.len().saturating_sub(INBOX_OPERATIONS_MAX),
-                petitions: marked(node, &page, requests, now)?,
-                superseded: superseded::of(node, &page, &key, now),
+                petitions: annotate_requests(node, &page, requests, now)?,
+                superseded: superseded::list_superseded(node, &page, &key, now),
             };
-            link_checks::check_requests(self, &page, &mut awaiting.petitions);
+            link_checks::check_requested_links(self, &page, &mut awaiting.petitions);
             awaiting.petitions.retain(|request| !request.is_covered());
             if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
                 pages.push(awaiting);
@@ -338,19 +338,19 @@ impl Api<'_> {
 }
 
 /// Whether the participant can vote on this item and has not. A withdrawn ballot can be replaced.
-pub(super) fn awaits(node: &Node, item: &AgendaItem<'_>, key: &PublicKey) -> bool {
+pub(super) fn awaits_vote_of(node: &Node, item: &AgendaItem<'_>, key: &PublicKey) -> bool {
     item.votable_operations().any(|proposal| proposal.vote_by(key).is_none() && !is_outdated_grant(node, proposal))
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.
-pub(super) fn petitions(
+pub(super) fn list_inbox_petitions(
     node: &Node,
     page: &Governance,
     all: bool,
     now: Timestamp,
 ) -> Result<Vec<Reported>, Failure> {
     let requests = inbox::list_requests(node, page, all, now)?;
-    let reports = requests.iter().map(|request| report(node, page, request, now));
+    let reports = requests.iter().map(|request| report_inbox_request(node, page, request, now));
     let mut reports = reports.collect::<Result<Vec<Reported>, Failure>>()?;
     // Another host may have reported a decision.
     reports.retain(|report| all || report.state == PetitionState::Waiting);
@@ -358,48 +358,48 @@ pub(super) fn petitions(
 }
 
 /// The request that a petition in an inbox is a part of, and that petition.
-fn answer(
+fn report_inbox_petition(
     node: &Node,
     page: &Governance,
     petition: &Petition,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
     let request = inbox::find_request(node, page, &petition.id(), now)?;
-    let report = report(node, page, &request.ok_or_else(|| gone(petition))?, now)?;
+    let report = report_inbox_request(node, page, &request.ok_or_else(|| petition_gone_error(petition))?, now)?;
     Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
 }
 
 /// The same for a petition in an outbox.
-fn answer_of_sent(
+fn report_outbox_petition(
     node: &Node,
     page: &TargetPage,
     petition: &Petition,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
-    let request = outbox::find_request(node, petition)?.ok_or_else(|| gone(petition))?;
+    let request = outbox::find_request(node, petition)?.ok_or_else(|| petition_gone_error(petition))?;
     let report = match page {
-        TargetPage::Whole(page) => report_of_sent(page, &request, now),
-        TargetPage::Light(copy) => light::report(copy, &request, now),
+        TargetPage::Whole(page) => report_sent_request(page, &request, now),
+        TargetPage::Light(copy) => light::report_sent_request(copy, &request, now),
     };
     Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
 }
 
-fn gone(petition: &Petition) -> ProposalError {
+fn petition_gone_error(petition: &Petition) -> ProposalError {
     ProposalError::NoPetition { prefix: petition.id().short() }
 }
 
-fn report(
+fn report_inbox_request(
     node: &Node,
     page: &Governance,
     request: &PetitionGroup<Row>,
     now: Timestamp,
 ) -> Result<Reported, Failure> {
-    let parts = request.parts.iter().map(|row| row_report(node, page, row, now));
-    Ok(merged(request, parts.collect::<Result<_, Failure>>()?))
+    let parts = request.parts.iter().map(|row| report_inbox_row(node, page, row, now));
+    Ok(merge_part_reports(request, parts.collect::<Result<_, Failure>>()?))
 }
 
 /// One report from the reports of a request's parts. A request is as far as its least advanced part.
-fn merged<T>(request: &PetitionGroup<T>, mut reports: Vec<Reported>) -> Reported {
+fn merge_part_reports<T>(request: &PetitionGroup<T>, mut reports: Vec<Reported>) -> Reported {
     use PetitionState::*;
     let order = [Refused, NotTaken, OnItsWay, Expired, Waiting, TakenUp];
     let rank = |report: &Reported| {
@@ -429,7 +429,7 @@ fn merged<T>(request: &PetitionGroup<T>, mut reports: Vec<Reported>) -> Reported
 }
 
 /// Reports a petition in an inbox. One that was made here may have been decided at another host of the page.
-fn row_report(
+fn report_inbox_row(
     node: &Node,
     page: &Governance,
     row: &Row,
@@ -452,10 +452,10 @@ fn row_report(
     };
     let received = Timestamp(row.received);
     let expires = Timestamp(row.expires());
-    let responses = sent.iter().flat_map(responses).collect();
-    let progress = Progress { origin, state, received, operation, refusal, expires, responses };
+    let responses = sent.iter().flat_map(host_responses).collect();
+    let progress = PetitionProgress { origin, state, received, operation, refusal, expires, responses };
     let edit = requested::find_requested_edit(node, page, row);
-    let mut report = with_progress(page, &row.petition, edit.as_ref(), progress, now);
+    let mut report = report_with_progress(page, &row.petition, edit.as_ref(), progress, now);
     let is_undecided =
         inbox::find_admitting_operation(page, &row.petition).is_none() && !inbox::has_joined(page, &row.petition);
     // A rejected proposal ends as superseded or expired, which would offer the request again.
@@ -468,7 +468,7 @@ fn row_report(
     Ok(report)
 }
 
-fn report_of_sent(page: &Governance, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
+fn report_sent_request(page: &Governance, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
     let part = |row: &Sent| {
         let mut fate = row.fate(now.0);
         // Two participants may have proposed it. The page shows that before a host reports the other operation.
@@ -482,8 +482,8 @@ fn report_of_sent(page: &Governance, request: &PetitionGroup<Sent>, now: Timesta
 
         let edit = PetitionText::parse(row.petition.asking()).edit;
         let report =
-            with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
-        let proposal_state = match (report.proposal_state, claimed_state(row)) {
+            report_with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
+        let proposal_state = match (report.proposal_state, state_claimed_by_hosts(row)) {
             (None, claimed) => claimed,
             // The operation that was sealed in its place may grant the request too. Its hosts know that.
             (Some(ProposalState::Superseded), Some(claimed))
@@ -496,11 +496,11 @@ fn report_of_sent(page: &Governance, request: &PetitionGroup<Sent>, now: Timesta
         };
         Reported { proposal_state, ..report }
     };
-    merged(request, request.parts.iter().map(part).collect())
+    merge_part_reports(request, request.parts.iter().map(part).collect())
 }
 
 /// The state of a sent petition's proposal, as its hosts claim.
-fn claimed_state(row: &Sent) -> Option<ProposalState> {
+fn state_claimed_by_hosts(row: &Sent) -> Option<ProposalState> {
     Some(match row.stage()? {
         PetitionStage::Rejected => ProposalState::Defeated,
         PetitionStage::Accepted => ProposalState::Ratified,
@@ -509,7 +509,7 @@ fn claimed_state(row: &Sent) -> Option<ProposalState> {
     })
 }
 
-fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> Progress<'a> {
+fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> PetitionProgress<'a> {
     let (state, operation, refusal) = match fate {
         SentFate::OnItsWay => (PetitionState::OnItsWay, None, None),
         SentFate::NotTaken(_) => (PetitionState::NotTaken, None, None),
@@ -522,11 +522,11 @@ fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> Progress<'a> {
     };
     let received = Timestamp(row.kept);
     let expires = Timestamp(row.expires());
-    let responses = responses(row).collect();
-    Progress { origin: Origin::Sent, state, received, operation, refusal, expires, responses }
+    let responses = host_responses(row).collect();
+    PetitionProgress { origin: Origin::Sent, state, received, operation, refusal, expires, responses }
 }
 
-fn responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
+fn host_responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
     sent.words().map(|(host, word)| {
         let (state, reason) = match &word.answer {
             PetitionAnswer::Waiting(_) => (PetitionState::Waiting, ""),
@@ -541,7 +541,7 @@ fn responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
 }
 
 /// How far a petition is, according to an inbox or an outbox.
-pub(crate) struct Progress<'a> {
+pub(crate) struct PetitionProgress<'a> {
     pub origin: Origin,
     pub state: PetitionState,
     pub received: Timestamp,
@@ -552,11 +552,11 @@ pub(crate) struct Progress<'a> {
 }
 
 /// Reports a petition. What the page shows takes precedence over `status`.
-pub(crate) fn with_progress(
+pub(crate) fn report_with_progress(
     page: &Governance,
     petition: &Petition,
     edit: Option<&Edit>,
-    status: Progress<'_>,
+    status: PetitionProgress<'_>,
     now: Timestamp,
 ) -> Reported {
     let asking = petition.asking();
@@ -574,11 +574,11 @@ pub(crate) fn with_progress(
         Some(_) if petition.lost_key().is_some() => (Purpose::ReplaceKey, Vec::new(), None, ""),
         Some(name) => (Purpose::Join(name.clone()), Vec::new(), None, ""),
         None => {
-            let diff = petition_changes::diff(page, petition, edit, operation);
+            let diff = petition_changes::build_record_diff(page, petition, edit, operation);
             (
                 Purpose::Records(Subject::of_entry(&diff.entry)),
                 full(&diff),
-                new_link(&diff.entry),
+                newly_linked_page(&diff.entry),
                 PetitionText::parse(asking).message,
             )
         }
@@ -599,8 +599,8 @@ pub(crate) fn with_progress(
         received: status.received,
         state: if is_taken_up { PetitionState::TakenUp } else { status.state },
         proposal: operation,
-        proposal_state: operation.and_then(|id| operations::state(page, &id)),
-        final_from: operation.and_then(|id| final_from(page, &id)),
+        proposal_state: operation.and_then(|id| operations::find_operation_state(page, &id)),
+        final_from: operation.and_then(|id| estimate_final_time(page, &id)),
         refused_by: refusal.map(Refusal::author),
         reason: refusal.map_or("", |refusal| refusal.words()).to_owned(),
         expires_at: status.expires,
@@ -621,13 +621,13 @@ pub(crate) fn with_progress(
 }
 
 /// The subpage that a change links.
-fn new_link(EntryChange { before, after, .. }: &EntryChange) -> Option<Id> {
+fn newly_linked_page(EntryChange { before, after, .. }: &EntryChange) -> Option<Id> {
     let old = before.as_ref().and_then(|old| old.get(RecordType::PAGE));
     after.page_link().filter(|_| old != after.get(RecordType::PAGE)).map(|link| link.page)
 }
 
 /// When an accepted change of participants becomes final. `None` while too few of them have named a node.
-fn final_from(page: &Governance, operation: &Id) -> Option<Timestamp> {
+fn estimate_final_time(page: &Governance, operation: &Id) -> Option<Timestamp> {
     let state = page.proposal(operation).map(|proposal| page.state(proposal));
     let roster = page.page().roster();
     let parameters = page.page().parameters();
@@ -635,7 +635,7 @@ fn final_from(page: &Governance, operation: &Id) -> Option<Timestamp> {
     let seated: u64 = seated.map(|(_, power)| u64::from(power)).sum();
     let is_due =
         state == Some(State::Passed) && seated >= quorum(parameters.track2_bp, roster.total());
-    is_due.then(|| operations::seal_due(page))
+    is_due.then(|| operations::earliest_seal_time(page))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ mod entries;
 mod equal_grants;
 mod next_seal;
 
-use super::{Api, references::References};
+use super::{Api, references::NameReferences};
 use crate::{
     api::{
         error::plan::PlanError,
@@ -28,54 +28,54 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, Failure> {
     let node = api.node;
     Ok(match request {
-        PlanRequest::Page(selector, key) => PlanAnswer::Place(named_place(api, selector, key)?),
+        PlanRequest::Page(selector, key) => PlanAnswer::Place(locate_named_page(api, selector, key)?),
         PlanRequest::PageOf(name) => {
-            api.fetch_linked(&name.to_string())?;
-            let (page, _) = answering_page(node, &name)?;
-            PlanAnswer::Place(place(api, &page, node.name_selector(page.page()), None))
+            api.fetch_linked_pages(&name.to_string())?;
+            let (page, _) = find_page_and_owner(node, &name)?;
+            PlanAnswer::Place(describe_target_page(api, &page, node.name_selector(page.page()), None))
         }
         PlanRequest::OpenNames(page, author) => {
-            PlanAnswer::Names(entries::open_names(&stored(node, &page)?, &author))
+            PlanAnswer::Names(entries::names_with_open_changes(&require_stored_page(node, &page)?, &author))
         }
         PlanRequest::Entries(page, author, owners) => {
-            let page = stored(node, &page)?;
+            let page = require_stored_page(node, &page)?;
             let stranded = agenda::stranded_operations(&page);
-            let draft = |owner| entries::draft(&page, &stranded, author, owner);
+            let draft = |owner| entries::draft_entry(&page, &stranded, author, owner);
             PlanAnswer::Entries(owners.iter().map(draft).collect())
         }
         PlanRequest::RestOfBatches { page, author, replaced } => {
-            PlanAnswer::Rest(entries::rest_of_batches(&stored(node, &page)?, &author, &replaced))
+            PlanAnswer::Rest(entries::find_remaining_batch_parts(&require_stored_page(node, &page)?, &author, &replaced))
         }
         PlanRequest::RowsToReplace { page, author, replaced, moved } => {
-            PlanAnswer::Ids(stored(node, &page)?.replacement_ballot_rows(&author, &replaced, &moved))
+            PlanAnswer::Ids(require_stored_page(node, &page)?.replacement_ballot_rows(&author, &replaced, &moved))
         }
         PlanRequest::OutdatedGrants(page, author) => {
-            PlanAnswer::Ids(outdated_grants(node, &stored(node, &page)?, &author))
+            PlanAnswer::Ids(outdated_grants(node, &require_stored_page(node, &page)?, &author))
         }
         PlanRequest::EqualGrants(voters) => {
-            PlanAnswer::EqualGrants(equal_grants::of(node, &voters))
+            PlanAnswer::EqualGrants(equal_grants::list_owed_votes(node, &voters))
         }
         PlanRequest::AddedTypes { page, author, proposal } => {
-            PlanAnswer::AddedTypes(entries::added_by(node, &page, &author, proposal))
+            PlanAnswer::AddedTypes(entries::find_types_added_by(node, &page, &author, proposal))
         }
         PlanRequest::NextSeal(page, author) => {
-            PlanAnswer::NextSeal(next_seal::of(api, &stored(node, &page)?, &author))
+            PlanAnswer::NextSeal(next_seal::assess_next_seal(api, &require_stored_page(node, &page)?, &author))
         }
         PlanRequest::References(page, targets) => {
-            let references = References::of(&stored(node, &page)?);
-            let found = targets.iter().flat_map(|target| references.to(target));
+            let references = NameReferences::from_page(&require_stored_page(node, &page)?);
+            let found = targets.iter().flat_map(|target| references.find_by_target(target));
             PlanAnswer::References(found.cloned().collect())
         }
-        PlanRequest::Write(page, changes) => PlanAnswer::Ids(write(node, &page, &changes)?),
+        PlanRequest::Write(page, changes) => PlanAnswer::Ids(write_with_name_key(node, &page, &changes)?),
     })
 }
 
-fn stored(node: &Node, page: &Id) -> Result<Governance, Failure> {
+fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {
     node.page(page).map_or_else(|| node.select(&page.to_string()), Ok)
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub(crate) fn answering_page(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
+pub(crate) fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
     let Some((page, owner)) = find_answering_page(node, &node.view().load(), name) else {
         return Err(PlanError::NoPage { name: name.clone() }.into());
     };
@@ -89,9 +89,9 @@ pub(crate) fn answering_page(node: &Node, name: &Name) -> Result<(Governance, Ow
     Ok((page, owner))
 }
 
-fn named_place(api: Api<'_>, selector: String, key: Option<PublicKey>) -> Result<Place, Failure> {
-    let failure = match api.select(&selector) {
-        Ok(page) => return Ok(place(api, &page, selector, key)),
+fn locate_named_page(api: Api<'_>, selector: String, key: Option<PublicKey>) -> Result<Place, Failure> {
+    let failure = match api.select_or_fetch_page(&selector) {
+        Ok(page) => return Ok(describe_target_page(api, &page, selector, key)),
         Err(failure) => failure,
     };
 
@@ -107,7 +107,7 @@ fn named_place(api: Api<'_>, selector: String, key: Option<PublicKey>) -> Result
     })
 }
 
-fn place(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKey>) -> Place {
+fn describe_target_page(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKey>) -> Place {
     let id = page.page().id();
     let roster = page.page().roster();
     let name_key = api.node.name_key(&id).filter(|_| roster.len() == 1);
@@ -143,8 +143,8 @@ fn outdated_grants(node: &Node, page: &Governance, author: &PublicKey) -> Vec<Id
 /// Changes entries with the name key, and returns their operations.
 ///
 /// Only the changed types are written, so that a dynamic update of another type is not lost.
-fn write(node: &Node, page: &Id, changes: &[(Owner, Delta)]) -> Result<Vec<Id>, Failure> {
-    let origin = stored(node, page)?.page().name().clone();
+fn write_with_name_key(node: &Node, page: &Id, changes: &[(Owner, Delta)]) -> Result<Vec<Id>, Failure> {
+    let origin = require_stored_page(node, page)?.page().name().clone();
 
     let mut updates = Vec::new();
     for (owner, delta) in changes {
@@ -168,6 +168,6 @@ fn write(node: &Node, page: &Id, changes: &[(Owner, Delta)]) -> Result<Vec<Id>, 
     }
     Features::apply_own_changes(node, page, updates).map_err(Failure::refused)?;
 
-    let page = stored(node, page)?;
+    let page = require_stored_page(node, page)?;
     Ok(changes.iter().map(|(owner, _)| page.version(&Register::Entry(owner.clone()))).collect())
 }

@@ -4,9 +4,9 @@ use super::{
     Api, after_restore, attestations, beacon, clock,
     hooks::HandlerHooks,
     light, names,
-    quorum::Seats,
+    quorum::SeatAvailability,
     stops,
-    survey::{Survey, concerns_user, obstacle, waits_for_a_seal},
+    survey::{NodeSurvey, concerns_user, find_seal_obstacle, waits_for_a_seal},
     unchosen,
 };
 use crate::{
@@ -22,73 +22,73 @@ use crate::{
 };
 
 /// The functions that find problems. Within an area, problems are listed in this order.
-const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
-    daemon,
-    sealing,
-    super::admissions::problems,
-    attestations::problems,
-    light::problems,
+const PROBLEM_FINDERS: &[fn(&NodeSurvey<'_>) -> Vec<Problem>] = &[
+    find_daemon_problems,
+    find_seal_delays,
+    super::admissions::find_problems,
+    attestations::find_problems,
+    light::find_problems,
     |survey| survey.node.repair_problems(),
-    behind,
-    super::copied_home::problems,
-    after_restore::problems,
-    super::member_grants::problems,
-    contested_keys,
-    super::seats::problems,
-    super::carry_over::problems,
+    find_pages_behind,
+    super::copied_home::find_problems,
+    after_restore::find_problems,
+    super::member_grants::find_problems,
+    find_contested_keys,
+    super::seats::find_problems,
+    super::carry_over::find_problems,
     |survey| survey.node.view_problems(),
     |survey| survey.node.memory_problems(&survey.node.lock_state()),
-    |survey| beacon::problems(survey.node),
-    super::host_addresses::problems,
-    |survey| names::problems(survey.node),
+    |survey| beacon::find_problems(survey.node),
+    super::host_addresses::find_problems,
+    |survey| names::find_problems(survey.node),
     |survey| Features::setting_problems(survey.api),
-    unchosen::special_names,
-    settings,
-    anchors,
-    |survey| super::tree::problems(survey.node),
+    unchosen::find_special_name_problems,
+    find_setting_problems,
+    find_anchor_problems,
+    |survey| super::tree::find_problems(survey.node),
     |survey| super::tree::left_out_subpages(survey.node),
-    clock::problems,
-    super::absences::problems,
+    clock::find_problems,
+    super::absences::find_problems,
     super::silent_voters::problems,
-    super::reader_news::problems,
+    super::reader_news::find_problems,
     |survey| survey.node.double_vote_problems(),
     |survey| survey.node.fork_problems(),
-    super::proofs::problems,
-    unchosen::only_sealed,
+    super::proofs::find_problems,
+    unchosen::find_unchosen_seat_problems,
     |survey| Features::problems(survey.api),
-    waiting,
+    find_waiting_items,
     |survey| survey.peer_problems.clone(),
     // Last, because the other functions may find a damaged file when they read it.
-    storage,
+    find_storage_problems,
 ];
 
 /// All problems, sorted by area.
-pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
-    let mut problems: Vec<Problem> = SOURCES.iter().flat_map(|source| source(survey)).collect();
-    stops::add(survey, &mut problems);
+pub(super) fn collect_all(survey: &NodeSurvey<'_>) -> Vec<Problem> {
+    let mut problems: Vec<Problem> = PROBLEM_FINDERS.iter().flat_map(|source| source(survey)).collect();
+    stops::add_stalled_page_problems(survey, &mut problems);
     problems.sort_by_key(Problem::area);
     problems
 }
 
 /// The problems that keep changes from becoming final, as far as a node knows them without a daemon. The people of a simulation
 /// follow their remedies.
-pub(crate) fn of_sealing(node: &Node) -> Vec<Problem> {
-    let survey = Survey::of(Api::offline(node));
-    let sources = [sealing, behind, after_restore::old_node_problems, clock::problems, storage];
+pub(crate) fn collect_sealing_problems(node: &Node) -> Vec<Problem> {
+    let survey = NodeSurvey::collect(Api::offline(node));
+    let sources = [find_seal_delays, find_pages_behind, after_restore::old_node_problems, clock::find_problems, find_storage_problems];
 
     let mut problems: Vec<Problem> = sources.iter().flat_map(|source| source(&survey)).collect();
-    stops::add(&survey, &mut problems);
+    stops::add_stalled_page_problems(&survey, &mut problems);
     problems
 }
 
-fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
+fn find_daemon_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let none = || vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
     survey.api.daemon.map_or_else(none, DaemonHandle::problems)
 }
 
-fn contested_keys(survey: &Survey<'_>) -> Vec<Problem> {
+fn find_contested_keys(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for page in survey.voting() {
+    for page in survey.votable_pages() {
         for (member, _) in page.contested_keys() {
             problems.push(
                 InternalProblem::ContestedKey { page: page.page().name().clone(), member }.into(),
@@ -98,7 +98,7 @@ fn contested_keys(survey: &Survey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn storage(survey: &Survey<'_>) -> Vec<Problem> {
+fn find_storage_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let mut problems = Vec::new();
     if node.store.is_read_only() {
@@ -112,7 +112,7 @@ fn storage(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// Settings that have no effect.
-fn settings(survey: &Survey<'_>) -> Vec<Problem> {
+fn find_setting_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut names = survey.node.local_names_shadowed_by_pages();
     names.sort();
@@ -124,7 +124,7 @@ fn settings(survey: &Survey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
+fn find_anchor_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let peers = survey.api.peers();
     let mut problems = Vec::new();
@@ -149,16 +149,16 @@ fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn behind(survey: &Survey<'_>) -> Vec<Problem> {
+fn find_pages_behind(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let pages = survey.pages.iter().filter(|page| concerns_user(node, page));
     pages.filter_map(|page| node.behind_problem(&node.lock_state(), page)).collect()
 }
 
 /// Why changes do not become final, and the seals that are not expected within seconds (S8).
-fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
-    let Survey { node, own, attendance, .. } = survey;
-    let blocked = own.iter().filter_map(|page| obstacle(page, attendance).map(Box::new));
+fn find_seal_delays(survey: &NodeSurvey<'_>) -> Vec<Problem> {
+    let NodeSurvey { node, own, attendance, .. } = survey;
+    let blocked = own.iter().filter_map(|page| find_seal_obstacle(page, attendance).map(Box::new));
     let held_back = own.iter().filter_map(|page| node.seal_held_back_problem(&page.page().id()));
     // `behind` reports that problem.
     let held_back =
@@ -167,7 +167,7 @@ fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
         own.iter().filter_map(|page| forks::missing_chosen_seal_problem(page, &node.decisions(&page.page().id())));
     let pending = own.iter().filter(|page| waits_for_a_seal(page));
     let pending = pending.filter_map(|page| {
-        Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)
+        Some(SeatAvailability::new(page, attendance)).filter(SeatAvailability::can_reach_quorum)?.seal_progress(page)
     });
     let blocked = blocked.map(ProblemKind::SealBlocked);
     let pending = pending.map(ProblemKind::SealPending);
@@ -180,19 +180,19 @@ fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// The proposals of a page that wait for votes.
-pub(super) fn awaiting_votes(page: &Governance) -> Vec<AgendaItem<'_>> {
+pub(super) fn proposals_awaiting_votes(page: &Governance) -> Vec<AgendaItem<'_>> {
     let mut items = agenda::list_items(page);
     items.retain(|item| item.votable_operations().next().is_some());
     items
 }
 
 /// Proposals that wait for votes, and requests that wait for a response.
-fn waiting(survey: &Survey<'_>) -> Vec<Problem> {
+fn find_waiting_items(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let mut problems = Vec::new();
-    for page in survey.voting() {
+    for page in survey.votable_pages() {
         let selector = || node.name_selector(page.page());
-        if let count @ 1.. = awaiting_votes(page).len() {
+        if let count @ 1.. = proposals_awaiting_votes(page).len() {
             let kind = ProblemKind::VotesAwaited { selector: selector(), count };
             problems.push(Problem::new(kind).with(Remedy::ShowProposals { selector: selector() }));
         }

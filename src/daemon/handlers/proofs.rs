@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Api, link_requests, link_seals, survey::Survey};
+use super::{Api, link_requests, link_seals, survey::NodeSurvey};
 use crate::{
     api::{
         error::claim::ClaimError,
@@ -44,27 +44,27 @@ pub(super) fn handle(
             TrustAnswer::KnownSeal(known_seals::advertised_seal(node, &node.select(&page)?.page().id()))
         }
         TrustRequest::Offer(page, known) => {
-            TrustAnswer::Offered(offer(api, &page, known, progress)?)
+            TrustAnswer::Offered(offer_known_seal(api, &page, known, progress)?)
         }
         TrustRequest::Switch(page, known) => {
-            switch(api, page, known, progress)?;
+            switch_to_known_history(api, page, known, progress)?;
             TrustAnswer::Switched
         }
         TrustRequest::Holes(page) => {
             TrustAnswer::Holes(LogHoles::read(node, &node.select(&page)?.page().id())?.list)
         }
         TrustRequest::NewerLink(page) => {
-            TrustAnswer::NewerLink(link_seals::newer_link(node, &node.select(&page)?))
+            TrustAnswer::NewerLink(link_seals::build_link_with_newer_seal(node, &node.select(&page)?))
         }
-        TrustRequest::DueLinks => TrustAnswer::DueLinks(link_requests::due(node)?),
+        TrustRequest::DueLinks => TrustAnswer::DueLinks(link_requests::list_due_links(node)?),
         TrustRequest::NoteAsked(page, known) => {
-            link_requests::note_asked(node, &page, known)?;
+            link_requests::record_requested_seal(node, &page, known)?;
             TrustAnswer::Noted
         }
     })
 }
 
-fn offer(
+fn offer_known_seal(
     api: Api<'_>,
     selector: &PageSelector,
     known: KnownSeal,
@@ -85,7 +85,7 @@ fn offer(
     // A download that began without the seal may just have ended.
     let Some(name) = stored_name(node, &page) else { return Ok(None) };
 
-    let agreement = compare(api, page, known, progress);
+    let agreement = compare_with_known_seal(api, page, known, progress);
     match agreement {
         KnownSealAgreement::Agrees => known_seals::store_confirmed_seal(node, &page, known)?,
         KnownSealAgreement::Behind | KnownSealAgreement::Unproved => known_seals::set_offered_seal(node, &page, known)?,
@@ -95,7 +95,7 @@ fn offer(
 }
 
 /// Waits some seconds for a peer with the proof, and for a copy that is catching up.
-fn compare(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> KnownSealAgreement {
+fn compare_with_known_seal(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> KnownSealAgreement {
     let Some(peers) = api.peers() else {
         return known_seals::compare_with_stored_copy(api.node, &page, known).unwrap_or(KnownSealAgreement::Unproved);
     };
@@ -114,7 +114,7 @@ fn compare(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Know
     }
 }
 
-fn switch(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Result<(), Failure> {
+fn switch_to_known_history(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Result<(), Failure> {
     let node = api.node;
     let Some(name) = stored_name(node, &page) else {
         return known_seals::set_required_seal(node, &page, Some(known));
@@ -122,7 +122,7 @@ fn switch(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Resul
 
     let is_hosted = node.page(&page).is_some_and(|page| node.is_hosted(&page));
     let peers = match (known_seals::compare_with_stored_copy(node, &page, known), api.peers()) {
-        (Some(KnownSealAgreement::Agrees), _) => return keep_history(node, &page, known),
+        (Some(KnownSealAgreement::Agrees), _) => return keep_stored_history(node, &page, known),
         (Some(KnownSealAgreement::Contradicts), Some(peers)) => peers,
         // A host that is only slow would lose its requests and its unsent votes.
         (Some(KnownSealAgreement::Behind), Some(peers)) if !is_hosted => peers,
@@ -139,7 +139,7 @@ fn switch(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Resul
 }
 
 /// Decides against the rivals that a seal of the stored history rules out. Fails if the page stays forked.
-fn keep_history(node: &Node, id: &Id, known: KnownSeal) -> Result<(), Failure> {
+fn keep_stored_history(node: &Node, id: &Id, known: KnownSeal) -> Result<(), Failure> {
     let Some(page) = node.page(id) else { return Ok(()) };
     forks::dismiss_other_histories(node, id, known)?;
 
@@ -186,17 +186,17 @@ pub(super) fn check_history(api: Api<'_>, page: &Governance, is_full: bool) -> R
     Ok(())
 }
 
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let mut problems = Vec::new();
 
-    for page in survey.voting() {
+    for page in survey.votable_pages() {
         let id = page.page().id();
-        let weakness = link_seals::weakness(node, page).map(TrustFault::WeakLink);
+        let weakness = link_seals::find_link_weakness(node, page).map(TrustFault::WeakLink);
         let faults = [
-            history_fault(node, &id),
+            find_history_fault(node, &id),
             forks::find_undecided_rival(node, &id),
-            disagreement(node, &id),
+            find_known_seal_mismatch(node, &id),
             weakness,
         ];
         for fault in faults.into_iter().flatten() {
@@ -205,7 +205,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     }
     for copy in node.light_copies() {
         let page = copy.id();
-        problems.extend(disagreement(node, &page).map(|fault| TrustProblem {
+        problems.extend(find_known_seal_mismatch(node, &page).map(|fault| TrustProblem {
             page,
             name: copy.name,
             fault,
@@ -222,7 +222,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     problems.into_iter().map(|problem| InternalProblem::Trust(Box::new(problem)).into()).collect()
 }
 
-fn history_fault(node: &Node, page: &Id) -> Option<TrustFault> {
+fn find_history_fault(node: &Node, page: &Id) -> Option<TrustFault> {
     if let Some(found) = backfill::find_false_seal(node, page) {
         return Some(TrustFault::FalseSeal(found));
     }
@@ -232,7 +232,7 @@ fn history_fault(node: &Node, page: &Id) -> Option<TrustFault> {
 }
 
 /// What keeps a stored copy from agreeing with the known seals of the user and of its link.
-fn disagreement(node: &Node, page: &Id) -> Option<TrustFault> {
+fn find_known_seal_mismatch(node: &Node, page: &Id) -> Option<TrustFault> {
     let linked = known_seals::seal_in_sealed_link(&node.lock_state(), page);
     let offered = node.lock_state().known_seals.row(page).offered;
 

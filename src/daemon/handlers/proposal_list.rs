@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use super::{
     Api, batch,
-    operations::{add_seal_delay, ended, open_or_ended, operation},
-    quorum::{Attendance, Seats},
+    operations::{add_seal_delay, report_ended_operation, report_open_or_ended, report_open_operation},
+    quorum::{NodeAttendance, SeatAvailability},
 };
 use crate::{
     api::{
@@ -34,15 +34,15 @@ const REPORTED_OF_BATCH_MAX: usize = 20;
 ///
 /// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
 /// after the first `after`. Batches come with the first answer.
-pub(crate) fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
-    let attendance = Attendance::of(api);
-    let seats = Seats::of(page, &attendance);
+pub(crate) fn list_proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
+    let attendance = NodeAttendance::collect(api);
+    let seats = SeatAvailability::new(page, &attendance);
 
     let mut batches = Vec::new();
     let mut batched = HashSet::new();
     let mut alone: Vec<&Open> = Vec::new();
     if all {
-        (batches, batched) = batch::all(api.node, page, &seats);
+        (batches, batched) = batch::report_all_batches(api.node, page, &seats);
         alone.extend(page.proposals().filter(|proposal| !batched.contains(&proposal.statement().id())));
     } else {
         for item in agenda::list_items(page) {
@@ -51,8 +51,8 @@ pub(crate) fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize
                 continue;
             };
             let mut report =
-                batch::report(api.node, page, &seats, item.statement, &batch.operations);
-            report.names = awaited_names(&item);
+                batch::report_batch(api.node, page, &seats, item.statement, &batch.operations);
+            report.names = names_awaiting_votes(&item);
             batches.push(report);
         }
     }
@@ -69,10 +69,10 @@ pub(crate) fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize
     let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
     let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
     let mut operations: Vec<Proposal> =
-        open.iter().skip(after).take(REPORTED_MAX).map(|p| operation(page, &seats, p)).collect();
+        open.iter().skip(after).take(REPORTED_MAX).map(|p| report_open_operation(page, &seats, p)).collect();
     let remaining = REPORTED_MAX - operations.len();
     let ended_ones = ended_ids.iter().skip(after.saturating_sub(open.len())).take(remaining);
-    operations.extend(ended_ones.filter_map(|id| ended(api.node, page, id)));
+    operations.extend(ended_ones.filter_map(|id| report_ended_operation(api.node, page, id)));
     add_seal_delay(api, page, &seats, &mut operations);
     let more = (open.len() + ended_ids.len()).saturating_sub(after.saturating_add(REPORTED_MAX));
     let page = page.page().name().to_string();
@@ -80,7 +80,7 @@ pub(crate) fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize
 }
 
 /// The first names whose changes in a batch wait for votes.
-fn awaited_names(item: &AgendaItem<'_>) -> Vec<Owner> {
+fn names_awaiting_votes(item: &AgendaItem<'_>) -> Vec<Owner> {
     let mut names = Vec::new();
     for operation in item.votable_operations().filter(|proposal| proposal.sets().is_some()).take(REPORTED_MAX) {
         // The record of an owner only accompanies the change of her name (G15).
@@ -97,16 +97,16 @@ fn awaited_names(item: &AgendaItem<'_>) -> Vec<Owner> {
 ///
 /// # Errors
 /// [`Failure`] when none or several match.
-pub(crate) fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
-    named(api, page, prefix, REPORTED_OF_BATCH_MAX)
+pub(crate) fn find_proposal_by_prefix(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+    report_by_prefix(api, page, prefix, REPORTED_OF_BATCH_MAX)
 }
 
 /// The batch whose id starts with `prefix`, with all of its operations.
 ///
 /// # Errors
 /// [`Failure`] when no batch or several match.
-pub(crate) fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
-    match named(api, page, prefix, REPORTED_MAX)? {
+pub(crate) fn find_full_batch_by_prefix(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+    match report_by_prefix(api, page, prefix, REPORTED_MAX)? {
         list if list.batches.is_empty() => Err(ProposalError::NoBatch {
             page: page.page().name().clone(),
             prefix: prefix.to_owned(),
@@ -116,7 +116,7 @@ pub(crate) fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Resu
     }
 }
 
-fn named(
+fn report_by_prefix(
     api: Api<'_>,
     page: &Governance,
     prefix: &str,
@@ -142,18 +142,18 @@ fn named(
             )));
         }
     };
-    let statement = batch::statement(node, page, &id);
-    let attendance = Attendance::of(api);
-    let seats = Seats::of(page, &attendance);
+    let statement = batch::find_statement(node, page, &id);
+    let attendance = NodeAttendance::collect(api);
+    let seats = SeatAvailability::new(page, &attendance);
     let members =
         statement.as_ref().and_then(|said| Some((said, &said.as_batch()?.operations[..])));
     let batches =
-        Vec::from_iter(members.map(|(said, ids)| batch::report(node, page, &seats, said, ids)));
+        Vec::from_iter(members.map(|(said, ids)| batch::report_batch(node, page, &seats, said, ids)));
     let ids = members.map_or(std::slice::from_ref(&id), |(_, ids)| ids);
     let mut proposals: Vec<Proposal> = ids
         .iter()
         .take(reported_max)
-        .filter_map(|id| open_or_ended(node, page, &seats, id))
+        .filter_map(|id| report_open_or_ended(node, page, &seats, id))
         .collect();
     add_seal_delay(api, page, &seats, &mut proposals);
     let more = members.map_or(0, |_| ids.len() - proposals.len());

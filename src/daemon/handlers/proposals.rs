@@ -21,44 +21,44 @@ pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalA
     let listed = |page: PageSelector,
                   list: &dyn Fn(&Governance) -> Result<ProposalList, Failure>| {
         let page = node.select(&page)?;
-        with_changes(api, &page, list(&page)?)
+        add_change_details(api, &page, list(&page)?)
     };
     Ok(match request {
         ProposalRequest::List { page, all, after } => {
             ProposalAnswer::List(listed(page, &|page| {
-                Ok(proposal_list::proposals(api, page, all, after))
+                Ok(proposal_list::list_proposals(api, page, all, after))
             })?)
         }
         ProposalRequest::Find { page, prefix } => ProposalAnswer::Found(listed(page, &|page| {
-            proposal_list::proposal(api, page, &prefix)
+            proposal_list::find_proposal_by_prefix(api, page, &prefix)
         })?),
         ProposalRequest::Batch { page, prefix } => ProposalAnswer::Found(listed(page, &|page| {
-            proposal_list::whole_batch(api, page, &prefix)
+            proposal_list::find_full_batch_by_prefix(api, page, &prefix)
         })?),
         ProposalRequest::Inbox { key } => {
-            ProposalAnswer::Inbox(with_files(api, api.awaiting(key, now)?))
+            ProposalAnswer::Inbox(add_site_files(api, api.list_inbox(key, now)?))
         }
-        ProposalRequest::Ask { petition } => petitions::submit(node, &petition, now)?,
-        ProposalRequest::Refuse { refusal } => petitions::decline(node, &refusal, now)?,
-        ProposalRequest::Petition { prefix } => petitions::find(node, &prefix, now)?,
+        ProposalRequest::Ask { petition } => petitions::submit_petition(node, &petition, now)?,
+        ProposalRequest::Refuse { refusal } => petitions::decline_petition(node, &refusal, now)?,
+        ProposalRequest::Petition { prefix } => petitions::find_by_prefix(node, &prefix, now)?,
         ProposalRequest::Petitions { page, all } => {
             let page = node.select(&page)?;
-            let mut list = petitions::list(node, &page, all, now)?;
-            super::link_checks::check_requests(api, &page, &mut list.petitions);
+            let mut list = petitions::list_for_page(node, &page, all, now)?;
+            super::link_checks::check_requested_links(api, &page, &mut list.petitions);
             ProposalAnswer::Petitions(list)
         }
         ProposalRequest::DraftRequest { page, author, owners } => {
-            ProposalAnswer::RequestDraft(petitions::draft(api, &page, author, &owners)?)
+            ProposalAnswer::RequestDraft(petitions::prepare_request_draft(api, &page, author, &owners)?)
         }
         ProposalRequest::FetchForRequest { name, page } => {
-            ProposalAnswer::Fetched(petitions::light::fetch(api, name, page)?)
+            ProposalAnswer::Fetched(petitions::light::fetch_page_for_request(api, name, page)?)
         }
         ProposalRequest::OwnPetitions => ProposalAnswer::Petitions(petitions::list_own(node, now)?),
     })
 }
 
 /// Completes a list with the records that ended proposals replaced, and with the files of sites.
-pub(super) fn with_changes(
+pub(super) fn add_change_details(
     api: Api<'_>,
     page: &Governance,
     mut list: ProposalList,
@@ -72,11 +72,11 @@ pub(super) fn with_changes(
                 (Subject::of_entry(&changed), diff::records(&changed, false, true));
         }
     }
-    Features::complete_lines(api, open.into_iter().map(|proposal| (page, proposal)).collect());
+    Features::add_proposal_details(api, open.into_iter().map(|proposal| (page, proposal)).collect());
     Ok(list)
 }
 
-fn with_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
+fn add_site_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
     let pages: Vec<_> = inbox.pages.iter().map(|waiting| api.node.page(&waiting.page_id)).collect();
     let mut proposals = Vec::new();
     for (waiting, page) in inbox.pages.iter_mut().zip(&pages) {
@@ -84,6 +84,6 @@ fn with_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
         proposals
             .extend(all_mut(&mut waiting.batches, &mut waiting.proposals).map(|proposal| (page, proposal)));
     }
-    Features::complete_lines(api, proposals);
+    Features::add_proposal_details(api, proposals);
     inbox
 }

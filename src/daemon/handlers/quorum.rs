@@ -28,11 +28,11 @@ use crate::{
 
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
 /// another room).
-const RECENT: Duration = Duration::from_secs(60);
+const RECENTLY_SEEN_WINDOW: Duration = Duration::from_secs(60);
 
 /// This node's view of the other nodes that vote on seals.
 #[derive(Clone)]
-pub struct Attendance<'n> {
+pub struct NodeAttendance<'n> {
     pub(super) own: PublicKey,
     now: Timestamp,
     /// When each other node was last connected. `None` without a daemon or without peers: then nothing is known.
@@ -53,7 +53,7 @@ pub struct Attendance<'n> {
 }
 
 /// The node that votes for a seat.
-enum Voter {
+enum SeatNode {
     /// The node is online at times, or nothing else is known.
     Named,
     /// The node has not been seen for this many seconds, which is a week or more.
@@ -62,9 +62,9 @@ enum Voter {
     Unnamed,
 }
 
-impl Attendance<'_> {
+impl NodeAttendance<'_> {
     /// Collects the current state of a node's peers.
-    pub(crate) fn of(api: Api<'_>) -> Attendance<'_> {
+    pub(crate) fn collect(api: Api<'_>) -> NodeAttendance<'_> {
         let node = api.node;
         let peers = api.peers();
         let met = peers.map(Peers::all_met);
@@ -75,7 +75,7 @@ impl Attendance<'_> {
         let liveness = RefCell::default();
         let heard = RefCell::default();
         let node = peers.map(|_| node);
-        Attendance {
+        NodeAttendance {
             own,
             now,
             met,
@@ -96,14 +96,14 @@ impl Attendance<'_> {
             return Some(true);
         }
         let met = self.met.as_ref()?.get(node).copied();
-        if met.is_some_and(|met| self.now.since(met) < RECENT) {
+        if met.is_some_and(|met| self.now.since(met) < RECENTLY_SEEN_WINDOW) {
             return Some(true);
         }
         let indirect = self.with_liveness(page, |liveness| {
             let signed = liveness.last_signed(node)?;
             // Otherwise the node signed while it was connected, and has left since.
-            let is_indirect = met.is_none_or(|met| signed >= met + RECENT);
-            Some(self.now.since(signed) < RECENT || is_indirect && liveness.is_signing_on_time(node))
+            let is_indirect = met.is_none_or(|met| signed >= met + RECENTLY_SEEN_WINDOW);
+            Some(self.now.since(signed) < RECENTLY_SEEN_WINDOW || is_indirect && liveness.is_signing_on_time(node))
         });
         Some(indirect == Some(true))
     }
@@ -126,12 +126,12 @@ impl Attendance<'_> {
     /// When another node was last connected or signed for a page, if that is known.
     pub fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<Timestamp> {
         let met = self.met.as_ref().filter(|_| *node != self.own)?.get(node).copied();
-        let heard = self.with_heard(page, |heard| heard.last_seen(node));
+        let heard = self.with_last_seen(page, |heard| heard.last_seen(node));
         met.max(heard).max(self.with_liveness(page, |liveness| liveness.last_signed(node)))
     }
 
     /// When a person was last heard, over all her machines and statements. A machine that has borrowed her seat is not hers.
-    pub(super) fn last_heard(&self, page: &Governance, person: &PublicKey) -> Option<Timestamp> {
+    pub(super) fn member_last_seen(&self, page: &Governance, person: &PublicKey) -> Option<Timestamp> {
         let row = page.seat_table().row(person)?;
 
         let mut heard = row.signed_at.max(page.last_voted(person));
@@ -139,7 +139,7 @@ impl Attendance<'_> {
             if self.is_own(machine) {
                 return Some(self.now);
             }
-            let attested = self.with_stored(page, |stored| stored.last_seen(machine));
+            let attested = self.with_stored_last_seen(page, |stored| stored.last_seen(machine));
             heard = heard.max(attested.max(self.last_met(page, machine)).unwrap_or_default());
         }
         Some(heard.min(self.now)).filter(|time| *time != Timestamp::EPOCH)
@@ -149,10 +149,10 @@ impl Attendance<'_> {
     ///
     /// This node may have been away itself. So it has to have listened for a week of that silence, unless its peers confirm the
     /// silence: together they hold most of the power, and each has passed on what it has heard.
-    pub(super) fn gone_after(&self, page: &Governance) -> Option<Duration> {
+    pub(super) fn gone_threshold(&self, page: &Governance) -> Option<Duration> {
         let roster = page.page().roster();
-        let own = self.power(page, roster, |node| self.is_own(node));
-        let present = self.power(page, roster, |node| self.is_there(page, node) == Some(true));
+        let own = self.sum_power_where(page, roster, |node| self.is_own(node));
+        let present = self.sum_power_where(page, roster, |node| self.is_there(page, node) == Some(true));
         if present > own && present > roster.total() / 2 {
             return Some(ABSENCE_LONG_AFTER);
         }
@@ -162,7 +162,7 @@ impl Attendance<'_> {
     }
 
     /// Reads the stored attestations, also before this node has listened.
-    fn with_stored<T>(
+    fn with_stored_last_seen<T>(
         &self,
         page: &Governance,
         read: impl FnOnce(&LastSeenTable) -> Option<T>,
@@ -172,7 +172,7 @@ impl Attendance<'_> {
         read(pages.entry(id).or_insert_with(|| self.local?.last_seen_times(&id)).as_ref()?)
     }
 
-    fn with_heard<T>(
+    fn with_last_seen<T>(
         &self,
         page: &Governance,
         read: impl FnOnce(&LastSeenTable) -> Option<T>,
@@ -188,13 +188,13 @@ impl Attendance<'_> {
         let named_at = || page.seat_table().named_at.get(node).copied().unwrap_or_default();
         let since = |heard: &LastSeenTable| heard.listening_since().max(named_at());
         let heard =
-            self.with_heard(page, |heard| Some(heard.last_seen(node).unwrap_or_else(|| since(heard))))?;
+            self.with_last_seen(page, |heard| Some(heard.last_seen(node).unwrap_or_else(|| since(heard))))?;
 
         let silence = self.now.since(heard.max(self.last_met(page, node).unwrap_or_default()));
         (*node != self.own && silence >= NODE_LOST_AFTER).then_some(silence)
     }
 
-    /// The nodes of a page's seats that are [lost](Attendance::lost_for).
+    /// The nodes of a page's seats that are [lost](NodeAttendance::lost_for).
     pub(super) fn lost_nodes(&self, page: &Governance) -> BTreeMap<PublicKey, Duration> {
         let nodes = page.seat_table().speaking.keys();
         nodes.filter_map(|node| Some((*node, self.lost_for(page, node)?))).collect_tree()
@@ -202,11 +202,11 @@ impl Attendance<'_> {
 
     /// Since when this node has kept track of the nodes of a page. `None` until it has listened for them.
     pub(super) fn listening_since(&self, page: &Governance) -> Option<Timestamp> {
-        self.with_heard(page, |heard| Some(heard.listening_since()))
+        self.with_last_seen(page, |heard| Some(heard.listening_since()))
     }
 
     /// The view that results if no peer has news. `None` once this node has listened, or if it does not listen.
-    pub(super) fn presumed(&self, page: &Governance) -> Option<Self> {
+    pub(super) fn assume_no_peer_news(&self, page: &Governance) -> Option<Self> {
         let node = self.node.filter(|_| self.listening_since(page).is_none())?;
         let id = page.page().id();
 
@@ -215,15 +215,15 @@ impl Attendance<'_> {
         Some(presumed)
     }
 
-    fn voter(&self, page: &Governance, participant: &PublicKey) -> Voter {
-        match signer(page, participant, &self.own) {
-            None => Voter::Unnamed,
-            Some(node) => self.lost_for(page, &node).map_or(Voter::Named, Voter::Lost),
+    fn seat_node(&self, page: &Governance, participant: &PublicKey) -> SeatNode {
+        match signing_node(page, participant, &self.own) {
+            None => SeatNode::Unnamed,
+            Some(node) => self.lost_for(page, &node).map_or(SeatNode::Named, SeatNode::Lost),
         }
     }
 
     /// The power of the participants whose nodes pass a test.
-    fn power(
+    fn sum_power_where(
         &self,
         page: &Governance,
         roster: &Roster,
@@ -235,45 +235,45 @@ impl Attendance<'_> {
     }
 
     /// The power of the participants whose nodes can sign, now or when they are next online.
-    fn able(&self, page: &Governance, roster: &Roster) -> u64 {
+    fn power_able_to_sign(&self, page: &Governance, roster: &Roster) -> u64 {
         let lost = self.lost_nodes(page);
-        self.power(page, roster, |node| !lost.contains_key(node))
+        self.sum_power_where(page, roster, |node| !lost.contains_key(node))
     }
 
-    fn shortfall(&self, page: &Governance, roster: &Roster, quorum: u64) -> Shortfall {
+    fn quorum_shortfall(&self, page: &Governance, roster: &Roster, quorum: u64) -> Shortfall {
         let shares = Shares::of(roster.iter().map(|(_, power)| power));
-        let named = self.power(page, roster, |_| true);
-        let able = self.able(page, roster);
+        let named = self.sum_power_where(page, roster, |_| true);
+        let able = self.power_able_to_sign(page, roster);
         Shortfall { shares, quorum, named, able }
     }
 
     /// Whether a machine of a participant is in use, although the node that votes for her is lost.
     fn is_present_elsewhere(&self, page: &Governance, participant: &PublicKey) -> bool {
-        self.last_heard(page, participant)
+        self.member_last_seen(page, participant)
             .is_some_and(|time| self.now.since(time) < NODE_LOST_AFTER)
     }
 
     /// The participants of this roster whose nodes cannot sign.
-    fn obstacle(&self, page: &Governance, roster: &Roster, quorum: u64) -> Obstacle {
+    fn list_unable_signers(&self, page: &Governance, roster: &Roster, quorum: u64) -> Obstacle {
         let [mut moved, mut lost, mut stranded, mut unnamed] = <[Participants; 4]>::default();
         let mut newcomers = 0;
         let mut can_remove_lost = false;
         for (key, power) in roster.iter() {
             let chosen = page.presence(key).and_then(Statement::as_presence);
-            match self.voter(page, key) {
-                Voter::Named => {}
-                Voter::Lost(_) if chosen.and_then(Presence::node) == Some(self.own) => {
+            match self.seat_node(page, key) {
+                SeatNode::Named => {}
+                SeatNode::Lost(_) if chosen.and_then(Presence::node) == Some(self.own) => {
                     moved.add(key.raw(), None);
                 }
-                Voter::Lost(_) if self.is_present_elsewhere(page, key) => {
+                SeatNode::Lost(_) if self.is_present_elsewhere(page, key) => {
                     stranded.add(key.raw(), None);
                 }
-                Voter::Lost(silence) => {
+                SeatNode::Lost(silence) => {
                     lost.add(key.raw(), Some(silence.as_secs()));
                     can_remove_lost |= silence >= ABSENCE_LONG_AFTER
                         && roster.total() - u64::from(power) >= quorum;
                 }
-                Voter::Unnamed => {
+                SeatNode::Unnamed => {
                     unnamed.add(key.raw(), None);
                     let is_sealed = std::ptr::eq(roster, page.page().roster());
                     newcomers +=
@@ -284,7 +284,7 @@ impl Attendance<'_> {
         Obstacle {
             page: page.page().name().clone(),
             is_demonstration: page.page().is_demonstration(),
-            shortfall: self.shortfall(page, roster, quorum),
+            shortfall: self.quorum_shortfall(page, roster, quorum),
             moved,
             lost,
             stranded,
@@ -296,7 +296,7 @@ impl Attendance<'_> {
 }
 
 /// The node that votes for a seat.
-fn signer(page: &Governance, participant: &PublicKey, own: &PublicKey) -> Option<PublicKey> {
+fn signing_node(page: &Governance, participant: &PublicKey, own: &PublicKey) -> Option<PublicKey> {
     Some(page.speaker(participant)?.node).filter(|node| may_sign(page, node, own))
 }
 
@@ -306,8 +306,8 @@ fn may_sign(page: &Governance, node: &PublicKey, own: &PublicKey) -> bool {
 }
 
 /// The nodes that vote on the next seal of a page.
-pub(crate) struct Seats<'a> {
-    attendance: &'a Attendance<'a>,
+pub(crate) struct SeatAvailability<'a> {
+    attendance: &'a NodeAttendance<'a>,
     /// The power of the seats for which this node votes.
     pub own: u64,
     /// The power of the seats whose nodes are present or, when that is unknown, that have one.
@@ -324,9 +324,9 @@ pub(crate) struct Seats<'a> {
     pub has_quorum_online: bool,
 }
 
-impl Seats<'_> {
+impl SeatAvailability<'_> {
     /// Adds up the seats of a page.
-    pub(crate) fn of<'a>(page: &Governance, attendance: &'a Attendance<'a>) -> Seats<'a> {
+    pub(crate) fn new<'a>(page: &Governance, attendance: &'a NodeAttendance<'a>) -> SeatAvailability<'a> {
         let roster = page.page().roster();
         let total = roster.total();
         let quorum = quorum(page.page().parameters().track2_bp, total);
@@ -345,22 +345,22 @@ impl Seats<'_> {
         let mut has_quorum_online = false;
         // Most pages that are only followed have many participants and no node.
         if page.seating().power() > 0 {
-            own = attendance.power(page, roster, |node| attendance.is_own(node));
-            held = attendance.power(page, roster, is_there);
-            able = attendance.able(page, roster);
-            has_quorum_online = attendance.power(page, roster, is_online) >= quorum;
+            own = attendance.sum_power_where(page, roster, |node| attendance.is_own(node));
+            held = attendance.sum_power_where(page, roster, is_there);
+            able = attendance.power_able_to_sign(page, roster);
+            has_quorum_online = attendance.sum_power_where(page, roster, is_online) >= quorum;
         }
-        let shortfall = (able < quorum).then(|| attendance.shortfall(page, roster, quorum));
-        Seats { attendance, own, held, quorum, shortfall, able, online, has_quorum_online }
+        let shortfall = (able < quorum).then(|| attendance.quorum_shortfall(page, roster, quorum));
+        SeatAvailability { attendance, own, held, quorum, shortfall, able, online, has_quorum_online }
     }
 
     /// Whether changes become final, if need be by passing the seal from node to node.
-    pub(crate) fn are_enough(&self) -> bool {
+    pub(crate) fn can_reach_quorum(&self) -> bool {
         self.able >= self.quorum
     }
 
     /// The progress of the next seal. None if it is expected within seconds, or nothing is known of other nodes.
-    pub(crate) fn progress(&self, page: &Governance) -> Option<SealProgress> {
+    pub(crate) fn seal_progress(&self, page: &Governance) -> Option<SealProgress> {
         let node = self.attendance.node.filter(|_| self.own < self.quorum)?;
         if self.has_quorum_online && !node.liveness(page).is_seal_overdue() {
             return None;
@@ -375,19 +375,19 @@ impl Seats<'_> {
     }
 
     /// The participants whose nodes cannot sign the next seal.
-    pub(crate) fn obstacle(&self, page: &Governance) -> Obstacle {
-        self.attendance.obstacle(page, page.page().roster(), self.quorum)
+    pub(crate) fn list_unable_signers(&self, page: &Governance) -> Obstacle {
+        self.attendance.list_unable_signers(page, page.page().roster(), self.quorum)
     }
 
     /// A warning if every node has to sign after a change of participants.
-    fn all_needed_warning(
+    fn warn_if_all_must_sign(
         &self,
         page: &Governance,
         roster: &Roster,
         quorum: u64,
     ) -> Option<QuorumWarning> {
         let now = page.page().roster();
-        if takes_all(page, now, self.quorum) || !takes_all(page, roster, quorum) {
+        if needs_every_signature(page, now, self.quorum) || !needs_every_signature(page, roster, quorum) {
             return None;
         }
         Some(QuorumWarning::AllNeeded {
@@ -404,9 +404,9 @@ impl Seats<'_> {
     ) -> Option<QuorumWarning> {
         let (roster, parameters) = page.roster_after(change).ok()?;
         let quorum = quorum(parameters.track2_bp, roster.total());
-        let able = self.attendance.able(page, &roster);
+        let able = self.attendance.power_able_to_sign(page, &roster);
         if able >= quorum {
-            return self.all_needed_warning(page, &roster, quorum);
+            return self.warn_if_all_must_sign(page, &roster, quorum);
         }
         // A change that makes nothing worse, such as the removal of a lost participant, is not warned of.
         let is_worse = quorum.saturating_sub(able) > self.quorum.saturating_sub(self.able);
@@ -414,12 +414,12 @@ impl Seats<'_> {
         if !is_worse && !adds {
             return None;
         }
-        Some(QuorumWarning::Obstacle(Box::new(self.attendance.obstacle(page, &roster, quorum))))
+        Some(QuorumWarning::Obstacle(Box::new(self.attendance.list_unable_signers(page, &roster, quorum))))
     }
 }
 
 /// Whether a seal needs every participant's signature, with no single node holding a quorum.
-fn takes_all(page: &Governance, roster: &Roster, quorum: u64) -> bool {
+fn needs_every_signature(page: &Governance, roster: &Roster, quorum: u64) -> bool {
     let Some(least) = roster.iter().map(|(_, power)| power).min() else { return false };
     roster.len() > 1
         && roster.total() - u64::from(least) < quorum
@@ -429,7 +429,7 @@ fn takes_all(page: &Governance, roster: &Roster, quorum: u64) -> bool {
 /// A node that may have voted for a participant on the next seal, although the newest seal does not name it (S2).
 ///
 /// Another node that votes there too can fork the page.
-pub(crate) fn unsealed_node(node: &Node, page: &Governance, participant: &PublicKey) -> Option<PublicKey> {
+pub(crate) fn find_unsealed_signing_node(node: &Node, page: &Governance, participant: &PublicKey) -> Option<PublicKey> {
     let sealed = page.sealed_presence(participant);
     let named = |statement: &Statement| statement.as_presence().and_then(Presence::node);
     if let Some(speaker) = page.speaker(participant) {
@@ -495,7 +495,7 @@ pub(super) mod tests {
     }
 
     /// Node 100 reports. It has listened for 30 days, and met other nodes so many seconds ago.
-    fn attendance(page: &Governance, met: Option<&[(u8, u64)]>) -> Attendance<'static> {
+    fn attendance(page: &Governance, met: Option<&[(u8, u64)]>) -> NodeAttendance<'static> {
         let seen = |(n, ago): &(u8, u64)| (key(100 + n).public(), Timestamp(NOW - ago));
         let heard = BTreeMap::from([(
             page.page().id(),
@@ -508,7 +508,7 @@ pub(super) mod tests {
         let node = None;
         let liveness = RefCell::default();
         let heard = RefCell::new(heard);
-        Attendance {
+        NodeAttendance {
             own,
             now: Timestamp(NOW),
             met,
@@ -528,11 +528,11 @@ pub(super) mod tests {
     fn a_sentence_says_whose_nodes_are_missing() {
         let check = |page: &Governance, met: Option<&[(u8, u64)]>, held, expect: Option<&str>| {
             let attendance = attendance(page, met);
-            let seats = Seats::of(page, &attendance);
+            let seats = SeatAvailability::new(page, &attendance);
             assert_eq!((seats.own, seats.held), (1, held));
-            let said = (!seats.are_enough()).then(|| {
+            let said = (!seats.can_reach_quorum()).then(|| {
                 crate::text::quorum::obstacle(
-                    &seats.obstacle(page),
+                    &seats.list_unable_signers(page),
                     &crate::text::people::People::unnamed(),
                 )
                 .to_string()
@@ -580,11 +580,11 @@ pub(super) mod tests {
         let page = page(5, &[]);
         let new_pages = OrdSet::unit(page.page().id());
         let found = |met| {
-            Seats::of(&page, &Attendance { new_pages: new_pages.clone(), ..attendance(&page, met) })
+            SeatAvailability::new(&page, &NodeAttendance { new_pages: new_pages.clone(), ..attendance(&page, met) })
                 .held
         };
         assert_eq!(found(Some(&[(1, 0), (2, 86_400)])), 5);
-        assert_eq!(Seats::of(&page, &attendance(&page, Some(&[(1, 0), (2, 86_400)]))).held, 2);
+        assert_eq!(SeatAvailability::new(&page, &attendance(&page, Some(&[(1, 0), (2, 86_400)]))).held, 2);
     }
 
     #[test]
@@ -599,8 +599,8 @@ pub(super) mod tests {
             Presence { node: vec![here.raw()], ..Presence::new(key(0).public().raw(), 2) };
         let presence = Body::Presence(presence);
         page.admit(&Statement::sign(&page.page().id(), presence, &key(0)).unwrap()).unwrap();
-        let attendance = Attendance { own: here, ..attendance(&page, Some(&[])) };
-        let obstacle = Seats::of(&page, &attendance).obstacle(&page);
+        let attendance = NodeAttendance { own: here, ..attendance(&page, Some(&[])) };
+        let obstacle = SeatAvailability::new(&page, &attendance).list_unable_signers(&page);
         let said =
             crate::text::quorum::obstacle(&obstacle, &crate::text::people::People::unnamed())
                 .to_string();
@@ -617,7 +617,7 @@ pub(super) mod tests {
         let remove = |n: u8| RosterChange::Remove(key(n).public().raw());
         let check = |page: &Governance, met: &[(u8, u64)], change, expect: Option<&str>| {
             let attendance = attendance(page, Some(met));
-            let said = Seats::of(page, &attendance).quorum_warning(page, &change);
+            let said = SeatAvailability::new(page, &attendance).quorum_warning(page, &change);
             let said = said.map(|warning| {
                 crate::text::quorum::warning(&warning, &crate::text::people::People::unnamed())
                     .to_string()

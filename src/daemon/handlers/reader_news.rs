@@ -1,8 +1,8 @@
 //! Tells readers of the successors of their trusted pages, and members of a parent that has not followed (G17).
 
 use super::{
-    Api, light_successors, link_checks::proposed_link, petitions, successor_summary::of_page,
-    survey::Survey,
+    Api, light_successors, link_checks::proposed_link, petitions, successor_summary::summarize_full_page,
+    survey::NodeSurvey,
 };
 use crate::{
     api::{
@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The news for a reader with these keys. A member of the old page gets a card in its place.
-pub(super) fn list(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
+pub(super) fn list_successor_news(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
     let node = api.node;
     let anchors = node.anchors();
     let mut all = Vec::new();
@@ -34,18 +34,18 @@ pub(super) fn list(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
         let is_news =
             |successor: &EndorsedPage| hearing.classify_support(successor.page, successor.power) != SuccessorSupport::Few && !is_declined(successor);
         if old.endorsed_successors().iter().any(is_news) {
-            all.push(of_page(node, &old));
+            all.push(summarize_full_page(node, &old));
         }
     }
 
     all.extend(
-        node.anchored_light_copies().iter().filter_map(|id| light_successors::news(node, id)),
+        node.anchored_light_copies().iter().filter_map(|id| light_successors::build_reader_news(node, id)),
     );
     all
 }
 
 /// The trusted pages with a successor, and the parents that still link a page which the user has left.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let replaced = node.pages_with_successors();
     if let Some(peers) = survey.api.peers() {
@@ -55,11 +55,11 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         }
     }
 
-    let news = list(survey.api, &[]).into_iter().map(|news| {
+    let news = list_successor_news(survey.api, &[]).into_iter().map(|news| {
         let remedy = InternalRemedy::ShowSuccessors { selector: news.selector.clone() };
         Problem::from(InternalProblem::ReaderNews(Box::new(news))).with(remedy)
     });
-    let links = replaced.iter().filter_map(|old| outdated_link(node, old)).map(|link| {
+    let links = replaced.iter().filter_map(|old| find_outdated_parent_link(node, old)).map(|link| {
         let remedy = InternalRemedy::AskForLink { page: link.name.clone() };
         Problem::from(InternalProblem::OutdatedLink(link)).with(remedy)
     });
@@ -67,7 +67,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// Only the hosts of the successor are told, because its readers cannot ask for the link.
-fn outdated_link(node: &Node, old: &Governance) -> Option<OutdatedLink> {
+fn find_outdated_parent_link(node: &Node, old: &Governance) -> Option<OutdatedLink> {
     let page = old.page();
     let new = node.page(&node.chosen_successor(page)?)?;
     let successor = new.page().id();

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// A page as it was when a client began to read it. Its records are decoded part by part.
-pub(crate) struct Reading {
+pub(crate) struct PageContentsCursor {
     /// By which the client names the page.
     selector: PageSelector,
     /// The height that the client requested; none for the page as it is served.
@@ -23,24 +23,24 @@ pub(crate) struct Reading {
     next: usize,
 }
 
-impl Reading {
+impl PageContentsCursor {
     /// Begins after this owner, or with the first.
     pub(crate) fn new(
         selector: PageSelector,
         height: Option<u64>,
         page: &Governance,
         after: Option<&Owner>,
-    ) -> Reading {
+    ) -> PageContentsCursor {
         let name = page.page().name().clone();
         let serial = page.page().height();
         let servers = |entry: &Ratified| servers_of(&entry.sets());
         let names = Neighbours::new(&name, page.outline(), &servers);
         let next = after.map_or(0, |after| names.after(after));
-        Reading { selector, height, name, serial, names, next }
+        PageContentsCursor { selector, height, name, serial, names, next }
     }
 
     /// Whether the next part belongs to this page and height and follows this owner.
-    pub(crate) fn goes_on(
+    pub(crate) fn continues_at(
         &self,
         selector: &PageSelector,
         height: Option<u64>,
@@ -52,7 +52,7 @@ impl Reading {
     }
 
     /// The next part.
-    pub(crate) fn part(&mut self) -> Answer {
+    pub(crate) fn read_next_part(&mut self) -> Answer {
         let mut entries = Vec::new();
         let mut refused = Vec::new();
         let mut bytes = 0;

@@ -16,11 +16,11 @@ const SEARCHED_NAMES_MAX: usize = 20_000;
 
 /// The references in the served records, by their target.
 #[derive(Default)]
-pub(super) struct References(HashMap<Owner, Vec<Reference>>);
+pub(super) struct NameReferences(HashMap<Owner, Vec<Reference>>);
 
-impl References {
-    pub(crate) fn of(page: &Governance) -> References {
-        let mut found = References::default();
+impl NameReferences {
+    pub(crate) fn from_page(page: &Governance) -> NameReferences {
+        let mut found = NameReferences::default();
         if page.page().entry_count() > SEARCHED_NAMES_MAX {
             return found;
         }
@@ -37,7 +37,7 @@ impl References {
         found
     }
 
-    pub(crate) fn to(&self, target: &Owner) -> &[Reference] {
+    pub(crate) fn find_by_target(&self, target: &Owner) -> &[Reference] {
         self.0.get(target).map_or(&[], Vec::as_slice)
     }
 }

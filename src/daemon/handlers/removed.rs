@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The newest operation that removed this key from a page in the last days. `now` is in seconds since 1970.
-pub(crate) fn of(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> Option<Removed> {
+pub(crate) fn find_recent_removal(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> Option<Removed> {
     if page.page().roster().power(key).is_some() {
         return None;
     }
@@ -34,7 +34,7 @@ pub(crate) fn of(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> O
     });
     let removal = |(time, id): (u64, Id)| {
         let operation = read_statement(node, &id)?;
-        removed_key(&operation, key).map(|successor| (time, operation, successor))
+        match_key_removal(&operation, key).map(|successor| (time, operation, successor))
     };
     let (time, operation, successor) = sealed.take(REMOVALS_SOUGHT_MAX).find_map(removal)?;
     Some(Removed {
@@ -42,13 +42,13 @@ pub(crate) fn of(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> O
         id: operation.id().to_string(),
         by: operation.author().to_string(),
         time,
-        reason: reason(node, page, &operation),
+        reason: find_author_reason(node, page, &operation),
         replaced_by: successor.map(|key| key.to_string()),
     })
 }
 
 /// The successor of a removed key, if it has one. `None` if the operation does not remove this key.
-fn removed_key(statement: &Statement, key: &PublicKey) -> Option<Option<PublicKey>> {
+fn match_key_removal(statement: &Statement, key: &PublicKey) -> Option<Option<PublicKey>> {
     let Change::SetRoster(SetRoster { change, .. }) = &statement.as_operation()?.change else {
         return None;
     };
@@ -62,7 +62,7 @@ fn removed_key(statement: &Statement, key: &PublicKey) -> Option<Option<PublicKe
 }
 
 /// The reason that the author of an operation gave with their vote.
-fn reason(node: &Node, page: &Governance, operation: &Statement) -> String {
+fn find_author_reason(node: &Node, page: &Governance, operation: &Statement) -> String {
     let mut found = String::new();
     let id = operation.id();
     // Without a readable log there is no reason, and the removal is still reported.
@@ -97,7 +97,7 @@ mod tests {
             let author = ann.public().raw();
             let operation = Operation { author, slot: 0, base: Id::ZERO, change };
             let operation = Statement::sign(&Id::ZERO, Body::Operation(operation), &ann).unwrap();
-            removed_key(&operation, &key.public())
+            match_key_removal(&operation, &key.public())
         };
         let acceptance = accept(&Id::ZERO, &new);
         let from = old.public().raw();

@@ -24,10 +24,10 @@ use crate::{
 };
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
-pub(crate) fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> Lookup {
+pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> Lookup {
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     if !offline {
-        fetch(api, &path, rtype);
+        fetch_missing_pages(api, &path, rtype);
     }
     let view = api.node.view().load_full();
     let answer = Answer::look_up(&view, &path, rtype);
@@ -37,7 +37,7 @@ pub(crate) fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: boo
             let dnssec_ok = false;
             let checking_disabled = false;
             let wanted = Wanted { name: path, qtype: rtype, dnssec_ok, checking_disabled };
-            (running.follow_fetching(&view, answer, wanted, page_source(api)), false)
+            (running.follow_and_fetch_pages(&view, answer, wanted, page_source(api)), false)
         }
         _ => {
             let is_left = answer.outside.is_some();
@@ -51,9 +51,9 @@ pub(crate) fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: boo
     };
     let mut notes: Vec<Note> = answer.errors.iter().map(note).collect();
     notes.extend(is_left.then_some(if offline { Note::Offline } else { Note::NoDaemon }));
-    let forwarded = forwarded(&answer);
-    let pages = steps(api, &view, name);
-    let doubt = pages.last().and_then(|page| light_doubt(api, page, name, &answer));
+    let forwarded = report_forwarding(&answer);
+    let pages = list_lookup_steps(api, &view, name);
+    let doubt = pages.last().and_then(|page| light_copy_caveat(api, page, name, &answer));
     let may_be_absent = matches!(doubt, Some(Note::MayBeAbsent));
     notes.extend(doubt);
     let status = if may_be_absent || answer.answer.is_empty() && answer.rcode != Rcode::NOERROR {
@@ -61,7 +61,7 @@ pub(crate) fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: boo
     } else if forwarded.is_some() {
         AnswerStatus::OutsidePages
     } else if pages.iter().any(|step| step.operation.is_some())
-        || is_soft(api, &view, &answer, name)
+        || has_non_final_entry(api, &view, &answer, name)
     {
         AnswerStatus::NotFinal
     } else {
@@ -70,19 +70,19 @@ pub(crate) fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: boo
     Lookup {
         name: name.clone(),
         rtype,
-        code: code(answer.rcode),
-        records: answer.answer.iter().flat_map(|part| records(part, name)).collect(),
+        code: to_response_code(answer.rcode),
+        records: answer.answer.iter().flat_map(|part| to_answer_records(part, name)).collect(),
         status,
         forwarded,
         is_fresh: is_fresh(&answer),
         pages,
-        referral: referral(&answer),
+        referral: referral_name_servers(&answer),
         notes,
     }
 }
 
 /// What a light copy cannot know about a name without an entry, because it does not see the names below a name (N12).
-pub(super) fn light_doubt(api: Api<'_>, page: &Step, name: &Name, answer: &Answer) -> Option<Note> {
+pub(super) fn light_copy_caveat(api: Api<'_>, page: &Step, name: &Name, answer: &Answer) -> Option<Note> {
     let copy = api.node.light_copy(&page.page).filter(|_| page.is_light)?;
     let owner = name.relative_to(&page.name).ok()?;
     let has_entry =
@@ -103,7 +103,7 @@ pub(super) fn light_doubt(api: Api<'_>, page: &Step, name: &Name, answer: &Answe
     (!has_entry(&parent) && !has_entry(&wildcard) && !is_redirected).then_some(Note::FarWildcard)
 }
 
-pub(super) fn code(rcode: Rcode) -> ResponseCode {
+pub(super) fn to_response_code(rcode: Rcode) -> ResponseCode {
     match rcode {
         Rcode::NOERROR => ResponseCode::NoError,
         Rcode::NXDOMAIN => ResponseCode::NxDomain,
@@ -121,7 +121,7 @@ fn is_fresh(answer: &Answer) -> bool {
 }
 
 /// Fetches missing pages on the way to a name, and waits for them as a DNS query does.
-pub(super) fn fetch(api: Api<'_>, path: &QueryName, rtype: RecordType) {
+pub(super) fn fetch_missing_pages(api: Api<'_>, path: &QueryName, rtype: RecordType) {
     if let Some(peers) = api.peers() {
         peers.fetch_in_turn(MISS_PATIENCE, &|view| Answer::look_up(view, path, rtype).lacking);
     }
@@ -133,7 +133,7 @@ pub(super) fn page_source(api: Api<'_>) -> Option<ServerPageFetcher<'_>> {
 }
 
 /// The upstream resolver or cache that answered, if the pages did not.
-fn forwarded(answer: &Answer) -> Option<Forwarded> {
+fn report_forwarding(answer: &Answer) -> Option<Forwarded> {
     let origin = match answer.source {
         Source::Nowhere | Source::Page | Source::Special => return None,
         Source::Override => Origin::Override,
@@ -146,13 +146,13 @@ fn forwarded(answer: &Answer) -> Option<Forwarded> {
 }
 
 /// The name servers of a delegation, if the name is below one.
-fn referral(answer: &Answer) -> Vec<String> {
+fn referral_name_servers(answer: &Answer) -> Vec<String> {
     let servers = answer.authority.iter().filter(|part| part.rtype == RecordType::NS);
     let names = servers.flat_map(Part::iter).map(|record| data_text(RecordType::NS, record.rdata));
     if answer.authoritative { Vec::new() } else { names.collect() }
 }
 
-fn records<'a>(
+fn to_answer_records<'a>(
     part: &'a Part<'_>,
     question: &Name,
 ) -> impl Iterator<Item = AnswerRecord> + use<'a> {
@@ -167,17 +167,17 @@ fn records<'a>(
 }
 
 /// Whether any entry in the answer is not final.
-fn is_soft(api: Api<'_>, view: &View, answer: &Answer, name: &Name) -> bool {
+fn has_non_final_entry(api: Api<'_>, view: &View, answer: &Answer, name: &Name) -> bool {
     let owners = answer.answer.iter().filter_map(|part| part.owner.as_ref());
     let names = owners.filter_map(|wire| Name::from_wire(wire).ok());
     let mut entries = names.chain([name.clone()]).filter_map(|name| find_answering_page(api.node, view, &name));
     entries
-        .any(|(page, owner)| !page.chain(&Register::Entry(source(view, &page, &owner))).is_empty())
+        .any(|(page, owner)| !page.chain(&Register::Entry(find_answering_entry(view, &page, &owner))).is_empty())
 }
 
 /// The entry that answers for an owner: a delegation or DNAME above it, its own, or the wildcard at
 /// its closest encloser (RFC 4592 section 3.3.1).
-pub(crate) fn source(view: &View, page: &Governance, owner: &Owner) -> Owner {
+pub(crate) fn find_answering_entry(view: &View, page: &Governance, owner: &Owner) -> Owner {
     let Some(names) = view.page(&page.page().id()) else { return owner.clone() };
     let above: Vec<Owner> = std::iter::successors(owner.parent(), Owner::parent).collect();
     let cuts = |above: &&Owner| {
@@ -199,22 +199,22 @@ pub(crate) fn source(view: &View, page: &Governance, owner: &Owner) -> Owner {
 }
 
 /// The pages on the way to a name, each with its proof.
-pub(crate) fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<Step> {
+pub(crate) fn list_lookup_steps(api: Api<'_>, view: &View, name: &Name) -> Vec<Step> {
     let node = api.node;
     let walked = view.walk(name);
     let step = |(n, shown): (usize, &&PageView)| {
         let meta = shown.meta();
-        let proof = proof(api, meta, n.checked_sub(1).map(|n| walked[n].meta()));
+        let proof = verify_link_proof(api, meta, n.checked_sub(1).map(|n| walked[n].meta()));
         let next = walked.get(n + 1).map_or(name, |below| &below.meta().name);
         match node.page(&meta.id) {
-            Some(page) => Some(page_step(api, view, &page, proof, next)),
-            None => Some(light::step(api, &node.light_copy(&meta.id)?, proof)),
+            Some(page) => Some(build_page_step(api, view, &page, proof, next)),
+            None => Some(light::build_lookup_step(api, &node.light_copy(&meta.id)?, proof)),
         }
     };
     walked.iter().enumerate().filter_map(step).collect()
 }
 
-fn page_step(
+fn build_page_step(
     api: Api<'_>,
     view: &View,
     governance: &Governance,
@@ -222,7 +222,7 @@ fn page_step(
     next: &Name,
 ) -> Step {
     let page = governance.page();
-    let owner = next.relative_to(page.name()).map(|owner| source(view, governance, &owner));
+    let owner = next.relative_to(page.name()).map(|owner| find_answering_entry(view, governance, &owner));
     let operation =
         owner.ok().and_then(|owner| governance.chain(&Register::Entry(owner)).last().copied());
     let picture = api.node.picture(governance);
@@ -234,7 +234,7 @@ fn page_step(
         seal: page.seal(),
         strength_bp: picture.strength_bp,
         coherence_bp: picture.coherence_bp,
-        stale: attestations::stale(api, governance, &picture),
+        stale: attestations::find_stale_reason(api, governance, &picture),
         forked: match view.trouble(&page.id()) {
             Some(Trouble::Forked(height)) => Some(height),
             _ => None,
@@ -245,7 +245,7 @@ fn page_step(
 }
 
 /// Verifies the link to this page again (T2, P9).
-fn proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> Proof {
+fn verify_link_proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> Proof {
     let Some(above) = above else { return Proof::Anchor };
     let parent = above.name.clone();
     // The view has only buckets that were verified on arrival.

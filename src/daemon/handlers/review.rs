@@ -22,14 +22,14 @@ use serde::Serialize;
 use super::{
     Api,
     absences::{self, Absences},
-    batch::FIRST,
+    batch::LISTED_OPERATIONS_MAX,
     entry_version,
     hooks::ReviewHooks,
     link_checks, operations,
-    petition_changes::{self, Stored},
+    petition_changes::{self, StoredPetition},
     petitions,
-    quorum::Attendance,
-    references::References,
+    quorum::NodeAttendance,
+    references::NameReferences,
 };
 use crate::{
     api::{
@@ -60,11 +60,11 @@ use crate::{
     peers::genesis_lookup::LookupPurpose,
     util::sort::Order as _,
 };
-use power::Powers;
+use power::PowerHistogram;
 
 /// Responds with data, or with sentences if the data does not fit into a message. Sentences have a bounded size.
 pub(super) fn respond(api: Api<'_>, request: ReviewRequest) -> Result<Answer, Failure> {
-    let changes = handle(api, request)?;
+    let changes = collect_changes(api, request)?;
     if fits_message(&changes) {
         return Ok(Answer::Changes(changes));
     }
@@ -84,41 +84,41 @@ pub(super) fn fits_message(data: &impl Serialize) -> bool {
 }
 
 /// Describes operations, batches, ballots and petitions. Unknown ids are left out.
-pub(super) fn describe(
+pub(super) fn describe_changes(
     api: Api<'_>,
     page: &Governance,
     mut ids: Vec<Id>,
     viewers: &[PublicKey],
 ) -> Result<Vec<Change>, Failure> {
     ids.truncate(REVIEWS_MAX);
-    Reviewer::new(api, page).complete(&ids, viewers)
+    ChangeDescriber::new(api, page).describe_with_details(&ids, viewers)
 }
 
 /// The data for a request.
-pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
+pub(crate) fn collect_changes(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
     let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
         keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
     };
     Ok(match request {
         ReviewRequest::Describe { page, ids, viewers } => {
             let page = api.node.select(&page)?;
-            ReviewAnswer::Reviews(describe(api, &page, ids, &keys(viewers)?)?)
+            ReviewAnswer::Reviews(describe_changes(api, &page, ids, &keys(viewers)?)?)
         }
         ReviewRequest::Members { page, batch, from, count } => {
             let page = api.node.select(&page)?;
-            let mut reviewer = Reviewer::new(api, &page);
-            let statement = reviewer.statement(&batch);
+            let mut reviewer = ChangeDescriber::new(api, &page);
+            let statement = reviewer.find_statement(&batch);
             let ids = statement.as_ref().and_then(Statement::as_batch).map(|batch| &batch.operations);
             let ids = ids.ok_or_else(|| Failure::not_found("this page has no such batch"))?;
             let part: Vec<Id> =
                 ids.iter().skip(from).take(count.min(REVIEWS_MAX)).copied().collect();
-            ReviewAnswer::Members { reviews: reviewer.all(&part, &[])?, total: ids.len() }
+            ReviewAnswer::Members { reviews: reviewer.describe_all(&part, &[])?, total: ids.len() }
         }
-        ReviewRequest::Waiting { viewers } => ReviewAnswer::Waiting(waiting(api, &keys(viewers)?)?),
-        ReviewRequest::Voted { viewers } => ReviewAnswer::Voted(past::voted(api, &keys(viewers)?)?),
+        ReviewRequest::Waiting { viewers } => ReviewAnswer::Waiting(count_waiting_items(api, &keys(viewers)?)?),
+        ReviewRequest::Voted { viewers } => ReviewAnswer::Voted(past::list_voted_proposals(api, &keys(viewers)?)?),
         ReviewRequest::Timeline { page, below, count, is_recent } => {
             let page = api.node.select(&page)?;
-            ReviewAnswer::Timeline(past::timeline(api, &page, below, count, is_recent)?)
+            ReviewAnswer::Timeline(past::build_timeline(api, &page, below, count, is_recent)?)
         }
         ReviewRequest::Requested { page, petition } => {
             let page = api.node.select(&page.to_string())?;
@@ -131,7 +131,7 @@ pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Fa
 }
 
 /// The current pages in which one of these keys takes part, each with its participating keys.
-fn pages_of(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKey>)> {
+fn pages_with_participants(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKey>)> {
     let with_keys = |page: Governance| {
         let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
         let keys: Vec<PublicKey> = viewers.iter().filter(takes_part).copied().collect();
@@ -142,25 +142,25 @@ fn pages_of(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKe
 }
 
 /// The number of batches, other operations and petitions that wait for any of these keys.
-fn waiting(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Failure> {
+fn count_waiting_items(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Failure> {
     let node = api.node;
     let mut count = 0;
-    for (page, mut keys) in pages_of(node, viewers) {
-        keys.retain(|key| absences::asks_to_vote(api, &page, key));
+    for (page, mut keys) in pages_with_participants(node, viewers) {
+        keys.retain(|key| absences::should_ask_to_vote(api, &page, key));
         if keys.is_empty() {
             continue;
         }
 
         let awaits =
-            |item: &&AgendaItem<'_>| keys.iter().any(|key| petitions::awaits(node, item, key));
+            |item: &&AgendaItem<'_>| keys.iter().any(|key| petitions::awaits_vote_of(node, item, key));
         count += agenda::list_items(&page).iter().filter(awaits).count();
-        count += petitions::petitions(node, &page, false, node.timestamp())?.len();
+        count += petitions::list_inbox_petitions(node, &page, false, node.timestamp())?.len();
     }
     Ok(count)
 }
 
 /// An operation as this machine knows it.
-enum Found {
+enum KnownOperation {
     Entry(EntryChange),
     /// A change on track 2.
     Other(Statement),
@@ -169,31 +169,31 @@ enum Found {
 }
 
 /// Reads the statements of one page.
-struct Reviewer<'a> {
+struct ChangeDescriber<'a> {
     api: Api<'a>,
     page: &'a Governance,
     /// Counted at the first use, and only once: a page can have a million participants.
-    powers: OnceCell<Powers>,
+    powers: OnceCell<PowerHistogram>,
     /// The missing votes by track and ballots. Many proposals have the same ballots, and lent votes are slow to count.
-    needed: RefCell<BTreeMap<votes::Ballots, votes::Outlook>>,
+    needed: RefCell<BTreeMap<votes::VoteStateKey, votes::VoteShortfall>>,
     absences: OnceCell<Absences>,
-    /// The ended operations that [`Reviewer::load`] has read.
+    /// The ended operations that [`ChangeDescriber::load_ended_operations`] has read.
     versions: Option<EntryVersionLog>,
-    held: OnceCell<requests::Held>,
-    references: OnceCell<References>,
+    held: OnceCell<requests::InboxRequests>,
+    references: OnceCell<NameReferences>,
     replaced_keys: OnceCell<Vec<ReplacedKey>>,
     /// The same for every request to join.
     newcomer_thresholds: OnceCell<Thresholds>,
 }
 
-impl<'a> Reviewer<'a> {
-    fn new(api: Api<'a>, page: &'a Governance) -> Reviewer<'a> {
+impl<'a> ChangeDescriber<'a> {
+    fn new(api: Api<'a>, page: &'a Governance) -> ChangeDescriber<'a> {
         let powers = Default::default();
         let needed = Default::default();
         let absences = Default::default();
         let versions = Default::default();
         let held = Default::default();
-        Reviewer {
+        ChangeDescriber {
             api,
             page,
             powers,
@@ -209,21 +209,21 @@ impl<'a> Reviewer<'a> {
 
     fn absences(&self) -> &Absences {
         self.absences.get_or_init(|| {
-            Absences::find(self.page, &Attendance::of(self.api), self.api.node.timestamp())
+            Absences::find(self.page, &NodeAttendance::collect(self.api), self.api.node.timestamp())
         })
     }
 
-    fn references(&self) -> &References {
-        self.references.get_or_init(|| References::of(self.page))
+    fn references(&self) -> &NameReferences {
+        self.references.get_or_init(|| NameReferences::from_page(self.page))
     }
 
-    fn powers(&self) -> &Powers {
+    fn powers(&self) -> &PowerHistogram {
         self.powers.get_or_init(|| self.page.page().roster().iter().map(|(_, own)| own).collect())
     }
 
-    fn change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
+    fn build_change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
         let author = author.raw();
-        let page = operations::context(self.page);
+        let page = operations::build_page_context(self.page);
         let previews = Default::default();
         let votes = Default::default();
         let diffs = Default::default();
@@ -249,42 +249,42 @@ impl<'a> Reviewer<'a> {
         }
     }
 
-    fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
-        let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.statement(id)).collect();
+    fn describe_all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+        let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.find_statement(id)).collect();
         let ballots = statements.iter().flatten().filter_map(Statement::as_ballot);
         let cited: Vec<Id> = ballots.clone().flat_map(cited_operations).collect();
-        let targets: Vec<Statement> = ballots.filter_map(|ballot| self.target(ballot)).collect();
+        let targets: Vec<Statement> = ballots.filter_map(|ballot| self.single_ballot_target(ballot)).collect();
         let described = statements.iter().flatten().chain(&targets);
-        let members = described.flat_map(|statement| self.members(statement)).chain(cited);
-        self.load(members.chain(statements.iter().flatten().flat_map(first_operations)).collect())?;
+        let members = described.flat_map(|statement| self.covered_operations(statement)).chain(cited);
+        self.load_ended_operations(members.chain(statements.iter().flatten().flat_map(first_operations)).collect())?;
         let mut changes = Vec::new();
         for (id, statement) in ids.iter().zip(statements) {
             changes.extend(match statement {
-                Some(statement) => self.of_ballot(&statement).or_else(|| {
-                    let diffs = match self.remainder(&statement) {
+                Some(statement) => self.describe_ballot(&statement).or_else(|| {
+                    let diffs = match self.remaining_batch_operations(&statement) {
                         Some(remainder) => remainder,
                         None => first_operations(&statement),
                     };
-                    let diffs = diffs.into_iter().take(FIRST);
-                    let diffs = diffs.filter_map(|id| self.diff(id)).collect();
-                    Some(Change { diffs, ..self.of_statement(&statement, viewers)? })
+                    let diffs = diffs.into_iter().take(LISTED_OPERATIONS_MAX);
+                    let diffs = diffs.filter_map(|id| self.build_record_diff(id)).collect();
+                    Some(Change { diffs, ..self.describe_statement(&statement, viewers)? })
                 }),
-                None => self.of_petition(id)?,
+                None => self.describe_petition(id)?,
             });
         }
         Ok(changes)
     }
 
-    /// [`Reviewer::all`] with the changed files of sites, after asking peers about linked pages.
-    fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+    /// [`ChangeDescriber::describe_all`] with the changed files of sites, after asking peers about linked pages.
+    fn describe_with_details(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
         let open = ids.iter().filter_map(|id| {
             self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id))
         });
-        let operations: Vec<Id> = open.flat_map(|statement| self.members(statement)).collect();
-        link_checks::look_up(self.api, &self.new_links(&operations), LookupPurpose::Proposal);
+        let operations: Vec<Id> = open.flat_map(|statement| self.covered_operations(statement)).collect();
+        link_checks::look_up_linked_pages(self.api, &self.new_links(&operations), LookupPurpose::Proposal);
 
-        let mut changes = self.all(ids, viewers)?;
-        Features::complete(self.api, self.page, &mut changes);
+        let mut changes = self.describe_all(ids, viewers)?;
+        Features::add_change_details(self.api, self.page, &mut changes);
         timeline::add_undone_work(self, &mut changes)?;
         Ok(changes)
     }
@@ -295,7 +295,7 @@ impl<'a> Reviewer<'a> {
     }
 
     fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
-        let mut checked = link_checks::check(self.api, Some(self.page), self.new_links(operations));
+        let mut checked = link_checks::check_links(self.api, Some(self.page), self.new_links(operations));
         checked.order_by_key(|link| match link.check {
             _ if link.seal.is_some_and(SealChange::is_risky) => 0,
             LinkCheck::Failed(_) => 0,
@@ -304,19 +304,19 @@ impl<'a> Reviewer<'a> {
         });
 
         checked.truncate(REVIEW_PARTS_MAX);
-        super::link_endorsements::add(self.api, self.page, &mut checked);
+        super::link_endorsements::add_endorsements(self.api, self.page, &mut checked);
         checked
     }
 
-    fn diff(&self, id: Id) -> Option<Diff> {
+    fn build_record_diff(&self, id: Id) -> Option<Diff> {
         if let Some(proposal) = self.page.proposal(&id) {
-            return operations::diff(self.page, id, proposal.operation());
+            return operations::build_record_diff(self.page, id, proposal.operation());
         }
         let entry = self.versions.as_ref()?.entry_change(&id)?;
         Some(Diff { id, entry, lists_unchanged: false, grant: None, site: None })
     }
 
-    fn statement(&self, id: &Id) -> Option<Statement> {
+    fn find_statement(&self, id: &Id) -> Option<Statement> {
         let open = self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id));
         let stored = || self.api.node.stored_statement(&self.page.page().id(), id);
         open.cloned().or_else(stored)
@@ -325,11 +325,11 @@ impl<'a> Reviewer<'a> {
     /// The operations that the description of a statement covers.
     ///
     /// A vote on a batch does not affect its ended or replaced operations, so they are left out while other operations remain.
-    fn members(&self, statement: &Statement) -> Vec<Id> {
+    fn covered_operations(&self, statement: &Statement) -> Vec<Id> {
         let Some(batch) = statement.as_batch() else {
             return statement.as_operation().map(|_| statement.id()).into_iter().collect();
         };
-        if let Some(remainder) = self.remainder(statement) {
+        if let Some(remainder) = self.remaining_batch_operations(statement) {
             return remainder;
         }
 
@@ -342,7 +342,7 @@ impl<'a> Reviewer<'a> {
     }
 
     /// The operations that describe a batch whose approval would not cover all of it.
-    fn remainder(&self, statement: &Statement) -> Option<Vec<Id>> {
+    fn remaining_batch_operations(&self, statement: &Statement) -> Option<Vec<Id>> {
         let batch = statement.as_batch()?;
         let item = AgendaItem::find(self.page, &statement.id())?;
         if !item.is_stranded() && item.correcting_batch().is_none() {
@@ -354,7 +354,7 @@ impl<'a> Reviewer<'a> {
     }
 
     /// Reads the ended operations among these from the log, with the records that they replaced.
-    fn load(&mut self, mut ids: Vec<Id>) -> Result<(), Failure> {
+    fn load_ended_operations(&mut self, mut ids: Vec<Id>) -> Result<(), Failure> {
         ids.retain(|id| self.page.proposal(id).is_none());
         if !ids.is_empty() {
             self.versions = Some(EntryVersionLog::read_for_operations(self.api.node, self.page.page(), &ids)?);
@@ -362,32 +362,32 @@ impl<'a> Reviewer<'a> {
         Ok(())
     }
 
-    fn find(&self, id: &Id) -> Found {
+    fn find_operation(&self, id: &Id) -> KnownOperation {
         let Some(proposal) = self.page.proposal(id) else {
-            let Some(versions) = &self.versions else { return Found::Unknown };
+            let Some(versions) = &self.versions else { return KnownOperation::Unknown };
             let statement = versions.statement(id);
             return match (statement, versions.operation(id).map(|operation| &operation.change)) {
                 (_, Some(operation::Change::SetEntry(_))) => {
-                    versions.entry_change(id).map_or(Found::Unknown, Found::Entry)
+                    versions.entry_change(id).map_or(KnownOperation::Unknown, KnownOperation::Entry)
                 }
-                (Some(statement), Some(_)) => Found::Other(statement.clone()),
-                _ => Found::Unknown,
+                (Some(statement), Some(_)) => KnownOperation::Other(statement.clone()),
+                _ => KnownOperation::Unknown,
             };
         };
         let operation::Change::SetEntry(set) = &proposal.operation().change else {
-            return Found::Other(proposal.statement().clone());
+            return KnownOperation::Other(proposal.statement().clone());
         };
         let is_known = set.parent == self.page.page().version(&set.owner)
             || self.page.proposal(&set.parent).is_some();
-        Found::Entry(EntryChange {
+        KnownOperation::Entry(EntryChange {
             owner: set.owner.clone(),
-            before: is_known.then(|| entry_version::at_version(self.page, &set.owner, set.parent)),
+            before: is_known.then(|| entry_version::find_records_at_version(self.page, &set.owner, set.parent)),
             after: proposal.sets().cloned().unwrap_or_default(),
         })
     }
 
     /// Operations that ended so long ago that their outcome is forgotten count as wanted.
-    fn tense(&self, id: &Id) -> Tense {
+    fn tense_for_operation(&self, id: &Id) -> Tense {
         match (self.page.proposal(id).map(|open| self.page.state(open)), self.page.outcome(id)) {
             (Some(State::Ratified), _) | (None, Some(Outcome::Sealed(_))) => Tense::Done,
             (Some(_), _) => Tense::Wants,
@@ -395,15 +395,15 @@ impl<'a> Reviewer<'a> {
         }
     }
 
-    fn of_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<Change> {
+    fn describe_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<Change> {
         let size = match statement.as_batch() {
             Some(batch) => batch.operations.len(),
             None => statement.as_operation().map(|_| 1)?,
         };
-        let members = self.members(statement);
+        let members = self.covered_operations(statement);
         let all = statement.as_batch().filter(|_| members.is_empty());
         let tenses =
-            all.map_or(&members, |batch| &batch.operations).iter().map(|id| self.tense(id));
+            all.map_or(&members, |batch| &batch.operations).iter().map(|id| self.tense_for_operation(id));
         let tense = tenses.reduce(|first, other| match (first, other) {
             _ if first == other => first,
             (Tense::Wants, _) | (_, Tense::Wants) => Tense::Wants,
@@ -413,22 +413,22 @@ impl<'a> Reviewer<'a> {
         let id = statement.id();
         let author = statement.author();
         let mut change = if members.is_empty() {
-            self.change(id, author, tense, Content::Counted(size))
+            self.build_change(id, author, tense, Content::Counted(size))
         } else {
-            self.of_operations(id, author, tense, &members)
+            self.describe_operations(id, author, tense, &members)
         };
         let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
         change.links = self.checked_links(&members);
         if tense == Tense::Wants {
-            change.remarks.extend(remarks::earlier_votes(self.page, &open));
+            change.remarks.extend(remarks::remark_on_earlier_votes(self.page, &open));
             if open.iter().any(|proposal| self.page.is_key_contested(proposal)) {
                 change.remarks.push(Remark::ContestedKey);
             }
         }
-        change.votes = votes::of(self, &open, viewers);
+        change.votes = votes::report_votes(self, &open, viewers);
         if open.iter().all(|proposal| self.page.is_withdrawn_by_author(proposal)) {
             let ballot = open.first().and_then(|proposal| proposal.author_vote());
-            change.withdrawal = ballot.map(|cast| votes::withdrawal(&cast.ballot));
+            change.withdrawal = ballot.map(|cast| votes::classify_withdrawal(&cast.ballot));
         }
 
         let item = AgendaItem::find(self.page, &id);
@@ -446,20 +446,20 @@ impl<'a> Reviewer<'a> {
             votes.needed = None;
             votes.is_accepted = false;
         }
-        change.requests = self.requests(&members, &requests::open_ballots(&open), tense);
+        change.requests = self.find_cited_requests(&members, &requests::open_ballots(&open), tense);
         Some(change)
     }
 
     /// The operation or batch that a ballot votes on, if the ballot has only one vote.
-    fn target(&self, ballot: &Ballot) -> Option<Statement> {
+    fn single_ballot_target(&self, ballot: &Ballot) -> Option<Statement> {
         let (id, _) = ballot.rows.first().filter(|_| ballot.rows.len() == 1)?;
-        self.statement(id)
+        self.find_statement(id)
     }
 
     /// `None` for other statements.
-    fn of_ballot(&self, statement: &Statement) -> Option<Change> {
+    fn describe_ballot(&self, statement: &Statement) -> Option<Change> {
         let ballot = statement.as_ballot()?;
-        let target = self.target(ballot).and_then(|target| self.of_statement(&target, &[]));
+        let target = self.single_ballot_target(ballot).and_then(|target| self.describe_statement(&target, &[]));
         let is_all = |meant: &Choice| ballot.rows.iter().all(|(_, choice)| choice == meant);
         let content = Content::Ballot {
             votes: ballot.rows.len(),
@@ -467,28 +467,28 @@ impl<'a> Reviewer<'a> {
             target: target.map(Box::new),
             reason: RequestCitation::strip_from_reason(&ballot.reason).to_owned(),
         };
-        let requests = self.requests(&cited_operations(ballot), &[statement], Tense::Done);
-        let change = self.change(statement.id(), statement.author(), Tense::Done, content);
+        let requests = self.find_cited_requests(&cited_operations(ballot), &[statement], Tense::Done);
+        let change = self.build_change(statement.id(), statement.author(), Tense::Done, content);
         Some(Change { requests, ..change })
     }
 
-    fn of_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Change {
-        let found: Vec<Found> = ids.iter().map(|id| self.find(id)).collect();
-        let mut ranked = batch::rank(self, &author, &found);
+    fn describe_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Change {
+        let found: Vec<KnownOperation> = ids.iter().map(|id| self.find_operation(id)).collect();
+        let mut ranked = batch::rank_operations(self, &author, &found);
         let is_foreign = |id: &&Id| self.author_of(id).is_some_and(|other| other != author);
         ranked.foreign = ids.iter().filter(is_foreign).count();
         let open = ids.iter().zip(&found).filter(|(id, _)| self.has_preview(id));
         let previews = open.filter_map(|(_, found)| {
-            let Found::Entry(entry) = found else { return None };
-            Some((entry.owner.clone(), Features::preview(self.api, entry)?))
+            let KnownOperation::Entry(entry) = found else { return None };
+            Some((entry.owner.clone(), Features::preview_url(self.api, entry)?))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
         let undecided = if tense == Tense::Wants { &found[..] } else { &[] };
         Change {
             previews,
-            remarks: remarks::mistakes(self, undecided),
-            dead_targets: remarks::dead_targets(self, undecided),
-            ..self.change(id, author, tense, Content::Operations(Box::new(ranked)))
+            remarks: remarks::find_likely_mistakes(self, undecided),
+            dead_targets: remarks::find_dangling_references(self, undecided),
+            ..self.build_change(id, author, tense, Content::Operations(Box::new(ranked)))
         }
     }
 
@@ -506,45 +506,45 @@ impl<'a> Reviewer<'a> {
     }
 
     /// A petition is not a proposal yet, so its songs cannot be played and its site has no preview.
-    fn of_petition(&self, id: &Id) -> Result<Option<Change>, Failure> {
+    fn describe_petition(&self, id: &Id) -> Result<Option<Change>, Failure> {
         let page = self.page;
-        let Some(Stored { petition, edit, operation }) =
-            petition_changes::find(self.api.node, page, id)?
+        let Some(StoredPetition { petition, edit, operation }) =
+            petition_changes::find_stored_petition(self.api.node, page, id)?
         else {
             return Ok(None);
         };
-        let change = |content| self.change(*id, petition.author(), Tense::Wants, content);
+        let change = |content| self.build_change(*id, petition.author(), Tense::Wants, content);
         if petition.joining().is_some() {
             return Ok(Some(change(match petition.lost_key() {
                 Some(lost) => Content::Rejoin { lost: lost.raw() },
                 None => Content::Join {
-                    thresholds: roster::with_newcomer(self, &petition.author()),
+                    thresholds: roster::thresholds_with_newcomer(self, &petition.author()),
                     taken_name: inbox::conflicting_member_name(page, &petition),
                 },
             })));
         }
         let mut parts = Vec::new();
-        for part in petition_changes::other_parts(self.api.node, page, &petition)? {
-            parts.extend(petition_changes::find(self.api.node, page, &part)?);
+        for part in petition_changes::find_sibling_petitions(self.api.node, page, &petition)? {
+            parts.extend(petition_changes::find_stored_petition(self.api.node, page, &part)?);
         }
-        parts.insert(0, Stored { petition: petition.clone(), edit, operation });
+        parts.insert(0, StoredPetition { petition: petition.clone(), edit, operation });
         let mut entries = Vec::new();
         let mut diffs = Vec::new();
-        for Stored { petition, edit, operation } in &parts {
+        for StoredPetition { petition, edit, operation } in &parts {
             let ratified = page.ratified(&petition.asking().owner).0;
             let edit = edit.as_ref();
-            entries.push(Found::Entry(petition_changes::shown_change(
+            entries.push(KnownOperation::Entry(petition_changes::entry_change_for_display(
                 page.page().name(),
                 petition,
                 edit,
                 ratified,
             )));
-            diffs.push(petition_changes::diff(page, petition, edit, *operation));
+            diffs.push(petition_changes::build_record_diff(page, petition, edit, *operation));
         }
-        let mut ranked = batch::rank(self, &petition.author(), &entries);
+        let mut ranked = batch::rank_operations(self, &petition.author(), &entries);
         ranked.music.playable.clear();
-        let remarks = remarks::mistakes(self, &entries);
-        let dead_targets = remarks::dead_targets(self, &entries);
+        let remarks = remarks::find_likely_mistakes(self, &entries);
+        let dead_targets = remarks::find_dangling_references(self, &entries);
         Ok(Some(Change {
             diffs,
             remarks,
@@ -563,7 +563,7 @@ fn cited_operations(ballot: &Ballot) -> Vec<Id> {
 /// The operations whose records are shown with a statement: the operation itself, or the first operations of a batch.
 fn first_operations(statement: &Statement) -> Vec<Id> {
     match statement.as_batch() {
-        Some(batch) => batch.operations.iter().take(FIRST).copied().collect(),
+        Some(batch) => batch.operations.iter().take(LISTED_OPERATIONS_MAX).copied().collect(),
         None => statement.as_operation().map(|_| statement.id()).into_iter().collect(),
     }
 }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Participants that are listed by name (choice: one line).
-const NAMED_MAX: usize = 3;
+const NAMED_PARTICIPANTS_MAX: usize = 3;
 
 /// A node's view of the next seal.
 pub(crate) struct SealStatus<'a> {
@@ -35,22 +35,22 @@ impl SealStatus<'_> {
         let next = match (self.online, awaited) {
             (None, _) => NextSigner::Unknown,
             (Some(online), AwaitedEvent::Proposal { node, until }) => {
-                self.proposer(page, online, *node, *until)
+                self.next_proposer(page, online, *node, *until)
             }
-            (Some(online), AwaitedEvent::Votes(nodes)) => self.voters(page, online, nodes),
+            (Some(online), AwaitedEvent::Votes(nodes)) => self.next_voters(page, online, nodes),
         };
         let percent = matches!(awaited, AwaitedEvent::Votes(_)).then_some(*percent);
         SealProgress { page: page.page().name().clone(), percent, next }
     }
 
-    fn proposer(
+    fn next_proposer(
         &self,
         page: &Governance,
         online: &OnlineNodes,
         node: Option<RawKey>,
         until: Option<Timestamp>,
     ) -> NextSigner {
-        match node.map(|node| (node, owners(page, &[node]))) {
+        match node.map(|node| (node, find_node_owners(page, &[node]))) {
             Some((node, _)) if node == self.own && online.nodes.is_empty() => NextSigner::AnyOther,
             Some((node, _)) if node == self.own => NextSigner::OwnTurn,
             Some((node, Some(owners))) if online.nodes.contains(&node) => NextSigner::Turn(owners),
@@ -59,11 +59,11 @@ impl SealStatus<'_> {
         }
     }
 
-    fn voters(&self, page: &Governance, online: &OnlineNodes, nodes: &[RawKey]) -> NextSigner {
+    fn next_voters(&self, page: &Governance, online: &OnlineNodes, nodes: &[RawKey]) -> NextSigner {
         let awaited = nodes.iter().filter(|node| **node != self.own);
         let (on, off): (Vec<RawKey>, Vec<RawKey>) =
             awaited.partition(|node| online.nodes.contains(node));
-        match (owners(page, &on), owners(page, &off)) {
+        match (find_node_owners(page, &on), find_node_owners(page, &off)) {
             (Some(owners), off) if self.has_quorum_online || off.is_none() => {
                 NextSigner::Online(owners)
             }
@@ -75,11 +75,11 @@ impl SealStatus<'_> {
 }
 
 /// One participant for each of these nodes. None if no seat votes through any of them.
-fn owners(page: &Governance, nodes: &[RawKey]) -> Option<Alternatives> {
+fn find_node_owners(page: &Governance, nodes: &[RawKey]) -> Option<Alternatives> {
     let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect_tree();
     let speakers = page.speakers_owners_first().filter(|speaker| nodes.remove(&speaker.node.raw()));
     let mut first: Vec<_> = speakers.map(|speaker| speaker.participant).collect();
-    let more = if first.len() > NAMED_MAX + 1 { first.split_off(NAMED_MAX).len() } else { 0 };
+    let more = if first.len() > NAMED_PARTICIPANTS_MAX + 1 { first.split_off(NAMED_PARTICIPANTS_MAX).len() } else { 0 };
     (!first.is_empty()).then_some(Alternatives { first, more })
 }
 

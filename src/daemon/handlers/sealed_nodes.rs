@@ -18,15 +18,15 @@ use crate::{
 
 /// The participants' nodes under the last seal.
 #[derive(Default)]
-pub(crate) struct SealedNodes {
+pub(crate) struct SealedNodeTracker {
     nodes: BTreeMap<RawKey, RawKey>,
     /// The changes that statements make once a seal lists them: a participant, and its node if it has one then.
     changes: HashMap<Id, (RawKey, Option<RawKey>)>,
 }
 
-impl SealedNodes {
+impl SealedNodeTracker {
     /// Takes a statement of the log.
-    pub(crate) fn statement(&mut self, statement: &Statement) {
+    pub(crate) fn on_statement(&mut self, statement: &Statement) {
         let change = match statement.body() {
             Body::Presence(presence) => (statement.author().raw(), presence.node.first().copied()),
             Body::Operation(operation) => match &operation.change {
@@ -43,15 +43,15 @@ impl SealedNodes {
     }
 
     /// Takes a part of the state from a snapshot.
-    pub(crate) fn leaf(&mut self, value: &[u8]) {
+    pub(crate) fn on_snapshot_leaf(&mut self, value: &[u8]) {
         let presence = Page::presence_in(value).and_then(|bytes| Statement::reopen(&bytes).ok());
         if let Some(presence) = presence {
-            self.statement(&presence);
-            self.apply(&presence.id());
+            self.on_statement(&presence);
+            self.apply_statement(&presence.id());
         }
     }
 
-    fn apply(&mut self, id: &Id) {
+    fn apply_statement(&mut self, id: &Id) {
         match self.changes.remove(id) {
             Some((participant, Some(node))) => drop(self.nodes.insert(participant, node)),
             Some((participant, None)) => drop(self.nodes.remove(&participant)),
@@ -60,8 +60,8 @@ impl SealedNodes {
     }
 
     /// Takes what the next seal applies.
-    pub(crate) fn sealed(&mut self, contents: &Contents) {
-        contents.presences.iter().chain(&contents.operations).for_each(|id| self.apply(id));
+    pub(crate) fn on_seal(&mut self, contents: &Contents) {
+        contents.presences.iter().chain(&contents.operations).for_each(|id| self.apply_statement(id));
     }
 
     /// The participants whose seats signed the next seal, sorted.
@@ -99,21 +99,21 @@ mod tests {
         let key = |n| SecretKey::from_seed(&[n; 32]);
         let node = key(8);
         let other = key(9);
-        let mut nodes = SealedNodes::default();
+        let mut nodes = SealedNodeTracker::default();
         let presence = |who: u8, node: &SecretKey| {
             let node = vec![node.public().raw()];
             let presence = Presence { node, ..Presence::new(key(who).public().raw(), 1) };
             Statement::sign(&Id::ZERO, Body::Presence(presence), &key(who)).unwrap()
         };
         let said = [presence(1, &node), presence(2, &other), presence(3, &node)];
-        said.iter().for_each(|statement| nodes.statement(statement));
+        said.iter().for_each(|statement| nodes.on_statement(statement));
         let signature = node.sign(crate::id::Kind::Vote, &Id::ZERO, b"vote");
         let commits = vec![Commit { node: node.public().raw(), seats: Vec::new(), signature }];
         let certificate = Certificate { commits, ..Certificate::default() };
         assert_eq!(nodes.signers(&certificate), []);
         let mut presences: Vec<Id> = said.iter().map(Statement::id).collect();
         presences.sort_unstable();
-        nodes.sealed(&Contents { presences, ..Contents::default() });
+        nodes.on_seal(&Contents { presences, ..Contents::default() });
         let mut expect = [key(1).public(), key(3).public()];
         expect.sort_unstable();
         assert_eq!(nodes.signers(&certificate), expect);

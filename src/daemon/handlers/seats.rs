@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use super::{
     Api,
     grants::presence_of,
-    quorum::{Attendance, Seats, unsealed_node},
-    survey::Survey,
+    quorum::{NodeAttendance, SeatAvailability, find_unsealed_signing_node},
+    survey::NodeSurvey,
 };
 use crate::{
     api::{
@@ -39,15 +39,15 @@ const NODES_NAMED_MAX: usize = 4;
 pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, Failure> {
     Ok(match request {
         SeatRequest::Preview { page, lender, delegate } => {
-            SeatAnswer::Preview(Box::new(preview(api, &api.select(&page)?, lender, delegate)))
+            SeatAnswer::Preview(Box::new(preview_seat_loan(api, &api.select_or_fetch_page(&page)?, lender, delegate)))
         }
         SeatRequest::Overview { page, own } => {
-            SeatAnswer::Overview(Box::new(overview(api, &api.select(&page)?, &own)))
+            SeatAnswer::Overview(Box::new(build_overview(api, &api.select_or_fetch_page(&page)?, &own)))
         }
         SeatRequest::Departure { page, members, lends_to, loss } => {
-            let page = api.select(&page)?;
+            let page = api.select_or_fetch_page(&page)?;
             let members = members.into_iter().collect_tree();
-            SeatAnswer::Departure(departure::remaining(
+            SeatAnswer::Departure(departure::preview_departure(
                 api,
                 &page,
                 members,
@@ -56,19 +56,19 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
             ))
         }
         SeatRequest::AcceptForkRisk { page } => SeatAnswer::ForkRiskAccepted(
-            api.node.accept_fork_risk(&api.select(&page)?.page().id())?,
+            api.node.accept_fork_risk(&api.select_or_fetch_page(&page)?.page().id())?,
         ),
         SeatRequest::Vanished { page, author } => {
-            SeatAnswer::Vanished(departure::vanished(api, &api.select(&page)?, author))
+            SeatAnswer::Vanished(departure::list_gone_members(api, &api.select_or_fetch_page(&page)?, author))
         }
     })
 }
 
 /// The problems that concern all members of a page.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
 
-    for page in survey.voting().filter(|page| page.seating().includes_node(&survey.node.key())) {
+    for page in survey.votable_pages().filter(|page| page.seating().includes_node(&survey.node.key())) {
         let mut borrowers = nodes_by_power(page);
         borrowers.retain(|(_, seats)| seats.borrowed > 0);
 
@@ -77,11 +77,11 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
             let is_orphaned =
                 seats.owner.is_none_or(|owner| page.node_declared_lost(&owner) == Some(*node));
 
-            let node = node_power(survey.api, page, *node, seats);
+            let node = report_node_power(survey.api, page, *node, seats);
             let name = page.page().name().clone();
             if is_orphaned {
                 Some(SeatProblem::Orphaned { page: name, node })
-            } else if is_concentrated(page, seats) {
+            } else if is_power_concentrated(page, seats) {
                 Some(SeatProblem::Concentrated { page: name, node })
             } else {
                 None
@@ -102,14 +102,14 @@ fn nodes_by_power(page: &Governance) -> Vec<(PublicKey, NodeSeats)> {
 }
 
 /// Whether loans let a node do more harm than it could do without them.
-fn is_concentrated(page: &Governance, seats: &NodeSeats) -> bool {
+fn is_power_concentrated(page: &Governance, seats: &NodeSeats) -> bool {
     let roster = page.page().roster();
     let risk = |power| SingleNodeRisk::for_power(power, page.seal_quorum(), roster.total());
 
     roster.len() > SMALL_CLUB_MAX && risk(seats.power) > risk(seats.power - seats.borrowed_power)
 }
 
-fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview {
+fn build_overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview {
     let roster = page.page().roster();
     let rows = page.seat_table().rows().iter();
     let lenders = rows.filter_map(|row| match row.chosen {
@@ -122,15 +122,15 @@ fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview 
         powerful: Vec::new(),
         concentrated: Vec::new(),
         here: None,
-        own: own.iter().filter_map(|lender| own_loan(api, page, *lender)).collect(),
-        stuck: own.iter().copied().filter(|member| is_stuck(api, page, member)).collect(),
-        heard: heard(api, page),
+        own: own.iter().filter_map(|lender| report_own_loan(api, page, *lender)).collect(),
+        stuck: own.iter().copied().filter(|member| is_seat_stuck_on_lost_node(api, page, member)).collect(),
+        heard: list_last_seen_times(api, page),
     };
 
     // A founder's power has a notice of its own.
     let is_ordinary = roster.len() <= SMALL_CLUB_MAX || page.founder().is_some();
     for (rank, (node, seats)) in nodes_by_power(page).into_iter().enumerate() {
-        let node = node_power(api, page, node, &seats);
+        let node = report_node_power(api, page, node, &seats);
         if node.is_this {
             overview.here = Some(node.clone());
         }
@@ -138,7 +138,7 @@ fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview 
         if rank >= NODES_NAMED_MAX || node.risk.is_none() {
             continue;
         }
-        if is_concentrated(page, &seats) {
+        if is_power_concentrated(page, &seats) {
             overview.concentrated.push(node);
         } else if seats.borrowed > 0 || !is_ordinary {
             overview.powerful.push(node);
@@ -148,7 +148,7 @@ fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview 
     overview
 }
 
-fn is_stuck(api: Api<'_>, page: &Governance, member: &PublicKey) -> bool {
+fn is_seat_stuck_on_lost_node(api: Api<'_>, page: &Governance, member: &PublicKey) -> bool {
     let own = api.node.key();
     let Some(speaker) = page.speaker(member).filter(|speaker| speaker.node != own) else {
         return false;
@@ -157,41 +157,41 @@ fn is_stuck(api: Api<'_>, page: &Governance, member: &PublicKey) -> bool {
         return false;
     }
 
-    let attendance = Attendance::of(api);
-    attendance.lost_for(page, &speaker.node).is_some() && !Seats::of(page, &attendance).are_enough()
+    let attendance = NodeAttendance::collect(api);
+    attendance.lost_for(page, &speaker.node).is_some() && !SeatAvailability::new(page, &attendance).can_reach_quorum()
 }
 
 /// When members were last heard whose seat is moving, or whose node this node has not met.
-fn heard(api: Api<'_>, page: &Governance) -> Vec<(RawKey, Timestamp)> {
+fn list_last_seen_times(api: Api<'_>, page: &Governance) -> Vec<(RawKey, Timestamp)> {
     if api.peers().is_none() {
         return Vec::new();
     }
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
 
     let mut heard = Vec::new();
     for &SeatRow { member, speaker, chosen, .. } in page.seat_table().rows() {
         let (Some((speaker, _)), Some((chosen, false))) = (speaker, chosen) else { continue };
         if chosen != speaker || attendance.last_met(page, &chosen).is_none() {
-            heard.extend(attendance.last_heard(page, &member).map(|time| (member.raw(), time)));
+            heard.extend(attendance.member_last_seen(page, &member).map(|time| (member.raw(), time)));
         }
     }
     heard
 }
 
-fn own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnLoan> {
+fn report_own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnLoan> {
     let presence = presence_of(page, &lender)?;
     let delegate = PublicKey::admit(presence.seat_lent_to()?).ok()?;
     let sealed = page.sealed_presence(&lender).and_then(Statement::as_presence);
 
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     let is_lost = presence.node().is_some_and(|node| attendance.lost_for(page, &node).is_some());
 
     // A delegate who has declared her node lost spares the lender a week of waiting.
     let declared_lost =
         page.node_declared_lost(&delegate).filter(|node| presence.node() == Some(*node));
 
-    let trouble = if is_lost && !Seats::of(page, &attendance).are_enough()
-        || declared_lost.is_some_and(|node| is_needed(page, &node))
+    let trouble = if is_lost && !SeatAvailability::new(page, &attendance).can_reach_quorum()
+        || declared_lost.is_some_and(|node| is_needed_for_quorum(page, &node))
     {
         Some(LoanTrouble::NoQuorum)
     } else if is_lost {
@@ -211,14 +211,14 @@ fn own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnLoa
 }
 
 /// Whether the other nodes hold less than a quorum.
-fn is_needed(page: &Governance, node: &PublicKey) -> bool {
+fn is_needed_for_quorum(page: &Governance, node: &PublicKey) -> bool {
     let mut electorate = page.electorate();
     electorate.power.remove(&node.raw());
     electorate.power.values().sum::<u64>() < electorate.quorum
 }
 
-fn preview(api: Api<'_>, page: &Governance, lender: PublicKey, delegate: PublicKey) -> SeatPreview {
-    let target = target(api, page, lender, delegate);
+fn preview_seat_loan(api: Api<'_>, page: &Governance, lender: PublicKey, delegate: PublicKey) -> SeatPreview {
+    let target = find_loan_target_node(api, page, lender, delegate);
     let present = presence_of(page, &lender).and_then(Presence::node);
     let needs_consent =
         target.as_ref().is_ok_and(|target| target.risk.is_some() && Some(target.node) != present);
@@ -227,7 +227,7 @@ fn preview(api: Api<'_>, page: &Governance, lender: PublicKey, delegate: PublicK
 }
 
 /// The node that the delegate's seat names, with the lender's seat added.
-fn target(
+fn find_loan_target_node(
     api: Api<'_>,
     page: &Governance,
     lender: PublicKey,
@@ -246,10 +246,10 @@ fn target(
     if !page.is_members_machine(&node) {
         return Err(SeatObstacle::NoOwner);
     }
-    if Attendance::of(api).lost_for(page, &node).is_some() {
+    if NodeAttendance::collect(api).lost_for(page, &node).is_some() {
         return Err(SeatObstacle::NodeLost);
     }
-    if unsealed_node(api.node, page, &lender).is_some_and(|unsealed| unsealed != node) {
+    if find_unsealed_signing_node(api.node, page, &lender).is_some_and(|unsealed| unsealed != node) {
         return Err(SeatObstacle::Unsealed);
     }
 
@@ -263,10 +263,10 @@ fn target(
         seats.borrowed += 1;
         seats.power += u64::from(roster.power(&lender).unwrap_or_default());
     }
-    Ok(node_power(api, page, node, &seats))
+    Ok(report_node_power(api, page, node, &seats))
 }
 
-fn node_power(api: Api<'_>, page: &Governance, node: PublicKey, seats: &NodeSeats) -> NodePower {
+fn report_node_power(api: Api<'_>, page: &Governance, node: PublicKey, seats: &NodeSeats) -> NodePower {
     let total = page.page().roster().total();
 
     NodePower {

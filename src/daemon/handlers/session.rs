@@ -6,7 +6,7 @@ use super::{
     Api, attestations, effect, excerpt, explain, forget, history,
     hooks::{FeatureSession, HandlerHooks},
     invitations, keys, open_already, proposals,
-    reading::Reading,
+    reading::PageContentsCursor,
     resolve, statements, stats, trust,
 };
 use crate::{
@@ -58,7 +58,7 @@ pub(crate) struct NodeSession {
     node: Arc<Node>,
     daemon: Option<Arc<DaemonHandle>>,
     staged: PageLog,
-    reading: Option<Reading>,
+    reading: Option<PageContentsCursor>,
     /// The rest of a snapshot that is being exported.
     exporting: Option<RecordIterator>,
     /// The log that is being exported as a bundle, by its id.
@@ -86,7 +86,7 @@ impl Session for NodeSession {
     fn handle(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
         // The exchange of versions does not wait for the pages.
         if let Request::Internal(InternalRequest::Hello { .. }) = request {
-            return Ok(hello());
+            return Ok(build_hello_response());
         }
 
         self.respond(request, progress)
@@ -100,8 +100,8 @@ impl NodeSession {
         let api = Api { node: &node, daemon: daemon.as_deref() };
         // Answers must cover whole pages, so the session waits for their logs.
         node.wait_until_loaded();
-        if let Some(page) = super::linked_page::needed_by(&request) {
-            api.fetch_linked(page)?;
+        if let Some(page) = super::linked_page::page_needed_by(&request) {
+            api.fetch_linked_pages(page)?;
         }
 
         Ok(match request {
@@ -120,12 +120,12 @@ impl NodeSession {
                 node.confirm_clock()?;
                 Answer::Problems(Box::new(api.node_status()))
             }
-            Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(api)?))),
-            Request::Day => Answer::Day(crate::daemon::hours::day(running(api)?, node.now())),
-            Request::PeerList => Answer::PeerList(Box::new(peers(api)?.peers()?)),
-            Request::Connections => Answer::Connections(connections(peers(api)?)),
+            Request::Stats => Answer::Stats(Box::new(stats::collect_stats(&node, require_daemon(api)?))),
+            Request::Day => Answer::Day(crate::daemon::hours::report_last_day(require_daemon(api)?, node.now())),
+            Request::PeerList => Answer::PeerList(Box::new(require_peers(api)?.peers()?)),
+            Request::Connections => Answer::Connections(report_connections(require_peers(api)?)),
             Request::Connect { to } => {
-                let peers = peers(api)?;
+                let peers = require_peers(api)?;
                 Answer::Connected(match PublicKey::parse(&to) {
                     Ok(key) => peers.connect_known(&key)?,
                     Err(_) if WebAddress::is_meant(&to) => {
@@ -139,22 +139,22 @@ impl NodeSession {
             }
             Request::Log { from, wait } => {
                 let patience = if wait { LOG_WAIT } else { Duration::ZERO };
-                Answer::Log(running(api)?.recent.read(from, patience))
+                Answer::Log(require_daemon(api)?.recent.read(from, patience))
             }
             Request::FlushCache => {
-                Answer::CacheFlushed { removed: running(api)?.forward().flush_cache() as u64 }
+                Answer::CacheFlushed { removed: require_daemon(api)?.forward().flush_cache() as u64 }
             }
             Request::Pages => Answer::PageRows(api.page_rows()),
             Request::Page { page } => {
                 PageAnswer::Details(Box::new(api.page_details(&node.select(&page)?, usize::MAX)))
                     .into()
             }
-            Request::Excerpt(of) => excerpt::excerpt(api, &node.select(&of.page)?, &of)?,
-            Request::History { page } => Answer::History(history::of(&node, &node.select(&page)?)?),
+            Request::Excerpt(of) => excerpt::read_excerpt(api, &node.select(&of.page)?, &of)?,
+            Request::History { page } => Answer::History(history::read_full_history(&node, &node.select(&page)?)?),
             Request::HistoryDiff { page, after } => {
-                history::with_diff(&node, &node.select(&page)?, after)?
+                history::read_history_with_diffs(&node, &node.select(&page)?, after)?
             }
-            Request::Audit { page, after } => history::audit(&node, &node.select(&page)?, after)?,
+            Request::Audit { page, after } => history::read_audit_rows(&node, &node.select(&page)?, after)?,
             Request::Verify { page, full } => {
                 let page = node.select(&page)?;
                 super::proofs::check_history(api, &page, full)?;
@@ -164,13 +164,13 @@ impl NodeSession {
                 let fork = node.fork_problem(&id).map(Box::new);
                 PageAnswer::Verified { report, cut, fork }.into()
             }
-            Request::Contents { page, after } => self.contents(&page, None, after, progress)?,
+            Request::Contents { page, after } => self.read_contents_part(&page, None, after, progress)?,
             Request::ContentsAt { page, height, after } => {
-                self.contents(&page, Some(height), after, progress)?
+                self.read_contents_part(&page, Some(height), after, progress)?
             }
-            Request::Bundle { page, from } => self.bundle(&node.select(&page)?, from)?,
-            Request::Snapshot { page, from } => self.snapshot(&page, from)?,
-            Request::Draft { page, author, owners, slots } => Answer::Draft(statements::draft(
+            Request::Bundle { page, from } => self.export_bundle_part(&node.select(&page)?, from)?,
+            Request::Snapshot { page, from } => self.export_snapshot_part(&page, from)?,
+            Request::Draft { page, author, owners, slots } => Answer::Draft(statements::prepare_draft(
                 &node,
                 &node.select(&page)?,
                 author,
@@ -179,84 +179,84 @@ impl NodeSession {
             )?),
             Request::Decisions(request) => Answer::Decisions(proposals::handle(api, request)?),
             Request::Effect { page, prefix, after } => {
-                let effect = effect::of(&node, &node.select(&page)?, &prefix, after, progress)?;
+                let effect = effect::report_effect(&node, &node.select(&page)?, &prefix, after, progress)?;
                 Answer::EffectData(Box::new(effect))
             }
             Request::OpenAlready { page, changes } => {
-                Answer::OpenAlready(open_already::of(&node.select(&page)?, &changes))
+                Answer::OpenAlready(open_already::find_equal_open_operations(&node.select(&page)?, &changes))
             }
             Request::Submit { statements } => {
-                let statements = statements::verify(&node, &statements)?;
-                submitted(&statements, node.try_submit(&statements)?)
+                let statements = statements::verify_statements(&node, &statements)?;
+                report_submission(&statements, node.try_submit(&statements)?)
             }
             Request::TakeUp { petition, statements } => {
-                let statements = statements::verify(&node, &statements)?;
-                submitted(
+                let statements = statements::verify_statements(&node, &statements)?;
+                report_submission(
                     &statements,
                     inbox::try_propose_petition(&node, &petition, &statements, node.now())?,
                 )
             }
             Request::Beacon { port, letters } => Answer::Beacon(api.beacon_report(port, letters)?),
-            Request::Keys { prefix } => Answer::Keys(keys::with_prefix(api, &prefix)),
-            Request::Names => Answer::Names(keys::names(&node)),
+            Request::Keys { prefix } => Answer::Keys(keys::find_by_prefix(api, &prefix)),
+            Request::Names => Answer::Names(keys::list_key_names(&node)),
             Request::Admissions { page } => {
-                Answer::Admissions(super::admissions::of(&node.select(&page)?))
+                Answer::Admissions(super::admissions::list_open_admissions(&node.select(&page)?))
             }
             Request::AskOnArrival { petition } => {
                 crate::node::petitions::early::store_join_request(&node, &petition.0)?;
                 Answer::Staged
             }
             Request::Name(request) => super::names::handle(api, request)?,
-            Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
+            Request::Machines(of) => Answer::Machines(super::machines::report_machines(api, &of)?),
             Request::Light(request) => super::light::handle(api, request, progress)?,
-            Request::Trace { name } => Answer::Trace(Features::destination(api, &name)),
+            Request::Trace { name } => Answer::Trace(Features::browser_destination(api, &name)),
             Request::Undo { page, authors } => {
-                Answer::Undo(super::undo::latest(api, page.as_deref(), &authors, progress)?)
+                Answer::Undo(super::undo::find_latest_undoable(api, page.as_deref(), &authors, progress)?)
             }
             Request::AwaitChange { known, milliseconds } => {
                 Answer::ChangeCount(super::news::await_change(&node, known, milliseconds))
             }
-            Request::News { keys } => Answer::News(super::news::of(api, &keys)?),
+            Request::News { keys } => Answer::News(super::news::collect_news(api, &keys)?),
             Request::Owners(request) => Answer::Owners(super::owners::handle(&node, request)?),
             Request::People(request) => Answer::People(super::people::handle(api, request)?),
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
-            Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
+            Request::Stage { genesis, entries, said } => self.stage_upload(genesis, entries, said)?,
             Request::Commit => {
                 let page = node.admit_page(std::mem::take(&mut self.staged), progress)?;
                 PageAnswer::Committed(Box::new(api.page_row(&page))).into()
             }
             Request::Carry => {
-                let (carried, condition) = carry(api, std::mem::take(&mut self.staged), progress)?;
+                let (carried, condition) = import_and_report(api, std::mem::take(&mut self.staged), progress)?;
                 PageAnswer::Carried(Box::new(carried), condition).into()
             }
             Request::Follow { page, change } => {
                 Answer::Following(follow_policy::follow(&node, &page, &change)?)
             }
             Request::Choose { page, seal } => {
-                PageAnswer::Chosen(Box::new(choose(api, &page, &seal)?)).into()
+                PageAnswer::Chosen(Box::new(resolve_fork_and_report(api, &page, &seal)?)).into()
             }
             Request::Forget { page, untrust } => {
-                Answer::Forgotten(forget::forget(api, &page, untrust)?)
+                Answer::Forgotten(forget::forget_page(api, &page, untrust)?)
             }
             Request::Found => {
                 let page = node.found_page(std::mem::take(&mut self.staged), progress)?;
                 PageAnswer::Committed(Box::new(api.page_row(&page))).into()
             }
-            Request::Join { name, page } => trust::join(api, name, page, progress)?,
-            Request::Compare { name, page } => trust::compare(api, &name, page, progress)?,
+            Request::Join { name, page } => trust::trust_and_fetch_page(api, name, page, progress)?,
+            Request::Compare { name, page } => trust::compare_with_current_page(api, &name, page, progress)?,
             Request::Replace { name, page, current } => {
-                trust::replace(api, &name, page, current)?;
+                trust::replace_trust_anchor(api, &name, page, current)?;
                 Answer::Joined
             }
-            Request::EnterDht { page, is_shared } => invitations::enter_dht(api, page, is_shared)?,
-            Request::Invite { page } => invitations::invite(api, &page)?,
-            Request::Accept { line } => invitations::accept(api, &line)?,
+            Request::EnterDht { page, is_shared } => invitations::permit_public_dht(api, page, is_shared)?,
+            Request::Invite { page } => invitations::create_invitation(api, &page)?,
+            Request::Accept { line } => invitations::accept_invitation(api, &line)?,
             Request::Lookup { name, rtype, offline } => {
-                Answer::Lookup(Box::new(resolve::resolve(api, &name, rtype, offline)))
+                Answer::Lookup(Box::new(resolve::resolve_name(api, &name, rtype, offline)))
             }
-            Request::Reasons { name } => Answer::Reasons(Box::new(explain::explain(api, &name))),
+            Request::Reasons { name } => Answer::Reasons(Box::new(explain::explain_name(api, &name))),
             Request::Field { page } => {
-                let (report, freshness) = attestations::report(api, &node.select(&page)?);
+                let (report, freshness) = attestations::build_report(api, &node.select(&page)?);
                 PageAnswer::Attestations(Box::new(report), freshness).into()
             }
             Request::Internal(request) => {
@@ -267,7 +267,7 @@ impl NodeSession {
     }
 }
 
-fn hello() -> Answer {
+fn build_hello_response() -> Answer {
     Answer::Internal(InternalAnswer::Hello { version: env!("CARGO_PKG_VERSION").to_owned() })
 }
 
@@ -278,16 +278,16 @@ fn respond_internal(
     progress: Progress,
 ) -> Result<Answer, Failure> {
     Ok(Answer::Internal(match request {
-        InternalRequest::Hello { .. } => return Ok(hello()),
+        InternalRequest::Hello { .. } => return Ok(build_hello_response()),
         InternalRequest::Agents(_) | InternalRequest::Copies(_) => {
             return Features::handle(api, features, Request::Internal(request), progress);
         }
         InternalRequest::Review(request) => return super::review::respond(api, request),
         InternalRequest::MembershipNews(keys) => {
-            return Ok(Answer::News(super::membership_news::collect(api.node, &keys)));
+            return Ok(Answer::News(super::membership_news::collect_news(api.node, &keys)));
         }
         InternalRequest::Objections(keys) => {
-            return Ok(Answer::News(super::objections::collect(api.node, &keys)));
+            return Ok(Answer::News(super::objections::collect_news(api.node, &keys)));
         }
         InternalRequest::OutvotedObjections(keys) => {
             return Ok(Answer::News(super::objections::collect_outvoted(api.node, &keys)?));
@@ -297,28 +297,28 @@ fn respond_internal(
             return Ok(Answer::Undo(super::undo::by_id(api, &page, id, progress)?));
         }
         InternalRequest::OverriddenVotes(keys) => {
-            return Ok(Answer::News(super::overridden_votes::collect(api.node, &keys)));
+            return Ok(Answer::News(super::overridden_votes::collect_news(api.node, &keys)));
         }
         InternalRequest::Withdraw(signed) => {
-            return Ok(Answer::Decisions(super::petitions::withdraw(api.node, &signed)?));
+            return Ok(Answer::Decisions(super::petitions::withdraw_request(api.node, &signed)?));
         }
         InternalRequest::WithdrawnHandovers(page) => {
             return Ok(Answer::Owners(super::owners::withdrawn_handovers(api.node, &page)?));
         }
         InternalRequest::BatchToApprove(page, newcomer) => {
-            InternalAnswer::BatchToApprove(api.select(&page)?.batch_to_approve(&newcomer))
+            InternalAnswer::BatchToApprove(api.select_or_fetch_page(&page)?.batch_to_approve(&newcomer))
         }
         InternalRequest::CarryOver(request) => {
             InternalAnswer::CarryOver(super::carry_over::handle(api, request, progress)?)
         }
-        InternalRequest::Connections => InternalAnswer::Connections(api.peers().map(connections)),
+        InternalRequest::Connections => InternalAnswer::Connections(api.peers().map(report_connections)),
         InternalRequest::Copy(request) => {
             InternalAnswer::Copy(CopyAnswer(api.node.apply_copy_answer(request)?))
         }
         InternalRequest::Drafts(authors) => {
-            InternalAnswer::Drafts(statements::drafts(api, authors))
+            InternalAnswer::Drafts(statements::prepare_drafts(api, authors))
         }
-        InternalRequest::Grants(of) => InternalAnswer::Grants(super::grants::list(api, &of)),
+        InternalRequest::Grants(of) => InternalAnswer::Grants(super::grants::list_grants(api, &of)),
         InternalRequest::MemberGrants(request) => {
             InternalAnswer::MemberGrants(super::member_grants::handle(api, request)?)
         }
@@ -326,7 +326,7 @@ fn respond_internal(
             InternalAnswer::Links(super::links::handle(api, request, progress)?)
         }
         InternalRequest::Portal(request) => {
-            InternalAnswer::Portal(running(api)?.change_portal(request).map_err(Failure::refused)?)
+            InternalAnswer::Portal(require_daemon(api)?.handle_portal_request(request).map_err(Failure::refused)?)
         }
         InternalRequest::Plan(request) => InternalAnswer::Plan(super::plan::handle(api, request)?),
         InternalRequest::Seats(request) => {
@@ -353,7 +353,7 @@ fn respond_internal(
             InternalAnswer::RootNames(root_names::find_unserved_entries(api.node, root))
         }
         InternalRequest::Validates => {
-            InternalAnswer::Validates(api.daemon.is_some_and(DaemonHandle::validates))
+            InternalAnswer::Validates(api.daemon.is_some_and(DaemonHandle::is_validating_dnssec))
         }
         InternalRequest::Vote(request) => InternalAnswer::Vote(super::vote::handle(api, request)?),
         InternalRequest::VoteFlow(request) => {
@@ -363,7 +363,7 @@ fn respond_internal(
 }
 
 /// Imports a bundle, and reports what changed (N8).
-pub(crate) fn carry(
+pub(crate) fn import_and_report(
     api: Api<'_>,
     whole: PageLog,
     progress: Progress,
@@ -375,21 +375,21 @@ pub(crate) fn carry(
 }
 
 /// Decides a fork, and reports the resulting page (T4).
-pub(crate) fn choose(
+pub(crate) fn resolve_fork_and_report(
     api: Api<'_>,
     page: &PageSelector,
     digits: &str,
 ) -> Result<ChosenPage, Failure> {
     let ForkResolution { page, decision, gone } = resolve_fork::resolve_fork(api.node, page, digits)?;
-    Ok(ChosenPage { page: api.page_row(&page), at: history::decided(&decision), gone })
+    Ok(ChosenPage { page: api.page_row(&page), at: history::report_fork_decision(&decision), gone })
 }
 
 impl NodeSession {
     /// A part of a bundle. All parts have to come from one log.
-    fn bundle(&mut self, page: &Governance, from: u64) -> Result<Answer, Failure> {
+    fn export_bundle_part(&mut self, page: &Governance, from: u64) -> Result<Answer, Failure> {
         let log_id = || self.node.store.log_id(&page.page().id()).map_err(sentence);
         let first = self.bundled_log.filter(|_| from > 0).map_or_else(log_id, Ok)?;
-        let part = bundle(&self.node, page, from);
+        let part = read_bundle_part(&self.node, page, from);
         if log_id()? != first {
             return Err(Failure::refused(
                 "the page's log was rewritten while it was exported\nRun the command again",
@@ -402,7 +402,7 @@ impl NodeSession {
 
     /// A session for a client in the node's own process. While a daemon runs for the node, it also reports on that daemon.
     pub(crate) fn in_process(node: &Arc<Node>) -> NodeSession {
-        NodeSession::new(node.clone(), attached::daemon(node).cloned())
+        NodeSession::new(node.clone(), attached::find_daemon(node).cloned())
     }
 
     pub(crate) fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
@@ -418,7 +418,7 @@ impl NodeSession {
         }
     }
 
-    fn stage(
+    fn stage_upload(
         &mut self,
         genesis: Option<Rdata>,
         entries: Vec<Rdata>,
@@ -458,12 +458,12 @@ impl NodeSession {
     }
 
     /// The next part of a bundle without history. All parts come from the same state.
-    fn snapshot(&mut self, selector: &PageSelector, from: u64) -> Result<Answer, Failure> {
+    fn export_snapshot_part(&mut self, selector: &PageSelector, from: u64) -> Result<Answer, Failure> {
         let page = self.node.select(selector)?;
         let mut rest = match self.exporting.take() {
             Some(rest) if from > 0 => rest,
             // A page without a seal has no history to leave out.
-            _ if page.page().height() == 0 => return bundle(&self.node, &page, from),
+            _ if page.page().height() == 0 => return read_bundle_part(&self.node, &page, from),
             _ if from == 0 => self.node.export_snapshot(&page)?,
             _ => return Err(Failure::refused("the page changed during its export: try again")),
         };
@@ -481,7 +481,7 @@ impl NodeSession {
     }
 
     /// The next part of a page's contents. All parts come from the same state.
-    fn contents(
+    fn read_contents_part(
         &mut self,
         selector: &String,
         height: Option<u64>,
@@ -489,7 +489,7 @@ impl NodeSession {
         progress: Progress,
     ) -> Result<Answer, Failure> {
         // A client that reads a part again gets it from the page as it is now.
-        let goes_on = |reading: &Reading| reading.goes_on(selector, height, after.as_ref());
+        let goes_on = |reading: &PageContentsCursor| reading.continues_at(selector, height, after.as_ref());
         let mut reading = match self.reading.take().filter(goes_on) {
             Some(reading) => reading,
             None => {
@@ -497,10 +497,10 @@ impl NodeSession {
                 if let Some(height) = height {
                     page = self.node.page_at(&page, height, progress)?;
                 }
-                Reading::new(selector.clone(), height, &page, after.as_ref())
+                PageContentsCursor::new(selector.clone(), height, &page, after.as_ref())
             }
         };
-        let part = reading.part();
+        let part = reading.read_next_part();
         self.reading = (!reading.is_done()).then_some(reading);
         Ok(part)
     }
@@ -514,18 +514,18 @@ fn offered_pages(api: Api<'_>, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>, Fa
     Ok(peers.map(|peers| peers.offered_pages(&keys)).unwrap_or_default())
 }
 
-fn connections(peers: &Peers) -> Connections {
+fn report_connections(peers: &Peers) -> Connections {
     peers.network_state().connections(peers.routes())
 }
 
 /// The peers of the daemon.
-fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
-    let peers = running(api)?.peers();
+fn require_peers(api: Api<'_>) -> Result<&Peers, Failure> {
+    let peers = require_daemon(api)?.peers();
     peers.ok_or_else(|| Failure::unreachable(ARE_OFF))
 }
 
 /// The running daemon.
-pub(crate) fn running(api: Api<'_>) -> Result<&DaemonHandle, Failure> {
+pub(crate) fn require_daemon(api: Api<'_>) -> Result<&DaemonHandle, Failure> {
     api.daemon.ok_or_else(|| DaemonError::NotRunning.into())
 }
 
@@ -533,7 +533,7 @@ pub(crate) fn running(api: Api<'_>) -> Result<&DaemonHandle, Failure> {
 const RECORD_BITS: u32 = 24;
 
 /// The next part of a page's log. `from` is 0, or the place that the last answer named.
-fn bundle(node: &Node, page: &Governance, from: u64) -> Result<Answer, Failure> {
+fn read_bundle_part(node: &Node, page: &Governance, from: u64) -> Result<Answer, Failure> {
     let id = page.page().id();
     let mut records = Vec::new();
     let mut bytes = 0;
@@ -557,7 +557,7 @@ fn bundle(node: &Node, page: &Governance, from: u64) -> Result<Answer, Failure> 
     Ok(Answer::Bundle { records, next: None })
 }
 
-fn submitted(statements: &[Statement], result: SubmitResult) -> Answer {
+fn report_submission(statements: &[Statement], result: SubmitResult) -> Answer {
     match result {
         Ok(()) => Answer::Submitted { ids: statements.iter().map(Statement::id).collect() },
         Err(error) => Answer::NotSubmitted(Box::new(error)),

@@ -1,6 +1,6 @@
 //! Warns of members who keep their machines on, but whose votes a page lacks (G12).
 
-use super::{absences::Absences, survey::Survey};
+use super::{absences::Absences, survey::NodeSurvey};
 use crate::{
     api::{
         absence::{LockRisk, SilentVoter, SilentVoters},
@@ -43,7 +43,7 @@ pub(super) fn warning(node: &Node, page: &Governance, absences: &Absences) -> Op
     let Turnout { expired, since, silent, is_locked } = turnout(node, page)?;
 
     let are_all_away = !silent.iter().any(|key| absences.is_present(key));
-    if are_all_away || absences.warning(page).is_some_and(|lock| lock.risk == LockRisk::Locked) {
+    if are_all_away || absences.lockout_warning(page).is_some_and(|lock| lock.risk == LockRisk::Locked) {
         return None;
     }
 
@@ -67,14 +67,14 @@ pub(super) fn warning(node: &Node, page: &Governance, absences: &Absences) -> Op
 }
 
 /// The warnings of the pages in which this node is a member's machine.
-pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
-    let pages = survey.voting().filter(|page| page.seating().includes_node(&node.key()));
+    let pages = survey.votable_pages().filter(|page| page.seating().includes_node(&node.key()));
 
     let mut problems = Vec::new();
     for page in pages.filter(|page| turnout(node, page).is_some()) {
         // Until this node has listened, members who seem to be away are not blamed for their votes.
-        let presumed = survey.attendance.presumed(page);
+        let presumed = survey.attendance.assume_no_peer_news(page);
         let attendance = presumed.as_ref().unwrap_or(&survey.attendance);
         let absences = Absences::find(page, attendance, node.timestamp());
 

@@ -19,18 +19,18 @@ use crate::{
 };
 
 /// A draft without names and slots for each page and author.
-pub(super) fn drafts(
+pub(super) fn prepare_drafts(
     api: Api<'_>,
     authors: Vec<(PageSelector, RawKey)>,
 ) -> Vec<Result<Draft, Failure>> {
     let mut drafts = Vec::new();
     for (page, author) in authors {
-        drafts.push(api.select(&page).and_then(|page| draft(api.node, &page, author, &[], 0)));
+        drafts.push(api.select_or_fetch_page(&page).and_then(|page| prepare_draft(api.node, &page, author, &[], 0)));
     }
     drafts
 }
 
-pub(super) fn draft(
+pub(super) fn prepare_draft(
     node: &Node,
     page: &Governance,
     author: RawKey,
@@ -70,7 +70,7 @@ pub(super) fn draft(
         name: page.page().name().clone(),
         seal: base,
         takes_part: page.page().roster().power(&author).is_some(),
-        occupied: if free.len() < slots { occupied(page, &author) } else { Vec::new() },
+        occupied: if free.len() < slots { count_occupied_slots(page, &author) } else { Vec::new() },
         slots: free,
         batch_slots,
         sequence: page.next_sequence(&author).max(time),
@@ -78,7 +78,7 @@ pub(super) fn draft(
         presence_sequence: page.next_presence(&author).max(time),
         delegates_gone,
         sealed_node: sealed_node.and_then(Presence::node).map(|node| node.raw()),
-        unsealed_node: quorum::unsealed_node(node, page, &author).map(|node| node.raw()),
+        unsealed_node: quorum::find_unsealed_signing_node(node, page, &author).map(|node| node.raw()),
         node: node.nameable_key().map(|key| key.raw()),
         seal_time: page.page().head().time,
         roster_version: page.version(&Register::Roster),
@@ -89,7 +89,7 @@ pub(super) fn draft(
 }
 
 /// The number of an author's operations in each state. Each occupies a slot.
-fn occupied(page: &Governance, author: &PublicKey) -> Vec<(String, usize)> {
+fn count_occupied_slots(page: &Governance, author: &PublicKey) -> Vec<(String, usize)> {
     let mut states: BTreeMap<&str, usize> = BTreeMap::new();
     for proposal in page.proposals().filter(|proposal| proposal.statement().author() == *author) {
         let state = match page.state(proposal) {
@@ -104,7 +104,7 @@ fn occupied(page: &Governance, author: &PublicKey) -> Vec<(String, usize)> {
 }
 
 /// Verifies submitted statements.
-pub(super) fn verify(node: &Node, statements: &[Rdata]) -> Result<Vec<Statement>, Failure> {
+pub(super) fn verify_statements(node: &Node, statements: &[Rdata]) -> Result<Vec<Statement>, Failure> {
     let bytes: Vec<&[u8]> = statements.iter().map(|bytes| &*bytes.0).collect();
     let statements = admit_all(&node.known_keys(), &bytes).map_err(|(_, refusal)| {
         Failure::refused(format!(

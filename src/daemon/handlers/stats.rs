@@ -18,9 +18,9 @@ use crate::{
 };
 
 /// Collects all counters.
-pub(crate) fn stats(node: &Node, running: &DaemonHandle) -> Stats {
+pub(crate) fn collect_stats(node: &Node, running: &DaemonHandle) -> Stats {
     let counted = running.witness.counted();
-    let day = hours::day(running, node.now());
+    let day = hours::report_last_day(running, node.now());
     let hours =
         day.iter().map(|hour| HourStats { start: hour.start, queries: hour.queries() }).collect();
     let of_day = |word: &str| day.iter().map(|hour| hour.responses(&[word])).sum::<u64>();
@@ -34,19 +34,19 @@ pub(crate) fn stats(node: &Node, running: &DaemonHandle) -> Stats {
         started,
         uptime_seconds: now.saturating_sub(started),
         memory_bytes: process::resident_bytes(),
-        queries: queries(&counted),
-        forwarding: forwarded(running),
+        queries: query_stats(&counted),
+        forwarding: forwarding_stats(running),
         upstreams: running.upstreams().all,
         peers: running.peers().map(Peers::stats),
         mirrors: running.notifier().and_then(|notifier| notifier.numbers()),
-        pages: in_order(node).iter().map(page).collect(),
-        content: content(node, running.peers()),
+        pages: in_order(node).iter().map(page_stats).collect(),
+        content: content_stats(node, running.peers()),
         hours,
         day_sources,
     }
 }
 
-fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
+fn content_stats(node: &Node, peers: Option<&Peers>) -> ContentStats {
     let counts = peers.map(|peers| &peers.transfers().counts);
     let count = |of: fn(&Counts) -> &AtomicU64| {
         counts.map_or(0, |counts| of(counts).load(Ordering::Relaxed))
@@ -63,7 +63,7 @@ fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
     stats
 }
 
-fn queries(counted: &Counted) -> Queries {
+fn query_stats(counted: &Counted) -> Queries {
     let named = |list: &[(&'static str, u64)]| {
         list.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree()
     };
@@ -74,13 +74,13 @@ fn queries(counted: &Counted) -> Queries {
         truncated: counted.truncated,
         silent: counted.silent,
         overloaded: counted.overloaded,
-        here: times(&counted.here),
-        cache: times(&counted.cache),
-        upstream: times(&counted.upstream),
+        here: latency_stats(&counted.here),
+        cache: latency_stats(&counted.cache),
+        upstream: latency_stats(&counted.upstream),
     }
 }
 
-fn times(times: &counters::Times) -> Times {
+fn latency_stats(times: &counters::Times) -> Times {
     let bounds = BOUNDS.iter().map(|bound| Some(bound.as_secs_f64())).chain([None]);
     let bucket =
         |(at_most_seconds, count): (Option<f64>, &u64)| Bucket { at_most_seconds, count: *count };
@@ -91,7 +91,7 @@ fn times(times: &counters::Times) -> Times {
     }
 }
 
-fn forwarded(running: &DaemonHandle) -> Forwarded {
+fn forwarding_stats(running: &DaemonHandle) -> Forwarded {
     let counters = running.forward().counters();
     let get = |number: &AtomicU64| number.load(Ordering::Relaxed);
     let (entries, bytes) = running.forward().cache_size();
@@ -107,7 +107,7 @@ fn forwarded(running: &DaemonHandle) -> Forwarded {
     }
 }
 
-fn page(governance: &Governance) -> PageStats {
+fn page_stats(governance: &Governance) -> PageStats {
     let page = governance.page();
     PageStats {
         name: page.name().to_string(),

@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 pub use super::survey::{in_order, unsealed_page};
 use super::{
     Api, attestations, history, operations,
-    problems::{self, awaiting_votes},
-    quorum::{Attendance, Seats},
-    survey::{Survey, labels},
+    problems::{self, proposals_awaiting_votes},
+    quorum::{NodeAttendance, SeatAvailability},
+    survey::{NodeSurvey, labels_from_root},
 };
 use crate::{
     api::{
@@ -34,9 +34,9 @@ impl Api<'_> {
     pub(crate) fn node_status(self) -> NodeStatus {
         let node = self.node;
         let daemon = self.daemon;
-        let survey = Survey::of(self);
+        let survey = NodeSurvey::collect(self);
         let pages = &survey.pages;
-        let problems = problems::all(&survey);
+        let problems = problems::collect_all(&survey);
         let anchors = node.anchors();
         let root = anchors.get(&Name::root());
         let root_page = pages.iter().find(|page| Some(&page.page().id()) == root);
@@ -49,7 +49,7 @@ impl Api<'_> {
 
         let mut waiting = Vec::new();
         let mut waiting_more = Vec::new();
-        for page in survey.voting() {
+        for page in survey.votable_pages() {
             let (rows, count) = waiting_operations(&survey, page);
             waiting.extend(rows);
             if count > 0 {
@@ -64,13 +64,13 @@ impl Api<'_> {
             dns: daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
             encrypted: daemon.and_then(DaemonHandle::encrypted).map(Box::new),
             http: daemon.and_then(DaemonHandle::http),
-            secondaries: daemon.and_then(DaemonHandle::secondaries),
+            secondaries: daemon.and_then(DaemonHandle::secondary_states),
             upstreams: daemon.map(DaemonHandle::upstreams),
             peers: survey.peers.clone(),
             resolves: !anchors.is_empty() && survey.missing_anchors().next().is_none(),
             pages: pages.len(),
             entries: pages.iter().map(|page| page.page().entry_count()).sum(),
-            open_operations: survey.own.iter().map(open_operations).sum(),
+            open_operations: survey.own.iter().map(count_open_operations).sum(),
             is_demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
             anchors: anchors.into_iter().collect(),
             waiting,
@@ -89,7 +89,7 @@ impl Api<'_> {
         let kept = node.all_kept();
         let sound = sound.iter().map(|page| {
             let id = page.page().id();
-            let mut row = outline(self, page, kept.get(&id).copied());
+            let mut row = build_page_row(self, page, kept.get(&id).copied());
             row.summary.alongside = alongside.remove(&id);
             (page.page().name().clone(), row)
         });
@@ -98,13 +98,13 @@ impl Api<'_> {
         let name = |damage: &DamagedPage| damage.name.clone().unwrap_or(Name::root());
         let damaged = damaged.iter().map(|damage| (name(damage), damage.row()));
         let mut rows: Vec<(Name, PageRow)> = sound.chain(damaged).collect();
-        rows.sort_by_cached_key(|(name, row)| (labels(name), row.summary.page_id.clone()));
+        rows.sort_by_cached_key(|(name, row)| (labels_from_root(name), row.summary.page_id.clone()));
         rows.into_iter().map(|(_, row)| row).collect()
     }
 
     /// The row of a page in a list.
     pub(crate) fn page_row(self, governance: &Governance) -> PageRow {
-        outline(self, governance, self.node.kept(&governance.page().id()))
+        build_page_row(self, governance, self.node.kept(&governance.page().id()))
     }
 
     /// The details of a page with its most powerful participants.
@@ -113,8 +113,8 @@ impl Api<'_> {
         let page = governance.page();
         let total = page.roster().total();
         let picture = node.picture(governance);
-        let attendance = Attendance::of(self);
-        let seats = Seats::of(governance, &attendance);
+        let attendance = NodeAttendance::collect(self);
+        let seats = SeatAvailability::new(governance, &attendance);
         let participant = |(key, power): (&PublicKey, u32)| {
             let presence = governance.presence(key).and_then(Statement::as_presence);
             let lending = presence.filter(|_| governance.is_away(key));
@@ -141,7 +141,7 @@ impl Api<'_> {
         let alongside = self.peers().map(Peers::alongside);
         let alongside = alongside.and_then(|mut alongside| alongside.remove(&page.id()));
         let PageRow { summary, condition } = self.page_row(governance);
-        let freshness = attestations::freshness(self, governance, &picture);
+        let freshness = attestations::explain_freshness(self, governance, &picture);
         let report = PageReport {
             summary: PageSummary { alongside, ..summary },
             seal: page.seal().to_string(),
@@ -165,8 +165,8 @@ impl Api<'_> {
             created: page.genesis().raw().created,
             total_power: total,
             parameters: page.parameters().rows().map(|(name, n)| (name.to_owned(), n)).to_vec(),
-            decided: node.decisions(&page.id()).iter().map(history::decided).collect(),
-            roster: most_powerful(governance, participants)
+            decided: node.decisions(&page.id()).iter().map(history::report_fork_decision).collect(),
+            roster: most_powerful_participants(governance, participants)
                 .into_iter()
                 .map(|(key, power)| participant((&key, power)))
                 .collect(),
@@ -189,7 +189,7 @@ pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
     vec![format!("also {}", ways.join("; ")), format!("{trust} {certificate} (pin sha256 {pin})")]
 }
 
-fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow {
+fn build_page_row(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow {
     let node = api.node;
     let page = governance.page();
     let summary = PageSummary {
@@ -198,13 +198,13 @@ fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow
         height: page.height(),
         entries: page.entry_count(),
         participants: page.roster().len(),
-        open_operations: open_operations(governance),
+        open_operations: count_open_operations(governance),
         soft_entries: governance.soft_owners().count(),
         linked: node.is_linked(page),
         forked: node.forked_at(&page.id()),
         damaged: None,
         demonstration: page.is_demonstration(),
-        stale: attestations::stale(api, governance, &node.picture(governance)).is_some(),
+        stale: attestations::find_stale_reason(api, governance, &node.picture(governance)).is_some(),
         awaited: None,
         alongside: None,
         kept,
@@ -218,7 +218,7 @@ fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow
 }
 
 /// Participants in the order of their keys. If there are more, the most powerful first. On a large page, lent power counts too.
-fn most_powerful(page: &Governance, most: usize) -> Vec<(PublicKey, u32)> {
+fn most_powerful_participants(page: &Governance, most: usize) -> Vec<(PublicKey, u32)> {
     let roster = page.page().roster();
     if most == 0 {
         return Vec::new();
@@ -237,9 +237,9 @@ fn most_powerful(page: &Governance, most: usize) -> Vec<(PublicKey, u32)> {
 }
 
 /// The rows of a page in [`NodeStatus::waiting`], and its number in [`NodeStatus::waiting_more`].
-fn waiting_operations(survey: &Survey<'_>, page: &Governance) -> (Vec<WaitingProposal>, usize) {
+fn waiting_operations(survey: &NodeSurvey<'_>, page: &Governance) -> (Vec<WaitingProposal>, usize) {
     let mut all = Vec::new();
-    for item in awaiting_votes(page) {
+    for item in proposals_awaiting_votes(page) {
         let batch = item.is_batch().then(|| item.id());
         all.extend(item.votable_operations().map(|operation| (operation, batch)));
     }
@@ -249,7 +249,7 @@ fn waiting_operations(survey: &Survey<'_>, page: &Governance) -> (Vec<WaitingPro
         return (Vec::new(), 0);
     }
 
-    let seats = Seats::of(page, &survey.attendance);
+    let seats = SeatAvailability::new(page, &survey.attendance);
     let mut rows = Vec::new();
     let mut proposals = Vec::new();
     for (place, &(operation, batch)) in all.iter().enumerate() {
@@ -260,7 +260,7 @@ fn waiting_operations(survey: &Survey<'_>, page: &Governance) -> (Vec<WaitingPro
             continue;
         }
 
-        let open = operations::operation(page, &seats, operation);
+        let open = operations::report_open_operation(page, &seats, operation);
         rows.push(WaitingProposal {
             selector: survey.node.name_selector(page.page()),
             id: open.id,
@@ -276,6 +276,6 @@ fn waiting_operations(survey: &Survey<'_>, page: &Governance) -> (Vec<WaitingPro
 }
 
 /// The number of open operations (G10), as in `djdns proposals`.
-fn open_operations(page: &Governance) -> usize {
+fn count_open_operations(page: &Governance) -> usize {
     page.proposals().filter(|proposal| !page.is_abandoned(proposal)).count()
 }

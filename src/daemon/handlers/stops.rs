@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{quorum::Seats, survey::Survey};
+use super::{quorum::SeatAvailability, survey::NodeSurvey};
 use crate::{
     api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStop},
     governance::Governance,
@@ -17,16 +17,16 @@ use crate::{
 };
 
 /// Adds a problem for each page that has stopped, unless `problems` has the cause.
-pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
+pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut Vec<Problem>) {
     let stalls = survey.api.peers().map(Peers::stalls).unwrap_or_default();
 
-    for page in survey.voting() {
+    for page in survey.votable_pages() {
         let id = page.page().id();
         let name = page.page().name();
 
         for proposal in page.oversized_operations() {
             let operation = proposal.statement().id();
-            problems.push(problem(PageStop::TooManyBallots { page: name.clone(), operation }));
+            problems.push(stop_to_problem(PageStop::TooManyBallots { page: name.clone(), operation }));
         }
 
         let witness_problem = survey.node.witness_problem(&id);
@@ -40,20 +40,20 @@ pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
         let has_cause = |is_cause: fn(&ProblemKind, &Name) -> bool| {
             problems.iter().any(|problem| is_cause(&problem.kind, name))
         };
-        if has_cause(stops_sync) {
+        if has_cause(explains_sync_stall) {
             continue;
         }
 
         // A page that does not catch up cannot seal either.
         if let Some((_, stall)) = stalls.iter().find(|(stalled, _)| *stalled == id) {
-            problems.push(problem(describe_stall(page, *stall)).with(Remedy::ShowPeers));
+            problems.push(stop_to_problem(describe_stall(page, *stall)).with(Remedy::ShowPeers));
         } else if let Some(duration) = survey.node.seal_overdue_for(&id)
             && !awaits_witnesses
-            && !has_cause(stops_sealing)
+            && !has_cause(explains_seal_stall)
         {
             // The new problem includes the progress.
             problems.retain(|problem| !is_pending_seal(problem, name));
-            problems.push(overdue(survey, page, duration));
+            problems.push(overdue_seal_problem(survey, page, duration));
         }
     }
 }
@@ -82,16 +82,16 @@ fn describe_stall(page: &Governance, Stall { peer, duration }: Stall) -> PageSto
     PageStop::NotCatchingUp { page: name, peer: members.next().unwrap_or(peer), duration }
 }
 
-fn overdue(survey: &Survey<'_>, page: &Governance, duration: Duration) -> Problem {
-    problem(PageStop::SealOverdue {
+fn overdue_seal_problem(survey: &NodeSurvey<'_>, page: &Governance, duration: Duration) -> Problem {
+    stop_to_problem(PageStop::SealOverdue {
         page: page.page().name().clone(),
         selector: page.endorsed_successors().is_empty().then(|| survey.node.name_selector(page.page())),
         duration,
-        progress: Seats::of(page, &survey.attendance).progress(page),
+        progress: SeatAvailability::new(page, &survey.attendance).seal_progress(page),
     })
 }
 
-fn problem(stop: PageStop) -> Problem {
+fn stop_to_problem(stop: PageStop) -> Problem {
     InternalProblem::Stop(Box::new(stop)).into()
 }
 
@@ -100,7 +100,7 @@ fn is_pending_seal(problem: &Problem, name: &Name) -> bool {
 }
 
 /// Whether a problem explains why a page does not catch up.
-fn stops_sync(kind: &ProblemKind, name: &Name) -> bool {
+fn explains_sync_stall(kind: &ProblemKind, name: &Name) -> bool {
     match kind {
         ProblemKind::DiskFull
         | ProblemKind::ReadOnly
@@ -115,7 +115,7 @@ fn stops_sync(kind: &ProblemKind, name: &Name) -> bool {
 }
 
 /// Whether a problem explains why a page that is in sync does not seal.
-fn stops_sealing(kind: &ProblemKind, name: &Name) -> bool {
+fn explains_seal_stall(kind: &ProblemKind, name: &Name) -> bool {
     match kind {
         ProblemKind::SealHeldBack { page, .. } | ProblemKind::PageBehind { page, .. } => {
             page == name

@@ -16,7 +16,7 @@ use crate::{
 pub(super) const ITEMS_MAX: usize = 12;
 
 /// The successors of a whole page.
-pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
+pub(super) fn summarize_full_page(node: &Node, old: &Governance) -> ReaderNews {
     let page = old.page();
     let candidate = |endorsed: &EndorsedPage| {
         let new = node.page(&endorsed.page).filter(|new| !new.page().is_demonstration());
@@ -41,10 +41,10 @@ pub(super) fn of_page(node: &Node, old: &Governance) -> ReaderNews {
 }
 
 /// The successors of a light copy's page.
-pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementReport) -> ReaderNews {
+pub(super) fn summarize_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementReport) -> ReaderNews {
     let candidate = |endorsed: &EndorsedPage| {
         let compared = report.successor_genesis(&endorsed.page).and_then(|new| {
-            let differences = Differences::from(&comparison(report, new)?);
+            let differences = Differences::from(&compare_with_genesis(report, new)?);
             Some((new.raw().name.clone(), Differences { records: None, ..differences }))
         });
         Candidate { page: endorsed.page, power: endorsed.power, compared }
@@ -54,8 +54,8 @@ pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementR
     ReaderNews {
         page: copy.id(),
         name: copy.name.clone(),
-        selector: selector(node, copy),
-        shares: shares(report),
+        selector: light_copy_selector(node, copy),
+        shares: member_vote_shares(report),
         hearing,
         successors: hearing
             .rank(report.endorsed_successors(&copy.id()))
@@ -67,7 +67,7 @@ pub(super) fn of_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementR
 }
 
 /// Compares the founders and parameters of a successor with the old page. `None` if peers have not shown all old participants.
-pub(super) fn comparison(report: &EndorsementReport, new: &Genesis) -> Option<SuccessorComparison> {
+pub(super) fn compare_with_genesis(report: &EndorsementReport, new: &Genesis) -> Option<SuccessorComparison> {
     let old = report.all_members()?;
     let founders = new.roster();
 
@@ -96,11 +96,11 @@ pub(super) fn comparison(report: &EndorsementReport, new: &Genesis) -> Option<Su
     })
 }
 
-pub(super) fn shares(report: &EndorsementReport) -> Shares {
+pub(super) fn member_vote_shares(report: &EndorsementReport) -> Shares {
     let members = report.all_members();
     members.map_or(Shares::unequal(report.total_power()), |all| Shares::of(all.into_values()))
 }
 
-pub(super) fn selector(node: &Node, copy: &LightCopy) -> String {
+pub(super) fn light_copy_selector(node: &Node, copy: &LightCopy) -> String {
     if node.is_linked_by_light_copy(copy) { copy.name.to_string() } else { copy.id().short() }
 }

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
-use super::{Api, quorum::Attendance, silent_voters};
+use super::{Api, quorum::NodeAttendance, silent_voters};
 use crate::{
     api::{
         error::page::PageError,
@@ -39,88 +39,88 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
     let node = api.node;
     match request {
         SuccessorRequest::ReaderNews { keys } => {
-            return Ok(SuccessorAnswer::ReaderNews(super::reader_news::list(api, &keys)));
+            return Ok(SuccessorAnswer::ReaderNews(super::reader_news::list_successor_news(api, &keys)));
         }
         SuccessorRequest::Show { page, keys, detail } => {
-            let page = old_page(node, node.select(&page)?);
-            return Ok(SuccessorAnswer::Successions(vec![succession(api, &page, &keys, detail)]));
+            let page = resolve_predecessor(node, node.select(&page)?);
+            return Ok(SuccessorAnswer::Successions(vec![report_succession(api, &page, &keys, detail)]));
         }
         SuccessorRequest::List { keys, detail } => {
-            return Ok(SuccessorAnswer::Successions(list(api, &keys, detail)));
+            return Ok(SuccessorAnswer::Successions(list_successions(api, &keys, detail)));
         }
-        SuccessorRequest::Unlisted => return Ok(SuccessorAnswer::Unlisted(unlisted(node))),
+        SuccessorRequest::Unlisted => return Ok(SuccessorAnswer::Unlisted(list_non_current_pages(node))),
         SuccessorRequest::AbleMembers { page } => {
-            let old = stored(node, page)?;
-            let able = heard_members(api, &old).into_iter().filter(|key| signs_herself(&old, key));
+            let old = require_stored_page(node, page)?;
+            let able = recently_active_members(api, &old).into_iter().filter(|key| signs_with_own_node(&old, key));
             return Ok(SuccessorAnswer::AbleMembers(able.collect()));
         }
         SuccessorRequest::LastHeard { page, members } => {
-            let page = stored(node, page)?;
-            let attendance = Attendance::of(api);
-            let times = members.iter().map(|member| attendance.last_heard(&page, member));
+            let page = require_stored_page(node, page)?;
+            let attendance = NodeAttendance::collect(api);
+            let times = members.iter().map(|member| attendance.member_last_seen(&page, member));
             return Ok(SuccessorAnswer::LastHeard(times.collect()));
         }
         SuccessorRequest::Equal { page, renewal } => {
-            return Ok(SuccessorAnswer::Equal(equal_successor(
+            return Ok(SuccessorAnswer::Equal(find_equal_successor(
                 node,
-                &stored(node, page)?,
-                &stored(node, renewal)?,
+                &require_stored_page(node, page)?,
+                &require_stored_page(node, renewal)?,
             )));
         }
         SuccessorRequest::IsSealOverdue { page } => {
-            let is_overdue = super::stops::is_seal_overdue(node, &stored(node, page)?);
+            let is_overdue = super::stops::is_seal_overdue(node, &require_stored_page(node, page)?);
             return Ok(SuccessorAnswer::IsSealOverdue(is_overdue));
         }
         SuccessorRequest::IsLockedBySilence { page } => {
-            let turnout = silent_voters::turnout(node, &stored(node, page)?);
+            let turnout = silent_voters::turnout(node, &require_stored_page(node, page)?);
             let is_locked = turnout.is_some_and(|turnout| turnout.is_locked);
             return Ok(SuccessorAnswer::IsLockedBySilence(is_locked));
         }
         SuccessorRequest::InactiveMembers { page } => {
-            let members = inactive_members(api, &stored(node, page)?);
+            let members = inactive_members(api, &require_stored_page(node, page)?);
             return Ok(SuccessorAnswer::InactiveMembers(members));
         }
         SuccessorRequest::Fetch { page, successor } => {
-            let old = stored(node, page)?;
+            let old = require_stored_page(node, page)?;
             let fetch =
                 || api.peers().is_some_and(|peers| peers.fetch_successor(old.page(), successor));
             return Ok(SuccessorAnswer::Fetched(node.page(&successor).is_some() || fetch()));
         }
         SuccessorRequest::MissedChanges { page } => {
-            let changes = node.missed_changes(&stored(node, page)?, ALL_ITEMS_MAX);
+            let changes = node.missed_changes(&require_stored_page(node, page)?, ALL_ITEMS_MAX);
             return Ok(SuccessorAnswer::MissedChanges(
                 changes.unwrap_or_else(|| TruncatedList::new([], 0)),
             ));
         }
         SuccessorRequest::Switch { page, successor: Some(successor) } => {
-            node.switch_to_successor(stored(node, page)?.page(), stored(node, successor)?.page())?;
+            node.switch_to_successor(require_stored_page(node, page)?.page(), require_stored_page(node, successor)?.page())?;
         }
         SuccessorRequest::Switch { page, successor: None } => {
-            node.switch_back_to_old_page(stored(node, page)?.page())?;
+            node.switch_back_to_old_page(require_stored_page(node, page)?.page())?;
         }
         SuccessorRequest::Decline { page, successor } => {
             let endorsed =
-                stored(node, page)?.endorsed_successors().into_iter().find(|endorsed| endorsed.page == successor);
+                require_stored_page(node, page)?.endorsed_successors().into_iter().find(|endorsed| endorsed.page == successor);
             node.decline_successor(page, successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
         }
         SuccessorRequest::DismissChanges { page } => {
-            node.dismiss_missed_changes(&stored(node, page)?)?;
+            node.dismiss_missed_changes(&require_stored_page(node, page)?)?;
         }
     }
     Ok(SuccessorAnswer::Done)
 }
 
 /// Identifies the name, records, roster and parameters with which a page was founded.
-fn founding(page: &Page) -> Id {
+fn genesis_fingerprint(page: &Page) -> Id {
     let genesis = RawGenesis { created: 0, salt: Id::ZERO, ..page.genesis().raw().clone() };
     Id::hash(&[&codec::encode(&genesis)])
 }
 
 /// The strongest successor that was founded like a new renewal, and has not changed since.
-fn equal_successor(node: &Node, old: &Governance, renewal: &Governance) -> Option<Id> {
+fn find_equal_successor(node: &Node, old: &Governance, renewal: &Governance) -> Option<Id> {
     for endorsed in old.endorsed_successors().iter().take(SUCCESSORS_MAX) {
         let Some(other) = node.page(&endorsed.page) else { continue };
-        if founding(other.page()) != founding(renewal.page()) {
+        if genesis_fingerprint(other.page()) != genesis_fingerprint(renewal.page()) {
             continue;
         }
 
@@ -132,18 +132,18 @@ fn equal_successor(node: &Node, old: &Governance, renewal: &Governance) -> Optio
     None
 }
 
-fn unlisted(node: &Node) -> Vec<Id> {
+fn list_non_current_pages(node: &Node) -> Vec<Id> {
     let mut pages = node.pages();
     pages.retain(|page| !node.page_role(page.page()).is_current());
     pages.iter().map(|page| page.page().id()).collect()
 }
 
-fn stored(node: &Node, page: Id) -> Result<Governance, Failure> {
+fn require_stored_page(node: &Node, page: Id) -> Result<Governance, Failure> {
     node.page(&page).ok_or_else(|| PageError::Unknown { selector: page.to_string() }.into())
 }
 
 /// The page itself if it has successors or was left. Otherwise the page that it has replaced here, or whose name it has taken.
-fn old_page(node: &Node, page: Governance) -> Governance {
+fn resolve_predecessor(node: &Node, page: Governance) -> Governance {
     if !page.endorsed_successors().is_empty() || node.chosen_successor(page.page()).is_some() {
         return page;
     }
@@ -157,13 +157,13 @@ fn old_page(node: &Node, page: Governance) -> Governance {
 }
 
 /// The pages that the user chose and that have successors.
-pub(crate) fn list(api: Api<'_>, keys: &[PublicKey], detail: Detail) -> Vec<Succession> {
+pub(crate) fn list_successions(api: Api<'_>, keys: &[PublicKey], detail: Detail) -> Vec<Succession> {
     let pages = api.node.pages_with_successors();
-    pages.iter().take(PAGES_MAX).map(|page| succession(api, page, keys, detail)).collect()
+    pages.iter().take(PAGES_MAX).map(|page| report_succession(api, page, keys, detail)).collect()
 }
 
 /// The successors of a page, as the user with these keys sees them.
-pub(crate) fn succession(
+pub(crate) fn report_succession(
     api: Api<'_>,
     old: &Governance,
     keys: &[PublicKey],
@@ -180,13 +180,13 @@ pub(crate) fn succession(
         endorsed.push(EndorsedPage { page: id, endorsers: Vec::new(), power: 0 });
     }
 
-    let reader = Reader {
+    let reader = SuccessorDescriber {
         node,
         old,
         keys,
         detail,
-        heard: heard_members(api, old),
-        attendance: Attendance::of(api),
+        heard: recently_active_members(api, old),
+        attendance: NodeAttendance::collect(api),
     };
     let hearing = node.member_activity(old);
     let shown = endorsed.iter().enumerate().filter(|(rank, new)| {
@@ -194,7 +194,7 @@ pub(crate) fn succession(
             || switched_to == Some(new.page)
             || hearing.has_majority(new.page, new.power)
     });
-    let first = shown.map(|(_, endorsed)| reader.successor(endorsed)).collect();
+    let first = shown.map(|(_, endorsed)| reader.describe_successor(endorsed)).collect();
 
     // Only a member of the successor can propose there.
     let chosen = switched_to.and_then(|id| node.page(&id));
@@ -225,8 +225,8 @@ fn members_among(page: &Governance, keys: &[PublicKey]) -> Vec<PublicKey> {
 }
 
 /// The participants who endorse a page, or whose seats name a node that was not silent for a week.
-fn heard_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
-    let attendance = Attendance::of(api);
+fn recently_active_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
+    let attendance = NodeAttendance::collect(api);
     let speakers: BTreeSet<PublicKey> = old.speakers().map(|speaker| speaker.node).collect_tree();
     let heard_nodes: BTreeSet<&PublicKey> =
         speakers.iter().filter(|node| attendance.lost_for(old, node).is_none()).collect_tree();
@@ -240,23 +240,23 @@ fn heard_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
 
 /// The members who would not sign for a successor, or would not vote there. `None` while this node may have missed them.
 fn inactive_members(api: Api<'_>, old: &Governance) -> Option<Vec<PublicKey>> {
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     attendance.listening_since(old)?;
-    attendance.gone_after(old)?;
+    attendance.gone_threshold(old)?;
 
     let now = api.node.timestamp();
-    let heard = heard_members(api, old);
+    let heard = recently_active_members(api, old);
     let silent = silent_voters::turnout(api.node, old).map(|turnout| turnout.silent);
     let silent = silent.unwrap_or_default();
 
     // A member who has lost her sealing machine signs for the successor on the machine that she uses now.
     let is_heard = |key: &PublicKey| {
         heard.contains(key)
-            || attendance.last_heard(old, key).is_some_and(|time| now.since(time) < NODE_LOST_AFTER)
+            || attendance.member_last_seen(old, key).is_some_and(|time| now.since(time) < NODE_LOST_AFTER)
     };
     let is_active = |key: &PublicKey| {
         let will_vote = !silent.contains(key) || old.successor_endorsed_by(key).is_some();
-        will_vote && signs_herself(old, key) && is_heard(key)
+        will_vote && signs_with_own_node(old, key) && is_heard(key)
     };
 
     let members = old.page().roster().iter().map(|(key, _)| *key);
@@ -264,7 +264,7 @@ fn inactive_members(api: Api<'_>, old: &Governance) -> Option<Vec<PublicKey>> {
 }
 
 /// False for a lender whose seat is on another person's node, because a loan is signed for one page.
-fn signs_herself(old: &Governance, member: &PublicKey) -> bool {
+fn signs_with_own_node(old: &Governance, member: &PublicKey) -> bool {
     let seals_herself = || {
         let presence = old.presence(member).and_then(Statement::as_presence);
         presence
@@ -276,37 +276,37 @@ fn signs_herself(old: &Governance, member: &PublicKey) -> bool {
 }
 
 /// Describes the successors of one page.
-struct Reader<'a> {
+struct SuccessorDescriber<'a> {
     node: &'a Node,
     old: &'a Governance,
     keys: &'a [PublicKey],
     detail: Detail,
     heard: BTreeSet<PublicKey>,
-    attendance: Attendance<'a>,
+    attendance: NodeAttendance<'a>,
 }
 
-impl Reader<'_> {
-    fn limit(&self) -> usize {
+impl SuccessorDescriber<'_> {
+    fn list_limit(&self) -> usize {
         if self.detail == Detail::All { ALL_ITEMS_MAX } else { CARD_ITEMS_MAX }
     }
 
-    fn successor(&self, endorsed: &EndorsedPage) -> Successor {
+    fn describe_successor(&self, endorsed: &EndorsedPage) -> Successor {
         let new = self.node.page(&endorsed.page).filter(|new| !new.page().is_demonstration());
 
         Successor {
             page: endorsed.page,
-            endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), self.limit()),
+            endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), self.list_limit()),
             power: endorsed.power,
             is_endorsed_by_user: self
                 .keys
                 .iter()
                 .any(|key| endorsed.endorsers.binary_search(key).is_ok()),
             is_declined: self.node.is_successor_declined(self.old.page(), &endorsed.page, endorsed.power),
-            stored: new.map(|new| self.stored(&new)),
+            stored: new.map(|new| self.describe_stored_successor(&new)),
         }
     }
 
-    fn stored(&self, new: &Governance) -> StoredSuccessor {
+    fn describe_stored_successor(&self, new: &Governance) -> StoredSuccessor {
         let page = new.page();
         let roster = page.roster();
         let power_of = |counts: &dyn Fn(&PublicKey) -> bool| -> u64 {
@@ -315,7 +315,7 @@ impl Reader<'_> {
         let is_hosted = |key: &PublicKey| new.speaker(key).is_some();
 
         let (comparison, last_seen) =
-            (self.detail != Detail::Summary).then(|| self.compare(new)).unzip();
+            (self.detail != Detail::Summary).then(|| self.compare_with_old_page(new)).unzip();
 
         StoredSuccessor {
             name: page.name().clone(),
@@ -324,36 +324,36 @@ impl Reader<'_> {
             shares: Shares::of(roster.iter().map(|(_, power)| power)),
             quorum: quorum(page.parameters().track2_bp, roster.total()),
             hosted_power: power_of(&is_hosted),
-            able_power: power_of(&|key| is_hosted(key) || self.is_expected(key)),
+            able_power: power_of(&|key| is_hosted(key) || self.is_likely_to_sign(key)),
             own_keys: members_among(new, self.keys),
             displaces: self.displaced_page(new),
             comparison,
             last_seen: last_seen.unwrap_or_default(),
-            founding: Some(founding(page)),
+            founding: Some(genesis_fingerprint(page)),
         }
     }
 
     /// The comparison, and when each listed member who is left out was last seen.
     ///
     /// The members who were seen last come first, so that a long list of absent members cannot hide an active member.
-    fn compare(&self, new: &Governance) -> (SuccessorComparison, Vec<Option<Timestamp>>) {
+    fn compare_with_old_page(&self, new: &Governance) -> (SuccessorComparison, Vec<Option<Timestamp>>) {
         let members = self.old.page().roster().iter();
         let mut left_out: Vec<_> = members
             .filter(|(key, _)| new.page().roster().power(key).is_none())
-            .map(|(key, power)| (self.attendance.last_heard(self.old, key), (*key, power)))
+            .map(|(key, power)| (self.attendance.member_last_seen(self.old, key), (*key, power)))
             .collect();
         left_out.order_by_key(|(seen, _)| Reverse(*seen));
 
-        let mut comparison = SuccessorComparison::new(self.old, new, self.limit());
-        comparison.left_out = TruncatedList::new(left_out.iter().map(|(_, member)| *member), self.limit());
-        let last_seen = left_out.iter().take(self.limit()).map(|(seen, _)| *seen).collect();
+        let mut comparison = SuccessorComparison::new(self.old, new, self.list_limit());
+        comparison.left_out = TruncatedList::new(left_out.iter().map(|(_, member)| *member), self.list_limit());
+        let last_seen = left_out.iter().take(self.list_limit()).map(|(seen, _)| *seen).collect();
 
         (comparison, last_seen)
     }
 
     /// Whether a member is likely to sign for the successor.
-    fn is_expected(&self, member: &PublicKey) -> bool {
-        self.heard.contains(member) && signs_herself(self.old, member)
+    fn is_likely_to_sign(&self, member: &PublicKey) -> bool {
+        self.heard.contains(member) && signs_with_own_node(self.old, member)
     }
 
     /// The third page that the name of a successor comes from.

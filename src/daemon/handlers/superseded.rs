@@ -28,7 +28,7 @@ use crate::{
 /// in seconds since 1970.
 ///
 /// Omits operations that the author has proposed again, or in whose place the author approves another operation.
-pub(crate) fn of(
+pub(crate) fn list_superseded(
     node: &Node,
     page: &Governance,
     author: &PublicKey,
@@ -36,16 +36,16 @@ pub(crate) fn of(
 ) -> Vec<Superseded> {
     let own = || page.proposals().filter(|proposal| proposal.statement().author() == *author);
     let about_to_be = own().filter(|proposal| !proposal.is_replaced()).filter_map(|proposal| {
-        let by = excluded_by(page, proposal)?;
-        let is_settled = approves(page, author, &by) && is_alternative(node, proposal.statement(), &by)
-            || is_open_again(page, author, proposal.statement());
-        (!is_settled).then(|| row(node, page, proposal.statement(), &by, None))?
+        let by = find_winning_rival(page, proposal)?;
+        let is_settled = author_approves(page, author, &by) && is_alternative(node, proposal.statement(), &by)
+            || has_open_duplicate(page, author, proposal.statement());
+        (!is_settled).then(|| build_report_row(node, page, proposal.statement(), &by, None))?
     });
-    about_to_be.chain(ended(node, page, author, now)).take(SUPERSEDED_TOLD_MAX).collect()
+    about_to_be.chain(list_ended_superseded(node, page, author, now)).take(SUPERSEDED_TOLD_MAX).collect()
 }
 
 /// Superseded operations, newest first.
-fn ended<'a>(
+fn list_ended_superseded<'a>(
     node: &'a Node,
     page: &'a Governance,
     author: &'a PublicKey,
@@ -57,17 +57,17 @@ fn ended<'a>(
         .filter(|head| Timestamp(head.time) >= begin)
         .map(|head| (head.height, head.time))
         .collect_tree();
-    let superseded: Vec<_> = recent(page.closed(), author, times).collect();
+    let superseded: Vec<_> = filter_recently_superseded(page.closed(), author, times).collect();
     let both = superseded.iter().flat_map(|(id, by, _)| [*id, *by]).collect_tree();
-    let choices = last_choices(node, &page.page().id(), author, &both);
+    let choices = read_last_choices(node, &page.page().id(), author, &both);
     superseded.into_iter().filter_map(move |(id, by, sealed)| {
         let statement = operations::read_statement(node, &id)?;
         let choice = |id| choices.get(id).map(|vote| vote.choice);
         let is_settled = choice(&id) == Some(Choice::Withdraw)
             || choice(&by) == Some(Choice::Approve) && is_alternative(node, &statement, &by)
-            || is_open_again(page, author, &statement)
-            || has_ended_again(node, page, author, &statement, sealed.0);
-        (!is_settled).then(|| row(node, page, &statement, &by, Some(sealed)))?
+            || has_open_duplicate(page, author, &statement)
+            || has_later_ended_duplicate(node, page, author, &statement, sealed.0);
+        (!is_settled).then(|| build_report_row(node, page, &statement, &by, Some(sealed)))?
     })
 }
 
@@ -81,24 +81,24 @@ fn is_alternative(node: &Node, statement: &Statement, rival: &Id) -> bool {
 }
 
 /// Whether the author approves an open operation.
-fn approves(page: &Governance, author: &PublicKey, operation: &Id) -> bool {
+fn author_approves(page: &Governance, author: &PublicKey, operation: &Id) -> bool {
     let cast = page.proposal(operation).into_iter().flat_map(Proposal::cast);
     cast.into_iter().any(|(voter, cast)| voter == author && cast.choice == Choice::Approve)
 }
 
 /// Whether another open operation of the author, which no rival excludes, proposes the same.
-fn is_open_again(page: &Governance, author: &PublicKey, before: &Statement) -> bool {
+fn has_open_duplicate(page: &Governance, author: &PublicKey, before: &Statement) -> bool {
     let is_again = |proposal: &Proposal| {
         proposal.statement().author() == *author
             && proposal.statement().id() != before.id()
             && proposes_the_same(proposal.statement(), before)
-            && excluded_by(page, proposal).is_none()
+            && find_winning_rival(page, proposal).is_none()
     };
     page.proposals().any(is_again)
 }
 
 /// Whether the author has proposed the same again, and that has ended after this height.
-fn has_ended_again(
+fn has_later_ended_duplicate(
     node: &Node,
     page: &Governance,
     author: &PublicKey,
@@ -123,17 +123,17 @@ fn proposes_the_same(one: &Statement, other: &Statement) -> bool {
 }
 
 /// A voter's last choices on these operations with their sequences, individually or in a batch. Reads the whole log.
-pub(super) fn last_choices(
+pub(super) fn read_last_choices(
     node: &Node,
     page: &Id,
     author: &PublicKey,
     operations: &BTreeSet<Id>,
 ) -> BTreeMap<Id, LastVote> {
-    last_votes(node, page, author, operations, LastVote::new)
+    read_last_votes(node, page, author, operations, LastVote::new)
 }
 
-/// [`last_choices`] with what `read` takes from each vote.
-pub(super) fn last_votes<T: Clone>(
+/// [`read_last_choices`] with what `read` takes from each vote.
+pub(super) fn read_last_votes<T: Clone>(
     node: &Node,
     page: &Id,
     author: &PublicKey,
@@ -150,7 +150,7 @@ pub(super) fn last_votes<T: Clone>(
     let _ = node.store.read(page, Cursor::START, &mut |record| {
         let kind = Kind::from_tag(record.kind);
         let is_meant =
-            kind == Some(Kind::Batch) || kind == Some(Kind::Ballot) && names(&record.bytes, author);
+            kind == Some(Kind::Batch) || kind == Some(Kind::Ballot) && contains_key_bytes(&record.bytes, author);
         let Some(said) = is_meant.then(|| Statement::reopen(&record.bytes).ok()).flatten() else {
             return;
         };
@@ -176,14 +176,14 @@ pub(super) fn last_votes<T: Clone>(
 }
 
 /// Whether the bytes of a statement contain this key.
-fn names(statement: &[u8], key: &PublicKey) -> bool {
+fn contains_key_bytes(statement: &[u8], key: &PublicKey) -> bool {
     statement.windows(32).any(|part| part == key.as_bytes())
 }
 
 /// Operations of an author that were superseded at one of these heights, newest first.
 ///
 /// Each comes with the operation that took its place, the height and the time.
-fn recent<'a>(
+fn filter_recently_superseded<'a>(
     closed: impl Iterator<Item = (&'a Id, Ended)>,
     author: &PublicKey,
     times: BTreeMap<u64, u64>,
@@ -197,13 +197,13 @@ fn recent<'a>(
 }
 
 /// The operation that will take effect in place of this one, unless votes change.
-fn excluded_by(page: &Governance, proposal: &Proposal) -> Option<Id> {
+fn find_winning_rival(page: &Governance, proposal: &Proposal) -> Option<Id> {
     let counts = |other: &&Proposal| matches!(page.state(other), State::Ratified | State::Passed);
     match page.state(proposal) {
         State::Outvoted(by) => Some(by),
         // Two long batches are rivals in each of their operations, and the operations of a batch have the same votes.
         State::Open if proposal.roster_change().is_some() => {
-            let mut rivals = page.rivals(proposal).take(operations::RIVALS_SOUGHT_MAX);
+            let mut rivals = page.rivals(proposal).take(operations::RIVALS_EXAMINED_MAX);
             rivals.find(counts).map(|other| other.statement().id())
         }
         State::Open => page.rivals(proposal).find(counts).map(|other| other.statement().id()),
@@ -211,14 +211,14 @@ fn excluded_by(page: &Governance, proposal: &Proposal) -> Option<Id> {
     }
 }
 
-fn row(
+fn build_report_row(
     node: &Node,
     page: &Governance,
     statement: &Statement,
     by: &Id,
     sealed: Option<(u64, u64)>,
 ) -> Option<Superseded> {
-    let subject = |said: &Statement| Some(operations::subject(page, said.as_operation()?));
+    let subject = |said: &Statement| Some(operations::describe_subject(page, said.as_operation()?));
     let other = operations::read_statement(node, by);
     Some(Superseded {
         id: statement.id(),
@@ -251,7 +251,7 @@ mod tests {
             let oldest = ids.iter().take(100).map(|id| (id, lost(ann, 7)));
             let too_old = ids.iter().map(|id| (id, lost(who, 3)));
             let closed = too_old.chain(newest).chain(oldest);
-            recent(closed, &who, BTreeMap::from([(7, 700)])).collect::<Vec<_>>()
+            filter_recently_superseded(closed, &who, BTreeMap::from([(7, 700)])).collect::<Vec<_>>()
         };
         assert_eq!(rows(ann).first(), Some(&(ids[0], by, (7, 700))));
         assert_eq!([ann, ben].map(|who| rows(who).len()), [SUPERSEDED_TOLD_MAX; 2]);

@@ -2,7 +2,7 @@
 
 use super::{
     Api,
-    quorum::{Attendance, Seats},
+    quorum::{NodeAttendance, SeatAvailability},
 };
 use crate::{
     api::{peers::PeerSummary, problem::Problem, quorum::Obstacle},
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The state of a node that several functions need, and that is read only once.
-pub(super) struct Survey<'a> {
+pub(super) struct NodeSurvey<'a> {
     pub api: Api<'a>,
     pub node: &'a Node,
     pub pages: Vec<Governance>,
@@ -23,22 +23,22 @@ pub(super) struct Survey<'a> {
     pub served: Vec<Governance>,
     /// The served pages whose votes and seals concern this machine's user.
     pub own: Vec<Governance>,
-    pub attendance: Attendance<'a>,
+    pub attendance: NodeAttendance<'a>,
     pub peers: Option<PeerSummary>,
     pub peer_problems: Vec<Problem>,
 }
 
-impl<'a> Survey<'a> {
-    pub(crate) fn of(api: Api<'a>) -> Survey<'a> {
+impl<'a> NodeSurvey<'a> {
+    pub(crate) fn collect(api: Api<'a>) -> NodeSurvey<'a> {
         let node = api.node;
         let pages = api.node.pages();
         let mut served = pages.clone();
         served.retain(|page| node.page_role(page.page()).is_current() && !node.is_stored_only_as_subpage(page));
         let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
         let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
-        let attendance = Attendance::of(api);
+        let attendance = NodeAttendance::collect(api);
         let peer_problems = peer_problems.unwrap_or_default();
-        Survey { api, node, pages, served, own, attendance, peers, peer_problems }
+        NodeSurvey { api, node, pages, served, own, attendance, peers, peer_problems }
     }
 
     /// The trusted pages that are not served, with the names that they are trusted for.
@@ -51,7 +51,7 @@ impl<'a> Survey<'a> {
     }
 
     /// The pages in which the user may vote. Demonstration pages are left out.
-    pub(crate) fn voting(&self) -> impl Iterator<Item = &Governance> {
+    pub(crate) fn votable_pages(&self) -> impl Iterator<Item = &Governance> {
         self.own.iter().filter(|page| !page.page().is_demonstration())
     }
 }
@@ -63,20 +63,20 @@ pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
 
 /// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only
 /// reported if this node votes on the page, or a change waits.
-pub fn unsealed_page(page: &Governance, attendance: &Attendance) -> Option<String> {
-    obstacle(page, attendance).map(|obstacle| {
+pub fn unsealed_page(page: &Governance, attendance: &NodeAttendance) -> Option<String> {
+    find_seal_obstacle(page, attendance).map(|obstacle| {
         text::quorum::obstacle(&obstacle, &text::people::People::unnamed()).to_string()
     })
 }
 
 /// [`unsealed_page`] as data.
-pub(super) fn obstacle(page: &Governance, attendance: &Attendance) -> Option<Obstacle> {
+pub(super) fn find_seal_obstacle(page: &Governance, attendance: &NodeAttendance) -> Option<Obstacle> {
     let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
-    let seats = Seats::of(page, attendance);
+    let seats = SeatAvailability::new(page, attendance);
     // A seat that moves to this node waits for a seal too.
     let is_wanted =
         seats.own > 0 || waits || !page.page().is_demonstration() && page.is_named(&attendance.own);
-    (!seats.are_enough() && is_wanted).then(|| seats.obstacle(page))
+    (!seats.can_reach_quorum() && is_wanted).then(|| seats.list_unable_signers(page))
 }
 
 pub(super) fn waits_for_a_seal(page: &Governance) -> bool {
@@ -88,13 +88,13 @@ pub(super) fn waits_for_a_seal(page: &Governance) -> bool {
 }
 
 /// The labels of a name from the root down.
-pub(super) fn labels(name: &Name) -> Vec<Vec<u8>> {
+pub(super) fn labels_from_root(name: &Name) -> Vec<Vec<u8>> {
     name.labels().rev().map(<[u8]>::to_vec).collect()
 }
 
 /// All pages, sorted by name from the root down.
 pub fn in_order(node: &Node) -> Vec<Governance> {
     let mut pages = node.pages();
-    pages.sort_by_cached_key(|page| (labels(page.page().name()), page.page().id()));
+    pages.sort_by_cached_key(|page| (labels_from_root(page.page().name()), page.page().id()));
     pages
 }

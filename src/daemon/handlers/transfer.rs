@@ -24,7 +24,7 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
         TransferRequest::HostAddresses => {
             TransferAnswer::HostAddresses(api.peers().map(Peers::host_addresses))
         }
-        TransferRequest::IsUnsent(id) => TransferAnswer::IsUnsent(is_unsent(api, id)),
+        TransferRequest::IsUnsent(id) => TransferAnswer::IsUnsent(has_unsent_statements(api, id)),
         TransferRequest::Branch(id) => {
             let mut links = Vec::new();
             for link in scan_linked_pages(&node.select(&id.to_string())?) {
@@ -67,7 +67,7 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
 }
 
 /// Whether the new statements of a page wait on this machine, although it has other machines.
-pub(super) fn is_unsent(api: Api<'_>, id: Id) -> bool {
+pub(super) fn has_unsent_statements(api: Api<'_>, id: Id) -> bool {
     let page = api.node.page(&id).filter(|page| !page.page().is_demonstration());
     let has_others = page.is_some_and(|page| page.seats().any(|(_, seat)| seat != api.node.key()));
     has_others && !api.peers().is_some_and(|peers| peers.has_responding_peer(id))

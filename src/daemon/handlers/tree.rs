@@ -31,11 +31,11 @@ pub(super) fn left_out_subpages(node: &Node) -> Vec<Problem> {
 pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<Hierarchy, Failure> {
     let limits = api.node.tree_limits();
     match request {
-        TreeRequest::List => Ok(list(api)),
+        TreeRequest::List => Ok(list_hierarchy(api)),
         TreeRequest::Follow { page, bytes_max } => {
             let name = tree_name(api, &page)?;
             let bytes_max = bytes_max.or(limits.get(&name).copied()).unwrap_or(TREE_DEFAULT_BYTES);
-            set_limit(api, &name, Some(bytes_max))
+            set_tree_size_limit(api, &name, Some(bytes_max))
         }
         TreeRequest::Unfollow { page } => {
             // The page of a followed name may be gone.
@@ -44,13 +44,13 @@ pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<Hierarchy, Fa
             if !limits.contains_key(&name) {
                 return Err(PageError::TreeNotFollowed { name }.into());
             }
-            set_limit(api, &name, None)
+            set_tree_size_limit(api, &name, None)
         }
     }
 }
 
 /// The followed trees that would not resolve whole without a network.
-pub(super) fn problems(node: &Node) -> Vec<Problem> {
+pub(super) fn find_problems(node: &Node) -> Vec<Problem> {
     let trees = node.plan_trees().trees.into_iter();
     let incomplete = trees.filter(|tree| tree.missing + tree.excess > 0 || tree.stored == 0);
     incomplete.map(|tree| InternalProblem::TreeIncomplete(tree).into()).collect()
@@ -59,7 +59,7 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
 /// The name of a selected page, if that name leads to the page.
 fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
     // A trusted or linked page need not have arrived.
-    let fetched = api.fetch_linked(selector);
+    let fetched = api.fetch_linked_pages(selector);
     let is_expected = |name: &Name| {
         api.node.anchors().contains_key(name)
             || api.node.missing_link(name).is_some_and(|link| link.name == *name)
@@ -77,7 +77,7 @@ fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
     Ok(name)
 }
 
-fn set_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<Hierarchy, Failure> {
+fn set_tree_size_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<Hierarchy, Failure> {
     // A lower limit removes only pages that the tree has kept.
     api.node.ensure_initial_tree_selection();
     api.node.set_tree_limit(name, bytes_max)?;
@@ -90,7 +90,7 @@ fn set_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<Hierar
     Ok(Hierarchy { pages: Vec::new(), trees })
 }
 
-fn list(api: Api<'_>) -> Hierarchy {
+fn list_hierarchy(api: Api<'_>) -> Hierarchy {
     let plan = api.node.plan_trees();
     let tops = api.node.branches_at(&Name::root());
 
@@ -99,14 +99,14 @@ fn list(api: Api<'_>) -> Hierarchy {
     while let Some((depth, branch)) = stack.pop() {
         // Stored pages have limits of their own.
         if (pages.len() as u64) < TREE_LINKS_MAX || api.node.store.has(&branch.link.page) {
-            pages.push(row(api, branch, depth, &plan));
+            pages.push(build_tree_row(api, branch, depth, &plan));
         }
         stack.extend(branch.children.iter().rev().map(|child| (depth + 1, child)));
     }
     Hierarchy { pages, trees: plan.trees }
 }
 
-fn row(api: Api<'_>, branch: &PageSubtree, depth: usize, plan: &TreePlan) -> TreeRow {
+fn build_tree_row(api: Api<'_>, branch: &PageSubtree, depth: usize, plan: &TreePlan) -> TreeRow {
     let node = api.node;
     let id = branch.link.page;
     let mut row = TreeRow {
@@ -125,7 +125,7 @@ fn row(api: Api<'_>, branch: &PageSubtree, depth: usize, plan: &TreePlan) -> Tre
     match row.storage {
         Storage::Whole if let Some(page) = node.page(&id) => {
             row.bytes = Some(branch.size.bytes);
-            row.is_fresh = Some(attestations::stale(api, &page, &node.picture(&page)).is_none());
+            row.is_fresh = Some(attestations::find_stale_reason(api, &page, &node.picture(&page)).is_none());
             row.sealed_at = Some(Timestamp(page.page().head().time));
             row.is_demonstration = page.page().is_demonstration();
         }

@@ -27,14 +27,14 @@ use crate::{
 };
 
 /// Keys that a comparison lists as signers, and as participants without a signature (choice: a line or two).
-const KEYS_SHOWN: usize = 12;
+const LISTED_KEYS_MAX: usize = 12;
 
 /// Trusts a page, and fetches it if it is missing.
-pub(crate) fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+pub(crate) fn trust_and_fetch_page(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
     let node = api.node;
     node.make_anchor_permanent(&name, page)?;
 
-    if awaits_file(api, &page) {
+    if awaits_file_import(api, &page) {
         node.set_anchor(&name, Some(page))?;
         let cause = "this machine fetches no pages now, so a file has to bring the page".to_owned();
         let progress = FetchProgress::Failed { cause, is_retried: false };
@@ -59,17 +59,17 @@ pub(crate) fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Re
 /// Compares a page with the page that its name comes from, and fetches both if they are missing. Changes no anchor.
 ///
 /// Responds with no comparison if the page would replace no other page.
-pub(crate) fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+pub(crate) fn compare_with_current_page(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
     let node = api.node;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
     let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
-    if awaits_file(api, &page) && !other_source().is_some_and(|(id, _)| needs_consent(&id)) {
+    if awaits_file_import(api, &page) && !other_source().is_some_and(|(id, _)| needs_consent(&id)) {
         return Ok(Answer::Compared(None));
     }
 
     let peers = peers_to_fetch_from(api, name, &page)?;
     if other_source().is_some_and(|(id, _)| node.page(&id).is_none() && needs_consent(&id)) {
-        resolve::fetch(api, &QueryName::from(name), RecordType::SOA);
+        resolve::fetch_missing_pages(api, &QueryName::from(name), RecordType::SOA);
     }
     let Some((current, source)) = other_source() else { return Ok(Answer::Compared(None)) };
     let needs_consent = needs_consent(&current);
@@ -82,7 +82,7 @@ pub(crate) fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -
     let fetch = fetch.map_err(|why| Failure::refused(format!("{page} is not trusted: {why}")))?;
     let rosters = match (node.page(&current), node.page(&page)) {
         (Some(old), Some(new)) => {
-            Some(rosters(old.page(), new.page(), &signers(node, &old, &new)?))
+            Some(compare_rosters(old.page(), new.page(), &find_old_member_signers(node, &old, &new)?))
         }
         _ => None,
     };
@@ -94,7 +94,7 @@ pub(crate) fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -
 }
 
 /// Trusts a page in place of `current`, to which the user has agreed. A missing page is fetched later.
-pub(crate) fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), Failure> {
+pub(crate) fn replace_trust_anchor(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), Failure> {
     let node = api.node;
     if let Some((other, _)) = node.name_source(name).filter(|(id, _)| ![current, page].contains(id))
     {
@@ -114,7 +114,7 @@ pub(crate) fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Resul
 }
 
 /// Whether the user has given the known seal of a missing page that cannot be fetched now. A file can then bring the page (T9).
-fn awaits_file(api: Api<'_>, page: &Id) -> bool {
+fn awaits_file_import(api: Api<'_>, page: &Id) -> bool {
     let state = api.node.lock_state();
     let has_seal = state.known_seals.row(page).required.is_some();
     has_seal && state.page_name(page).is_none() && api.peers().is_none()
@@ -140,20 +140,20 @@ fn peers_to_fetch_from<'n>(
 }
 
 /// The participants of `old` that have signed a statement or an acceptance which this node holds of `new`.
-fn signers(
+fn find_old_member_signers(
     node: &Node,
     old: &Governance,
     new: &Governance,
 ) -> Result<BTreeSet<PublicKey>, Failure> {
     let id = new.page().id();
-    let mut signers = Signers { old: old.page(), new: id, found: BTreeSet::new() };
-    new.presences().chain(new.open_set()).for_each(|statement| signers.add(statement));
+    let mut signers = SignerCollector { old: old.page(), new: id, found: BTreeSet::new() };
+    new.presences().chain(new.open_set()).for_each(|statement| signers.add_statement(statement));
     let read = node.store.read(&id, Cursor::START, &mut |record| {
         let kind = Kind::from_tag(record.kind);
         if kind.is_some_and(|kind| replay::is_said(kind) && kind != Kind::Seal)
             && let Ok(statement) = Statement::reopen(&record.bytes)
         {
-            signers.add(&statement);
+            signers.add_statement(&statement);
         }
     });
     read.map_err(sentence)?;
@@ -161,17 +161,17 @@ fn signers(
 }
 
 /// Collects the participants of an old page whose signatures are on a new page.
-struct Signers<'p> {
+struct SignerCollector<'p> {
     old: &'p Page,
     new: Id,
     found: BTreeSet<PublicKey>,
 }
 
-impl Signers<'_> {
+impl SignerCollector<'_> {
     /// Verifies each signature again: a snapshot is certified only by the participants of the new page.
-    fn add(&mut self, statement: &Statement) {
+    fn add_statement(&mut self, statement: &Statement) {
         let author = statement.author();
-        if self.is_sought(&author)
+        if self.is_unseen_old_member(&author)
             && Statement::admit(statement.bytes()).is_ok_and(|verified| verified.page() == self.new)
         {
             self.found.insert(author);
@@ -187,24 +187,24 @@ impl Signers<'_> {
             _ => return,
         };
         if let Ok(newcomer) = PublicKey::admit(newcomer)
-            && self.is_sought(&newcomer)
+            && self.is_unseen_old_member(&newcomer)
             && change.check_acceptance(&self.new).is_ok()
         {
             self.found.insert(newcomer);
         }
     }
 
-    fn is_sought(&self, key: &PublicKey) -> bool {
+    fn is_unseen_old_member(&self, key: &PublicKey) -> bool {
         self.old.roster().power(key).is_some() && !self.found.contains(key)
     }
 }
 
-fn rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> Rosters {
+fn compare_rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> Rosters {
     let (mut signed, mut unsigned) = <(SomeKeys, SomeKeys)>::default();
     for (key, _) in old.roster().iter() {
         let keys = if signers.contains(key) { &mut signed } else { &mut unsigned };
         keys.count += 1;
-        if keys.first.len() < KEYS_SHOWN {
+        if keys.first.len() < LISTED_KEYS_MAX {
             keys.first.push(key.to_string());
         }
     }
@@ -252,18 +252,18 @@ mod tests {
         let mut forged = presence(3, &new).bytes().to_vec();
         *forged.last_mut().unwrap() ^= 1;
         let forged = Statement::reopen(&forged).unwrap();
-        let mut signers = Signers { old: &old, new: new.id(), found: BTreeSet::new() };
+        let mut signers = SignerCollector { old: &old, new: new.id(), found: BTreeSet::new() };
         for statement in [presence(1, &new), presence(2, &old), forged, presence(4, &new)] {
-            signers.add(&statement);
+            signers.add_statement(&statement);
         }
         assert_eq!(signers.found, [key(1).public()].into());
     }
 
     #[test]
     fn long_rosters_are_counted_and_cut() {
-        let found = rosters(&page(1..=40, 7), &page(39..=41, 6), &[key(40).public()].into());
+        let found = compare_rosters(&page(1..=40, 7), &page(39..=41, 6), &[key(40).public()].into());
         assert_eq!(found.signed, SomeKeys { count: 1, first: vec![key(40).public().to_string()] });
-        assert_eq!((found.unsigned.count, found.unsigned.first.len()), (39, KEYS_SHOWN));
+        assert_eq!((found.unsigned.count, found.unsigned.first.len()), (39, LISTED_KEYS_MAX));
         assert_eq!((found.listed, found.shared, found.is_older), (3, 2, true));
     }
 }

@@ -1,6 +1,6 @@
 //! Problems with what pages have without the user's choice: seats (N2) and special names (T2).
 
-use super::survey::Survey;
+use super::survey::NodeSurvey;
 use crate::{
     api::{
         problem::{Problem, ProblemKind, Remedy},
@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// One problem for all pages that name this node, and that the user did not choose.
-pub(super) fn only_sealed(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_unchosen_seat_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let mut pages = node.seal_only_pages();
     pages.retain(|page| node.page_role(page.page()).is_current());
@@ -26,7 +26,7 @@ pub(super) fn only_sealed(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// The special names that the root page or its links answer for. No anchor marks these names.
-pub(super) fn special_names(survey: &Survey<'_>) -> Vec<Problem> {
+pub(super) fn find_special_name_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     // Only a daemon answers queries, and has the view.
     if survey.api.daemon.is_none() {
         return Vec::new();

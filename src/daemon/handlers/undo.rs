@@ -32,7 +32,7 @@ use crate::{
 const READS_MAX: usize = 256;
 
 /// The latest proposal of these keys that they have not taken back, on one page or on any.
-pub(super) fn latest(
+pub(super) fn find_latest_undoable(
     api: Api<'_>,
     page: Option<&str>,
     authors: &[RawKey],
@@ -49,7 +49,7 @@ pub(super) fn latest(
         let members: Vec<PublicKey> =
             keys.filter(|key| page.page().roster().power(key).is_some()).collect();
         if !members.is_empty() {
-            found.extend(newest(node, page, &members)?.map(|(time, statement)| (time, page, statement)));
+            found.extend(find_newest_proposal_on_page(node, page, &members)?.map(|(time, statement)| (time, page, statement)));
         }
     }
     let Some((_, page, statement)) = found.into_iter().max_by_key(|(time, ..)| *time) else {
@@ -77,15 +77,15 @@ fn plan(
     statement: &Statement,
     progress: Progress,
 ) -> Result<Option<Box<Undo>>, Failure> {
-    let Some(proposal) = review::describe(api, page, vec![statement.id()], &[])?.pop() else {
+    let Some(proposal) = review::describe_changes(api, page, vec![statement.id()], &[])?.pop() else {
         return Ok(None);
     };
-    let step = step(api.node, page, statement, progress)?;
+    let step = plan_undo_step(api.node, page, statement, progress)?;
     Ok(Some(Box::new(Undo { page: page.page().id(), proposal, step })))
 }
 
 /// The newest operation or batch of these members that is not taken back, with the time at which this node stored it.
-fn newest(
+fn find_newest_proposal_on_page(
     node: &Node,
     page: &Governance,
     members: &[PublicKey],
@@ -107,7 +107,7 @@ fn newest(
             if record.kind == replay::NOTE {
                 time = Note::read(&record.bytes).map_or(time, |note| note.time);
             } else if Kind::from_tag(record.kind) == Some(Kind::Ballot) {
-                undos.extend(marked_undos(&record.bytes, members));
+                undos.extend(proposals_marked_as_undo(&record.bytes, members));
             } else if matches!(Kind::from_tag(record.kind), Some(Kind::Operation | Kind::Batch)) {
                 let statement = Statement::reopen(&record.bytes).ok();
                 own.extend(
@@ -127,7 +127,7 @@ fn newest(
                 page.outcome(id).is_some_and(|outcome| !matches!(outcome, Outcome::Sealed(_)))
             };
             if undos.contains(&statement.id()) {
-                undone += usize::from(!operations(&statement).iter().all(has_failed));
+                undone += usize::from(!operation_ids(&statement).iter().all(has_failed));
             } else if undone > 0 {
                 undone -= 1;
             } else {
@@ -139,7 +139,7 @@ fn newest(
 }
 
 /// The proposals that a stored ballot of these members marks as undos.
-fn marked_undos(bytes: &[u8], members: &[PublicKey]) -> Vec<Id> {
+fn proposals_marked_as_undo(bytes: &[u8], members: &[PublicKey]) -> Vec<Id> {
     let statement =
         Statement::reopen(bytes).ok().filter(|statement| members.contains(&statement.author()));
     let ballot = statement
@@ -150,7 +150,7 @@ fn marked_undos(bytes: &[u8], members: &[PublicKey]) -> Vec<Id> {
 }
 
 /// The operations of a batch, or the operation itself.
-fn operations(statement: &Statement) -> Vec<Id> {
+fn operation_ids(statement: &Statement) -> Vec<Id> {
     statement.as_batch().map_or_else(|| vec![statement.id()], |batch| batch.operations.clone())
 }
 
@@ -160,16 +160,16 @@ fn has_passed(page: &Governance, proposal: &Proposal) -> bool {
 
 fn is_taken_back(page: &Governance, statement: &Statement) -> bool {
     let is_back = |proposal: &Proposal| page.is_withdrawn_by_author(proposal) && !has_passed(page, proposal);
-    operations(statement).iter().all(|id| page.proposal(id).is_some_and(is_back))
+    operation_ids(statement).iter().all(|id| page.proposal(id).is_some_and(is_back))
 }
 
-fn step(
+fn plan_undo_step(
     node: &Node,
     page: &Governance,
     statement: &Statement,
     progress: Progress,
 ) -> Result<UndoStep, Failure> {
-    let ids = operations(statement);
+    let ids = operation_ids(statement);
     let author = statement.author();
     let is_open = |proposal: &&Proposal| {
         matches!(page.state(proposal), State::Open | State::Outvoted(_) | State::Waiting)
@@ -198,7 +198,7 @@ fn step(
         },
         Some(Change::SetLink(_)) => Hindrance::NotNames,
         Some(Change::SetEntry(set)) if set.sets.iter().any(is_link) => Hindrance::NotNames,
-        _ => return revert_step(node, page, statement.id(), progress),
+        _ => return plan_revert_step(node, page, statement.id(), progress),
     };
     Ok(UndoStep::Impossible(hindrance))
 }
@@ -207,7 +207,7 @@ fn is_link(set: &RecordSet) -> bool {
     set.rtype == crate::page::record::RecordType::PAGE
 }
 
-fn revert_step(
+fn plan_revert_step(
     node: &Node,
     page: &Governance,
     id: Id,
@@ -217,7 +217,7 @@ fn revert_step(
     let mut has_others = false;
     let mut next = Some(0);
     while let Some(after) = next {
-        let effect = effect::of(node, page, &id.to_string(), after, progress)?;
+        let effect = effect::report_effect(node, page, &id.to_string(), after, progress)?;
         entries.extend(effect.entries.into_iter().map(|(entry, _)| entry));
         has_others |= !effect.others.is_empty();
         next = effect.next.filter(|next| *next > after);

@@ -1,6 +1,6 @@
 //! Finds changes of names that were undone by a later one before both became final.
 
-use super::entry_version::at_version;
+use super::entry_version::find_records_at_version;
 use crate::{
     governance::{Governance, Proposal, operation::Register},
     id::Id,
@@ -10,12 +10,12 @@ use crate::{
 /// The newest change of a name, if it undid this earlier one.
 ///
 /// None of the records that the earlier one set are served then. The next seal applies both, one after the other (G9).
-pub(crate) fn by(page: &Governance, proposal: &Proposal) -> Option<Id> {
+pub(crate) fn find_undoing_change(page: &Governance, proposal: &Proposal) -> Option<Id> {
     let register = proposal.register();
     let Register::Entry(owner) = &register else { return None };
     let newest =
         *page.chain(&register).last().filter(|last| **last != proposal.statement().id())?;
-    let before = at_version(page, owner, proposal.operation().change.parent());
+    let before = find_records_at_version(page, owner, proposal.operation().change.parent());
     let after = proposal.sets()?;
     let (served, _) = page.ratified(owner);
     is_undone(&before, after, &served).then_some(newest)

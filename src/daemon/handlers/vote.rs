@@ -2,12 +2,12 @@
 
 mod coverage;
 
-use self::coverage::Coverage;
+use self::coverage::VoteCoverage;
 use super::{
     Api, keys, machines, petitions, problems, proposal_list, proposals,
     review::{self, past},
     statements,
-    survey::Survey,
+    survey::NodeSurvey,
 };
 use crate::{
     api::{
@@ -29,36 +29,36 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, Failure> {
     Ok(match request {
         VoteRequest::Prepare { page, voter, prefixes } => {
-            VoteAnswer::Prepared(prepare(api, &api.select(&page)?, voter, &prefixes)?)
+            VoteAnswer::Prepared(prepare_ballot(api, &api.select_or_fetch_page(&page)?, voter, &prefixes)?)
         }
         VoteRequest::Cast { ballots, report } => {
-            let ballots = statements::verify(api.node, &ballots)?;
+            let ballots = statements::verify_statements(api.node, &ballots)?;
             match api.node.try_submit(&ballots)? {
                 Ok(()) => {
-                    let mut tally = tally(api, report)?;
+                    let mut tally = report_tally(api, report)?;
                     tally.is_unsent = ballots
                         .first()
-                        .is_some_and(|ballot| super::transfer::is_unsent(api, ballot.page()));
+                        .is_some_and(|ballot| super::transfer::has_unsent_statements(api, ballot.page()));
                     VoteAnswer::Cast(Ok(tally))
                 }
                 Err(error) => VoteAnswer::Cast(Err(Box::new(error))),
             }
         }
-        VoteRequest::Tally(request) => VoteAnswer::Tally(tally(api, request)?),
+        VoteRequest::Tally(request) => VoteAnswer::Tally(report_tally(api, request)?),
         VoteRequest::CountAwaited(page) => {
-            VoteAnswer::Awaited(problems::awaiting_votes(&api.node.select(&page)?).len())
+            VoteAnswer::Awaited(problems::proposals_awaiting_votes(&api.node.select(&page)?).len())
         }
         VoteRequest::CountOpen(page) => {
             let pages = match page {
                 Some(page) => vec![api.node.select(&page)?],
-                None => Survey::of(api).own,
+                None => NodeSurvey::collect(api).own,
             };
             VoteAnswer::Awaited(pages.iter().map(|page| agenda::list_items(page).len()).sum())
         }
     })
 }
 
-fn prepare(
+fn prepare_ballot(
     api: Api<'_>,
     page: &Governance,
     voter: RawKey,
@@ -66,9 +66,9 @@ fn prepare(
 ) -> Result<Result<Box<BallotDraft>, NotVotable>, Failure> {
     let mut targets = Vec::new();
     for prefix in prefixes {
-        let found = match proposal_list::proposal(api, page, prefix) {
+        let found = match proposal_list::find_proposal_by_prefix(api, page, prefix) {
             Err(unknown) if unknown.kind == FailureKind::NotFound => {
-                let obstacle = petition(api, prefix).or_else(|| forgotten(api, page, prefix));
+                let obstacle = find_mistaken_petition(api, prefix).or_else(|| forgotten(api, page, prefix));
                 return obstacle.map(Err).ok_or(unknown);
             }
             found => found?,
@@ -82,7 +82,7 @@ fn prepare(
         targets.push(id.ok_or_else(unknown)?);
     }
 
-    let mut coverage = Coverage::of(api.node, page, voter, &targets);
+    let mut coverage = VoteCoverage::compute(api.node, page, voter, &targets);
 
     // A longer list comes from a program, which has listed all operations.
     let mut companions = Vec::new();
@@ -94,10 +94,10 @@ fn prepare(
 
     let mut covered = targets.clone();
     covered.extend(companions.iter().map(|companion| companion.id));
-    coverage.note_parts(page, voter, &covered);
-    coverage.note_marks(page, voter, &covered);
+    coverage.record_partial_batches(page, voter, &covered);
+    coverage.record_overwritten_marks(page, voter, &covered);
 
-    let draft = statements::draft(api.node, page, voter, &[], 0)?;
+    let draft = statements::prepare_draft(api.node, page, voter, &[], 0)?;
     Ok(Ok(Box::new(BallotDraft {
         targets,
         companions,
@@ -136,14 +136,14 @@ fn forgotten(api: Api<'_>, page: &Governance, prefix: &str) -> Option<NotVotable
 }
 
 /// The petition that a voter has taken for a proposal.
-fn petition(api: Api<'_>, prefix: &str) -> Option<NotVotable> {
-    match petitions::find(api.node, prefix, api.node.timestamp()) {
+fn find_mistaken_petition(api: Api<'_>, prefix: &str) -> Option<NotVotable> {
+    match petitions::find_by_prefix(api.node, prefix, api.node.timestamp()) {
         Ok(ProposalAnswer::Petition(petition, _)) => Some(NotVotable::Petition(petition)),
         _ => None,
     }
 }
 
-fn tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>, Failure> {
+fn report_tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>, Failure> {
     let page = api.node.select(&request.page)?;
 
     let mut list = ProposalList {
@@ -153,19 +153,19 @@ fn tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>, Failur
         more: 0,
     };
     for target in &request.targets {
-        let found = proposal_list::proposal(api, &page, &target.to_string())?;
+        let found = proposal_list::find_proposal_by_prefix(api, &page, &target.to_string())?;
         if found.batches.is_empty() {
             list.proposals.extend(found.proposals);
         }
         list.batches.extend(found.batches);
     }
-    let list = proposals::with_changes(api, &page, list)?;
+    let list = proposals::add_change_details(api, &page, list)?;
 
-    let overview = request.names.map(|scope| overview(api, &page, &list, scope)).transpose()?;
+    let overview = request.names.map(|scope| build_overview(api, &page, &list, scope)).transpose()?;
     Ok(Box::new(TallyReport { is_unsent: false, list, overview }))
 }
 
-fn overview(
+fn build_overview(
     api: Api<'_>,
     page: &Governance,
     list: &ProposalList,
@@ -176,10 +176,10 @@ fn overview(
     // A change of participants may name a person who is known only from another page.
     let has_all_names =
         scope == NameScope::All || !list.proposals.iter().all(Proposal::changes_records);
-    let names = if has_all_names { keys::names(api.node) } else { keys::names_on(api.node, page) };
+    let names = if has_all_names { keys::list_key_names(api.node) } else { keys::list_key_names_on_page(api.node, page) };
 
     let ids = proposal::ids(&list.batches, &list.proposals).collect();
-    let changes = review::describe(api, page, ids, &[])?;
+    let changes = review::describe_changes(api, page, ids, &[])?;
     let reviews = if review::fits_message(&changes) {
         Reviewed::Data(changes)
     } else {
@@ -188,7 +188,7 @@ fn overview(
 
     let mut machines = None;
     if proposal::any_awaits_seal(&list.batches, &list.proposals) {
-        machines = machines::report(api, &MachinesOf::Page(selector))?.pages.pop();
+        machines = machines::report_machines(api, &MachinesOf::Page(selector))?.pages.pop();
     }
 
     Ok(Overview { names, has_all_names, reviews, machines })

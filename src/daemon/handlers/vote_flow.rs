@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{
-    Api, absences::Absences, problems::awaiting_votes, quorum::Attendance, silent_voters, survey,
+    Api, absences::Absences, problems::proposals_awaiting_votes, quorum::NodeAttendance, silent_voters, survey,
 };
 use crate::{
     api::{
@@ -32,19 +32,19 @@ const PAGES_MAX: usize = 32;
 
 pub(super) fn handle(api: Api<'_>, request: FlowRequest) -> Result<FlowAnswer, Failure> {
     Ok(match request {
-        FlowRequest::Standings(keys) => FlowAnswer::Standings(standings(api, &keys)),
+        FlowRequest::Standings(keys) => FlowAnswer::Standings(list_loan_summaries(api, &keys)),
         FlowRequest::Carriers(page) => {
             let page = api.node.select(&page)?;
-            let flows = PageFlows::new(&page, &Attendance::of(api), api.node.timestamp());
-            FlowAnswer::Carriers(Box::new(flows.carriers()))
+            let flows = PageFlows::new(&page, &NodeAttendance::collect(api), api.node.timestamp());
+            FlowAnswer::Carriers(Box::new(flows.list_delegates()))
         }
     })
 }
 
 /// The pages with a loan by or to one of the keys, or with a warning.
-fn standings(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
+fn list_loan_summaries(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
     let node = api.node;
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     let mut pages = survey::in_order(node);
     pages.retain(|page| {
         (keys.is_empty() || keys.iter().any(|key| page.page().roster().power(key).is_some()))
@@ -58,9 +58,9 @@ fn standings(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
     for page in pages.iter().take(PAGES_MAX) {
         let flows = PageFlows::new(page, &attendance, node.timestamp());
         let own = keys.iter().filter(|key| page.page().roster().power(key).is_some());
-        let loans: Vec<Loan> = own.clone().filter_map(|key| flows.loan(key)).collect();
-        let carried: Vec<Carried> = own.clone().filter_map(|key| flows.carried(key)).collect();
-        let lock = flows.absences.warning(page);
+        let loans: Vec<Loan> = own.clone().filter_map(|key| flows.report_loan(key)).collect();
+        let carried: Vec<Carried> = own.clone().filter_map(|key| flows.report_borrowed_votes(key)).collect();
+        let lock = flows.absences.lockout_warning(page);
         let silent = silent_voters::warning(node, page, &flows.absences);
         if loans.is_empty() && carried.is_empty() && lock.is_none() && silent.is_none() {
             continue;
@@ -71,7 +71,7 @@ fn standings(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
             page_id: page.page().id(),
             selector: node.name_selector(page.page()),
             is_asked: keys.is_empty()
-                || own.clone().any(|key| flows.absences.asks_to_vote(page, key)),
+                || own.clone().any(|key| flows.absences.should_ask_to_vote(page, key)),
             loans,
             carried,
             lock,
@@ -90,7 +90,7 @@ struct PageFlows<'p> {
 }
 
 impl<'p> PageFlows<'p> {
-    fn new(page: &'p Governance, attendance: &Attendance<'_>, now: Timestamp) -> PageFlows<'p> {
+    fn new(page: &'p Governance, attendance: &NodeAttendance<'_>, now: Timestamp) -> PageFlows<'p> {
         // The seal that a proposal is based on can be much older than the proposal, so its author's ballot dates it.
         let waited = |proposal: &'p Proposal| {
             let ballot = proposal.vote_by(&proposal.statement().author())?.ballot.as_ballot()?;
@@ -100,7 +100,7 @@ impl<'p> PageFlows<'p> {
 
         let mut overdue = Vec::new();
         if page.lenders().next().is_some() {
-            for item in awaiting_votes(page) {
+            for item in proposals_awaiting_votes(page) {
                 overdue.extend(item.votable_operations().filter_map(waited));
             }
             overdue.order_by_key(|(_, time)| Reverse(*time));
@@ -109,13 +109,13 @@ impl<'p> PageFlows<'p> {
     }
 
     /// Units of power as a share of all votes.
-    fn share(&self, units: u64) -> u16 {
+    fn share_of_votes(&self, units: u64) -> u16 {
         let total = u128::from(self.page.page().roster().total()) * POWER_UNITS;
         (u128::from(units) * u128::from(BASIS_POINTS) / total) as u16
     }
 
-    fn silence(&self, delegate: &PublicKey) -> Option<LoanFault> {
-        if let Some(time) = self.absences.away_for(delegate) {
+    fn check_silent_delegate(&self, delegate: &PublicKey) -> Option<LoanFault> {
+        if let Some(time) = self.absences.absence_duration(delegate) {
             return Some(LoanFault::Unseen(*delegate, time));
         }
 
@@ -124,7 +124,7 @@ impl<'p> PageFlows<'p> {
     }
 
     /// The first faults of each kind: circles, the departed delegates of `lenders`, and the silent among `voters`.
-    fn faults(
+    fn list_loan_faults(
         &self,
         circles: Vec<Vec<PublicKey>>,
         lenders: &[PublicKey],
@@ -147,18 +147,18 @@ impl<'p> PageFlows<'p> {
             .filter_map(|raw| PublicKey::admit(raw).ok());
         let departed = departed.take(LOAN_NAMES_MAX).map(LoanFault::Departed);
 
-        let silent = voters.iter().filter_map(|voter| self.silence(voter)).take(LOAN_NAMES_MAX);
+        let silent = voters.iter().filter_map(|voter| self.check_silent_delegate(voter)).take(LOAN_NAMES_MAX);
         circles.chain(departed).chain(silent).collect()
     }
 
-    fn loan(&self, lender: &PublicKey) -> Option<Loan> {
+    fn report_loan(&self, lender: &PublicKey) -> Option<Loan> {
         let until = self.page.lending_presence(lender)?.until;
         let path = self.page.trace_lent_vote(lender, &|_| false);
 
         let circles = self.page.find_loan_cycles(Some(lender), 1);
         let is_too_long = path.is_stranded && circles.is_empty();
         let voters: Vec<PublicKey> = path.ends.iter().map(|(voter, _)| *voter).collect();
-        let mut faults = self.faults(circles, &path.passed, &voters);
+        let mut faults = self.list_loan_faults(circles, &path.passed, &voters);
         faults.extend(is_too_long.then_some(LoanFault::TooManyHops));
 
         let arriving: u16 = path.ends.iter().map(|(_, share)| share).sum();
@@ -170,12 +170,12 @@ impl<'p> PageFlows<'p> {
             ends: path.ends.iter().take(LOAN_NAMES_MAX).copied().collect(),
             more_ends: path.ends.len().saturating_sub(LOAN_NAMES_MAX),
             through: through.take(LOAN_NAMES_MAX).copied().collect(),
-            abstains: remainder(arriving, path.ends.len()),
+            abstains: leftover_share(arriving, path.ends.len()),
             faults,
         })
     }
 
-    fn carried(&self, delegate: &PublicKey) -> Option<Carried> {
+    fn report_borrowed_votes(&self, delegate: &PublicKey) -> Option<Carried> {
         let received = |lender: PublicKey| {
             let loan = self.page.lending_presence(&lender)?;
             let (_, share) = loan.away.iter().find(|(to, _)| *to == delegate.raw())?;
@@ -192,14 +192,14 @@ impl<'p> PageFlows<'p> {
         let power = self.page.power_as_sole_voter(delegate)?;
         Some(Carried {
             delegate: *delegate,
-            share: self.share(power.own + power.lent),
+            share: self.share_of_votes(power.own + power.lent),
             loans: loans.iter().take(LOAN_NEWS_MAX).map(|(_, loan)| *loan).collect(),
             lenders: loans.len(),
             passes_on: self.page.is_away(delegate),
         })
     }
 
-    fn carriers(&self) -> Carriers {
+    fn list_delegates(&self) -> Carriers {
         let page = self.page;
         let lenders: Vec<PublicKey> = page.lenders().collect();
         let mut lenders_of: BTreeMap<RawKey, usize> = BTreeMap::new();
@@ -222,10 +222,10 @@ impl<'p> PageFlows<'p> {
         let delegates: Vec<PublicKey> = delegates.map(|(key, ..)| *key).collect();
         let carrier = |(key, own, all): &(PublicKey, u64, u64)| Carrier {
             key: *key,
-            own: self.share(*own),
-            share: self.share(*all),
+            own: self.share_of_votes(*own),
+            share: self.share_of_votes(*all),
             lenders: lenders_of.get(&key.raw()).copied().unwrap_or(0),
-            is_silent: all > own && self.silence(key).is_some(),
+            is_silent: all > own && self.check_silent_delegate(key).is_some(),
         };
 
         let sum =
@@ -241,17 +241,17 @@ impl<'p> PageFlows<'p> {
             lenders: lenders.len(),
             strongest: strongest.iter().map(carrier).collect(),
             others: others.len(),
-            others_share: self.share(sum(others)),
-            abstains: self.share(total.saturating_sub(sum(&voters))),
+            others_share: self.share_of_votes(sum(others)),
+            abstains: self.share_of_votes(total.saturating_sub(sum(&voters))),
             names_need: page.page().parameters().track1_bp,
             members_need: page.page().parameters().track2_bp,
-            faults: self.faults(page.find_loan_cycles(None, LOAN_NAMES_MAX), &lenders, &delegates),
+            faults: self.list_loan_faults(page.find_loan_cycles(None, LOAN_NAMES_MAX), &lenders, &delegates),
         }
     }
 }
 
 /// The share that `parts` shares with this sum leave over. Zero if their rounding explains it.
-pub(super) fn remainder(sum: u16, parts: usize) -> u16 {
+pub(super) fn leftover_share(sum: u16, parts: usize) -> u16 {
     let rest = BASIS_POINTS.saturating_sub(sum);
     if usize::from(rest) < parts { 0 } else { rest }
 }

@@ -20,21 +20,21 @@ use crate::{
 pub(crate) const SECOND_LOOPBACK: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 153);
 
 /// The addresses that the daemon may choose by itself.
-const ADDRESSES: [IpAddr; 3] =
+const CANDIDATE_ADDRESSES: [IpAddr; 3] =
     [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST), IpAddr::V4(SECOND_LOOPBACK)];
 
 /// The addresses whose port 53 is left to other servers.
 #[derive(Debug, Default)]
-pub(crate) struct Port53 {
+pub(crate) struct Port53Conflicts {
     /// Taken at an earlier start.
     stored: BTreeSet<IpAddr>,
     /// Taken for the first time.
     found: BTreeSet<IpAddr>,
 }
 
-impl Port53 {
-    pub(super) fn load(data_dir: &Path) -> Port53 {
-        Port53 { stored: super::read_json(data_dir, PORT_53), found: BTreeSet::new() }
+impl Port53Conflicts {
+    pub(super) fn load(data_dir: &Path) -> Port53Conflicts {
+        Port53Conflicts { stored: super::read_json(data_dir, PORT_53), found: BTreeSet::new() }
     }
 
     /// Finds the addresses that other servers have now. A process that may not use port 53 finds none, and takes none.
@@ -49,7 +49,7 @@ impl Port53 {
         }
         let is_package = data_dir == Path::new(SERVICE_DATA_DIR);
 
-        for ip in ADDRESSES {
+        for ip in CANDIDATE_ADDRESSES {
             // Even a short test could make the other server's start fail.
             if self.stored.contains(&ip) {
                 continue;
@@ -70,12 +70,12 @@ impl Port53 {
     }
 
     /// Whether another server has this address, or had it.
-    pub(crate) fn is_left(&self, ip: IpAddr) -> bool {
-        self.was_left(ip) || self.found.contains(&ip)
+    pub(crate) fn belongs_to_other_server(&self, ip: IpAddr) -> bool {
+        self.belonged_to_other_server(ip) || self.found.contains(&ip)
     }
 
     /// Whether another server had this address at an earlier start.
-    pub(crate) fn was_left(&self, ip: IpAddr) -> bool {
+    pub(crate) fn belonged_to_other_server(&self, ip: IpAddr) -> bool {
         self.stored.contains(&ip)
     }
 

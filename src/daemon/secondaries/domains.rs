@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{Changed, Notifier};
+use super::{PageChanges, Notifier};
 use crate::{
     api::problem::DaemonProblem,
     dns::{
@@ -25,13 +25,13 @@ use crate::{
 
 /// The public domains that the transfer key covers.
 #[derive(Default)]
-pub(super) struct Domains {
-    all: BTreeMap<Name, Domain>,
+pub(super) struct PublicDomains {
+    all: BTreeMap<Name, PublicDomainZone>,
     /// The number of requests for missing subpages, so that each subpage gets its turn.
     requests: usize,
 }
 
-struct Domain {
+struct PublicDomainZone {
     zone: PublicZone,
     serial: Option<PublishedSerial>,
     /// The SOA and NS with which the zone is offered. `None` while it is not offered.
@@ -40,7 +40,7 @@ struct Domain {
     problem: Option<DaemonProblem>,
 }
 
-impl Domains {
+impl PublicDomains {
     /// Reads the domains that the pages with the `touched` names concern, and offers their new serials.
     pub(super) fn update(
         &mut self,
@@ -48,20 +48,20 @@ impl Domains {
         notifier: &Notifier,
         rules: &Rules,
         touched: &BTreeSet<Name>,
-        changed: &Changed,
+        changed: &PageChanges,
     ) {
         for (name, _) in self.all.extract_if(.., |name, _| !rules.is_public_domain(name)) {
-            notifier.withdraw(&name);
+            notifier.withdraw_zone(&name);
         }
         let mut offers = Vec::new();
         let mut has_new_names = false;
         for (name, servers) in rules.public_domains() {
-            let domain = self.all.entry(name.clone()).or_insert_with(|| Domain::load(node, name));
+            let domain = self.all.entry(name.clone()).or_insert_with(|| PublicDomainZone::load(node, name));
             let is_related =
                 |other: &Name| other.is_at_or_below(name) || name.is_at_or_below(other);
             let mut change = public_zone::ZoneChangeScope::Nothing;
-            if changed.all || domain.is_waiting() || touched.iter().any(is_related) {
-                change = domain.read(node, notifier, name);
+            if changed.all || domain.awaits_missing_page() || touched.iter().any(is_related) {
+                change = domain.refresh_from_seals(node, notifier, name);
             }
             has_new_names |= change == public_zone::ZoneChangeScope::Subpages;
             // An incremental transfer has no changes of the NS records.
@@ -97,18 +97,18 @@ impl Domains {
             notifier.transfers.update_public_domain(name, sealed, continues);
             notifier.begin(name, serial);
         }
-        notifier.set_domain_problems(self.all.values().flat_map(Domain::problems).collect());
+        notifier.set_domain_problems(self.all.values().flat_map(PublicDomainZone::problems).collect());
     }
 
     /// Whether a page is missing whose return may come without notice.
-    pub(super) fn is_waiting(&self) -> bool {
-        self.all.values().any(Domain::is_waiting)
+    pub(super) fn awaits_missing_page(&self) -> bool {
+        self.all.values().any(PublicDomainZone::awaits_missing_page)
     }
 
     /// Requests the next few missing subpages. A host keeps only some subpages by itself.
-    pub(super) fn request_missing(&mut self, fetch: &dyn Fetch) {
+    pub(super) fn request_missing_subpages(&mut self, fetch: &dyn Fetch) {
         let missing: Vec<Lacking> =
-            self.all.values().flat_map(|domain| domain.absent(SubpageAbsenceReason::Missing)).collect();
+            self.all.values().flat_map(|domain| domain.missing_subpages(SubpageAbsenceReason::Missing)).collect();
         for _ in 0..missing.len().min(PUBLIC_FETCHES_MAX) {
             self.requests = self.requests.wrapping_add(1);
             fetch.is_worth_waiting(&missing[self.requests % missing.len()]);
@@ -119,7 +119,7 @@ impl Domains {
         let serials = self.all.iter().filter_map(|(name, domain)| {
             domain.serial.map(|PublishedSerial { number, lead }| (name, (number, lead)))
         });
-        save(node, files::SERIALS, &serials.collect::<Vec<_>>());
+        save_domain_rows(node, files::SERIALS, &serials.collect::<Vec<_>>());
         if !has_new_names {
             return;
         }
@@ -132,33 +132,33 @@ impl Domains {
             });
             rows.push((name, entries.map(|entry| Rdata(entry.into())).collect::<Vec<_>>()));
         }
-        save(node, files::PUBLIC_NAMES, &rows);
+        save_domain_rows(node, files::PUBLIC_NAMES, &rows);
     }
 }
 
-impl Domain {
-    fn load(node: &Node, name: &Name) -> Domain {
-        let entries: Option<Vec<Rdata>> = load(node, files::PUBLIC_NAMES, name);
-        let serial = load(node, files::SERIALS, name).map(|(number, lead)| PublishedSerial { number, lead });
+impl PublicDomainZone {
+    fn load(node: &Node, name: &Name) -> PublicDomainZone {
+        let entries: Option<Vec<Rdata>> = load_domain_row(node, files::PUBLIC_NAMES, name);
+        let serial = load_domain_row(node, files::SERIALS, name).map(|(number, lead)| PublishedSerial { number, lead });
         let zone = PublicZone::new(name.clone(), &entries.unwrap_or_default());
-        Domain { zone, serial, offered: None, problem: None }
+        PublicDomainZone { zone, serial, offered: None, problem: None }
     }
 
     /// Takes the newest seals into the zone. A zone that is not offered yet counts as changed.
-    fn read(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::ZoneChangeScope {
+    fn refresh_from_seals(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::ZoneChangeScope {
         let meant = node.find_intended_page(name);
         let domain = name.clone();
         let IntendedPage::Page(id) = meant else {
             self.problem =
                 (meant == IntendedPage::Unclear).then_some(DaemonProblem::DomainAmbiguous { domain });
             self.offered = None;
-            notifier.withdraw(name);
+            notifier.withdraw_zone(name);
             return public_zone::ZoneChangeScope::Nothing;
         };
         let Some(page) = node.page_if_up_to_date(&id).filter(|page| page.name() == name) else {
             if self.offered.is_none() {
                 // Before a reload the name may have been offered as an ordinary page.
-                notifier.withdraw(name);
+                notifier.withdraw_zone(name);
             }
             self.problem = Some(DaemonProblem::DomainHeldBack { domain });
             return public_zone::ZoneChangeScope::Nothing;
@@ -168,20 +168,20 @@ impl Domain {
         if self.offered.is_some() { change } else { change.max(public_zone::ZoneChangeScope::Page) }
     }
 
-    fn absent(&self, absence: SubpageAbsenceReason) -> impl Iterator<Item = Lacking> {
+    fn missing_subpages(&self, absence: SubpageAbsenceReason) -> impl Iterator<Item = Lacking> {
         let is_it =
             move |(_, other): &(Lacking, SubpageAbsenceReason)| self.offered.is_some() && *other == absence;
         self.zone.missing_subpages().filter(is_it).map(|(subpage, _)| subpage)
     }
 
-    fn is_waiting(&self) -> bool {
+    fn awaits_missing_page(&self) -> bool {
         matches!(self.problem, Some(DaemonProblem::DomainHeldBack { .. }))
-            || self.absent(SubpageAbsenceReason::Missing).next().is_some()
+            || self.missing_subpages(SubpageAbsenceReason::Missing).next().is_some()
     }
 
     fn problems(&self) -> impl Iterator<Item = DaemonProblem> {
         let of_subpages = [SubpageAbsenceReason::Missing, SubpageAbsenceReason::TooLarge].into_iter().filter_map(|absence| {
-            let mut absent = self.absent(absence);
+            let mut absent = self.missing_subpages(absence);
             let subpage = absent.next()?.name;
             let is_too_large = absence == SubpageAbsenceReason::TooLarge;
             Some(DaemonProblem::SubpageNotTransferred {
@@ -195,7 +195,7 @@ impl Domain {
 }
 
 /// A domain's row in a file.
-fn load<T: Serialize + DeserializeOwned>(
+fn load_domain_row<T: Serialize + DeserializeOwned>(
     node: &Node,
     file: &'static Declared,
     domain: &Name,
@@ -205,7 +205,7 @@ fn load<T: Serialize + DeserializeOwned>(
 }
 
 /// A full disk does not stop the transfers: the next serial follows the clock.
-fn save<T: Serialize>(node: &Node, file: &'static Declared, rows: &[(&Name, T)]) {
+fn save_domain_rows<T: Serialize>(node: &Node, file: &'static Declared, rows: &[(&Name, T)]) {
     let content = codec::encode(rows);
     if let Err(error) = node.store.save(file, &content) {
         tracing::debug!("cannot save the file `{}`: {}", file.name, sentence(error));

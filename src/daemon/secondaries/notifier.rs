@@ -12,7 +12,7 @@ use std::{
 
 use tokio::{net::UdpSocket, sync::Notify, time::sleep};
 
-use super::Pending;
+use super::PendingZoneWork;
 use crate::{
     api::{
         problem::DaemonProblem,
@@ -38,19 +38,19 @@ pub struct Notifier {
     checks: Mutex<SerialChecks>,
     domain_problems: Mutex<Vec<DaemonProblem>>,
     /// Gets the higher serials of secondaries.
-    pending: Arc<Pending>,
+    pending: Arc<PendingZoneWork>,
     /// Wakes the task when there may be something to send.
     woken: Notify,
 }
 
 /// The current time of both clocks.
-fn moment() -> Moment {
+fn read_clocks() -> Moment {
     Moment { ticks: clock::ticks(), seconds: clock::now() }
 }
 
 impl Notifier {
     /// Starts without secondaries.
-    pub(super) fn new(pending: Arc<Pending>) -> Arc<Notifier> {
+    pub(super) fn new(pending: Arc<PendingZoneWork>) -> Arc<Notifier> {
         let transfers = Transfers::new(clock::now);
         let secondaries = Default::default();
         let checks = Default::default();
@@ -98,7 +98,7 @@ impl Notifier {
     }
 
     /// Ends the transfers of a page, if it is offered.
-    pub(super) fn withdraw(&self, page: &Name) {
+    pub(super) fn withdraw_zone(&self, page: &Name) {
         if self.transfers.remove_zone(page) {
             self.forget(std::slice::from_ref(page));
         }
@@ -127,9 +127,9 @@ impl Notifier {
     }
 
     /// The state of each secondary. `None` if zone transfers are off.
-    pub(crate) fn states(&self) -> Option<Vec<SecondaryState>> {
+    pub(crate) fn secondary_states(&self) -> Option<Vec<SecondaryState>> {
         let rules = self.transfers.rules()?;
-        let now = moment();
+        let now = read_clocks();
         let mut states = self.secondaries().all_states(now, rules.key());
         for (address, state) in &mut states {
             state.problems.extend(lock(&self.checks).find_lag_problem(*address, now));
@@ -140,14 +140,14 @@ impl Notifier {
     /// The problems of public domains and of secondaries.
     pub(crate) fn problems(&self) -> Vec<DaemonProblem> {
         let mut problems = lock(&self.domain_problems).clone();
-        let states = self.states().into_iter().flatten();
+        let states = self.secondary_states().into_iter().flatten();
         problems.extend(states.flat_map(|state| state.problems).map(DaemonProblem::Secondary));
         problems
     }
 
     /// The state of each secondary, with counts of transfers and refusals.
     pub fn numbers(&self) -> Option<MirrorStats> {
-        let mirrors = self.states()?.into_iter().map(Mirror::from).collect();
+        let mirrors = self.secondary_states()?.into_iter().map(Mirror::from).collect();
         let counted = self.transfers.seen().counted();
         let named = |list: Vec<(&'static str, u64)>| {
             list.into_iter().map(|(word, count)| (word.to_owned(), count)).collect_tree()
@@ -176,8 +176,8 @@ impl Notifier {
             let next_check = lock(&self.checks).next_query_at().map(|due| due.0);
             let due = self.secondaries().next().into_iter().chain(next_check).min();
             let wait = due.map(|due| due.saturating_sub(clock::ticks()));
-            let mut one = [0; NOTIFY_ANSWER];
-            let mut other = [0; NOTIFY_ANSWER];
+            let mut one = [0; RESPONSE_BUFFER_BYTES];
+            let mut other = [0; RESPONSE_BUFFER_BYTES];
             tokio::select! {
                 () = self.woken.notified() => {}
                 heard = v4.recv_from(&mut one) => self.handle_answer(heard, &one),
@@ -194,7 +194,7 @@ impl Notifier {
             lock(&self.checks).set_secondaries(&[]);
             return self.secondaries().clear();
         };
-        let now = moment();
+        let now = read_clocks();
         let id = || u16::from_be_bytes(random::bytes());
         let mut messages = self.secondaries().due(now, rules.key(), id);
         messages.extend(lock(&self.checks).take_due_queries(now, rules.key(), id));
@@ -217,7 +217,7 @@ impl Notifier {
     fn handle_answer(&self, heard: io::Result<(usize, SocketAddr)>, buffer: &[u8]) {
         let (Ok((len, from)), Some(rules)) = (heard, self.transfers.rules()) else { return };
         let message = buffer.get(..len).unwrap_or_default();
-        let now = moment();
+        let now = read_clocks();
         let accepted = self.secondaries().on_notify_response(from, message, now, rules.key());
         if let Some(page) = accepted {
             return lock(&self.checks).on_notify_accepted(from, page, clock::tick());
@@ -225,7 +225,7 @@ impl Notifier {
         let finding = lock(&self.checks).on_soa_response(from, message, now, rules.key());
         match finding {
             Some(SerialCheckResult::Ahead(page, serial)) => {
-                self.pending.add(|changed| changed.higher_serials.push((page, serial)));
+                self.pending.record_change(|changed| changed.higher_serials.push((page, serial)));
             }
             Some(SerialCheckResult::Problem(problem)) => tracing::warn!("{problem}"),
             None => {}
@@ -234,7 +234,7 @@ impl Notifier {
 }
 
 /// The buffer for a secondary's answer, in bytes (choice: more than the payload size in the query for a serial).
-const NOTIFY_ANSWER: usize = 2048;
+const RESPONSE_BUFFER_BYTES: usize = 2048;
 
 fn bind(ip: IpAddr) -> io::Result<UdpSocket> {
     let socket = std::net::UdpSocket::bind(SocketAddr::new(ip, 0))?;

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The states on their way to systemd, whose socket blocks while it is full. `None` without systemd.
-static STATES: LazyLock<Option<OutputQueue>> = LazyLock::new(|| {
+static STATE_QUEUE: LazyLock<Option<OutputQueue>> = LazyLock::new(|| {
     let path = env::var_os("NOTIFY_SOCKET")?;
     let report = |error: &io::Error| {
         tracing::warn!(%error, "cannot report the state of djdns to systemd");
@@ -36,40 +36,40 @@ static STATES: LazyLock<Option<OutputQueue>> = LazyLock::new(|| {
 });
 
 /// Reports that DNS is answered, with a status text.
-pub(crate) fn ready(status: &str) {
-    notify(&format!("READY=1\nSTATUS={}", one_line(status)));
+pub(crate) fn report_ready(status: &str) {
+    send_state(&format!("READY=1\nSTATUS={}", join_lines(status)));
 }
 
-/// Reports that a reload has begun. [`ready`] ends it.
-pub(crate) fn reloading() {
-    notify(&format!("RELOADING=1\nMONOTONIC_USEC={}", clock::monotonic_microseconds()));
+/// Reports that a reload has begun. [`report_ready`] ends it.
+pub(crate) fn report_reloading() {
+    send_state(&format!("RELOADING=1\nMONOTONIC_USEC={}", clock::monotonic_microseconds()));
 }
 
 /// Pings the watchdog.
-pub(crate) fn alive() {
-    notify("WATCHDOG=1");
+pub(crate) fn ping_watchdog() {
+    send_state("WATCHDOG=1");
 }
 
 /// Reports that the daemon is stopping.
-pub(crate) fn stopping() {
-    notify("STOPPING=1\nSTATUS=stopping");
+pub(crate) fn report_stopping() {
+    send_state("STOPPING=1\nSTATUS=stopping");
 }
 
 /// Waits briefly until all states are sent.
 pub(crate) fn flush() {
-    if let Some(states) = &*STATES {
+    if let Some(states) = &*STATE_QUEUE {
         states.flush(OUTPUT_FLUSH_TIME);
     }
 }
 
-fn notify(state: &str) {
-    if let Some(states) = &*STATES {
+fn send_state(state: &str) {
+    if let Some(states) = &*STATE_QUEUE {
         states.push(state.as_bytes());
     }
 }
 
 /// Joins lines, because a status has only one.
-fn one_line(text: &str) -> String {
+fn join_lines(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -77,13 +77,13 @@ fn one_line(text: &str) -> String {
 /// run on the thread that answers DNS, so that the pings stop if it hangs.
 ///
 /// An overloaded socket drops queries, so a single failure does not count.
-pub(crate) async fn keep_watch(addresses: Vec<SocketAddr>) {
+pub(crate) async fn run_watchdog(addresses: Vec<SocketAddr>) {
     let Some(interval) = service_manager::watchdog() else { return };
     let mut missed: u32 = 0;
     loop {
-        if all_answer(&addresses, interval / TRIES).await {
+        if probe_all_addresses(&addresses, interval / PROBES_PER_INTERVAL).await {
             missed = 0;
-            alive();
+            ping_watchdog();
             time::sleep(interval / 2).await;
         } else {
             missed = missed.saturating_add(1);
@@ -98,16 +98,16 @@ pub(crate) async fn keep_watch(addresses: Vec<SocketAddr>) {
 }
 
 /// Test queries per watchdog interval (choice: systemd acts only after sixteen lost ones).
-const TRIES: u32 = 32;
+const PROBES_PER_INTERVAL: u32 = 32;
 
 /// A query for the addresses of `localhost.`, which is always answered locally.
 pub(crate) const TEST_QUERY: &[u8] =
     b"dj\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00\x09localhost\x00\x00\x01\x00\x01";
 
-async fn all_answer(addresses: &[SocketAddr], timeout: Duration) -> bool {
+async fn probe_all_addresses(addresses: &[SocketAddr], timeout: Duration) -> bool {
     // An address that went away with its network comes back with it.
     for address in addresses.iter().filter(|address| is_present(address.ip())) {
-        let answered = time::timeout(timeout, query(reachable(*address))).await;
+        let answered = time::timeout(timeout, send_test_query(probe_address(*address))).await;
         if !matches!(answered, Ok(Ok(()))) {
             // A refused query returns immediately. This avoids a busy loop.
             time::sleep(timeout).await;
@@ -117,7 +117,7 @@ async fn all_answer(addresses: &[SocketAddr], timeout: Duration) -> bool {
     true
 }
 
-async fn query(address: SocketAddr) -> io::Result<()> {
+async fn send_test_query(address: SocketAddr) -> io::Result<()> {
     let any: IpAddr = match address {
         SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
@@ -129,7 +129,7 @@ async fn query(address: SocketAddr) -> io::Result<()> {
 }
 
 /// The address for test queries: loopback for a socket that is bound to all addresses.
-pub(crate) fn reachable(address: SocketAddr) -> SocketAddr {
+pub(crate) fn probe_address(address: SocketAddr) -> SocketAddr {
     let ip = match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
@@ -153,18 +153,18 @@ mod tests {
         let silent = UdpSocket::bind("127.0.0.1:0").await.unwrap();
         let silent_at = silent.local_addr().unwrap();
         let timeout = Duration::from_millis(300);
-        assert!(all_answer(&[answered], timeout).await);
-        assert!(!all_answer(&[answered, silent_at], timeout).await);
+        assert!(probe_all_addresses(&[answered], timeout).await);
+        assert!(!probe_all_addresses(&[answered, silent_at], timeout).await);
         drop(silent);
-        assert!(!all_answer(&[silent_at], timeout).await);
+        assert!(!probe_all_addresses(&[silent_at], timeout).await);
         serving.shutdown().await;
-        assert!(!all_answer(&[answered], timeout).await);
+        assert!(!probe_all_addresses(&[answered], timeout).await);
     }
 
     #[test]
     fn wildcard_sockets_are_queried_on_loopback() {
         let check = |address: &str, expect: &str| {
-            assert_eq!(reachable(address.parse().unwrap()), expect.parse().unwrap());
+            assert_eq!(probe_address(address.parse().unwrap()), expect.parse().unwrap());
         };
         check("0.0.0.0:53", "127.0.0.1:53");
         check("[::]:53", "[::1]:53");

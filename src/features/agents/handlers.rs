@@ -175,7 +175,7 @@ pub(crate) fn add_descriptions(api: Api<'_>, answer: &mut AgentAnswer) {
 pub(crate) fn fetch_page(api: Api<'_>, request: &AgentRequest) -> Result<(), Failure> {
     let name = match request {
         AgentRequest::New(new) | AgentRequest::NewWithPolicy(new, _) => {
-            return new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked(page));
+            return new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked_pages(page));
         }
         AgentRequest::Send { to, .. } => Some(to),
         AgentRequest::Ask(NewTask { to, .. }) | AgentRequest::InputLimit { to, .. } => to.as_ref(),
@@ -183,7 +183,7 @@ pub(crate) fn fetch_page(api: Api<'_>, request: &AgentRequest) -> Result<(), Fai
     };
 
     // A name without a dot is a key, or an agent of this node.
-    name.filter(|name| name.contains('.')).map_or(Ok(()), |name| api.fetch_linked(name))
+    name.filter(|name| name.contains('.')).map_or(Ok(()), |name| api.fetch_linked_pages(name))
 }
 
 fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {

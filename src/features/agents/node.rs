@@ -457,6 +457,6 @@ fn record(row: Row, id: Id, bytes: Vec<u8>) -> Record {
 
 impl Node {
     pub(crate) fn agent_state(&self) -> &AgentState {
-        self.features.get()
+        self.features.get_or_default()
     }
 }

@@ -39,6 +39,6 @@ impl Node {
 
 impl Node {
     pub(crate) fn gateway_state(&self) -> &GatewayState {
-        self.features.get()
+        self.features.get_or_default()
     }
 }

@@ -23,7 +23,7 @@ pub use catalog::{Album, Catalog, Selection, Track, TrackState};
 
 use crate::{
     client::{Client, ClientError, Result},
-    control::calls::Call,
+    control::calls::TypedCall,
     id::Id,
 };
 
@@ -142,7 +142,7 @@ impl Client {
     fn for_stored_tracks(
         &mut self,
         name: &str,
-        call: impl Fn(Id) -> Call<()>,
+        call: impl Fn(Id) -> TypedCall<()>,
     ) -> Result<Vec<Track>> {
         let mut tracks = self.find_music(name)?.tracks;
         tracks.retain(|track| track.state != TrackState::Absent);

@@ -33,7 +33,7 @@ use crate::{
     page::rdata::Track,
     peers::content::download::Download,
     random,
-    runtime::{run_limited, spawn_blocking},
+    runtime::{spawn_blocking_with_permit, spawn_blocking},
     store::content::Pin,
     util::mutex::lock,
 };
@@ -135,7 +135,7 @@ impl Library for NodeLibrary {
             };
             static READING: Semaphore = Semaphore::const_new(1);
             let node = self.node.clone();
-            let Ok(shelf) = run_limited(&READING, move || node.shelf()).await else {
+            let Ok(shelf) = spawn_blocking_with_permit(&READING, move || node.shelf()).await else {
                 return Vec::new();
             };
             let tracks = shelf.all().iter().map(|listed| &listed.track);

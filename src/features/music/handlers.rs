@@ -53,7 +53,7 @@ pub(crate) fn handle(
             ContentAnswer::AlbumDetails(albums, details)
         }
         ContentRequest::Proposed { page, user, after } => {
-            let page = api.select(&page)?;
+            let page = api.select_or_fetch_page(&page)?;
             ContentAnswer::Proposed(albums::proposed(&page, store, &user, after.as_ref()))
         }
         ContentRequest::Add => {
@@ -147,7 +147,7 @@ pub(crate) fn handle(
 fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
     let node = api.node;
     let store = api.node.content()?;
-    let name = page.map(|page| api.select(&page)).transpose()?;
+    let name = page.map(|page| api.select_or_fetch_page(&page)).transpose()?;
     let shelf = node.shelf();
     let is_meant =
         |album: &&Release| name.as_ref().is_none_or(|of| album.page == *of.page().name());

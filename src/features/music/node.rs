@@ -280,6 +280,6 @@ fn declared(file: PlayerFile) -> &'static Declared {
 
 impl Node {
     pub(crate) fn music_state(&self) -> &Library {
-        self.features.get()
+        self.features.get_or_default()
     }
 }

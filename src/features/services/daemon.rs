@@ -139,7 +139,7 @@ async fn connect_once(
         return peers.open_service(target, caller, Purpose::Connection).await;
     }
     let ports =
-        daemon.features.get::<Streams>().ports.get_or_init(|| LocalPorts::new(node)).clone();
+        daemon.features.get_or_default::<Streams>().ports.get_or_init(|| LocalPorts::new(node)).clone();
     let admitted =
         Box::pin(ports.open(Visiting::Own(node.key()), StreamRequest::new(&target, caller))).await;
     admitted.map(ServiceStream::local).map_err(|refusal| refusal.error(caller))
@@ -177,7 +177,7 @@ pub(crate) fn open_pipe(
     target: &Target,
 ) -> Result<Takeover, Failure> {
     let permit =
-        daemon.features.get::<Streams>().pipes.clone().try_acquire_owned().map_err(|_| {
+        daemon.features.get_or_default::<Streams>().pipes.clone().try_acquire_owned().map_err(|_| {
             Failure::refused(format!("{SERVICE_PIPES_MAX} pipes are open, which is the limit"))
         })?;
     let runtime = daemon.runtime().clone();

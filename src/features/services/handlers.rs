@@ -36,7 +36,7 @@ pub(crate) fn handle(
         &request
     {
         // `check` reports a page that does not arrive, with its own exit code.
-        let _ = api.fetch_linked(&name.to_string());
+        let _ = api.fetch_linked_pages(&name.to_string());
     }
 
     let shares = match request {
@@ -170,7 +170,7 @@ pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, 
 fn target(api: Api<'_>, name: &Name) -> Result<Target, ShareError> {
     if matches!(look_up(api.node, name), Lookup::PageMissing { .. }) {
         // A query fetches the page.
-        resolve::resolve(api, name, RecordType::SERVICE, false);
+        resolve::resolve_name(api, name, RecordType::SERVICE, false);
     }
     match look_up(api.node, name) {
         Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {

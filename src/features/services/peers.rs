@@ -38,7 +38,7 @@ use crate::{
     node::Node,
     page::name::Name,
     peers::{Peers, Shared},
-    runtime::{self, OwnedTask, spawn_blocking},
+    runtime::{self, AbortOnDropTask, spawn_blocking},
     sync::Replica,
 };
 
@@ -89,7 +89,7 @@ impl LocalPorts {
                 let request = request.clone();
                 let url =
                     SharedUrl { host: self.clone(), share: share.clone(), proxy, node, request };
-                let _task = OwnedTask(runtime::spawn(http::serve(far, Arc::new(url))));
+                let _task = AbortOnDropTask(runtime::spawn(http::serve(far, Arc::new(url))));
                 ServiceSocket::Proxy { stream: near, _task }
             }
             None => match timeout(SERVICE_REQUEST_TIME, self.connector.open_port(share.port)).await
@@ -193,7 +193,7 @@ impl Peers {
             opened.await.unwrap_or(Err(ServiceError::Unreachable))
         });
         // A visitor who has left must not take a stream.
-        let mut opening = OwnedTask(opening);
+        let mut opening = AbortOnDropTask(opening);
         (&mut opening.0).await.unwrap_or(Err(ServiceError::PeersOff))
     }
 }

@@ -33,7 +33,7 @@ use crate::{
     },
     daemon::{
         handle::DaemonHandle,
-        handlers::{Api, entry_version::at_version, plan::answering_page},
+        handlers::{Api, entry_version::find_records_at_version, plan::find_page_and_owner},
     },
     features::web::host,
     governance::{Governance, State, operation::Change},
@@ -53,7 +53,7 @@ use crate::{
 /// Responds to a request.
 pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, Failure> {
     if let SiteRequest::Locate(name) | SiteRequest::Versions(name) = &request {
-        api.fetch_linked(&name.to_string())?;
+        api.fetch_linked_pages(&name.to_string())?;
     }
 
     Ok(match request {
@@ -91,7 +91,7 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
 
 /// The page that is authoritative for a name.
 fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
-    let (page, owner) = answering_page(node, name)?;
+    let (page, owner) = find_page_and_owner(node, name)?;
     for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
         if let Some(by) =
             hiding_type(&above, page.ratified(&above).0.as_slice(), &owner, RecordType::SITE)
@@ -207,7 +207,7 @@ pub(crate) fn add_changed_files(
 fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
     let proposal = page.proposal(id)?;
     let Change::SetEntry(set) = &proposal.operation().change else { return None };
-    let before = at_version(page, &set.owner, set.parent).site();
+    let before = find_records_at_version(page, &set.owner, set.parent).site();
     let after = proposal.sets()?.site();
     if before == after {
         return None;

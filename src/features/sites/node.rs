@@ -357,6 +357,6 @@ fn list(page: &Governance, listing: &Listing) -> Vec<Listed> {
 
 impl Node {
     pub(crate) fn site_state(&self) -> &SiteState {
-        self.features.get()
+        self.features.get_or_default()
     }
 }

@@ -25,7 +25,7 @@ use crate::{
     limits::*,
     page::codec,
     peers::{Peers, Shared, ability::Family},
-    runtime::{OwnedTask, spawn_blocking},
+    runtime::{AbortOnDropTask, spawn_blocking},
     time::Tick,
     util::mutex::lock,
 };
@@ -46,7 +46,7 @@ impl Peers {
     /// Why no peer sent it within [`SITE_SOURCE_PATIENCE`].
     pub(crate) async fn fetch_part(&self, site: Id, part: Part) -> Result<Vec<u8>, MissingPart> {
         let mut fetch =
-            OwnedTask(self.shared.runtime.spawn(self.shared.clone().fetch_part(site, part)));
+            AbortOnDropTask(self.shared.runtime.spawn(self.shared.clone().fetch_part(site, part)));
         (&mut fetch.0).await.unwrap_or(Err(MissingPart::Stopping))
     }
 
@@ -83,7 +83,7 @@ impl Shared {
         part: Part,
         excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Result<Vec<u8>, MissingPart> {
-        let last = lock(&self.features.get::<PartSources>().last)
+        let last = lock(&self.features.get_or_default::<PartSources>().last)
             .filter(|(_, at)| clock::tick().since(*at) < SITE_SOURCE_FRESH);
         if let Some((peer, _)) = last
             && let Some(bytes) = self.part_from(peer, part, excluded).await
@@ -155,7 +155,7 @@ impl Shared {
 
         self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         let verified = spawn_blocking(move || part.proves(&bytes).then_some(bytes)).await.ok()?;
-        *lock(&self.features.get::<PartSources>().last) =
+        *lock(&self.features.get_or_default::<PartSources>().last) =
             verified.is_some().then(|| (peer, clock::tick()));
         if verified.is_none() {
             tracing::warn!(%peer, part = %part.root.short(), "a peer sent an invalid part of a site");
@@ -181,11 +181,11 @@ impl Shared {
 
     /// Connects to nodes that may have a site for a while, unless that is being done.
     fn call_hosts_of_site(self: &Arc<Self>, site: Id) {
-        if lock(&self.features.get::<PartSources>().sought).insert(site) {
+        if lock(&self.features.get_or_default::<PartSources>().sought).insert(site) {
             let shared = self.clone();
             self.runtime.spawn(async move {
                 let _ = timeout(SITE_SOURCE_PATIENCE, shared.seek_holders(site, || None)).await;
-                lock(&shared.features.get::<PartSources>().sought).remove(&site);
+                lock(&shared.features.get_or_default::<PartSources>().sought).remove(&site);
             });
         }
     }

@@ -220,8 +220,8 @@ struct Writer {
 impl Writer {
     /// Returns false while the daemon has not read its settings.
     fn update(&mut self) -> bool {
-        let Some(daemon) = attached::api(&self.node).daemon else { return false };
-        let Some(needs) = daemon.needs() else { return false };
+        let Some(daemon) = attached::api_for_node(&self.node).daemon else { return false };
+        let Some(needs) = daemon.resolver_needs() else { return false };
 
         self.publish(needs);
         true

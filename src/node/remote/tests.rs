@@ -171,7 +171,7 @@ fn statements_of_a_peer_are_taken_in_any_order() {
         }
     }
     let rows =
-        crate::daemon::handlers::audit_log::of(&again.node, &id).map_err(|f| f.message).unwrap();
+        crate::daemon::handlers::audit_log::read_all_rows(&again.node, &id).map_err(|f| f.message).unwrap();
     assert!(rows[1].cause.starts_with("synced from z6Mk"), "{}", rows[1].cause);
 }
 
@@ -207,7 +207,7 @@ fn evidence_comes_in(answers: usize) {
             assert_eq!(home.node.stored(&id, &one.id()).as_deref(), Some(one.bytes()));
         }
     }
-    assert!(crate::daemon::handlers::audit_log::of(&again.node, &id).is_ok());
+    assert!(crate::daemon::handlers::audit_log::read_all_rows(&again.node, &id).is_ok());
 }
 
 /// N6 accepts: a participant's statement of a page that is held.

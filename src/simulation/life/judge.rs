@@ -178,7 +178,7 @@ impl Life<'_> {
             self.host(person, is_replacement)?;
         }
 
-        for Problem { kind, remedy, .. } in problems::of_sealing(&node) {
+        for Problem { kind, remedy, .. } in problems::collect_sealing_problems(&node) {
             match (kind, remedy) {
                 (ProblemKind::AfterRestore { .. }, Some(Remedy::Host { .. })) => {
                     self.host(person, true)?;
@@ -210,7 +210,7 @@ impl Life<'_> {
 
             let state = node.lock_state().entry_or_default(&self.page).sealing.describe_next_seal();
             lines.extend(state.map(|state| format!("  {state}")));
-            lines.extend(problems::of_sealing(node).iter().map(|problem| format!("  {problem}")));
+            lines.extend(problems::collect_sealing_problems(node).iter().map(|problem| format!("  {problem}")));
         }
         lines.join("\n") + "\nThe run has failed"
     }
@@ -218,7 +218,7 @@ impl Life<'_> {
 
 /// The members whom the replacement of a lost node waits for, as `djdns status` reports them.
 fn awaited_members(node: &Node) -> Option<Vec<PublicKey>> {
-    for problem in problems::of_sealing(node) {
+    for problem in problems::collect_sealing_problems(node) {
         if let Some(InternalProblem::Stop(stop)) = problem.internal()
             && let PageStop::AwaitsWitnesses { members, .. } = &**stop
         {

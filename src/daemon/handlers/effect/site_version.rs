@@ -14,7 +14,7 @@ use crate::{
     text::change::full_name,
 };
 
-pub(super) enum SiteVersion {
+pub(super) enum SiteVersionMatch {
     /// The version is served or was never served, and this operation has published it.
     PublishedBy(Id),
     /// The version was served earlier. The effect leads from it to the served records, so undoing brings it back.
@@ -22,11 +22,11 @@ pub(super) enum SiteVersion {
 }
 
 /// `None` if the log has no version whose id starts with `prefix`.
-pub(super) fn find(
+pub(super) fn find_by_prefix(
     node: &Node,
     page: &Governance,
     prefix: &str,
-) -> Result<Option<SiteVersion>, Failure> {
+) -> Result<Option<SiteVersionMatch>, Failure> {
     let versions = EntryVersionLog::read(node, page.page())?;
     let is_meant =
         |sets: &RecordSets| sets.site().is_some_and(|site| site.root.has_hex_prefix(prefix));
@@ -50,7 +50,7 @@ pub(super) fn find(
     }
 
     let Some((_, first)) = applied.first() else {
-        return Ok(proposed.map(SiteVersion::PublishedBy));
+        return Ok(proposed.map(SiteVersionMatch::PublishedBy));
     };
     if let Some((_, other)) = applied.iter().find(|(_, other)| other.owner != first.owner) {
         let [one, other] = [first, other].map(|change| full_name(page.page().name(), &change.owner));
@@ -66,7 +66,7 @@ pub(super) fn find(
         let parent = |id: &Id| Some(versions.operation(id)?.change.parent());
         let mut chain = std::iter::successors(Some(newest), parent);
         let publication = chain.find(|id| applied.iter().any(|(other, _)| other == id));
-        return Ok(publication.map(SiteVersion::PublishedBy));
+        return Ok(publication.map(SiteVersionMatch::PublishedBy));
     }
 
     // Only the site goes back. The other records of the name stay as they are now.
@@ -82,7 +82,7 @@ pub(super) fn find(
         removed: Vec::new(),
     };
     let entry = ChangedEntry { owner, before, after: served.into_vec(), later: Vec::new() };
-    Ok(Some(SiteVersion::Earlier(Box::new(Effect {
+    Ok(Some(SiteVersionMatch::Earlier(Box::new(Effect {
         page: page.page().name().clone(),
         id: newest,
         subject: Some(subject),

@@ -1,6 +1,6 @@
 //! Finds out whether a parent page has granted the link to a page, removed it, or given it to another page.
 
-use super::{Decision, decided_at, light_entry};
+use super::{NameDecision, decision_time, find_entry_in_light_copy};
 use crate::{
     api::{links::Parent, news::NameEvent, petition::Petition},
     governance::{Governance, operation::Register},
@@ -15,7 +15,7 @@ use crate::{
 const VERSIONS_MAX: usize = 16;
 
 /// What the history of a name says about the link to one page.
-enum History {
+enum LinkHistory {
     /// This operation began or ended the link.
     Changed(Id),
     /// The name has always linked the page, or never.
@@ -25,12 +25,12 @@ enum History {
 }
 
 /// The latest decision about the link to a page. `keys` and `requests` are the user's own.
-pub(super) fn decision(
+pub(super) fn find_latest_decision(
     node: &Node,
     page: &Page,
     keys: &[PublicKey],
     requests: &[Petition],
-) -> Option<Decision> {
+) -> Option<NameDecision> {
     let name = page.name().clone();
     let Parent::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else {
         return None;
@@ -46,8 +46,8 @@ pub(super) fn decision(
 
     let version = if let Some(parent) = node.page(&parent) {
         let present = parent.version(&Register::Entry(label.clone()));
-        match history(node, &parent, &label, page.id()) {
-            History::Changed(operation) => {
+        match read_link_history(node, &parent, &label, page.id()) {
+            LinkHistory::Changed(operation) => {
                 // The author has been told that her proposal passed.
                 let statement = node.stored_statement(&parent.page().id(), &operation);
                 if event == NameEvent::Linked
@@ -59,18 +59,18 @@ pub(super) fn decision(
                 // The name may have gone to another page long after the link was removed.
                 let version =
                     if matches!(event, NameEvent::Relinked(_)) { present } else { operation };
-                return Some(Decision {
+                return Some(NameDecision {
                     name,
                     event,
                     version,
-                    time: decided_at(node, &parent, &version),
+                    time: decision_time(node, &parent, &version),
                 });
             }
-            History::Unchanged => return None,
-            History::Unknown => present,
+            LinkHistory::Unchanged => return None,
+            LinkHistory::Unknown => present,
         }
     } else {
-        let entry = light_entry(&node.light_copy(&parent)?, &label)?;
+        let entry = find_entry_in_light_copy(&node.light_copy(&parent)?, &label)?;
         Some(entry.version).filter(|version| *version != Id::ZERO)?
     };
 
@@ -82,7 +82,7 @@ pub(super) fn decision(
 
     // A link is not older than its page.
     let founded = Timestamp(page.genesis().raw().created);
-    Some(Decision { name, event, version, time: (event == NameEvent::Linked).then_some(founded) })
+    Some(NameDecision { name, event, version, time: (event == NameEvent::Linked).then_some(founded) })
 }
 
 /// Whether the user has switched from one of two pages to the other page.
@@ -91,7 +91,7 @@ fn is_succession(node: &Node, page: &Page, other: Id) -> bool {
         || node.page(&other).is_some_and(|other| node.chosen_successor(other.page()) == Some(page.id()))
 }
 
-fn history(node: &Node, parent: &Governance, label: &Owner, page: Id) -> History {
+fn read_link_history(node: &Node, parent: &Governance, label: &Owner, page: Id) -> LinkHistory {
     let parent_id = parent.page().id();
     let links_page = |sets: &RecordSets| sets.page_link().is_some_and(|link| link.page == page);
     let is_linked = links_page(&parent.ratified(label).0);
@@ -104,15 +104,15 @@ fn history(node: &Node, parent: &Governance, label: &Owner, page: Id) -> History
     let mut version = parent.version(&Register::Entry(label.clone()));
     for _ in 0..VERSIONS_MAX {
         if version == origin_version(&parent_id, label) {
-            return History::Unchanged;
+            return LinkHistory::Unchanged;
         }
 
         match previous(version) {
-            Some((_, sets)) if links_page(&sets) != is_linked => return History::Changed(version),
+            Some((_, sets)) if links_page(&sets) != is_linked => return LinkHistory::Changed(version),
             Some((earlier, _)) => version = earlier,
             None => break,
         }
     }
 
-    History::Unknown
+    LinkHistory::Unknown
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Decision, decided_at, light_entry};
+use super::{NameDecision, decision_time, find_entry_in_light_copy};
 use crate::{
     api::{
         change::Subject,
@@ -26,12 +26,12 @@ use crate::{
 };
 
 /// The names that these keys have lost on a page. `requests` are their own.
-pub(super) fn losses(
+pub(super) fn find_lost_names(
     node: &Node,
     page: &Governance,
     keys: &[PublicKey],
     requests: &[Petition],
-) -> Vec<Decision> {
+) -> Vec<NameDecision> {
     let id = page.page().id();
     let version_of = |name: &Owner| page.version(&Register::Entry(name.clone()));
     let is_own = |sets: &RecordSets| {
@@ -41,10 +41,10 @@ pub(super) fn losses(
     // Each name with the operation that may have taken it.
     let mut lost = Vec::new();
     let mut rewritten = Vec::new();
-    for name in candidates(node, page, requests) {
+    for name in list_candidate_names(node, page, requests) {
         let Some(record) = owner_record_name(&name, page.page().name()) else { continue };
         let is_kept = nearest_owner_key(page, &name).is_some_and(|owner| keys.contains(&owner));
-        if is_kept || latest_granted(requests, id, &name).is_some_and(gives_away) {
+        if is_kept || find_latest_granted_request(requests, id, &name).is_some_and(gives_up_name) {
             continue;
         }
 
@@ -61,7 +61,7 @@ pub(super) fn losses(
     for ((version, name), change) in rewritten.into_iter().zip(changes) {
         let was_own = match change.and_then(|change| change.before) {
             Some(before) => is_own(&before),
-            None => latest_granted(requests, id, &name).is_some(),
+            None => find_latest_granted_request(requests, id, &name).is_some(),
         };
         if was_own {
             lost.push((version, name));
@@ -73,23 +73,23 @@ pub(super) fn losses(
             true => (NameEvent::Removed, version_of(&name)),
             false => (NameEvent::Reassigned, version),
         };
-        let time = decided_at(node, page, &version);
-        Some(Decision { name: name.at(page.page().name()).ok()?, event, version, time })
+        let time = decision_time(node, page, &version);
+        Some(NameDecision { name: name.at(page.page().name()).ok()?, event, version, time })
     };
     lost.into_iter().filter_map(decision).collect()
 }
 
 /// The granted names that a light copy shows as deleted. It has no history, so only the user's requests show the owner.
-pub(super) fn losses_in_light_copy(copy: &LightCopy, requests: &[Petition]) -> Vec<Decision> {
+pub(super) fn find_lost_names_in_light_copy(copy: &LightCopy, requests: &[Petition]) -> Vec<NameDecision> {
     let decision = |name: &Owner| {
-        let request = latest_granted(requests, copy.id(), name)?;
-        let entry = light_entry(copy, name).filter(|entry| entry.sets.is_empty())?;
-        if gives_away(request) || request.proposal_state != Some(ProposalState::Sealed) {
+        let request = find_latest_granted_request(requests, copy.id(), name)?;
+        let entry = find_entry_in_light_copy(copy, name).filter(|entry| entry.sets.is_empty())?;
+        if gives_up_name(request) || request.proposal_state != Some(ProposalState::Sealed) {
             return None;
         }
 
         let name = name.at(&copy.name).ok()?;
-        Some(Decision { name, event: NameEvent::Removed, version: entry.version, time: None })
+        Some(NameDecision { name, event: NameEvent::Removed, version: entry.version, time: None })
     };
 
     let names: BTreeSet<&Owner> = requests.iter().map(|request| &request.owner).collect_tree();
@@ -97,7 +97,7 @@ pub(super) fn losses_in_light_copy(copy: &LightCopy, requests: &[Petition]) -> V
 }
 
 /// The names that the user has requested, and the names of the page's latest changes.
-fn candidates(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet<Owner> {
+fn list_candidate_names(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet<Owner> {
     let id = page.page().id();
     let parts = requests.iter().filter(|request| request.page_id == id).flat_map(|request| &request.parts);
     let requested = parts.map(|part| part.owner.clone());
@@ -119,7 +119,7 @@ fn candidates(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet
 }
 
 /// The newest request for a name or its owner's record that has taken effect.
-fn latest_granted<'r>(requests: &'r [Petition], page: Id, name: &Owner) -> Option<&'r Petition> {
+fn find_latest_granted_request<'r>(requests: &'r [Petition], page: Id, name: &Owner) -> Option<&'r Petition> {
     use ProposalState::{Passed, Ratified, Sealed};
 
     let is_meant = |owner: &Owner| owner == name || owned_name_for_record(owner).as_ref() == Some(name);
@@ -132,7 +132,7 @@ fn latest_granted<'r>(requests: &'r [Petition], page: Id, name: &Owner) -> Optio
 }
 
 /// Whether the owner has asked to delete the name, to give it up, or to hand it over.
-fn gives_away(request: &Petition) -> bool {
+fn gives_up_name(request: &Petition) -> bool {
     matches!(request.purpose, Purpose::Records(Subject::Entry { is_deletion: true, .. }))
         || request.parts.iter().any(|part| owned_name_for_record(&part.owner).is_some())
 }

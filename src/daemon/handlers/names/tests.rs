@@ -110,7 +110,7 @@ fn interfaces(addresses: &[&str]) -> AddressEvidence {
 #[test]
 fn a_name_key_signs_for_its_own_page_alone() {
     let node = Machine::new().open();
-    let [one, other] = ["one", "other"].map(|text| claim(&node, &name(text), None).unwrap().page);
+    let [one, other] = ["one", "other"].map(|text| claim_name(&node, &name(text), None).unwrap().page);
     let key = node.name_key(&one).unwrap();
     let presence = |author: crate::key::PublicKey| {
         let node = vec![node.key().raw()];
@@ -131,7 +131,7 @@ fn a_claim_moves_records_and_refuses_taken_names() {
         [address("home", [9; 4]), address("a.deep", [8; 4]), link("taken", Id::hash(&[]))];
     let club = found(&node, "club", &records);
     node.join(&name("club"), &club).unwrap();
-    let claim_in_club = |text: &str| claim(&node, &name(text), Some(&"club".to_owned()));
+    let claim_in_club = |text: &str| claim_name(&node, &name(text), Some(&"club".to_owned()));
     let home = claim_in_club("home.club").unwrap();
     assert_eq!(home.state, ClaimState::NotGranted);
     let apex = node.page(&home.page).unwrap().ratified(&Owner::apex()).0;
@@ -148,9 +148,9 @@ fn a_claim_moves_records_and_refuses_taken_names() {
         let failure = claim_in_club(text).unwrap_err();
         assert!(failure.message.contains(why), "{text}: {failure}");
     }
-    assert!(claim(&node, &name("club"), None).unwrap_err().message.contains("another page"));
+    assert!(claim_name(&node, &name("club"), None).unwrap_err().message.contains("another page"));
     assert_eq!(node.name_keys().unwrap().len(), 1);
-    release(&node, &name("home.club")).unwrap();
+    release_name(&node, &name("home.club")).unwrap();
     assert!(node.name_keys().unwrap().is_empty() && node.page(&home.page).is_none());
 }
 
@@ -160,14 +160,14 @@ fn a_claim_moves_records_and_refuses_taken_names() {
 fn a_name_follows_only_real_changes() {
     let machine = Machine::new();
     let node = machine.open();
-    let page = claim(&node, &name("lab"), None).unwrap().page;
-    follow(Api::offline(&node), &name("pc.lab"), Some(Scope::Public)).unwrap();
+    let page = claim_name(&node, &name("lab"), None).unwrap().page;
+    set_address_following(Api::offline(&node), &name("pc.lab"), Some(Scope::Public)).unwrap();
     drop(node);
     let node = machine.open();
     let check = |evidence: AddressEvidence, expect: &str, is_written: bool| {
         let before = node.store.bytes(&page);
         let again = follower::update_followed_names(&node, &|| evidence.clone());
-        let followed = report(&node, &node.name_key(&page).unwrap()).followed.remove(0);
+        let followed = report_claim(&node, &node.name_key(&page).unwrap()).followed.remove(0);
         assert_eq!(format!("{:?}", followed.addresses), expect);
         assert_eq!(node.store.bytes(&page) != before, is_written, "{evidence:?}");
         again
@@ -177,7 +177,7 @@ fn a_name_follows_only_real_changes() {
     let both = ["10.0.0.2", "2001:db8::2"];
     let ipv4 = ["10.0.0.2"];
     check(interfaces(&ipv4), "[]", false);
-    assert!(problems(&node)[0].to_string().contains("not known yet"));
+    assert!(find_problems(&node)[0].to_string().contains("not known yet"));
     check(seen(1, &both), "[9.9.9.1, 2001:db8::2]", true);
     assert_eq!(check(seen(1, &both), "[9.9.9.1, 2001:db8::2]", false), None);
     check(interfaces(&both), "[9.9.9.1, 2001:db8::2]", false);
@@ -188,8 +188,8 @@ fn a_name_follows_only_real_changes() {
     assert_eq!(check(seen(2, &ipv4), "[9.9.9.2, 2001:db8::2]", true), Some(FOLLOW_ABSENCE));
     machine.wait(FOLLOW_ABSENCE.as_secs());
     check(seen(2, &ipv4), "[9.9.9.2]", true);
-    assert_eq!(problems(&node), []);
-    follow(Api::offline(&node), &name("pc.lab"), None).unwrap();
+    assert_eq!(find_problems(&node), []);
+    set_address_following(Api::offline(&node), &name("pc.lab"), None).unwrap();
     let before = node.store.bytes(&page);
     follower::update_followed_names(&node, &|| seen(3, &both));
     assert_eq!(node.store.bytes(&page), before);
@@ -204,14 +204,14 @@ fn a_lost_address_is_reported_after_a_restart() {
     follower::update_followed_names(&node, &|| interfaces(&["9.9.9.1"]));
     drop(node);
     let node = machine.open();
-    assert_eq!(problems(&node), []);
+    assert_eq!(find_problems(&node), []);
     follower::update_followed_names(&node, &|| interfaces(&["9.9.9.2"]));
-    let [problem] = &problems(&node)[..] else { panic!("{:?}", problems(&node)) };
+    let [problem] = &find_problems(&node)[..] else { panic!("{:?}", find_problems(&node)) };
     let notice = problem.to_string();
     assert!(notice.starts_with("www.club. still has the address 9.9.9.1"), "{notice}");
     assert!(notice.contains("club set www A 9.9.9.2"), "{notice}");
     follower::update_followed_names(&node, &|| interfaces(&["9.9.9.1"]));
-    assert_eq!(problems(&node), []);
+    assert_eq!(find_problems(&node), []);
 }
 
 /// U1 accepts: small subpages of a hosted page.

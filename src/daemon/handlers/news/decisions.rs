@@ -18,7 +18,7 @@ const SEARCHED_BYTES: u64 = 2 << 20;
 /// The recent operations of a page, without the updates that owners have requested for their own names.
 ///
 /// Only ballots say who has asked for an operation, and only the log has the ballots of an ended operation.
-pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> {
+pub(super) fn find_notable_operations(node: &Node, page: &Governance) -> HashMap<Id, Statement> {
     let id = page.page().id();
     let end = node.store.bytes(&id).unwrap_or(0);
     let start = node.statements_start(&id).map_or(end, Cursor::offset);
@@ -47,7 +47,7 @@ pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> 
 
     // A citation is only its voter's claim.
     for (operation, requester) in of_owners {
-        if notable.get(&operation).and_then(|statement| owner_of(page, statement)) == Some(requester) {
+        if notable.get(&operation).and_then(|statement| find_name_owner(page, statement)) == Some(requester) {
             notable.remove(&operation);
         }
     }
@@ -55,7 +55,7 @@ pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> 
 }
 
 /// The owner of the name that an operation changes.
-pub(in crate::daemon::handlers) fn owner_of(
+pub(in crate::daemon::handlers) fn find_name_owner(
     page: &Governance,
     statement: &Statement,
 ) -> Option<PublicKey> {

@@ -25,7 +25,7 @@ use crate::{
 /// The newest change of the roster, if the changes since the proposal have left it further from being accepted.
 ///
 /// `changes` are the sealed changes of the roster, newest first.
-pub(super) fn cause(
+pub(super) fn find_causing_roster_change(
     node: &Node,
     page: &Governance,
     changes: &[SealedRosterChange],
@@ -45,7 +45,7 @@ pub(super) fn cause(
     let mut then = proposal.tally();
     let mut participants = sealed.roster().len();
     let changed: BTreeSet<RawKey> =
-        since.iter().flat_map(|sealed| keys(&sealed.change)).flatten().collect_tree();
+        since.iter().flat_map(|sealed| affected_keys(&sealed.change)).flatten().collect_tree();
     let logged = LazyCell::new(|| logged_choices(node, &sealed.id(), &id, &changed));
     for raw in changed.iter().copied() {
         let key = PublicKey::admit(raw).ok()?;
@@ -73,8 +73,8 @@ pub(super) fn cause(
         None => sealed.parameters(),
     };
     let track = proposal.operation().change.track();
-    let now = missing(&proposal.tally(), track, sealed.parameters(), sealed.roster().len());
-    (now > missing(&then, track, rules, participants)).then_some(newest)
+    let now = count_missing_votes(&proposal.tally(), track, sealed.parameters(), sealed.roster().len());
+    (now > count_missing_votes(&then, track, rules, participants)).then_some(newest)
 }
 
 /// The last choices of these voters on an operation. One read of the log serves all, because a batch removes hundreds.
@@ -112,7 +112,7 @@ fn logged_choices(
 }
 
 /// The keys whose power a change sets.
-fn keys(change: &RosterChange) -> [Option<RawKey>; 2] {
+fn affected_keys(change: &RosterChange) -> [Option<RawKey>; 2] {
     match change {
         RosterChange::Add(new) => [Some(new.key), None],
         RosterChange::Remove(key) => [Some(*key), None],
@@ -128,7 +128,7 @@ fn power_after(
     key: RawKey,
     founding: &dyn Fn() -> Option<u32>,
 ) -> Option<u32> {
-    match changes.iter().map(|sealed| &sealed.change).find(|change| keys(change).contains(&Some(key))) {
+    match changes.iter().map(|sealed| &sealed.change).find(|change| affected_keys(change).contains(&Some(key))) {
         Some(RosterChange::Add(new)) => Some(new.power),
         Some(RosterChange::SetPower(new)) => Some(new.power),
         Some(RosterChange::Replace(keys)) if keys.new == key => Some(1),
@@ -145,7 +145,7 @@ fn rules_after(changes: &[SealedRosterChange]) -> Option<&Parameters> {
 }
 
 /// The missing approval, in votes of power 1.
-fn missing(tally: &Tally, track: Track, rules: &Parameters, participants: usize) -> u128 {
+fn count_missing_votes(tally: &Tally, track: Track, rules: &Parameters, participants: usize) -> u128 {
     let power = tally.needed(track, rules).saturating_sub(tally.approve).div_ceil(POWER_UNITS);
     power.max(voters_needed(rules, participants).saturating_sub(tally.approvers as usize) as u128)
 }

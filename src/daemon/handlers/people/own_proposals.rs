@@ -8,8 +8,8 @@ use std::{
     collections::BTreeSet,
 };
 
-use self::batches::Joined;
-use super::{more_votes, reported::Reported};
+use self::batches::GroupedSetback;
+use super::{more_votes, reported::ReportedHeights};
 use crate::{
     api::{
         change::Change,
@@ -17,7 +17,7 @@ use crate::{
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
     },
-    daemon::handlers::{Api, operations::read_statement, review, superseded::last_choices, survey},
+    daemon::handlers::{Api, operations::read_statement, review, superseded::read_last_choices, survey},
     governance::{
         Fault, Governance, BlockingOperation, Proposal, State,
         agenda::{self, AgendaItem},
@@ -36,7 +36,7 @@ use crate::{
 
 /// An operation or a batch, before it is described.
 #[derive(Clone, Copy)]
-struct Row {
+struct SetbackRow {
     id: Id,
     setback: Setback,
     cause: Option<Id>,
@@ -44,9 +44,9 @@ struct Row {
     is_settled: bool,
 }
 
-impl Row {
-    fn new(id: Id, setback: Setback, cause: Option<Id>) -> Row {
-        Row { id, setback, cause, is_settled: false }
+impl SetbackRow {
+    fn new(id: Id, setback: Setback, cause: Option<Id>) -> SetbackRow {
+        SetbackRow { id, setback, cause, is_settled: false }
     }
 
     fn has_failed(&self) -> bool {
@@ -55,7 +55,7 @@ impl Row {
 }
 
 /// The setbacks of these keys. For each page and key, open proposals come first, and then the newest ended proposals.
-pub(in crate::daemon::handlers) fn of(
+pub(in crate::daemon::handlers) fn list_setbacks(
     api: Api<'_>,
     authors: &[PublicKey],
 ) -> Result<Vec<OwnProposal>, Failure> {
@@ -70,23 +70,23 @@ pub(in crate::daemon::handlers) fn of(
         if !authors.iter().any(is_known) || !node.page_role(page.page()).is_user_asked_to_vote() {
             continue;
         }
-        let reported = Reported::read(node, &id);
-        let history = History {
+        let reported = ReportedHeights::read(node, &id);
+        let history = ProposalHistory {
             node,
             page: &page,
-            old_height: reported.old_height(node.timestamp()),
+            old_height: reported.long_reported_height(node.timestamp()),
             roster: OnceCell::new(),
             pending_roster_changes: OnceCell::new(),
             last_vote_count: RefCell::new(None),
         };
-        let failed = history.recent().filter(|(_, ended)| has_failed(ended));
+        let failed = history.recently_ended().filter(|(_, ended)| has_failed(ended));
         if let Some(newest) = failed.map(|(_, ended)| ended.outcome.height()).max() {
-            reported.save(node, &id, newest);
+            reported.record_and_save(node, &id, newest);
         }
 
         let mut rows = Vec::new();
         for author in authors {
-            for Joined { row, parts } in history.rows(author) {
+            for GroupedSetback { row, parts } in history.list_setbacks(author) {
                 rows.push((row, parts, author.raw()));
             }
         }
@@ -100,7 +100,7 @@ pub(in crate::daemon::handlers) fn of(
             ids: ids.into_iter().collect(),
             viewers: Vec::new(),
         };
-        let ReviewAnswer::Reviews(changes) = review::handle(api, request)? else { continue };
+        let ReviewAnswer::Reviews(changes) = review::collect_changes(api, request)? else { continue };
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
         all.extend(rows.into_iter().filter_map(|(row, parts, author)| {
             let cause = row.cause.and_then(change);
@@ -118,7 +118,7 @@ fn has_failed(ended: &Ended) -> bool {
 }
 
 /// The proposals of one page.
-struct History<'a> {
+struct ProposalHistory<'a> {
     node: &'a Node,
     page: &'a Governance,
     /// Proposals that failed up to this height are no longer reported.
@@ -127,7 +127,7 @@ struct History<'a> {
     roster: OnceCell<Vec<SealedRosterChange>>,
     /// The fingerprints of the changes of the roster that are on their way.
     pending_roster_changes: OnceCell<BTreeSet<Id>>,
-    /// The last result of [`more_votes::cause`], which may read the log. It holds for the like operations of a batch.
+    /// The last result of [`more_votes::find_causing_roster_change`], which may read the log. It holds for the like operations of a batch.
     last_vote_count: RefCell<Option<(VoteCount, Option<Id>)>>,
 }
 
@@ -140,31 +140,31 @@ struct VoteCount {
     tally: Tally,
 }
 
-impl History<'_> {
-    fn rows(&self, author: &PublicKey) -> Vec<Joined> {
-        let mut rows = self.open_rows(author);
-        let mut failed = self.failed(author);
+impl ProposalHistory<'_> {
+    fn list_setbacks(&self, author: &PublicKey) -> Vec<GroupedSetback> {
+        let mut rows = self.list_open_setbacks(author);
+        let mut failed = self.list_failed_operations(author);
 
         // Withdrawn operations have no approval. Many of them must not crowd out a real loss.
         if failed.len() > INBOX_OPERATIONS_MAX {
             failed.order_by_key(|(_, ended)| ended.tally.is_some_and(|tally| tally.approvers == 0));
             failed.truncate(INBOX_OPERATIONS_MAX);
         }
-        rows.extend(failed.into_iter().filter_map(|(id, ended)| self.of_failed(*id, ended)));
+        rows.extend(failed.into_iter().filter_map(|(id, ended)| self.setback_for_failed(*id, ended)));
         if rows.is_empty() {
             return Vec::new();
         }
-        self.settle(author, &mut rows);
+        self.mark_settled_rows(author, &mut rows);
 
         // A failure is easier to understand before its consequences.
-        let mut joined = self.join_batches(author, &rows);
+        let mut joined = self.group_by_batch(author, &rows);
         joined.order_by_key(|group| group.row.setback == Setback::ParentFailed);
         joined.truncate(SUPERSEDED_TOLD_MAX);
         joined
     }
 
     /// The setbacks of the open operations of which this key is the author or a co-author.
-    fn open_rows(&self, author: &PublicKey) -> Vec<Row> {
+    fn list_open_setbacks(&self, author: &PublicKey) -> Vec<SetbackRow> {
         let mut items = agenda::list_items(self.page);
         for item in &mut items {
             item.operations.retain(|operation| operation.is_proposed_by(author));
@@ -177,7 +177,7 @@ impl History<'_> {
             let is_partial = item.statement.author() == *author && item.is_partly_in_effect();
             for operation in item.operations.iter().take(INBOX_OPERATIONS_MAX) {
                 if seen.insert(operation.statement().id()) {
-                    rows.extend(self.of_open(item, is_partial, operation, author));
+                    rows.extend(self.setback_for_open(item, is_partial, operation, author));
                 }
             }
         }
@@ -185,15 +185,15 @@ impl History<'_> {
     }
 
     /// The operations and batches whose end has not been reported for long.
-    fn recent(&self) -> impl Iterator<Item = (&Id, Ended)> {
+    fn recently_ended(&self) -> impl Iterator<Item = (&Id, Ended)> {
         self.page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height)
     }
 
     /// The recent operations that have ended without effect, of which this key is the author or a co-author.
-    fn failed(&self, author: &PublicKey) -> Vec<(&Id, Ended)> {
+    fn list_failed_operations(&self, author: &PublicKey) -> Vec<(&Id, Ended)> {
         let mut failed = Vec::new();
         let mut foreign = BTreeSet::new();
-        for (id, ended) in self.recent().filter(|(_, ended)| has_failed(ended)) {
+        for (id, ended) in self.recently_ended().filter(|(_, ended)| has_failed(ended)) {
             if ended.author == Some(*author) {
                 failed.push((id, ended));
             } else if ended.tally.is_some_and(|tally| tally.approvers > 0) {
@@ -202,32 +202,32 @@ impl History<'_> {
             }
         }
 
-        let votes = last_choices(self.node, &self.page.page().id(), author, &foreign);
+        let votes = read_last_choices(self.node, &self.page.page().id(), author, &foreign);
         failed.retain(|(id, _)| {
             !foreign.contains(id) || votes.get(id).is_some_and(|vote| vote.is_coauthor)
         });
         failed
     }
 
-    fn statement(&self, id: &Id) -> Option<Statement> {
+    fn find_statement(&self, id: &Id) -> Option<Statement> {
         let open = self.page.proposal(id).map(|open| open.statement().clone());
         open.or_else(|| read_statement(self.node, id))
     }
 
     /// `None` if the proposal has no setback, or its author has taken it back.
-    fn of_open(
+    fn setback_for_open(
         &self,
         item: &AgendaItem<'_>,
         is_partial: bool,
         proposal: &Proposal,
         author: &PublicKey,
-    ) -> Option<Row> {
+    ) -> Option<SetbackRow> {
         let page = self.page;
         let id = proposal.statement().id();
         let own_choice = proposal.last_vote(author).map(|vote| vote.choice);
         let state = page.state(proposal);
         let hindrance = page.find_blocking_operation(proposal);
-        let setback = |setback, cause| Row::new(id, setback, cause);
+        let setback = |setback, cause| SetbackRow::new(id, setback, cause);
         Some(match (&state, hindrance) {
             (State::Ratified | State::Faulty(Fault::ChainFull), _) | (State::Passed, None) => {
                 return None;
@@ -246,7 +246,7 @@ impl History<'_> {
             (State::Passed | State::Waiting, Some(BlockingOperation::OpenParent(parent))) => {
                 setback(Setback::Blocked, Some(parent))
             }
-            (State::Open | State::Waiting, _) => self.of_undecided(item, proposal)?,
+            (State::Open | State::Waiting, _) => self.setback_for_undecided(item, proposal)?,
         })
     }
 
@@ -268,12 +268,12 @@ impl History<'_> {
             return cause;
         }
 
-        let cause = more_votes::cause(self.node, self.page, self.sealed_roster_changes(), proposal);
+        let cause = more_votes::find_causing_roster_change(self.node, self.page, self.sealed_roster_changes(), proposal);
         self.last_vote_count.replace(Some((count, cause)));
         cause
     }
 
-    fn of_undecided(&self, item: &AgendaItem<'_>, proposal: &Proposal) -> Option<Row> {
+    fn setback_for_undecided(&self, item: &AgendaItem<'_>, proposal: &Proposal) -> Option<SetbackRow> {
         let id = proposal.statement().id();
         // The votes on the steps of a founding are cast without a person (G14).
         let is_founding = self.page.founder().is_some() && proposal.register() == Register::Roster;
@@ -288,14 +288,14 @@ impl History<'_> {
             self.cause_of_more_votes(item, proposal)
         };
         if cause.is_some() {
-            return Some(Row::new(id, Setback::NeedsMoreVotes, cause));
+            return Some(SetbackRow::new(id, Setback::NeedsMoreVotes, cause));
         }
         let has_lost_a_vote = proposal.cast().any(|(_, cast)| cast.choice == Choice::Withdraw);
-        has_lost_a_vote.then(|| Row::new(id, Setback::VoteWithdrawn, None))
+        has_lost_a_vote.then(|| SetbackRow::new(id, Setback::VoteWithdrawn, None))
     }
 
-    fn of_failed(&self, id: Id, ended: Ended) -> Option<Row> {
-        let statement = self.statement(&id)?;
+    fn setback_for_failed(&self, id: Id, ended: Ended) -> Option<SetbackRow> {
+        let statement = self.find_statement(&id)?;
         let operation = statement.as_operation()?;
         let sealed = self.page.page();
         let track = operation.change.track();
@@ -305,7 +305,7 @@ impl History<'_> {
             ended.tally.is_some_and(|tally| tally.reject > 0 && tally.is_defeated(track, rules));
         let had_votes =
             ended.tally.is_some_and(|tally| tally.is_eligible(track, rules, sealed.roster().len()));
-        let base = |id: &Id| Some(self.statement(id)?.as_operation()?.base);
+        let base = |id: &Id| Some(self.find_statement(id)?.as_operation()?.base);
         let has_parent_failed = match self.page.outcome(&parent) {
             None | Some(Outcome::Sealed(_)) => false,
             // With the same base, both have expired at once.
@@ -321,6 +321,6 @@ impl History<'_> {
             Outcome::Expired(_) => (Setback::Expired, None),
             _ => (Setback::Impossible, None),
         };
-        Some(Row::new(id, setback, cause))
+        Some(SetbackRow::new(id, setback, cause))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     api::{change::EntryChange, people::ProposedChange, request::Failure},
-    daemon::handlers::superseded::last_choices,
+    daemon::handlers::superseded::read_last_choices,
     governance::{
         Governance, BlockingOperation, agenda::is_in_effect, ballot::Choice, history::Outcome,
         operation::Change, statement::Statement,
@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The change of an operation, or the changes of a batch in the order in which they build on each other.
-pub(super) fn changes(
+pub(super) fn list_changes_to_redo(
     node: &Node,
     page: &Governance,
     id: Id,
@@ -40,8 +40,8 @@ pub(super) fn changes(
         Some(match &versions.operation(id)?.change {
             Change::SetEntry(_) => {
                 let change = versions.entry_change(id)?;
-                let winner = own_winner(node, page, versions.statement(id)?);
-                let correction = winner.and_then(|winner| correction(page, &change, &winner));
+                let winner = find_winner_by_same_author(node, page, versions.statement(id)?);
+                let correction = winner.and_then(|winner| rebase_as_correction(page, &change, &winner));
                 ProposedChange::Entry(correction.unwrap_or(change))
             }
             Change::SetLink(link) => ProposedChange::Link(link.clone()),
@@ -64,7 +64,7 @@ pub(super) fn changes(
 /// The operations that the author has withdrawn. Empty if she has withdrawn all, because then a co-author is asking.
 fn withdrawn_parts(node: &Node, batch: &Statement, ids: &[Id]) -> BTreeSet<Id> {
     let all = BTreeSet::from_iter(ids.iter().copied());
-    let votes = last_choices(node, &batch.page(), &batch.author(), &all);
+    let votes = read_last_choices(node, &batch.page(), &batch.author(), &all);
 
     let mut withdrawn = all.clone();
     withdrawn.retain(|id| votes.get(id).is_some_and(|vote| vote.choice == Choice::Withdraw));
@@ -75,7 +75,7 @@ fn withdrawn_parts(node: &Node, batch: &Statement, ids: &[Id]) -> BTreeSet<Id> {
 }
 
 /// The operation that took the place of a failed operation, if both have the same author.
-fn own_winner(node: &Node, page: &Governance, failed: &Statement) -> Option<Statement> {
+fn find_winner_by_same_author(node: &Node, page: &Governance, failed: &Statement) -> Option<Statement> {
     let open = page.proposal(&failed.id()).and_then(|open| page.find_blocking_operation(open));
     let mut id = match open {
         Some(BlockingOperation::Rival(rival)) => rival,
@@ -98,7 +98,7 @@ fn own_winner(node: &Node, page: &Governance, failed: &Statement) -> Option<Stat
 }
 
 /// A change as the correction of its author's earlier change, whose records it was meant to replace.
-fn correction(page: &Governance, change: &EntryChange, earlier: &Statement) -> Option<EntryChange> {
+fn rebase_as_correction(page: &Governance, change: &EntryChange, earlier: &Statement) -> Option<EntryChange> {
     let Change::SetEntry(earlier) = &earlier.as_operation()?.change else { return None };
     let admit = |sets| RecordSets::admit(sets, &change.owner, page.page().name()).ok();
 

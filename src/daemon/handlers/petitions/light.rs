@@ -1,6 +1,6 @@
 //! Requests from a light copy, which has no proposals and only some entries of its page (G13, N12).
 
-use super::{Api, merged, sent_progress};
+use super::{Api, merge_part_reports, sent_progress};
 use crate::{
     api::{
         change::{Diff, Subject},
@@ -9,7 +9,7 @@ use crate::{
         petition::{Petition as Reported, Purpose, RequestDraft, RequestPart},
         request::Failure,
     },
-    daemon::handlers::petition_changes::shown_change,
+    daemon::handlers::petition_changes::entry_change_for_display,
     dns::Lacking,
     governance::petition::{
         Petition, PetitionRefusal, Refusal,
@@ -35,7 +35,7 @@ use crate::{
 /// Fetches a page for a request, as a light copy where that is allowed. No name resolves from it because of this.
 ///
 /// Returns `None` if the page is here already.
-pub(crate) fn fetch(api: Api<'_>, name: Name, page: Id) -> Result<Option<JoinProgress>, Failure> {
+pub(crate) fn fetch_page_for_request(api: Api<'_>, name: Name, page: Id) -> Result<Option<JoinProgress>, Failure> {
     let node = api.node;
     let stored = node.page(&page).map(|whole| whole.page().name().clone());
     if let Some(its_name) = stored.or_else(|| Some(node.light_copy(&page)?.name)) {
@@ -55,7 +55,7 @@ pub(crate) fn fetch(api: Api<'_>, name: Name, page: Id) -> Result<Option<JoinPro
 }
 
 /// Fetches the entries that a request changes, and the seats that name the page's hosts.
-pub(super) fn draft(
+pub(super) fn prepare_request_draft(
     api: Api<'_>,
     copy: LightCopy,
     author: &PublicKey,
@@ -84,7 +84,7 @@ pub(super) fn draft(
 }
 
 /// Puts a petition into the outbox. The copy is kept from then on.
-pub(super) fn send(
+pub(super) fn queue_in_outbox(
     node: &Node,
     copy: &LightCopy,
     petition: &Petition,
@@ -100,11 +100,11 @@ pub(super) fn send(
     outbox::enqueue_petition(node, petition, now).map(drop)
 }
 
-pub(super) fn report(copy: &LightCopy, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
-    merged(request, request.parts.iter().map(|row| part(copy, row, now)).collect())
+pub(super) fn report_sent_request(copy: &LightCopy, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
+    merge_part_reports(request, request.parts.iter().map(|row| report_sent_part(copy, row, now)).collect())
 }
 
-fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
+fn report_sent_part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
     let petition = &row.petition;
     let fate = row.fate(now.0);
     let asking = petition.asking();
@@ -112,9 +112,9 @@ fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
     let id = petition.id();
     let words = PetitionText::parse(asking);
     let before = copy.sets(&asking.owner).unwrap_or_default();
-    let entry = shown_change(&copy.name, petition, words.edit.as_ref(), before);
+    let entry = entry_change_for_display(&copy.name, petition, words.edit.as_ref(), before);
     let purpose = Purpose::Records(Subject::of_entry(&entry));
-    let link = super::new_link(&entry);
+    let link = super::newly_linked_page(&entry);
     let lines = full(&Diff { id, entry, lists_unchanged: false, grant: None, site: None });
     Reported {
         id,
@@ -131,7 +131,7 @@ fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
         received: progress.received,
         state: progress.state,
         proposal: progress.operation,
-        proposal_state: super::claimed_state(row),
+        proposal_state: super::state_claimed_by_hosts(row),
         final_from: None,
         refused_by: progress.refusal.map(Refusal::author),
         reason: progress.refusal.map_or("", Refusal::words).to_owned(),

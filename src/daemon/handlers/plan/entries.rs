@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::{
     api::plan::{EntryDraft, KeptPart},
-    daemon::handlers::{entry_version::at_version, superseded::last_votes},
+    daemon::handlers::{entry_version::find_records_at_version, superseded::read_last_votes},
     governance::{
         Governance, BlockingOperation, Proposal, State,
         agenda::{self, AgendaItem},
@@ -22,10 +22,10 @@ use crate::{
     util::sort::Order as _,
 };
 
-pub(super) fn open_names(page: &Governance, author: &PublicKey) -> Vec<Owner> {
+pub(super) fn names_with_open_changes(page: &Governance, author: &PublicKey) -> Vec<Owner> {
     let mut names = Vec::new();
     for proposal in page.proposals() {
-        if approved_at(page, proposal, author).is_some()
+        if author_approval_sequence(page, proposal, author).is_some()
             && let Register::Entry(owner) = proposal.register()
         {
             names.push(owner);
@@ -37,7 +37,7 @@ pub(super) fn open_names(page: &Governance, author: &PublicKey) -> Vec<Owner> {
 }
 
 /// `stranded` has the operations of the batches that can no longer take effect as a whole.
-pub(super) fn draft(
+pub(super) fn draft_entry(
     page: &Governance,
     stranded: &BTreeSet<Id>,
     author: Option<PublicKey>,
@@ -50,16 +50,16 @@ pub(super) fn draft(
 
     // An author has several open changes of one entry if two of her machines, or a released version, made them.
     let mut own: Vec<&Proposal> = page.proposals_on(&register).collect();
-    own.retain(|proposal| approved_at(page, proposal, &author).is_some());
-    own.order_by_key(|proposal| approved_at(page, proposal, &author));
+    own.retain(|proposal| author_approval_sequence(page, proposal, &author).is_some());
+    own.order_by_key(|proposal| author_approval_sequence(page, proposal, &author));
 
     for proposal in own {
         let Some(after) = proposal.sets() else { continue };
         let id = proposal.statement().id();
         let parent = proposal.operation().change.parent();
-        let delta = Delta::new(at_version(page, owner, parent).as_slice(), after.as_slice());
+        let delta = Delta::new(find_records_at_version(page, owner, parent).as_slice(), after.as_slice());
 
-        draft.is_imported |= is_import(own_reason(proposal, &author));
+        draft.is_imported |= is_import(author_vote_reason(proposal, &author));
 
         if !can_take_effect(page, proposal) || stranded.contains(&id) {
             draft.failed.push((id, delta));
@@ -77,13 +77,13 @@ pub(super) fn draft(
         draft.complete = (is_own && parent == draft.version && merged == *after).then_some(id);
         draft.pending = Some(merged.into_vec());
         draft.included.push(id);
-        draft.added_types.extend(added_types(own_reason(proposal, &author)));
+        draft.added_types.extend(added_types(author_vote_reason(proposal, &author)));
     }
     draft
 }
 
 /// The types that an author's approval of an operation or a batch marks as added. Only the log has the votes on ended proposals.
-pub(super) fn added_by(node: &Node, page: &Id, author: &PublicKey, id: Id) -> Vec<RecordType> {
+pub(super) fn find_types_added_by(node: &Node, page: &Id, author: &PublicKey, id: Id) -> Vec<RecordType> {
     let statement = node.stored_statement(page, &id);
     let operations = match statement.as_ref().and_then(Statement::as_batch) {
         Some(batch) => BTreeSet::from_iter(batch.operations.iter().copied()),
@@ -91,7 +91,7 @@ pub(super) fn added_by(node: &Node, page: &Id, author: &PublicKey, id: Id) -> Ve
     };
 
     let votes =
-        last_votes(node, page, author, &operations, |ballot, _| added_types(&ballot.reason));
+        read_last_votes(node, page, author, &operations, |ballot, _| added_types(&ballot.reason));
     let mut types: Vec<RecordType> = votes.into_values().flatten().collect();
     types.order();
     types.dedup();
@@ -99,7 +99,7 @@ pub(super) fn added_by(node: &Node, page: &Id, author: &PublicKey, id: Id) -> Ve
 }
 
 /// The operations that an author still wants of the batches in which she replaces operations.
-pub(super) fn rest_of_batches(
+pub(super) fn find_remaining_batch_parts(
     page: &Governance,
     author: &PublicKey,
     replaced: &[Id],
@@ -112,7 +112,7 @@ pub(super) fn rest_of_batches(
 
     let mut halves = HashSet::new();
     for operation in replaced.iter().filter_map(|id| page.proposal(id)) {
-        halves.extend(RenameHalf::all_of(page, operation));
+        halves.extend(RenameHalf::candidates_for(page, operation));
     }
 
     let mut seen = BTreeSet::from_iter(replaced.iter().copied());
@@ -121,16 +121,16 @@ pub(super) fn rest_of_batches(
         for operation in &item.operations {
             let id = operation.statement().id();
             let is_wanted = operation.statement().author() == *author
-                && approved_at(page, operation, author).is_some()
+                && author_approval_sequence(page, operation, author).is_some()
                 && can_take_effect(page, operation)
                 && !item.is_operation_stranded(operation);
             if is_wanted && seen.insert(id) {
-                let mut own_halves = RenameHalf::all_of(page, operation).into_iter();
+                let mut own_halves = RenameHalf::candidates_for(page, operation).into_iter();
                 rest.push(KeptPart {
                     id,
-                    removal: removal(page, operation),
-                    is_imported: is_import(own_reason(operation, author)),
-                    is_independent: !own_halves.any(|half| halves.contains(&half.other())),
+                    removal: find_removed_name(page, operation),
+                    is_imported: is_import(author_vote_reason(operation, author)),
+                    is_independent: !own_halves.any(|half| halves.contains(&half.counterpart())),
                 });
             }
         }
@@ -147,7 +147,7 @@ struct RenameHalf {
 
 impl RenameHalf {
     /// The halves that an operation may be.
-    fn all_of(page: &Governance, operation: &Proposal) -> Vec<RenameHalf> {
+    fn candidates_for(page: &Governance, operation: &Proposal) -> Vec<RenameHalf> {
         let register = operation.register();
         let (Register::Entry(owner), Some(sets)) = (&register, operation.sets()) else {
             return Vec::new();
@@ -173,13 +173,13 @@ impl RenameHalf {
         halves
     }
 
-    fn other(self) -> RenameHalf {
+    fn counterpart(self) -> RenameHalf {
         RenameHalf { is_removal: !self.is_removal, ..self }
     }
 }
 
 /// The name that an operation removes, with its version. `None` if it has rejections, which a new operation would lose.
-fn removal(page: &Governance, operation: &Proposal) -> Option<(Owner, Id)> {
+fn find_removed_name(page: &Governance, operation: &Proposal) -> Option<(Owner, Id)> {
     let register = operation.register();
     let version = page.version(&register);
     let Register::Entry(owner) = register else { return None };
@@ -190,7 +190,7 @@ fn removal(page: &Governance, operation: &Proposal) -> Option<(Owner, Id)> {
 }
 
 /// The sequence of the author's approval, if she has proposed this change of records, and it is not ratified.
-fn approved_at(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Option<u64> {
+fn author_approval_sequence(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Option<u64> {
     if !proposal.is_proposed_by(author) || proposal.sets().is_none() {
         return None;
     }
@@ -204,7 +204,7 @@ fn approved_at(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Op
 }
 
 /// The reason of an author's vote, with its marks.
-fn own_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str {
+fn author_vote_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str {
     let ballot = proposal.vote_by(author).and_then(|cast| cast.ballot.as_ballot());
     ballot.map_or("", |ballot| &ballot.reason)
 }

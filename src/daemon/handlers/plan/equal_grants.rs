@@ -2,7 +2,7 @@
 
 use crate::{
     api::plan::EqualGrant,
-    daemon::handlers::operations::least_votes,
+    daemon::handlers::operations::min_votes_needed,
     governance::{Governance, Proposal, State, ballot::Choice},
     id::Id,
     key::PublicKey,
@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The open operations by which one participant grants a request.
-struct Grant<'p> {
+struct ProposedGrant<'p> {
     request: Id,
     /// The author's own reason for her vote.
     reason: String,
@@ -20,7 +20,7 @@ struct Grant<'p> {
 }
 
 /// The votes that these participants owe to equal proposals, on all pages.
-pub(super) fn of(node: &Node, voters: &[PublicKey]) -> Vec<EqualGrant> {
+pub(super) fn list_owed_votes(node: &Node, voters: &[PublicKey]) -> Vec<EqualGrant> {
     let mut found = Vec::new();
     for page in node.pages() {
         for voter in voters {
@@ -33,7 +33,7 @@ pub(super) fn of(node: &Node, voters: &[PublicKey]) -> Vec<EqualGrant> {
 }
 
 /// The grants that a participant has approved in person. Empty unless an operation of hers has a rival.
-fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<Grant<'p>> {
+fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<ProposedGrant<'p>> {
     let mut own: Vec<&Proposal> =
         page.proposals().filter(|proposal| proposal.statement().author() == *author).collect();
     if own.iter().all(|proposal| page.proposals_on(&proposal.register()).nth(1).is_none()) {
@@ -41,7 +41,7 @@ fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<Grant<'
     }
     own.order_by_key(|proposal| proposal.register());
 
-    let mut grants: Vec<Grant<'p>> = Vec::new();
+    let mut grants: Vec<ProposedGrant<'p>> = Vec::new();
     for proposal in own {
         let Some((citation, reason)) = proposal.author_citation() else { continue };
         if citation.by_rule || proposal.sets().is_none() || page.state(proposal) == State::Ratified
@@ -51,7 +51,7 @@ fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<Grant<'
 
         match grants.iter_mut().find(|grant| grant.request == citation.request) {
             Some(grant) => grant.operations.push(proposal),
-            None => grants.push(Grant {
+            None => grants.push(ProposedGrant {
                 request: citation.request,
                 reason: reason.to_owned(),
                 operations: vec![proposal],
@@ -65,7 +65,7 @@ fn owed_vote(
     node: &Node,
     page: &Governance,
     voter: PublicKey,
-    grant: &Grant<'_>,
+    grant: &ProposedGrant<'_>,
 ) -> Option<EqualGrant> {
     let ids = |operations: &[&Proposal]| -> Vec<Id> {
         operations.iter().map(|proposal| proposal.statement().id()).collect()
@@ -89,14 +89,14 @@ fn owed_vote(
     }
 
     // If more votes are needed, the proposal with the smaller id collects them, and the other proposal leaves the inboxes.
-    let decides = equal.iter().all(|proposal| least_votes(page, proposal) == Some(1));
+    let decides = equal.iter().all(|proposal| min_votes_needed(page, proposal) == Some(1));
     if !decides && own_ids < equal_ids {
         return None;
     }
 
     // A proposal that is ahead stays, because the votes of other members would be lost with it.
     let missing = |operations: &[&Proposal]| -> Option<usize> {
-        operations.iter().filter_map(|proposal| least_votes(page, proposal)).max()
+        operations.iter().filter_map(|proposal| min_votes_needed(page, proposal)).max()
     };
     if !decides && missing(&grant.operations) < missing(&equal) {
         return None;
@@ -116,7 +116,7 @@ fn owed_vote(
 fn equal_operations<'p>(
     page: &'p Governance,
     voter: PublicKey,
-    grant: &Grant<'_>,
+    grant: &ProposedGrant<'_>,
 ) -> Option<Vec<&'p Proposal>> {
     let equal_to = |own: &Proposal| -> Vec<&'p Proposal> {
         let register = own.register();

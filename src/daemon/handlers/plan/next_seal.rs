@@ -4,7 +4,7 @@ use crate::{
     api::plan::NextSeal,
     daemon::handlers::{
         Api,
-        quorum::{Attendance, Seats},
+        quorum::{NodeAttendance, SeatAvailability},
     },
     governance::{
         Governance, seal_date::OperationAgeSource, sealing::Unready, statement::Statement, tally::voters_needed,
@@ -14,15 +14,15 @@ use crate::{
     page::genesis::reaches,
 };
 
-pub(super) fn of(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSeal {
+pub(super) fn assess_next_seal(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSeal {
     let node = api.node;
     let clock = node.now().saturating_sub(node.clock_lag(page).as_secs());
     let age = clock.saturating_sub(page.page().head().time);
     let roster = page.page().roster();
     let parameters = page.page().parameters();
 
-    let attendance = Attendance::of(api);
-    let seats = Seats::of(page, &attendance);
+    let attendance = NodeAttendance::collect(api);
+    let seats = SeatAvailability::new(page, &attendance);
     let seals_alone = seats.own >= seats.quorum;
     let has_quorum = seals_alone || api.peers().is_some() && seats.has_quorum_online;
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::{Found, Reviewer, members, roster};
+use super::{KnownOperation, ChangeDescriber, members, roster};
 use crate::{
     api::change::{Effect, EffectKind, EntryChange, EntryEffect, Operations},
     daemon::handlers::hooks::ReviewHooks,
@@ -25,11 +25,11 @@ use crate::{
 };
 
 /// The changed entries by name. Empty unless a record of an owner is among them.
-type Changed<'a> = HashMap<&'a Owner, &'a EntryChange>;
+type ChangedEntries<'a> = HashMap<&'a Owner, &'a EntryChange>;
 
 /// Whether a change only moves the date in the record of an owner forward, as each request of that owner does (G15).
-fn is_bookkeeping(found: &Found) -> bool {
-    let Found::Entry(entry) = found else { return false };
+fn is_bookkeeping(found: &KnownOperation) -> bool {
+    let KnownOperation::Entry(entry) = found else { return false };
     let read = |sets: &RecordSets| {
         OwnerRecord::from_record_sets(sets.as_slice()).filter(|record| record.to_record_sets() == sets.as_slice())
     };
@@ -40,11 +40,11 @@ fn is_bookkeeping(found: &Found) -> bool {
 }
 
 /// `None` if the operation is unknown, or changes only music.
-fn kind(found: &Found, changed: &Changed<'_>) -> Option<EffectKind> {
+fn classify_effect(found: &KnownOperation, changed: &ChangedEntries<'_>) -> Option<EffectKind> {
     let entry = match found {
-        Found::Entry(entry) => entry,
-        Found::Other(_) => return Some(EffectKind::Governance),
-        Found::Unknown => return None,
+        KnownOperation::Entry(entry) => entry,
+        KnownOperation::Other(_) => return Some(EffectKind::Governance),
+        KnownOperation::Unknown => return None,
     };
     if let Some(name) = owned_name_for_record(&entry.owner) {
         let goes_with = |name: &&EntryChange| {
@@ -74,52 +74,52 @@ fn kind(found: &Found, changed: &Changed<'_>) -> Option<EffectKind> {
     })
 }
 
-pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -> Operations {
+pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey, all: &[KnownOperation]) -> Operations {
     let entries = all.iter().filter_map(|found| match found {
-        Found::Entry(entry) => Some(entry),
+        KnownOperation::Entry(entry) => Some(entry),
         _ => None,
     });
-    let mut changed = Changed::new();
+    let mut changed = ChangedEntries::new();
     if entries.clone().any(|entry| owned_name_for_record(&entry.owner).is_some()) {
         changed.extend(entries.clone().map(|entry| (&entry.owner, entry)));
     }
     let is_only_bookkeeping = all.iter().all(is_bookkeeping);
     let counted = all.iter().filter(|found| is_only_bookkeeping || !is_bookkeeping(found));
-    let mut ranked: Vec<(EffectKind, &Found)> =
-        counted.clone().filter_map(|found| Some((kind(found, &changed)?, found))).collect();
+    let mut ranked: Vec<(EffectKind, &KnownOperation)> =
+        counted.clone().filter_map(|found| Some((classify_effect(found, &changed)?, found))).collect();
     // A new key or rule must not hide among many removals or admissions.
     let is_cut = ranked.len() > REVIEW_PARTS_MAX;
     ranked.order_by_key(|(kind, found)| match found {
-        Found::Entry(entry) => {
+        KnownOperation::Entry(entry) => {
             (*kind, false, Some(entry.owner.wire().get(1..).unwrap_or_default()))
         }
         _ => (*kind, is_cut && members::is_routine(found), None),
     });
     // A batch of people lists everyone, with one outlook for all.
-    let everyone = members::effects(reviewer, all);
+    let everyone = members::list_member_effects(reviewer, all);
     if everyone.is_some() {
         ranked.clear();
     }
 
     let (listed, unlisted) = ranked.split_at(ranked.len().min(REVIEW_PARTS_MAX));
     let listed = listed.iter().filter_map(|(_, found)| match found {
-        Found::Entry(entry) => Some(Effect::Entry(entry_effect(reviewer, author, entry))),
-        Found::Other(statement) => roster::effect(reviewer, statement),
-        Found::Unknown => None,
+        KnownOperation::Entry(entry) => Some(Effect::Entry(entry_effect(reviewer, author, entry))),
+        KnownOperation::Other(statement) => roster::describe_roster_effect(reviewer, statement),
+        KnownOperation::Unknown => None,
     });
     let mut operations = Operations {
         count: counted.count(),
         listed: everyone.unwrap_or_else(|| listed.collect()),
         unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),
         music: Default::default(),
-        unknown: all.iter().filter(|found| matches!(found, Found::Unknown)).count(),
+        unknown: all.iter().filter(|found| matches!(found, KnownOperation::Unknown)).count(),
         foreign: 0,
     };
-    Features::summarize(reviewer.page, &Vec::from_iter(entries), &mut operations);
+    Features::summarize_batch(reviewer.page, &Vec::from_iter(entries), &mut operations);
     operations
 }
 
-fn entry_effect(reviewer: &Reviewer<'_>, author: &PublicKey, entry: &EntryChange) -> EntryEffect {
+fn entry_effect(reviewer: &ChangeDescriber<'_>, author: &PublicKey, entry: &EntryChange) -> EntryEffect {
     let linked = entry.after.page_link().and_then(|link| reviewer.api.node.page(&link.page));
     let nodes_only_in = |sets: &RecordSets, other: &RecordSets| -> Vec<RawKey> {
         let services = data(sets.as_slice(), RecordType::SERVICE);
@@ -134,12 +134,12 @@ fn entry_effect(reviewer: &Reviewer<'_>, author: &PublicKey, entry: &EntryChange
     EntryEffect {
         entry: entry.clone(),
         linked_participants: linked.map(|page| page.page().roster().len()),
-        hosts: nodes.filter_map(|node| Some((node, host(reviewer.page, author, node)?))).collect(),
+        hosts: nodes.filter_map(|node| Some((node, find_node_owner(reviewer.page, author, node)?))).collect(),
     }
 }
 
 /// The participant who hosts the page on a node, or else lists it as a further machine. The author comes first.
-fn host(page: &Governance, author: &PublicKey, node: RawKey) -> Option<RawKey> {
+fn find_node_owner(page: &Governance, author: &PublicKey, node: RawKey) -> Option<RawKey> {
     let own = page.presence(author).and_then(Statement::as_presence).and_then(Presence::own_node);
     if own.is_some_and(|own| own.raw() == node) {
         return Some(author.raw());

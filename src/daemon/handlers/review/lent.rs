@@ -2,14 +2,14 @@
 
 use crate::{
     api::review::{Group, LentVote, Voter},
-    daemon::handlers::vote_flow::remainder,
+    daemon::handlers::vote_flow::leftover_share,
     governance::{Governance, Proposal, State, ballot::Choice},
     key::PublicKey,
     limits::REVIEW_PEOPLE_MAX,
 };
 
 /// Whether one more approval, by `voter`, makes a proposal eligible.
-pub(super) fn decides(page: &Governance, proposal: &Proposal, voter: &PublicKey) -> bool {
+pub(super) fn is_deciding_vote(page: &Governance, proposal: &Proposal, voter: &PublicKey) -> bool {
     let tally = page.tally_with_approvals(proposal, &mut std::iter::once(voter));
     let track = proposal.operation().change.track();
 
@@ -17,20 +17,20 @@ pub(super) fn decides(page: &Governance, proposal: &Proposal, voter: &PublicKey)
 }
 
 /// Whether a viewer carries lent votes, and her approval is all that these operations lack.
-pub(super) fn viewer_decides(page: &Governance, open: &[&Proposal], viewers: &[PublicKey]) -> bool {
+pub(super) fn has_viewer_deciding_vote(page: &Governance, open: &[&Proposal], viewers: &[PublicKey]) -> bool {
     let lacking =
         || open.iter().filter(|proposal| matches!(page.state(proposal), State::Open | State::Defeated));
 
     viewers.iter().any(|viewer| {
         page.power_as_sole_voter(viewer).is_some_and(|power| power.lent > 0)
-            && lacking().all(|proposal| proposal.vote_by(viewer).is_none() && decides(page, proposal, viewer))
+            && lacking().all(|proposal| proposal.vote_by(viewer).is_none() && is_deciding_vote(page, proposal, viewer))
     })
 }
 
 /// How the votes of the viewers who lend, and have cast no ballot, count.
 ///
 /// `ended` is the sequence of the last ballot on a proposal that has ended. A loan that was changed since may not have counted.
-pub(super) fn cast_for(
+pub(super) fn report_lent_votes(
     page: &Governance,
     viewers: &[PublicKey],
     choice_of: &dyn Fn(&PublicKey) -> Option<Choice>,
@@ -56,7 +56,7 @@ pub(super) fn cast_for(
         };
         let agreed = part(Choice::Approve);
         let against = part(Choice::Reject);
-        let uncast = remainder(agreed.0 + against.0, path.ends.len());
+        let uncast = leftover_share(agreed.0 + against.0, path.ends.len());
         Some(LentVote { lender: lender.to_string(), agreed, against, uncast })
     };
 

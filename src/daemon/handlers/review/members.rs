@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Found, Reviewer, roster};
+use super::{KnownOperation, ChangeDescriber, roster};
 use crate::{
     api::change::{Effect, NotVanished, RosterEffect, RosterOutlook},
     daemon::handlers::member_grants,
@@ -16,12 +16,12 @@ use crate::{
 /// An effect for each operation. The first open operation has the outlook of the whole batch.
 ///
 /// `None` unless there are several operations, which all add a participant with power 1, or all remove a participant.
-pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effect>> {
+pub(super) fn list_member_effects(reviewer: &ChangeDescriber<'_>, all: &[KnownOperation]) -> Option<Vec<Effect>> {
     if !(2..=ROSTER_CHAIN_MAX).contains(&all.len()) {
         return None;
     }
 
-    let operations = in_order(all.iter().map(roster_operation).collect::<Option<_>>()?)?;
+    let operations = sort_into_chain(all.iter().map(roster_operation).collect::<Option<_>>()?)?;
     let changes: Vec<&RosterChange> = operations.iter().map(|(_, set)| &set.change).collect();
     let admits =
         changes.iter().all(|change| matches!(change, RosterChange::Add(new) if new.power == 1));
@@ -31,7 +31,7 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
 
     let open = operations.iter().filter(|(id, _)| reviewer.page.proposal(id).is_some());
     let removed: Vec<RawKey> = open.filter_map(|(_, set)| removed_member(&set.change)).collect();
-    let mut lasting = member_grants::lasting(reviewer.api, reviewer.page, &removed);
+    let mut lasting = member_grants::list_grants_after_removal(reviewer.api, reviewer.page, &removed);
 
     let first_open = operations.iter().position(|(id, _)| reviewer.page.proposal(id).is_some());
     let mut effects = Vec::new();
@@ -39,7 +39,7 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
         let outlook = reviewer.page.proposal(id).map(|_| {
             let mut outlook = RosterOutlook::default();
             if Some(index) == first_open {
-                outlook = roster::outlook_of_all(reviewer, set.parent, &changes[index..]);
+                outlook = roster::forecast_change_chain(reviewer, set.parent, &changes[index..]);
                 outlook.not_vanished = not_vanished(reviewer, &removed);
             }
             if let RosterChange::Remove(key) = &set.change {
@@ -61,7 +61,7 @@ pub(super) fn effects(reviewer: &Reviewer<'_>, all: &[Found]) -> Option<Vec<Effe
 }
 
 /// Whether an operation adds a participant with power 1, or removes a participant.
-pub(super) fn is_routine(found: &Found) -> bool {
+pub(super) fn is_routine(found: &KnownOperation) -> bool {
     roster_operation(found).is_some_and(|(_, set)| match &set.change {
         RosterChange::Add(new) => new.power == 1,
         change => matches!(change, RosterChange::Remove(_)),
@@ -76,14 +76,14 @@ fn removed_member(change: &RosterChange) -> Option<RawKey> {
 }
 
 /// Finds the members who could be hidden in a long list of vanished members. `None` for a short list.
-fn not_vanished(reviewer: &Reviewer<'_>, removed: &[RawKey]) -> Option<NotVanished> {
+fn not_vanished(reviewer: &ChangeDescriber<'_>, removed: &[RawKey]) -> Option<NotVanished> {
     if removed.len() <= REVIEW_PARTS_MAX {
         return None;
     }
 
     let page = reviewer.page;
     let vanished: BTreeSet<PublicKey> =
-        reviewer.absences().vanished(page).into_iter().collect_tree();
+        reviewer.absences().list_gone_members(page).into_iter().collect_tree();
     let mut others: Vec<PublicKey> =
         removed.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
     others.retain(|key| !vanished.contains(key));
@@ -94,8 +94,8 @@ fn not_vanished(reviewer: &Reviewer<'_>, removed: &[RawKey]) -> Option<NotVanish
     })
 }
 
-fn roster_operation(found: &Found) -> Option<(Id, &SetRoster)> {
-    let Found::Other(statement) = found else { return None };
+fn roster_operation(found: &KnownOperation) -> Option<(Id, &SetRoster)> {
+    let KnownOperation::Other(statement) = found else { return None };
 
     match &statement.as_operation()?.change {
         Change::SetRoster(set) => Some((statement.id(), set)),
@@ -104,7 +104,7 @@ fn roster_operation(found: &Found) -> Option<(Id, &SetRoster)> {
 }
 
 /// The operations in the order in which they build on each other. `None` unless they form one chain.
-fn in_order(operations: Vec<(Id, &SetRoster)>) -> Option<Vec<(Id, &SetRoster)>> {
+fn sort_into_chain(operations: Vec<(Id, &SetRoster)>) -> Option<Vec<(Id, &SetRoster)>> {
     let ids: BTreeSet<Id> = operations.iter().map(|(id, _)| *id).collect_tree();
     let by_parent: BTreeMap<Id, (Id, &SetRoster)> =
         operations.iter().map(|(id, set)| (set.parent, (*id, *set))).collect_tree();

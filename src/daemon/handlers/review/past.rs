@@ -15,8 +15,8 @@ use std::{
 };
 
 use super::{
-    Found, Reviewer, cited_operations, lent, pages_of,
-    votes::{own_reason, withdrawal},
+    KnownOperation, ChangeDescriber, cited_operations, lent, pages_with_participants,
+    votes::{reason_without_citation, classify_withdrawal},
 };
 use crate::{
     api::{
@@ -27,8 +27,8 @@ use crate::{
     },
     daemon::handlers::{
         Api, batch as batch_report, operations,
-        proposals::with_changes,
-        quorum::{Attendance, Seats},
+        proposals::add_change_details,
+        quorum::{NodeAttendance, SeatAvailability},
     },
     governance::{
         Governance,
@@ -52,7 +52,7 @@ use crate::{
 };
 
 /// A seal that applied something.
-struct Sealed {
+struct AppliedSeal {
     id: Id,
     /// Its batches, and its first ballots.
     support: Vec<Id>,
@@ -63,43 +63,43 @@ struct Sealed {
 }
 
 /// A vote: the sequence of its ballot, the choice, and the ballot.
-type Cast = (u64, Choice, Statement);
+type CastVote = (u64, Choice, Statement);
 
 /// The records at the end of a log, newest first.
-struct Tail {
+struct LogTail {
     start: Cursor,
     /// The log has no statements before this position.
     floor: Cursor,
-    seals: Vec<Sealed>,
+    seals: Vec<AppliedSeal>,
     /// The heights of all seals that were read, also of seals that applied nothing.
     heights: Vec<u64>,
     /// The newest ballot of each voter on each operation or batch, with its sequence.
-    ballots: HashMap<Id, BTreeMap<PublicKey, Cast>>,
+    ballots: HashMap<Id, BTreeMap<PublicKey, CastVote>>,
     batches: Vec<Statement>,
     presences: Vec<Statement>,
 }
 
-impl Tail {
-    fn read(node: &Node, page: &Id) -> Result<Tail, Failure> {
-        Tail::ending_at(node, page, Cursor::at(node.store.bytes(page).unwrap_or(0)))
+impl LogTail {
+    fn read(node: &Node, page: &Id) -> Result<LogTail, Failure> {
+        LogTail::read_ending_at(node, page, Cursor::at(node.store.bytes(page).unwrap_or(0)))
     }
 
     /// The tail of the log as it was at an earlier position.
-    fn ending_at(node: &Node, page: &Id, end: Cursor) -> Result<Tail, Failure> {
+    fn read_ending_at(node: &Node, page: &Id, end: Cursor) -> Result<LogTail, Failure> {
         let floor = node.statements_start(page)?;
         let seals = Default::default();
         let heights = Default::default();
         let ballots = Default::default();
         let batches = Default::default();
         let presences = Default::default();
-        let mut tail = Tail { start: end, floor, seals, heights, ballots, batches, presences };
-        tail.extend(node, page)?;
+        let mut tail = LogTail { start: end, floor, seals, heights, ballots, batches, presences };
+        tail.read_further_back(node, page)?;
         Ok(tail)
     }
 
     /// Reads further back.
-    fn extend(&mut self, node: &Node, page: &Id) -> Result<(), Failure> {
-        if self.is_whole() {
+    fn read_further_back(&mut self, node: &Node, page: &Id) -> Result<(), Failure> {
+        if self.covers_entire_log() {
             return Ok(());
         }
         let mut records = Vec::new();
@@ -113,20 +113,20 @@ impl Tail {
         self.start = start.map_err(sentence)?;
         for (kind, bytes) in records.into_iter().rev() {
             match kind {
-                Some(Kind::Seal) => self.take_seal(&bytes),
-                _ => Statement::reopen(&bytes).into_iter().for_each(|said| self.take(said)),
+                Some(Kind::Seal) => self.add_seal(&bytes),
+                _ => Statement::reopen(&bytes).into_iter().for_each(|said| self.add_statement(said)),
             }
         }
         Ok(())
     }
 
-    fn take_seal(&mut self, bytes: &[u8]) {
+    fn add_seal(&mut self, bytes: &[u8]) {
         let Ok(SealRecord { seal, contents, .. }) = SealRecord::decode(bytes) else { return };
         self.heights.push(seal.height);
         let Contents { operations, presences, batches: mut support, ballots } = contents;
         support.extend(ballots.into_iter().take(REVIEW_ENDED_MAX));
         if !operations.is_empty() || !presences.is_empty() {
-            self.seals.push(Sealed {
+            self.seals.push(AppliedSeal {
                 id: seal.id(),
                 support,
                 height: seal.height,
@@ -137,7 +137,7 @@ impl Tail {
         }
     }
 
-    fn take(&mut self, statement: Statement) {
+    fn add_statement(&mut self, statement: Statement) {
         if let Some(ballot) = statement.as_ballot() {
             for (target, choice) in &ballot.rows {
                 let voters = self.ballots.entry(*target).or_default();
@@ -155,27 +155,27 @@ impl Tail {
     }
 
     /// Looks up the ballots and batches of some seals, which can be older than the part that was read.
-    fn add_support(&mut self, node: &Node, page: &Id, seals: Range<usize>) {
-        if self.is_whole() {
+    fn load_supporting_ballots(&mut self, node: &Node, page: &Id, seals: Range<usize>) {
+        if self.covers_entire_log() {
             return;
         }
         let seals = self.seals.iter().take(seals.end).skip(seals.start);
         let support = seals.flat_map(|seal| &seal.support);
         let support: Vec<Statement> =
             support.filter_map(|said| node.stored_statement(page, said)).collect();
-        support.into_iter().for_each(|statement| self.take(statement));
+        support.into_iter().for_each(|statement| self.add_statement(statement));
     }
 
     fn lowest_height(&self) -> Option<u64> {
         self.heights.last().copied()
     }
 
-    fn is_whole(&self) -> bool {
+    fn covers_entire_log(&self) -> bool {
         self.start <= self.floor
     }
 
     /// Each voter's newest ballot on an operation or a batch.
-    fn cast_on(&self, id: &Id) -> BTreeMap<&PublicKey, &Cast> {
+    fn latest_votes_on(&self, id: &Id) -> BTreeMap<&PublicKey, &CastVote> {
         let cast = |id: &Id| self.ballots.get(id).into_iter().flatten();
         let mut all = Vec::from_iter(cast(id));
         for statement in &self.batches {
@@ -195,7 +195,7 @@ impl Tail {
                     |id: &Id| self.ballots.get(id).is_some_and(|cast| cast.contains_key(voter));
                 batch.operations.iter().all(has_vote)
             };
-            all.extend(cast(first).filter(|(voter, (.., ballot))| is_citing(ballot) || is_on_all(voter)));
+            all.extend(cast(first).filter(|(voter, (.., ballot))| cites_request(ballot) || is_on_all(voter)));
         }
 
         all.order_by_key(|(_, (sequence, ..))| *sequence);
@@ -209,7 +209,7 @@ impl Tail {
     /// Adds the votes to an ended operation or batch. Approvals that are older than the tail are only counted.
     fn add_votes(&self, page: &Governance, change: &mut Change, viewers: &[PublicKey]) {
         let id = &change.id;
-        let all = self.cast_on(id);
+        let all = self.latest_votes_on(id);
         let cast = || all.iter().map(|(key, cast)| (*key, *cast));
         let group = |meant: Choice| {
             let mut voters: Vec<_> =
@@ -217,7 +217,7 @@ impl Tail {
             voters.sort_by_key(|(key, (sequence, ..))| (!viewers.contains(key), *sequence));
             let named = voters.iter().take(REVIEW_PEOPLE_MAX).map(|(key, (.., ballot))| Voter {
                 key: key.to_string(),
-                reason: own_reason(ballot),
+                reason: reason_without_citation(ballot),
                 ..Voter::default()
             });
             Group { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
@@ -234,27 +234,27 @@ impl Tail {
             all.get(key).map(|(_, choice, _)| *choice).filter(|choice| *choice != Choice::Withdraw)
         };
         let last_ballot = all.values().map(|(sequence, ..)| *sequence).max().unwrap_or(0);
-        let lent = lent::cast_for(page, viewers, &choice_of, Some(last_ballot));
+        let lent = lent::report_lent_votes(page, viewers, &choice_of, Some(last_ballot));
         let against = group(Choice::Reject);
         change.votes = Some(Votes { agreed, against, own, lent, ..Votes::default() });
 
         let of_author = cast().find(|(key, _)| key.raw() == change.author);
         if let Some((_, (_, Choice::Withdraw | Choice::Reject, ballot))) = of_author {
-            change.withdrawal = Some(withdrawal(ballot));
+            change.withdrawal = Some(classify_withdrawal(ballot));
         }
     }
 
     /// Whether these ended operations are few enough to describe them. A request has an operation for its owner too.
-    fn is_read(&self, ids: &[Id]) -> bool {
+    fn is_small_enough_to_describe(&self, ids: &[Id]) -> bool {
         let is_cited = || {
             let cast = ids.first().and_then(|id| self.ballots.get(id));
-            cast.is_some_and(|cast| cast.values().any(|(.., ballot)| is_citing(ballot)))
+            cast.is_some_and(|cast| cast.values().any(|(.., ballot)| cites_request(ballot)))
         };
         ids.len() <= REVIEW_ENDED_MAX || ids.len() <= 2 * REVIEW_REQUESTS_MAX && is_cited()
     }
 
     /// The approvals of ended operations, the approvals by their author first.
-    fn approvals(&self, ids: &[Id], author: &PublicKey) -> Vec<&Statement> {
+    fn find_approvals(&self, ids: &[Id], author: &PublicKey) -> Vec<&Statement> {
         let cast = ids.iter().filter_map(|id| self.ballots.get(id));
         let own = cast.clone().filter_map(|voters| voters.get(author));
         let all = own.chain(cast.flat_map(|voters| voters.values().take(REVIEW_CITING_VOTERS_MAX)));
@@ -262,7 +262,7 @@ impl Tail {
     }
 
     /// The operations of a seal by batch. An operation outside a batch is a group of its own.
-    fn groups(&self, seal: &Sealed) -> Vec<(Id, Vec<Id>)> {
+    fn group_operations_by_batch(&self, seal: &AppliedSeal) -> Vec<(Id, Vec<Id>)> {
         let mut left: HashSet<Id> = seal.operations.iter().copied().collect();
         let mut groups = Vec::new();
         for statement in &self.batches {
@@ -280,40 +280,40 @@ impl Tail {
     }
 }
 
-fn is_citing(ballot: &Statement) -> bool {
+fn cites_request(ballot: &Statement) -> bool {
     ballot.as_ballot().is_some_and(|ballot| !cited_operations(ballot).is_empty())
 }
 
 /// The proposals that the viewers have voted on, by page.
-pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, Failure> {
+pub(super) fn list_voted_proposals(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, Failure> {
     let node = api.node;
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     let mut pages = Vec::new();
-    for (page, keys) in pages_of(node, viewers) {
-        let tail = Tail::read(node, &page.page().id())?;
-        let ids = voted_on(&page, &tail, &keys);
+    for (page, keys) in pages_with_participants(node, viewers) {
+        let tail = LogTail::read(node, &page.page().id())?;
+        let ids = find_voted_proposal_ids(&page, &tail, &keys);
         if ids.is_empty() {
             continue;
         }
-        let mut reviewer = Reviewer::new(api, &page);
-        let mut reviews = reviewer.complete(&ids, &keys)?;
-        let seats = Seats::of(&page, &attendance);
+        let mut reviewer = ChangeDescriber::new(api, &page);
+        let mut reviews = reviewer.describe_with_details(&ids, &keys)?;
+        let seats = SeatAvailability::new(&page, &attendance);
         let mut batches = Vec::new();
         let mut reports = Vec::new();
         for review in &mut reviews {
             if review.votes.is_none() {
                 tail.add_votes(&page, review, &keys);
             }
-            let Some(statement) = reviewer.statement(&review.id) else { continue };
+            let Some(statement) = reviewer.find_statement(&review.id) else { continue };
             match statement.as_batch() {
-                Some(batch) => batches.push(batch_report::report(
+                Some(batch) => batches.push(batch_report::report_batch(
                     node,
                     &page,
                     &seats,
                     &statement,
                     &batch.operations,
                 )),
-                None => reports.extend(operations::open_or_ended(node, &page, &seats, &review.id)),
+                None => reports.extend(operations::report_open_or_ended(node, &page, &seats, &review.id)),
             }
         }
         operations::add_seal_delay(api, &page, &seats, &mut reports);
@@ -323,7 +323,7 @@ pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, F
             proposals: reports,
             more: 0,
         };
-        let list = with_changes(api, &page, list)?;
+        let list = add_change_details(api, &page, list)?;
         pages.push(Voted { page_id: page.page().id(), changes: reviews, list });
     }
     Ok(pages)
@@ -332,7 +332,7 @@ pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, F
 /// The proposals that the keys have voted on, newest vote first. Open proposals are found even if the vote is older than the tail.
 ///
 /// For a lender these are also the proposals that are open, or had a vote since her loan.
-fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
+fn find_voted_proposal_ids(page: &Governance, tail: &LogTail, keys: &[PublicKey]) -> Vec<Id> {
     let mut newest: HashMap<Id, u64> = HashMap::new();
     let mut cited: HashSet<Id> = HashSet::new();
     let lent_since = keys.iter().filter_map(|key| Some(page.lending_presence(key)?.sequence)).min();
@@ -343,7 +343,7 @@ fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
             .filter(|(sequence, ..)| lent_since.is_some_and(|since| is_open || *sequence >= since));
         let own = keys.iter().filter_map(|key| voters.get(key)).chain(during_loan);
         let own = own.filter(|(_, choice, _)| *choice != Choice::Withdraw);
-        cited.extend(own.clone().any(|(.., ballot)| is_citing(ballot)).then_some(*target));
+        cited.extend(own.clone().any(|(.., ballot)| cites_request(ballot)).then_some(*target));
         newest.extend(own.map(|(sequence, ..)| *sequence).max().map(|at| (*target, at)));
     }
     let mut seen = HashSet::new();
@@ -369,7 +369,7 @@ fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
 }
 
 /// About `count` final changes below a height. A seal is never split between two parts.
-pub(super) fn timeline(
+pub(super) fn build_timeline(
     api: Api<'_>,
     page: &Governance,
     below: Option<u64>,
@@ -379,12 +379,12 @@ pub(super) fn timeline(
     let node = api.node;
     let id = page.page().id();
     let count = count.clamp(1, REVIEW_ENDED_MAX);
-    let is_meant = |seal: &&Sealed| below.is_none_or(|below| seal.height < below);
-    let mut tail = Tail::read(node, &id)?;
+    let is_meant = |seal: &&AppliedSeal| below.is_none_or(|below| seal.height < below);
+    let mut tail = LogTail::read(node, &id)?;
     // The changes that are asked for are below this height. The first seal has height 1.
     let top = below.unwrap_or(u64::MAX).min(page.page().height() + 1);
     let mut reads_left = if is_recent || top <= 1 { 0 } else { REVIEW_HISTORY_READS_MAX };
-    while reads_left > 0 && !tail.is_whole() && tail.seals.iter().filter(is_meant).count() <= count
+    while reads_left > 0 && !tail.covers_entire_log() && tail.seals.iter().filter(is_meant).count() <= count
     {
         // Skipping newer seals is not counted, so that the next part always begins at a lower height.
         reads_left -= usize::from(tail.lowest_height().is_some_and(|lowest| lowest < top));
@@ -395,99 +395,99 @@ pub(super) fn timeline(
             tail.batches.clear();
             tail.presences.clear();
         }
-        tail.extend(node, &id)?;
+        tail.read_further_back(node, &id)?;
     }
     let newer = tail.seals.iter().take_while(|seal| !is_meant(seal)).count();
-    tail.add_support(node, &id, newer..newer + count);
+    tail.load_supporting_ballots(node, &id, newer..newer + count);
     let mut seals = Vec::new();
     let mut listed = 0;
     let mut rest = tail.seals.iter().filter(is_meant).peekable();
     while listed < count
         && let Some(seal) = rest.next()
     {
-        let groups = tail.groups(seal);
+        let groups = tail.group_operations_by_batch(seal);
         listed += (groups.len() + seal.presences.len()).min(REVIEW_PARTS_MAX);
         seals.push((seal, groups));
     }
     let unread_below = tail.lowest_height().map_or(top, |lowest| lowest.min(top));
     let next = match rest.peek() {
         Some(_) => seals.last().map(|(seal, _)| seal.height),
-        None => (!tail.is_whole() && unread_below > 1).then_some(unread_below),
+        None => (!tail.covers_entire_log() && unread_below > 1).then_some(unread_below),
     };
-    let mut reviewer = Reviewer::new(api, page);
+    let mut reviewer = ChangeDescriber::new(api, page);
     let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
-    let small = groups.filter(|(_, ids)| tail.is_read(ids));
-    reviewer.load(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
+    let small = groups.filter(|(_, ids)| tail.is_small_enough_to_describe(ids));
+    reviewer.load_ended_operations(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
     let mut changes = Vec::new();
     for (seal, groups) in &seals {
-        changes.extend(of_seal(&reviewer, &tail, seal, groups));
+        changes.extend(list_final_changes_of_seal(&reviewer, &tail, seal, groups));
     }
     let genesis = page.page().genesis().raw();
     Ok(Timeline {
         changes,
         next,
         founded: (Timestamp(genesis.created), genesis.roster.len()),
-        has_gap: tail.is_whole() && tail.lowest_height().unwrap_or(page.page().height() + 1) > 1,
+        has_gap: tail.covers_entire_log() && tail.lowest_height().unwrap_or(page.page().height() + 1) > 1,
     })
 }
 
-fn of_seal(
-    reviewer: &Reviewer<'_>,
-    tail: &Tail,
-    seal: &Sealed,
+fn list_final_changes_of_seal(
+    reviewer: &ChangeDescriber<'_>,
+    tail: &LogTail,
+    seal: &AppliedSeal,
     groups: &[(Id, Vec<Id>)],
 ) -> Vec<FinalChange<Change>> {
     let mut changes = Vec::new();
     for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
-        changes.extend(final_change(reviewer, tail, seal, *id, ids));
+        changes.extend(build_final_change(reviewer, tail, seal, *id, ids));
     }
     if let Some(last) = changes.last_mut() {
         last.review.more_in_seal =
             groups.iter().skip(REVIEW_ENDED_MAX).map(|(_, ids)| ids.len()).sum();
     }
     for id in seal.presences.iter().take(REVIEW_PARTS_MAX) {
-        let Some(statement) = reviewer.statement(id) else { continue };
+        let Some(statement) = reviewer.find_statement(id) else { continue };
         let Some(presence) = statement.as_presence() else { continue };
         let earlier = tail.presences.iter().filter_map(Statement::as_presence).filter(|other| {
             other.participant == presence.participant && other.sequence < presence.sequence
         });
         let content = match earlier.max_by_key(|other| other.sequence) {
-            None if !tail.is_whole() && presence.away.is_empty() => Some(Content::PresenceUpdate),
-            None if !tail.is_whole() => {
-                of_presence(Some(&Presence { away: Vec::new(), ..presence.clone() }), presence)
+            None if !tail.covers_entire_log() && presence.away.is_empty() => Some(Content::PresenceUpdate),
+            None if !tail.covers_entire_log() => {
+                describe_presence_change(Some(&Presence { away: Vec::new(), ..presence.clone() }), presence)
             }
-            earlier => of_presence(earlier, presence),
+            earlier => describe_presence_change(earlier, presence),
         };
         if let Some(content) = content {
-            let review = reviewer.change(*id, statement.author(), Tense::Done, content);
-            changes.push(timeline_row(reviewer, seal, review));
+            let review = reviewer.build_change(*id, statement.author(), Tense::Done, content);
+            changes.push(build_timeline_row(reviewer, seal, review));
         }
     }
     changes
 }
 
 /// The row of an operation, or of the batch `id` with these operations.
-fn final_change(
-    reviewer: &Reviewer<'_>,
-    tail: &Tail,
-    seal: &Sealed,
+fn build_final_change(
+    reviewer: &ChangeDescriber<'_>,
+    tail: &LogTail,
+    seal: &AppliedSeal,
     id: Id,
     operations: &[Id],
 ) -> Option<FinalChange<Change>> {
-    let author = reviewer.statement(&id)?.author();
-    let is_small = tail.is_read(operations);
+    let author = reviewer.find_statement(&id)?.author();
+    let is_small = tail.is_small_enough_to_describe(operations);
     let mut review = if is_small {
-        reviewer.of_operations(id, author, Tense::Done, operations)
+        reviewer.describe_operations(id, author, Tense::Done, operations)
     } else {
-        reviewer.change(id, author, Tense::Done, Content::Counted(operations.len()))
+        reviewer.build_change(id, author, Tense::Done, Content::Counted(operations.len()))
     };
     tail.add_votes(reviewer.page, &mut review, &[]);
     review.requests =
-        reviewer.requests(operations, &tail.approvals(operations, &author), Tense::Done);
+        reviewer.find_cited_requests(operations, &tail.find_approvals(operations, &author), Tense::Done);
 
     // A link of a subpage is made like a change of names, but only a change of links takes it back.
-    let changes_names = |id: &Id| match reviewer.find(id) {
-        Found::Entry(entry) => {
+    let changes_names = |id: &Id| match reviewer.find_operation(id) {
+        KnownOperation::Entry(entry) => {
             let linked = |sets: &RecordSets| sets.page_link().map(|link| link.page);
             linked(entry.known_before()) == linked(&entry.after)
         }
@@ -496,21 +496,21 @@ fn final_change(
     let can_undo = if is_small {
         operations.iter().all(changes_names)
     } else {
-        let first = reviewer.statement(operations.first()?)?;
+        let first = reviewer.find_statement(operations.first()?)?;
         matches!(first.as_operation()?.change, operation::Change::SetEntry(_))
     };
-    Some(FinalChange { can_undo, ..timeline_row(reviewer, seal, review) })
+    Some(FinalChange { can_undo, ..build_timeline_row(reviewer, seal, review) })
 }
 
 /// The row of a change in a seal, without an offer to undo it.
-fn timeline_row(reviewer: &Reviewer<'_>, seal: &Sealed, review: Change) -> FinalChange<Change> {
-    let read = || replaced_keys::of_page(reviewer.api.node, reviewer.page);
-    let replaced_keys = replaced_keys::mentioned(reviewer.replaced_keys.get_or_init(read), &review);
+fn build_timeline_row(reviewer: &ChangeDescriber<'_>, seal: &AppliedSeal, review: Change) -> FinalChange<Change> {
+    let read = || replaced_keys::list_for_page(reviewer.api.node, reviewer.page);
+    let replaced_keys = replaced_keys::filter_mentioned_in_change(reviewer.replaced_keys.get_or_init(read), &review);
     FinalChange { review, time: seal.time, can_undo: false, replaced_keys }
 }
 
 /// `None` if a presence changes neither the participant's machine nor the lending.
-fn of_presence(before: Option<&Presence>, after: &Presence) -> Option<Content> {
+fn describe_presence_change(before: Option<&Presence>, after: &Presence) -> Option<Content> {
     let (node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
     (node != after.node() || after.away != lent).then(|| Content::Presence {
         before: before.cloned().map(Box::new),

@@ -10,13 +10,13 @@ use crate::{
 
 /// The number of participants with each power.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Powers(BTreeMap<u32, usize>);
+pub(super) struct PowerHistogram(BTreeMap<u32, usize>);
 
-impl FromIterator<u32> for Powers {
-    fn from_iter<I: IntoIterator<Item = u32>>(all: I) -> Powers {
+impl FromIterator<u32> for PowerHistogram {
+    fn from_iter<I: IntoIterator<Item = u32>>(all: I) -> PowerHistogram {
         // Most neighbours have the same power, so a run costs one lookup.
         let all: Vec<u32> = all.into_iter().collect();
-        let mut powers = Powers::default();
+        let mut powers = PowerHistogram::default();
         for run in all.chunk_by(u32::eq) {
             *powers.0.entry(run[0]).or_default() += run.len();
         }
@@ -24,7 +24,7 @@ impl FromIterator<u32> for Powers {
     }
 }
 
-impl Powers {
+impl PowerHistogram {
     pub(crate) fn add(&mut self, power: u32) {
         *self.0.entry(power).or_default() += 1;
     }
@@ -36,39 +36,39 @@ impl Powers {
         }
     }
 
-    pub(crate) fn count(&self) -> usize {
+    pub(crate) fn participant_count(&self) -> usize {
         self.0.values().sum()
     }
 
-    pub(crate) fn total(&self) -> u128 {
+    pub(crate) fn total_power(&self) -> u128 {
         self.0.iter().map(|(power, count)| u128::from(*power) * *count as u128).sum()
     }
 
-    pub(crate) fn is_equal(&self) -> bool {
+    pub(crate) fn are_all_equal(&self) -> bool {
         self.0.len() <= 1
     }
 
     /// The approvals that make a tally eligible if the strongest of these participants vote, and if the weakest do.
     /// `None` if all their approvals are not enough.
-    pub(crate) fn needed(
+    pub(crate) fn approvals_needed_range(
         &self,
         tally: Tally,
         is_enough: &dyn Fn(&Tally) -> bool,
     ) -> Option<(usize, usize)> {
-        let least = fewest(&mut self.0.iter().rev(), tally, is_enough)?;
-        Some((least, fewest(&mut self.0.iter(), tally, is_enough)?))
+        let least = count_approvals_needed(&mut self.0.iter().rev(), tally, is_enough)?;
+        Some((least, count_approvals_needed(&mut self.0.iter(), tally, is_enough)?))
     }
 
-    /// [`Powers::needed`] for a new proposal among these participants.
-    pub(crate) fn threshold(&self, track: Track, parameters: &Parameters) -> Option<(usize, usize)> {
+    /// [`PowerHistogram::approvals_needed_range`] for a new proposal among these participants.
+    pub(crate) fn new_proposal_threshold(&self, track: Track, parameters: &Parameters) -> Option<(usize, usize)> {
         let tally =
-            Tally { approve: 0, reject: 0, total: self.total() * POWER_UNITS, approvers: 0 };
-        let count = self.count();
-        self.needed(tally, &|tally| tally.is_eligible(track, parameters, count))
+            Tally { approve: 0, reject: 0, total: self.total_power() * POWER_UNITS, approvers: 0 };
+        let count = self.participant_count();
+        self.approvals_needed_range(tally, &|tally| tally.is_eligible(track, parameters, count))
     }
 }
 
-fn fewest(
+fn count_approvals_needed(
     groups: &mut dyn Iterator<Item = (&u32, &usize)>,
     mut tally: Tally,
     is_enough: &dyn Fn(&Tally) -> bool,
@@ -101,9 +101,9 @@ mod tests {
     #[test]
     fn thresholds_are_counted_in_votes() {
         let check = |powers: &[u32], names, participants| {
-            let powers: Powers = powers.iter().copied().collect();
+            let powers: PowerHistogram = powers.iter().copied().collect();
             let found = [Track::One, Track::Two]
-                .map(|track| powers.threshold(track, &Parameters::default()));
+                .map(|track| powers.new_proposal_threshold(track, &Parameters::default()));
             assert_eq!(found, [Some(names), Some(participants)]);
         };
         check(&[1], (1, 1), (1, 1));

@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 
-use super::{Found, Reviewer};
+use super::{KnownOperation, ChangeDescriber};
 use crate::{
     api::change::{EntryChange, Remark},
     governance::{Governance, Proposal, ballot::Choice},
@@ -20,19 +20,19 @@ use crate::{
 };
 
 /// A page with the changes of one proposal.
-struct Changed<'a> {
+struct PagePreview<'a> {
     page: &'a Governance,
     entries: HashMap<&'a Owner, &'a EntryChange>,
 }
 
-pub(super) fn mistakes(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Remark> {
-    let changed = Changed::new(reviewer.page, found);
+pub(super) fn find_likely_mistakes(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<Remark> {
+    let changed = PagePreview::new(reviewer.page, found);
 
     let mut remarks = Vec::new();
     for found in found {
-        let Found::Entry(entry) = found else { continue };
-        remarks.extend(changed.missing_dot(entry));
-        remarks.extend(changed.lost_glue(reviewer, entry));
+        let KnownOperation::Entry(entry) = found else { continue };
+        remarks.extend(changed.check_missing_trailing_dot(entry));
+        remarks.extend(changed.check_lost_glue(reviewer, entry));
 
         if remarks.len() >= REVIEW_PARTS_MAX {
             break;
@@ -41,20 +41,20 @@ pub(super) fn mistakes(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Remark> 
     remarks
 }
 
-/// The aliases and other records that these changes leave without a target. Delegations are in [`mistakes`].
-pub(super) fn dead_targets(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Reference> {
-    let changed = Changed::new(reviewer.page, found);
+/// The aliases and other records that these changes leave without a target. Delegations are in [`find_likely_mistakes`].
+pub(super) fn find_dangling_references(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<Reference> {
+    let changed = PagePreview::new(reviewer.page, found);
     let origin = reviewer.page.page().name();
 
     let mut dead = Vec::new();
     for found in found {
-        let Found::Entry(entry) = found else { continue };
+        let KnownOperation::Entry(entry) = found else { continue };
         if !loses_addresses(entry.known_before().as_slice(), entry.after.as_slice()) {
             continue;
         }
 
-        for reference in reviewer.references().to(&entry.owner) {
-            let sets = changed.records(&reference.source);
+        for reference in reviewer.references().find_by_target(&entry.owner) {
+            let sets = changed.records_at(&reference.source);
             let stays = references(origin, &reference.source, sets.as_slice()).contains(reference);
             if stays && reference.rtype != RecordType::NS {
                 dead.push(reference.clone());
@@ -67,18 +67,18 @@ pub(super) fn dead_targets(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Refe
     dead
 }
 
-impl<'a> Changed<'a> {
-    fn new(page: &'a Governance, found: &'a [Found]) -> Changed<'a> {
-        let mut changed = Changed { page, entries: HashMap::new() };
+impl<'a> PagePreview<'a> {
+    fn new(page: &'a Governance, found: &'a [KnownOperation]) -> PagePreview<'a> {
+        let mut changed = PagePreview { page, entries: HashMap::new() };
         for found in found {
-            if let Found::Entry(entry) = found {
+            if let KnownOperation::Entry(entry) = found {
                 changed.entries.insert(&entry.owner, entry);
             }
         }
         changed
     }
 
-    fn records(&self, owner: &Owner) -> RecordSets {
+    fn records_at(&self, owner: &Owner) -> RecordSets {
         match self.entries.get(owner) {
             Some(entry) => entry.after.clone(),
             None => self.page.ratified(owner).0,
@@ -86,7 +86,7 @@ impl<'a> Changed<'a> {
     }
 
     /// A new name or target that looks like a whole name with the page's name appended.
-    fn missing_dot(&self, entry: &EntryChange) -> Option<Remark> {
+    fn check_missing_trailing_dot(&self, entry: &EntryChange) -> Option<Remark> {
         let origin = self.page.page().name();
         if origin.is_root() || entry.after.is_empty() {
             return None;
@@ -103,7 +103,7 @@ impl<'a> Changed<'a> {
             let is_public = target.labels().skip(1).last().is_some_and(icann::is_delegated);
             if (is_public || repeats_origin(&target))
                 && !known.contains(&target)
-                && self.records(&target).is_empty()
+                && self.records_at(&target).is_empty()
             {
                 return Some(Remark::MissingDot(target));
             }
@@ -112,7 +112,7 @@ impl<'a> Changed<'a> {
     }
 
     /// The deletion of the last address of a nameserver to which a name is still delegated.
-    fn lost_glue(&self, reviewer: &Reviewer<'_>, entry: &EntryChange) -> Option<Remark> {
+    fn check_lost_glue(&self, reviewer: &ChangeDescriber<'_>, entry: &EntryChange) -> Option<Remark> {
         let has_address =
             |sets: &RecordSets| sets.get(RecordType::A).or(sets.get(RecordType::AAAA)).is_some();
         if !has_address(entry.known_before()) || has_address(&entry.after) {
@@ -122,13 +122,13 @@ impl<'a> Changed<'a> {
         let server = &entry.owner;
         let mut candidates: Vec<Owner> =
             std::iter::successors(Some(server.clone()), Owner::parent).collect();
-        for reference in reviewer.references().to(server) {
+        for reference in reviewer.references().find_by_target(server) {
             candidates.push(reference.source.clone());
         }
 
         let delegation = candidates
             .into_iter()
-            .find(|name| nameservers(self.page, &self.records(name)).contains(server))?;
+            .find(|name| nameservers(self.page, &self.records_at(name)).contains(server))?;
         Some(Remark::LostGlue(server.clone(), delegation))
     }
 }
@@ -139,7 +139,7 @@ fn nameservers(page: &Governance, sets: &RecordSets) -> Vec<Owner> {
 }
 
 /// The votes on the operations that these operations replace, by people who have not voted again. Rejections come first.
-pub(super) fn earlier_votes(page: &Governance, open: &[&Proposal]) -> Vec<Remark> {
+pub(super) fn remark_on_earlier_votes(page: &Governance, open: &[&Proposal]) -> Vec<Remark> {
     let mut remarks = Vec::new();
     for choice in [Choice::Reject, Choice::Approve] {
         // Only a change of records can be replaced.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::{Found, Reviewer};
+use super::{KnownOperation, ChangeDescriber};
 use crate::{
     api::change::{EntryChange, RequestObjection, Requested, Requests, Tense},
     governance::{
@@ -37,7 +37,7 @@ use crate::{
 
 /// The whole requests for records in a page's inbox.
 #[derive(Default)]
-pub(super) struct Held {
+pub(super) struct InboxRequests {
     requests: HashMap<Id, PetitionGroup<Row>>,
     /// The requests for each name that are not refused, each with the operation that has taken it up.
     wanted: HashMap<Owner, Vec<(Id, Option<Id>)>>,
@@ -49,16 +49,16 @@ pub(super) struct Held {
     job: Option<PublicKey>,
 }
 
-impl Held {
+impl InboxRequests {
     /// An unreadable inbox verifies nothing. It is reported when it is opened.
-    pub(super) fn read(node: &Node, page: &Governance) -> Held {
+    pub(super) fn read(node: &Node, page: &Governance) -> InboxRequests {
         let objections = objections::list_open(node, page, node.timestamp());
         let mut rows =
             inbox::list_rows(node, &page.page().id(), true, node.timestamp()).unwrap_or_default();
         rows.retain(|row| !row.petition.has_joining_form());
         rows.order_by_key(|row| row.petition.asking().created);
         let job = zone_sender::last_granted_author(page, &rows);
-        let mut held = Held { objections, job, ..Held::default() };
+        let mut held = InboxRequests { objections, job, ..InboxRequests::default() };
         for request in request::group_petitions(rows, |row| &row.petition) {
             if !request.is_whole {
                 continue;
@@ -79,7 +79,7 @@ impl Held {
     }
 
     /// Whether a request asks for this change, or brings it about as the record of an owner.
-    fn asks_for(&self, request: &PetitionGroup<Row>, entry: &EntryChange) -> bool {
+    fn requests_change(&self, request: &PetitionGroup<Row>, entry: &EntryChange) -> bool {
         let mut parts = request.parts.iter().map(|row| &row.petition);
         let recorded = owned_name_for_record(&entry.owner);
         let name = recorded.as_ref().unwrap_or(&entry.owner);
@@ -89,43 +89,43 @@ impl Held {
             match (owned_name_for_record(&asking.owner), &recorded) {
                 // The owner gives the name up, or hands it over.
                 (Some(top), _) if asking.sets.is_empty() => {
-                    entry.after.is_empty() && is_within(name, &top)
+                    entry.after.is_empty() && is_at_or_below(name, &top)
                 }
                 (Some(top), Some(_)) if top == *name => {
                     key.is_some() && key == OwnerRecord::from_record_sets(&asking.sets).map(|heir| heir.key)
                 }
-                (Some(top), Some(_)) => entry.after.is_empty() && is_within(name, &top),
+                (Some(top), Some(_)) => entry.after.is_empty() && is_at_or_below(name, &top),
                 (Some(_), None) => false,
-                (None, Some(_)) if entry.after.is_empty() => is_within(name, &asking.owner),
-                (None, Some(_)) => key == Some(part.author()) && is_within(&asking.owner, name),
-                (None, None) => asking.owner == *name && self.leads_to(part, entry),
+                (None, Some(_)) if entry.after.is_empty() => is_at_or_below(name, &asking.owner),
+                (None, Some(_)) => key == Some(part.author()) && is_at_or_below(&asking.owner, name),
+                (None, None) => asking.owner == *name && self.petition_causes_change(part, entry),
             }
         })
     }
 
     /// Whether a petition makes this change, alone or with the adjacent petitions of its author for the name.
-    fn leads_to(&self, part: &Petition, entry: &EntryChange) -> bool {
+    fn petition_causes_change(&self, part: &Petition, entry: &EntryChange) -> bool {
         let all = self.by_name.get(&(part.asking().author, entry.owner.clone()));
         let (Some(all), Some(before)) = (all, &entry.before) else { return false };
         let at = all.iter().position(|other| other == part).unwrap_or_default();
         (at.saturating_sub(PARTS_MAX)..=at).any(|first| {
             let mut sets = before.as_slice().to_vec();
             all.iter().enumerate().take(at + PARTS_MAX).skip(first).any(|(n, petition)| {
-                sets = applied(petition, &sets);
+                sets = apply_petition(petition, &sets);
                 n >= at && sets == entry.after.as_slice()
             })
         })
     }
 }
 
-fn applied(petition: &Petition, present: &[RecordSet]) -> Vec<RecordSet> {
+fn apply_petition(petition: &Petition, present: &[RecordSet]) -> Vec<RecordSet> {
     let asking = petition.asking();
     PetitionText::parse(asking)
         .edit
         .map_or_else(|| asking.sets.clone(), |edit| edit.apply(&asking.sets, present))
 }
 
-fn is_within(name: &Owner, top: &Owner) -> bool {
+fn is_at_or_below(name: &Owner, top: &Owner) -> bool {
     std::iter::successors(Some(name.clone()), Owner::parent).any(|above| above == *top)
 }
 
@@ -137,13 +137,13 @@ pub(super) fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
     own.chain(others).filter(|cast| cast.choice == Choice::Approve).map(|vote| &vote.ballot).collect()
 }
 
-impl Reviewer<'_> {
-    fn held(&self) -> &Held {
-        self.held.get_or_init(|| Held::read(self.api.node, self.page))
+impl ChangeDescriber<'_> {
+    fn inbox_requests(&self) -> &InboxRequests {
+        self.held.get_or_init(|| InboxRequests::read(self.api.node, self.page))
     }
 
     /// The requests behind operations. Of several ballots that cite one request, the first counts.
-    pub(super) fn requests(&self, ids: &[Id], ballots: &[&Statement], tense: Tense) -> Requests {
+    pub(super) fn find_cited_requests(&self, ids: &[Id], ballots: &[&Statement], tense: Tense) -> Requests {
         let mut all = Requests::default();
         let mut read = HashSet::new();
         let mut cited = HashSet::new();
@@ -158,7 +158,7 @@ impl Reviewer<'_> {
                 let members = members.get_or_insert_with(|| ids.iter().collect());
                 let rows = ballot.rows.iter().map(|(id, _)| *id);
                 let rows = rows.partition(|id| members.contains(id));
-                all.listed.extend(self.requested(citation, Some(statement.author()), rows, tense));
+                all.listed.extend(self.describe_cited_request(citation, Some(statement.author()), rows, tense));
             }
         }
         // A proposal without a vote, or by version 0.3, cites nothing.
@@ -167,14 +167,14 @@ impl Reviewer<'_> {
             let Some(Register::Entry(name)) = self.page.proposal(id).map(Proposal::register) else {
                 continue;
             };
-            let wanted = self.held().wanted.get(&name).into_iter().flatten();
+            let wanted = self.inbox_requests().wanted.get(&name).into_iter().flatten();
             for (request, _) in wanted.filter(|(_, taken_by)| taken_by.is_none_or(|by| by == *id)) {
                 uncited.entry(*request).or_default().push(*id);
             }
         }
         for (request, ids) in uncited {
-            let citation = RequestCitation::from_petition(&self.held().requests[&request].parts[0].petition);
-            all.listed.extend(self.requested(citation, None, (ids, Vec::new()), tense));
+            let citation = RequestCitation::from_petition(&self.inbox_requests().requests[&request].parts[0].petition);
+            all.listed.extend(self.describe_cited_request(citation, None, (ids, Vec::new()), tense));
         }
         all.listed.order_by_key(|request| (request.from_owner != Some(false), request.names.first().cloned()));
         // A later request can take over an operation of the request that it replaces.
@@ -186,15 +186,15 @@ impl Reviewer<'_> {
         all.more = all.listed.len().saturating_sub(REVIEW_REQUESTS_MAX);
         all.listed.truncate(REVIEW_REQUESTS_MAX);
         if tense == Tense::Wants {
-            all.objections = self.objections(ids);
+            all.objections = self.find_request_objections(ids);
         }
         all
     }
 
     /// One objection for each refused or withdrawn request that these operations take up.
-    fn objections(&self, ids: &[Id]) -> Vec<RequestObjection> {
+    fn find_request_objections(&self, ids: &[Id]) -> Vec<RequestObjection> {
         let mut listed = BTreeSet::new();
-        let objections = self.held().objections.iter().filter(|objection| {
+        let objections = self.inbox_requests().objections.iter().filter(|objection| {
             ids.contains(&objection.operation) && listed.insert(RequestKey::from_petition(&objection.petition))
         });
 
@@ -212,9 +212,9 @@ impl Reviewer<'_> {
     }
 
     /// The change of a link, if that is the only one of these operations.
-    fn only_link(&self, operations: &[Id]) -> Option<SetLink> {
+    fn sole_link_change(&self, operations: &[Id]) -> Option<SetLink> {
         let [id] = operations else { return None };
-        let Found::Other(statement) = self.find(id) else { return None };
+        let KnownOperation::Other(statement) = self.find_operation(id) else { return None };
 
         match &statement.as_operation()?.change {
             Change::SetLink(link) => Some(link.clone()),
@@ -223,7 +223,7 @@ impl Reviewer<'_> {
     }
 
     /// Whether a request asks for exactly this change of a link, and is newer than the owner's record.
-    fn asks_for_link(&self, request: &PetitionGroup<Row>, link: &SetLink) -> bool {
+    fn requests_link_change(&self, request: &PetitionGroup<Row>, link: &SetLink) -> bool {
         let [Row { petition, .. }] = &request.parts[..] else { return false };
         let asking = petition.asking();
 
@@ -242,7 +242,7 @@ impl Reviewer<'_> {
     /// `shown` are the described operations of a ballot, and `rest` its other operations.
     ///
     /// `None` if no voter cites the request, and it cannot be verified.
-    fn requested(
+    fn describe_cited_request(
         &self,
         citation: RequestCitation,
         voter: Option<PublicKey>,
@@ -250,14 +250,14 @@ impl Reviewer<'_> {
         tense: Tense,
     ) -> Option<Requested> {
         let entries = |ids: &[Id]| -> Vec<EntryChange> {
-            let found = ids.iter().map(|id| self.find(id));
-            found.filter_map(|entry| if let Found::Entry(entry) = entry { Some(entry) } else { None }).collect()
+            let found = ids.iter().map(|id| self.find_operation(id));
+            found.filter_map(|entry| if let KnownOperation::Entry(entry) = entry { Some(entry) } else { None }).collect()
         };
         let changes = entries(&shown);
         let requester = citation.requester;
         let name = |change: &EntryChange| owned_name_for_record(&change.owner).unwrap_or_else(|| change.owner.clone());
         let mut names: Vec<Owner> = changes.iter().map(name).collect();
-        let link = self.only_link(&shown);
+        let link = self.sole_link_change(&shown);
         names.extend(link.iter().map(|link| link.owner.clone()));
         names.order_by_key(|name| (name.label_count(), name.clone()));
         names.dedup();
@@ -268,7 +268,7 @@ impl Reviewer<'_> {
             _ if owners().any(|owner| owner != requester) => Some(false),
             cited => cited.filter(|is_owner| !is_owner || owners().next().is_some()),
         };
-        let held = self.held();
+        let held = self.inbox_requests();
         let verified = held.requests.get(&citation.request).and_then(|request| {
             let first = &request.parts[0].petition;
             let is_newer_than_record = |entry: &EntryChange| {
@@ -277,10 +277,10 @@ impl Reviewer<'_> {
                     && record
                         .is_some_and(|record| record.key == requester && record.date.0 < first.asking().created)
             };
-            let fits_link = link.as_ref().is_some_and(|link| self.asks_for_link(request, link));
+            let fits_link = link.as_ref().is_some_and(|link| self.requests_link_change(request, link));
             let fits_entries = !changes.is_empty()
                 && changes.len() == shown.len()
-                && changes.iter().all(|entry| held.asks_for(request, entry))
+                && changes.iter().all(|entry| held.requests_change(request, entry))
                 && (from_owner != Some(true)
                     || changes.iter().chain(&entries(&rest)).any(is_newer_than_record));
             let is_true = first.author() == requester && (fits_link || fits_entries);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Reviewer, power::Powers};
+use super::{ChangeDescriber, power::PowerHistogram};
 use crate::{
     api::change::{Effect, RosterEffect, RosterOutlook, Threshold, Thresholds},
     daemon::handlers::{
@@ -21,23 +21,23 @@ use crate::{
 };
 
 /// The effect of an operation on track 2.
-pub(super) fn effect(reviewer: &Reviewer<'_>, statement: &Statement) -> Option<Effect> {
+pub(super) fn describe_roster_effect(reviewer: &ChangeDescriber<'_>, statement: &Statement) -> Option<Effect> {
     let set = match &statement.as_operation()?.change {
         Change::SetRoster(set) => set,
         Change::SetLink(link) => return Some(Effect::Link(link.clone())),
         Change::SetEntry(_) => return None,
     };
-    let before = reviewer.page.proposal(&statement.id()).map(|_| Club::at(reviewer, set.parent));
+    let before = reviewer.page.proposal(&statement.id()).map(|_| RosterSnapshot::at_version(reviewer, set.parent));
     let mut effect = RosterEffect {
         change: set.change.clone(),
         ends_founding: false,
         old_power: None,
         old_parameters: None,
-        outlook: before.as_ref().map(|before| outlook(reviewer, before, &set.change)),
+        outlook: before.as_ref().map(|before| forecast_change(reviewer, before, &set.change)),
     };
     match &set.change {
         RosterChange::SetPower(new) => {
-            effect.ends_founding = is_handover(reviewer, statement, set);
+            effect.ends_founding = is_founder_handover(reviewer, statement, set);
             effect.old_power = before.and_then(|club| club.power(reviewer, new.key));
         }
         RosterChange::SetParameters(_) => {
@@ -50,7 +50,7 @@ pub(super) fn effect(reviewer: &Reviewer<'_>, statement: &Statement) -> Option<E
 }
 
 /// The thresholds before and after admitting a key. `None` if the key takes part already.
-pub(super) fn with_newcomer(reviewer: &Reviewer<'_>, key: &PublicKey) -> Option<Thresholds> {
+pub(super) fn thresholds_with_newcomer(reviewer: &ChangeDescriber<'_>, key: &PublicKey) -> Option<Thresholds> {
     if reviewer.page.page().roster().power(key).is_some() {
         return None;
     }
@@ -59,18 +59,18 @@ pub(super) fn with_newcomer(reviewer: &Reviewer<'_>, key: &PublicKey) -> Option<
     }
 
     let count_votes = || {
-        let before = Club::at(reviewer, reviewer.page.version_for_newcomer());
+        let before = RosterSnapshot::at_version(reviewer, reviewer.page.version_for_newcomer());
         let mut after = before.clone();
         after.powers.add(1);
-        thresholds(&before, &after)
+        compare_thresholds(&before, &after)
     };
     Some(*reviewer.newcomer_thresholds.get_or_init(count_votes))
 }
 
 /// The participants and rules at a version of the roster.
 #[derive(Clone)]
-struct Club {
-    powers: Powers,
+struct RosterSnapshot {
+    powers: PowerHistogram,
     parameters: Parameters,
     /// The powers that differ from the sealed roster. `None`: the key is removed.
     changed: BTreeMap<RawKey, Option<u32>>,
@@ -78,8 +78,8 @@ struct Club {
     earlier: usize,
 }
 
-impl Club {
-    fn at(reviewer: &Reviewer<'_>, mut version: Id) -> Club {
+impl RosterSnapshot {
+    fn at_version(reviewer: &ChangeDescriber<'_>, mut version: Id) -> RosterSnapshot {
         let page = reviewer.page;
         let mut changes = Vec::new();
         while let Some(Change::SetRoster(set)) =
@@ -92,12 +92,12 @@ impl Club {
         let powers = reviewer.powers().clone();
         let parameters = page.page().parameters().clone();
         let mut club =
-            Club { powers, parameters, changed: BTreeMap::new(), earlier: changes.len() };
-        changes.iter().rev().for_each(|change| club.apply(reviewer, change));
+            RosterSnapshot { powers, parameters, changed: BTreeMap::new(), earlier: changes.len() };
+        changes.iter().rev().for_each(|change| club.apply_change(reviewer, change));
         club
     }
 
-    fn power(&self, reviewer: &Reviewer<'_>, key: RawKey) -> Option<u32> {
+    fn power(&self, reviewer: &ChangeDescriber<'_>, key: RawKey) -> Option<u32> {
         match self.changed.get(&key) {
             Some(power) => *power,
             // The key is only looked up, so it needs no check. A long chain has thousands.
@@ -105,7 +105,7 @@ impl Club {
         }
     }
 
-    fn set(&mut self, reviewer: &Reviewer<'_>, key: RawKey, power: Option<u32>) {
+    fn set_power(&mut self, reviewer: &ChangeDescriber<'_>, key: RawKey, power: Option<u32>) {
         if let Some(old) = self.power(reviewer, key) {
             self.powers.remove(old);
         }
@@ -115,27 +115,27 @@ impl Club {
         self.changed.insert(key, power);
     }
 
-    fn apply(&mut self, reviewer: &Reviewer<'_>, change: &RosterChange) {
+    fn apply_change(&mut self, reviewer: &ChangeDescriber<'_>, change: &RosterChange) {
         match change {
-            RosterChange::Add(new) => self.set(reviewer, new.key, Some(new.power)),
-            RosterChange::Remove(key) => self.set(reviewer, *key, None),
-            RosterChange::SetPower(new) => self.set(reviewer, new.key, Some(new.power)),
+            RosterChange::Add(new) => self.set_power(reviewer, new.key, Some(new.power)),
+            RosterChange::Remove(key) => self.set_power(reviewer, *key, None),
+            RosterChange::SetPower(new) => self.set_power(reviewer, new.key, Some(new.power)),
             RosterChange::Replace(keys) => {
                 let power = self.power(reviewer, keys.old);
-                self.set(reviewer, keys.old, None);
-                self.set(reviewer, keys.new, power);
+                self.set_power(reviewer, keys.old, None);
+                self.set_power(reviewer, keys.new, power);
             }
             RosterChange::SetParameters(new) => self.parameters = new.clone(),
         }
     }
 
     fn threshold(&self, track: Track) -> Option<Threshold> {
-        let (least, most) = self.powers.threshold(track, &self.parameters)?;
-        Some(Threshold { least, most, participants: self.powers.count() })
+        let (least, most) = self.powers.new_proposal_threshold(track, &self.parameters)?;
+        Some(Threshold { least, most, participants: self.powers.participant_count() })
     }
 }
 
-fn outlook(reviewer: &Reviewer<'_>, before: &Club, change: &RosterChange) -> RosterOutlook {
+fn forecast_change(reviewer: &ChangeDescriber<'_>, before: &RosterSnapshot, change: &RosterChange) -> RosterOutlook {
     let earlier = before.earlier;
     if let (Some((founder, _)), RosterChange::Add(new)) = (reviewer.page.founder(), change)
         && new.power == 1
@@ -143,68 +143,68 @@ fn outlook(reviewer: &Reviewer<'_>, before: &Club, change: &RosterChange) -> Ros
         return RosterOutlook { earlier, founder: Some(founder.raw()), ..RosterOutlook::default() };
     }
     let mut after = before.clone();
-    after.apply(reviewer, change);
+    after.apply_change(reviewer, change);
     let empowered = match change {
         RosterChange::Add(new) => Some((new.key, new.power)),
         RosterChange::SetPower(new) => Some((new.key, new.power)),
         _ => None,
     };
-    let share = empowered.filter(|_| !after.powers.is_equal()).map(|(key, power)| {
-        let thousandths = u128::from(power) * 1000 / after.powers.total().max(1);
+    let share = empowered.filter(|_| !after.powers.are_all_equal()).map(|(key, power)| {
+        let thousandths = u128::from(power) * 1000 / after.powers.total_power().max(1);
         (key, thousandths as u16 * 10)
     });
     let lasting = match change {
-        RosterChange::Remove(key) => member_grants::lasting(reviewer.api, reviewer.page, &[*key]),
+        RosterChange::Remove(key) => member_grants::list_grants_after_removal(reviewer.api, reviewer.page, &[*key]),
         _ => LastingGrants::default(),
     };
     RosterOutlook {
         earlier,
         founder: None,
         share,
-        thresholds: thresholds(before, &after),
+        thresholds: compare_thresholds(before, &after),
         has_skipped_page: lasting.is_incomplete,
         lasting: lasting.by_member.into_values().flatten().collect(),
-        departure: seats::departure::by_changes(reviewer.api, reviewer.page, &[change]),
+        departure: seats::departure::preview_roster_changes(reviewer.api, reviewer.page, &[change]),
         is_held_back: is_held_back(reviewer, change),
         ..RosterOutlook::default()
     }
 }
 
 /// The consequences of a chain of changes that begins at a version of the roster.
-pub(super) fn outlook_of_all(
-    reviewer: &Reviewer<'_>,
+pub(super) fn forecast_change_chain(
+    reviewer: &ChangeDescriber<'_>,
     version: Id,
     changes: &[&RosterChange],
 ) -> RosterOutlook {
-    let before = Club::at(reviewer, version);
+    let before = RosterSnapshot::at_version(reviewer, version);
     let mut after = before.clone();
     for change in changes {
-        after.apply(reviewer, change);
+        after.apply_change(reviewer, change);
     }
 
     RosterOutlook {
         earlier: before.earlier,
-        thresholds: thresholds(&before, &after),
+        thresholds: compare_thresholds(&before, &after),
         seal_interval: before.parameters.seal_interval,
         is_held_back: changes.first().is_some_and(|first| is_held_back(reviewer, first)),
-        departure: seats::departure::by_changes(reviewer.api, reviewer.page, changes),
+        departure: seats::departure::preview_roster_changes(reviewer.api, reviewer.page, changes),
         ..RosterOutlook::default()
     }
 }
 
-fn is_held_back(reviewer: &Reviewer<'_>, change: &RosterChange) -> bool {
+fn is_held_back(reviewer: &ChangeDescriber<'_>, change: &RosterChange) -> bool {
     matches!(change, RosterChange::Add(_)) && reviewer.page.holds_back_addition()
 }
 
-fn thresholds(before: &Club, after: &Club) -> Thresholds {
+fn compare_thresholds(before: &RosterSnapshot, after: &RosterSnapshot) -> Thresholds {
     [Track::One, Track::Two].map(|track| before.threshold(track).zip(after.threshold(track)))
 }
 
 /// The changes that led to a version of the roster, newest first, and whether they reach back to the founding.
-fn changes_before(reviewer: &Reviewer<'_>, mut version: Id) -> (Vec<RosterChange>, bool) {
+fn changes_before(reviewer: &ChangeDescriber<'_>, mut version: Id) -> (Vec<RosterChange>, bool) {
     let mut changes = Vec::new();
     while changes.len() < REVIEW_ROSTER_STEPS_MAX
-        && let Some(statement) = reviewer.statement(&version)
+        && let Some(statement) = reviewer.find_statement(&version)
         && let Some(Change::SetRoster(set)) = statement.as_operation().map(|operation| &operation.change)
     {
         changes.push(set.change.clone());
@@ -214,7 +214,7 @@ fn changes_before(reviewer: &Reviewer<'_>, mut version: Id) -> (Vec<RosterChange
 }
 
 /// The rules at a sealed version of the roster. `None` if the log does not reach back so far.
-fn past_parameters(reviewer: &Reviewer<'_>, version: Id) -> Option<Parameters> {
+fn past_parameters(reviewer: &ChangeDescriber<'_>, version: Id) -> Option<Parameters> {
     let (changes, is_whole) = changes_before(reviewer, version);
     let set = changes.into_iter().find_map(|change| match change {
         RosterChange::SetParameters(parameters) => Some(parameters),
@@ -224,7 +224,7 @@ fn past_parameters(reviewer: &Reviewer<'_>, version: Id) -> Option<Parameters> {
 }
 
 /// Whether the founder gives up deciding alone by this operation, or did so (G14).
-fn is_handover(reviewer: &Reviewer<'_>, statement: &Statement, set: &SetRoster) -> bool {
+fn is_founder_handover(reviewer: &ChangeDescriber<'_>, statement: &Statement, set: &SetRoster) -> bool {
     if let Some(proposal) = reviewer.page.proposal(&statement.id()) {
         return reviewer.page.is_founder_handover(proposal);
     }

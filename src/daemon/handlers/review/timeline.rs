@@ -1,9 +1,9 @@
 //! Handles the requests for parts of a page's timeline, and tells voters whose work a proposal undoes.
 
 use super::{
-    Reviewer,
+    ChangeDescriber,
     past::{events, last_change, proposal, unseen},
-    undoing::{self, Proposed},
+    undoing::{self, CandidateChange},
 };
 use crate::{
     api::{
@@ -29,7 +29,7 @@ pub(in crate::daemon::handlers) fn handle(
     Ok(match request {
         TimelineRequest::LastChange(page, owner) => {
             let page = api.node.select(&page.to_string())?;
-            TimelineAnswer::LastChange(last_change::of(api, &page, &owner)?.map(Box::new))
+            TimelineAnswer::LastChange(last_change::find_last_change(api, &page, &owner)?.map(Box::new))
         }
         TimelineRequest::Find { page, digits } => {
             let page = page.map(|page| api.node.select(&page)).transpose()?;
@@ -40,31 +40,31 @@ pub(in crate::daemon::handlers) fn handle(
             TimelineAnswer::Card(Box::new(proposal::card(api, &page, id)?))
         }
         TimelineRequest::Events(page, ids) => {
-            TimelineAnswer::Events(events::cards(api, &api.node.select(&page)?, &ids)?)
+            TimelineAnswer::Events(events::build_proposal_cards(api, &api.node.select(&page)?, &ids)?)
         }
         TimelineRequest::Unseen { keys, seen, count } => {
-            TimelineAnswer::Unseen(unseen::of(api, &keys, &seen, count)?)
+            TimelineAnswer::Unseen(unseen::list_unseen_changes(api, &keys, &seen, count)?)
         }
         TimelineRequest::Undone { page, author, entries } => {
             let page = api.node.select(&page.to_string())?;
-            let file = Proposed {
+            let file = CandidateChange {
                 people: author.iter().map(PublicKey::raw).collect(),
                 is_file: true,
-                entries: entries.into_iter().map(|entry| replacing_served(&page, entry)).collect(),
+                entries: entries.into_iter().map(|entry| pair_with_served_version(&page, entry)).collect(),
             };
-            TimelineAnswer::Undone(undoing::find(api, &page, &[file])?.concat())
+            TimelineAnswer::Undone(undoing::find_undone_work(api, &page, &[file])?.concat())
         }
     })
 }
 
-fn replacing_served(page: &Governance, entry: ProposedEntry) -> (ProposedEntry, Id) {
+fn pair_with_served_version(page: &Governance, entry: ProposedEntry) -> (ProposedEntry, Id) {
     let version = page.version(&Register::Entry(entry.owner.clone()));
     (entry, version)
 }
 
 /// Fills in [`Change::undoes`] for the proposals and requests that are open.
 pub(super) fn add_undone_work(
-    reviewer: &Reviewer<'_>,
+    reviewer: &ChangeDescriber<'_>,
     changes: &mut [Change],
 ) -> Result<(), Failure> {
     let mut open: Vec<&mut Change> =
@@ -72,22 +72,22 @@ pub(super) fn add_undone_work(
 
     let mut proposals = Vec::new();
     for change in &open {
-        proposals.push(match reviewer.statement(&change.id) {
-            Some(statement) => of_proposal(reviewer, change, &statement),
-            None => of_request(reviewer, change)?,
+        proposals.push(match reviewer.find_statement(&change.id) {
+            Some(statement) => candidate_from_proposal(reviewer, change, &statement),
+            None => candidate_from_request(reviewer, change)?,
         });
     }
 
-    let undone = undoing::find(reviewer.api, reviewer.page, &proposals)?;
+    let undone = undoing::find_undone_work(reviewer.api, reviewer.page, &proposals)?;
     for (change, work) in open.iter_mut().zip(undone) {
         change.undoes = work;
     }
     Ok(())
 }
 
-fn of_proposal(reviewer: &Reviewer<'_>, change: &Change, statement: &Statement) -> Proposed {
+fn candidate_from_proposal(reviewer: &ChangeDescriber<'_>, change: &Change, statement: &Statement) -> CandidateChange {
     let mut entries = Vec::new();
-    for id in reviewer.members(statement) {
+    for id in reviewer.covered_operations(statement) {
         let Some(proposal) = reviewer.page.proposal(&id) else { continue };
         let operation::Change::SetEntry(set) = &proposal.operation().change else { continue };
         let entry = ProposedEntry { owner: set.owner.clone(), sets: set.sets.clone(), files: None };
@@ -103,13 +103,13 @@ fn of_proposal(reviewer: &Reviewer<'_>, change: &Change, statement: &Statement) 
     // An import is a batch, also if it changes one name.
     let is_file =
         statement.as_batch().is_some() || requests.iter().any(|request| is_zone_file_message(&request.words));
-    Proposed { people, is_file, entries }
+    CandidateChange { people, is_file, entries }
 }
 
-fn of_request(reviewer: &Reviewer<'_>, change: &Change) -> Result<Proposed, Failure> {
-    let stored = petition_changes::find(reviewer.api.node, reviewer.page, &change.id)?;
+fn candidate_from_request(reviewer: &ChangeDescriber<'_>, change: &Change) -> Result<CandidateChange, Failure> {
+    let stored = petition_changes::find_stored_petition(reviewer.api.node, reviewer.page, &change.id)?;
     let mut proposed =
-        Proposed { people: vec![change.author], is_file: false, entries: Vec::new() };
+        CandidateChange { people: vec![change.author], is_file: false, entries: Vec::new() };
     // Once a request is taken up, its proposal says what it undoes.
     let Some(stored) = stored.filter(|stored| stored.operation.is_none()) else {
         return Ok(proposed);
@@ -119,7 +119,7 @@ fn of_request(reviewer: &Reviewer<'_>, change: &Change) -> Result<Proposed, Fail
     for diff in &change.diffs {
         let sets = diff.entry.after.as_slice().to_vec();
         let entry = ProposedEntry { owner: diff.entry.owner.clone(), sets, files: None };
-        proposed.entries.push(replacing_served(reviewer.page, entry));
+        proposed.entries.push(pair_with_served_version(reviewer.page, entry));
     }
     Ok(proposed)
 }

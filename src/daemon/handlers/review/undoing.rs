@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// An open proposal, a request, or a file that is about to be proposed.
-pub(super) struct Proposed {
+pub(super) struct CandidateChange {
     /// The people who want it: its requesters, or else its author.
     pub people: Vec<RawKey>,
     /// Whether records may be missing from it by oversight, as from a file. A command that removes records names them.
@@ -40,23 +40,23 @@ pub(super) struct Proposed {
 }
 
 /// The undone work for each proposal.
-pub(super) fn find(
+pub(super) fn find_undone_work(
     api: Api<'_>,
     page: &Governance,
-    proposals: &[Proposed],
+    proposals: &[CandidateChange],
 ) -> Result<Vec<Vec<UndoneWork>>, Failure> {
-    let mut chains = chains(api.node, page, proposals);
-    add_first_records(api.node, page, &mut chains)?;
+    let mut chains = build_change_chains(api.node, page, proposals);
+    fill_oldest_records(api.node, page, &mut chains)?;
 
-    let requesters = LazyCell::new(|| requesters(api.node, page));
+    let requesters = LazyCell::new(|| read_cited_requesters(api.node, page));
     let mut found = vec![Vec::new(); proposals.len()];
-    for Chain { proposal, entry, changes } in &chains {
+    for EntryChangeChain { proposal, entry, changes } in &chains {
         let proposed = &proposals[*proposal];
         let counts_removals = proposed.is_file && !is_renamed(proposed, entry, &changes[0].after);
 
         // The undone files say more than the undone record of their site.
-        let mut undone = Features::undone_files(api, changes, entry);
-        let records = undone_records(changes, &entry.sets, counts_removals);
+        let mut undone = Features::find_reverted_files(api, changes, entry);
+        let records = find_undone_changes(changes, &entry.sets, counts_removals);
         undone.extend(records.into_iter().map(|nth| (nth, Vec::new())));
 
         for (nth, files) in undone {
@@ -64,14 +64,14 @@ pub(super) fn find(
             let EarlierChange { id, author, .. } = &changes[nth];
             let maker = requesters.get(&(*id, *author)).unwrap_or(author);
             if !proposed.people.contains(&maker.raw()) {
-                add(&mut found[*proposal], *author, &entry.owner, files);
+                record_undone_work(&mut found[*proposal], *author, &entry.owner, files);
             }
         }
     }
     Ok(found)
 }
 
-fn add(all: &mut Vec<UndoneWork>, author: PublicKey, owner: &Owner, files: Vec<String>) {
+fn record_undone_work(all: &mut Vec<UndoneWork>, author: PublicKey, owner: &Owner, files: Vec<String>) {
     let mut of_name = all.iter_mut().rev().take_while(|work| work.owner == *owner);
     match of_name.find(|work| work.author == author) {
         Some(work) => work.add_files(files),
@@ -84,7 +84,7 @@ fn add(all: &mut Vec<UndoneWork>, author: PublicKey, owner: &Owner, files: Vec<S
 }
 
 /// The changes that have led to the version that an entry replaces, newest first. There is at least one change.
-struct Chain<'a> {
+struct EntryChangeChain<'a> {
     /// The number of the entry's proposal.
     proposal: usize,
     entry: &'a ProposedEntry,
@@ -92,7 +92,7 @@ struct Chain<'a> {
 }
 
 /// The chains in which another person may have had a part.
-fn chains<'a>(node: &Node, page: &Governance, proposals: &'a [Proposed]) -> Vec<Chain<'a>> {
+fn build_change_chains<'a>(node: &Node, page: &Governance, proposals: &'a [CandidateChange]) -> Vec<EntryChangeChain<'a>> {
     let mut chains = Vec::new();
     let mut searched = 0;
     for (proposal, proposed) in proposals.iter().enumerate() {
@@ -112,7 +112,7 @@ fn chains<'a>(node: &Node, page: &Governance, proposals: &'a [Proposed]) -> Vec<
 
             let changes = earlier_changes(node, page, *version);
             if !changes.iter().all(|change| is_own(&change.author)) {
-                chains.push(Chain { proposal, entry, changes });
+                chains.push(EntryChangeChain { proposal, entry, changes });
             }
         }
     }
@@ -142,10 +142,10 @@ fn earlier_changes(node: &Node, page: &Governance, mut version: Id) -> Vec<Earli
 }
 
 /// Fills in the records before the oldest change of each chain, which may be the founding records.
-fn add_first_records(
+fn fill_oldest_records(
     node: &Node,
     page: &Governance,
-    chains: &mut [Chain<'_>],
+    chains: &mut [EntryChangeChain<'_>],
 ) -> Result<(), Failure> {
     if chains.is_empty() || page.page().entry_count() > UNDONE_GENESIS_NAMES_MAX {
         return Ok(());
@@ -161,12 +161,12 @@ fn add_first_records(
 }
 
 /// Whether a proposal removes a name, and gives its records to another name.
-fn is_renamed(proposed: &Proposed, entry: &ProposedEntry, present: &[RecordSet]) -> bool {
+fn is_renamed(proposed: &CandidateChange, entry: &ProposedEntry, present: &[RecordSet]) -> bool {
     entry.sets.is_empty() && proposed.entries.iter().any(|(other, _)| other.sets == present)
 }
 
 /// The numbers of the changes that are undone, because records of a type return to an earlier version.
-fn undone_records(
+fn find_undone_changes(
     changes: &[EarlierChange],
     sets: &[RecordSet],
     counts_removals: bool,
@@ -183,10 +183,10 @@ fn undone_records(
         }
 
         // The TTL matters only if nothing else changes.
-        let is_about_ttl = data(present, rtype) == data(sets, rtype);
+        let is_about_ttl = rdata_of_type(present, rtype) == rdata_of_type(sets, rtype);
         let differs = |first: &[RecordSet], other: &[RecordSet]| match is_about_ttl {
             true => set_of(first, rtype) != set_of(other, rtype),
-            false => data(first, rtype) != data(other, rtype),
+            false => rdata_of_type(first, rtype) != rdata_of_type(other, rtype),
         };
 
         let mut since = Vec::new();
@@ -204,12 +204,12 @@ fn undone_records(
     undone
 }
 
-fn data(sets: &[RecordSet], rtype: RecordType) -> Option<&[Rdata]> {
+fn rdata_of_type(sets: &[RecordSet], rtype: RecordType) -> Option<&[Rdata]> {
     set_of(sets, rtype).map(|set| &set.rdata[..])
 }
 
 /// The requester whom a voter has cited for an operation, by operation and voter. Only the log has the ballots.
-fn requesters(node: &Node, page: &Governance) -> HashMap<(Id, PublicKey), PublicKey> {
+fn read_cited_requesters(node: &Node, page: &Governance) -> HashMap<(Id, PublicKey), PublicKey> {
     let id = page.page().id();
     let end = node.store.bytes(&id).unwrap_or(0);
     let start = node.statements_start(&id).map_or(end, Cursor::offset);

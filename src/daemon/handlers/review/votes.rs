@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use super::{Reviewer, lent};
+use super::{ChangeDescriber, lent};
 use crate::{
     api::{
         change::Withdrawal,
@@ -18,19 +18,19 @@ use crate::{
 };
 
 /// All that the missing votes of a proposal depend on.
-pub(super) type Ballots = (Track, Vec<(PublicKey, Choice)>);
+pub(super) type VoteStateKey = (Track, Vec<(PublicKey, Choice)>);
 
 /// The votes that a proposal lacks. See the fields of [`Votes`].
 #[derive(Clone)]
-pub(super) struct Outlook {
+pub(super) struct VoteShortfall {
     needed: Needed,
     deciders: Vec<String>,
     absent: Vec<(PublicKey, Duration)>,
 }
 
 /// The votes on an operation, or on the operations of a batch. `None` without open operations.
-pub(super) fn of(
-    reviewer: &Reviewer<'_>,
+pub(super) fn report_votes(
+    reviewer: &ChangeDescriber<'_>,
     open: &[&Proposal],
     viewers: &[PublicKey],
 ) -> Option<Votes> {
@@ -50,8 +50,8 @@ pub(super) fn of(
         is_on_all.then(|| (key.to_string(), choice))
     });
     let mut votes = Votes {
-        agreed: group(page, weakest, Choice::Approve, viewers),
-        against: group(page, weakest, Choice::Reject, viewers),
+        agreed: list_voters_with_choice(page, weakest, Choice::Approve, viewers),
+        against: list_voters_with_choice(page, weakest, Choice::Reject, viewers),
         percent: (tally.approve * 100 / required(weakest).max(1)).min(100) as u8,
         is_accepted: open
             .iter()
@@ -61,22 +61,22 @@ pub(super) fn of(
         ..Votes::default()
     };
     if !page.is_abandoned(weakest) {
-        votes.lent = lent::cast_for(page, viewers, &|key| Some(weakest.vote_by(key)?.choice), None);
+        votes.lent = lent::report_lent_votes(page, viewers, &|key| Some(weakest.vote_by(key)?.choice), None);
     }
     if needs_votes(weakest) {
-        let missing = missing(page, weakest);
+        let missing = list_missing_voters(page, weakest);
         let named: Vec<Voter> =
-            missing.iter().take(REVIEW_PEOPLE_MAX).map(|key| absent(page, key)).collect();
+            missing.iter().take(REVIEW_PEOPLE_MAX).map(|key| describe_missing_voter(page, key)).collect();
         let count =
             page.page().roster().len().saturating_sub(votes.agreed.len() + votes.against.len());
         votes.missing = Group { more: count.saturating_sub(named.len()), named };
-        let Outlook { needed, deciders, absent: away } = outlook(reviewer, weakest, &missing);
+        let VoteShortfall { needed, deciders, absent: away } = compute_shortfall(reviewer, weakest, &missing);
         votes.deciders = deciders;
         if page.page().roster().len() > LARGE_PAGE_MEMBERS {
             let lacking = required(weakest).saturating_sub(tally.approve);
             votes.lacking_bp = (lacking * u128::from(BASIS_POINTS)).div_ceil(tally.total) as u16;
         }
-        votes.viewer_decides = lent::viewer_decides(page, open, viewers);
+        votes.viewer_decides = lent::has_viewer_deciding_vote(page, open, viewers);
         votes.more_absent = away.len().saturating_sub(REVIEW_PEOPLE_MAX);
         let away = away.iter().take(REVIEW_PEOPLE_MAX);
         votes.absent = away.map(|(key, time)| (key.to_string(), *time)).collect();
@@ -91,27 +91,27 @@ pub(super) fn of(
     Some(votes)
 }
 
-/// Orders the voters of a [`group`].
-type Rank = (bool, bool, bool, Reverse<u64>);
+/// Orders the voters of a [`list_voters_with_choice`].
+type VoterSortKey = (bool, bool, bool, Reverse<u64>);
 
 /// The voters with one choice: the author, the viewers, objectors who give a reason, and then the voters who carry the most power.
-fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> Group {
+fn list_voters_with_choice(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> Group {
     let author = proposal.statement().author();
     // Only the first few are kept in order, because a proposal can have many thousand voters.
-    let mut first: Vec<(Rank, &PublicKey, &Cast)> = Vec::new();
+    let mut first: Vec<(VoterSortKey, &PublicKey, &Cast)> = Vec::new();
     let mut count = 0;
     for (key, cast) in proposal.cast().filter(|(_, cast)| cast.choice == choice) {
         count += 1;
-        let has_reason = choice == Choice::Reject && !own_reason(&cast.ballot).is_empty();
+        let has_reason = choice == Choice::Reject && !reason_without_citation(&cast.ballot).is_empty();
         let power = page.absorbed(proposal, key).map_or(0, |power| power.own + power.lent);
         let rank = (*key != author, !viewers.contains(key), !has_reason, Reverse(power));
         let at = first.partition_point(|(other, ..)| *other <= rank);
         first.insert(at, (rank, key, cast));
         first.truncate(REVIEW_PEOPLE_MAX);
     }
-    let voter = |(_, key, cast): &(Rank, &PublicKey, &Cast)| Voter {
+    let voter = |(_, key, cast): &(VoterSortKey, &PublicKey, &Cast)| Voter {
         key: key.to_string(),
-        reason: own_reason(&cast.ballot),
+        reason: reason_without_citation(&cast.ballot),
         has_lent_power: page.absorbed(proposal, key).is_some_and(|power| power.lent > 0),
         lends_to: Vec::new(),
     };
@@ -119,12 +119,12 @@ fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[Publ
 }
 
 /// The reason of a ballot, without the citation of a request.
-pub(super) fn own_reason(ballot: &Statement) -> String {
+pub(super) fn reason_without_citation(ballot: &Statement) -> String {
     ballot.as_ballot().map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason)).to_owned()
 }
 
 /// What an author means by the ballot with which she withdraws or rejects her proposal.
-pub(super) fn withdrawal(ballot: &Statement) -> Withdrawal {
+pub(super) fn classify_withdrawal(ballot: &Statement) -> Withdrawal {
     match ballot.as_ballot() {
         Some(ballot) if ballot.reason == REPLACED_REASON => Withdrawal::Replaced,
         _ => Withdrawal::TakenBack,
@@ -132,7 +132,7 @@ pub(super) fn withdrawal(ballot: &Statement) -> Withdrawal {
 }
 
 /// The participants without a vote, the strongest first. Empty on a large page.
-fn missing(page: &Governance, proposal: &Proposal) -> Vec<PublicKey> {
+fn list_missing_voters(page: &Governance, proposal: &Proposal) -> Vec<PublicKey> {
     let roster = page.page().roster();
     if roster.len() > LARGE_PAGE_MEMBERS {
         return Vec::new();
@@ -143,7 +143,7 @@ fn missing(page: &Governance, proposal: &Proposal) -> Vec<PublicKey> {
     missing.into_iter().map(|(key, _)| *key).collect()
 }
 
-fn absent(page: &Governance, key: &PublicKey) -> Voter {
+fn describe_missing_voter(page: &Governance, key: &PublicKey) -> Voter {
     let presence =
         page.presence(key).and_then(Statement::as_presence).filter(|_| page.is_away(key));
     let delegates = presence.iter().flat_map(|presence| &presence.away);
@@ -151,23 +151,23 @@ fn absent(page: &Governance, key: &PublicKey) -> Voter {
     Voter { key: key.to_string(), lends_to: lends_to.collect(), ..Voter::default() }
 }
 
-fn outlook(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -> Outlook {
+fn compute_shortfall(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missing: &[PublicKey]) -> VoteShortfall {
     let page = reviewer.page;
     let count = || {
-        let needed = needed(reviewer, proposal, missing);
+        let needed = count_needed_approvals(reviewer, proposal, missing);
 
         let mut deciders = Vec::new();
         if matches!(needed, Needed::About { least: 1, .. }) {
             let strongest = page.waiting_delegates(proposal).into_iter().take(REVIEW_PEOPLE_MAX);
-            let deciding = strongest.filter(|key| lent::decides(page, proposal, key));
+            let deciding = strongest.filter(|key| lent::is_deciding_vote(page, proposal, key));
             deciders.extend(deciding.map(|key| key.to_string()));
         }
 
         let absent = match needed {
             Needed::Blocked => Vec::new(),
-            _ => reviewer.absences().needed_for(page, proposal),
+            _ => reviewer.absences().find_needed_absent_voters(page, proposal),
         };
-        Outlook { needed, deciders, absent }
+        VoteShortfall { needed, deciders, absent }
     };
 
     if !page.has_non_voting_lender(proposal) && reviewer.absences().is_empty() {
@@ -178,7 +178,7 @@ fn outlook(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) 
     reviewer.needed.borrow_mut().entry(ballots).or_insert_with(count).clone()
 }
 
-fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -> Needed {
+fn count_needed_approvals(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missing: &[PublicKey]) -> Needed {
     let page = reviewer.page;
     let track = proposal.operation().change.track();
     let roster = page.page().roster();
@@ -186,12 +186,12 @@ fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -
     let is_enough = |tally: &Tally| tally.is_eligible(track, parameters, roster.len());
     let is_lent = page.has_non_voting_lender(proposal);
     if is_lent && (1..=REVIEW_COMBINED_VOTERS_MAX).contains(&missing.len()) {
-        return by_combination(page, proposal, missing, &is_enough);
+        return search_voter_combinations(page, proposal, missing, &is_enough);
     }
     let mut powers = reviewer.powers().clone();
     let voters = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
     voters.filter_map(|(key, _)| roster.power(key)).for_each(|power| powers.remove(power));
-    match powers.needed(proposal.tally(), &is_enough) {
+    match powers.approvals_needed_range(proposal.tally(), &is_enough) {
         None => Needed::Blocked,
         Some((least, most)) if is_lent => {
             // The strongest delegates vote first.
@@ -209,7 +209,7 @@ fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -
 }
 
 /// Tries every set of missing voters, because a vote also moves the power that is lent to or by the voter.
-fn by_combination(
+fn search_voter_combinations(
     page: &Governance,
     proposal: &Proposal,
     missing: &[PublicKey],

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use crate::{
     api::seats::{Departure, Loss},
     daemon::handlers::{
-        Api, absences::Absences, grants::presence_of, operations, quorum::Attendance,
+        Api, absences::Absences, grants::presence_of, operations, quorum::NodeAttendance,
     },
     governance::{Governance, ballot::Choice, operation::RosterChange, presence::Presence},
     key::{PublicKey, RawKey},
@@ -19,13 +19,13 @@ use crate::{
 /// The members who have vanished, without those whose removal the author has approved.
 ///
 /// A released client names no author, and refuses a long batch. So it gets only the first members.
-pub(super) fn vanished(
+pub(super) fn list_gone_members(
     api: Api<'_>,
     page: &Governance,
     author: Option<PublicKey>,
 ) -> Vec<PublicKey> {
-    let absences = Absences::find(page, &Attendance::of(api), api.node.timestamp());
-    let mut vanished = absences.vanished(page);
+    let absences = Absences::find(page, &NodeAttendance::collect(api), api.node.timestamp());
+    let mut vanished = absences.list_gone_members(page);
 
     let Some(author) = author else {
         vanished.truncate(ABSENT_REMOVED_MAX);
@@ -42,26 +42,26 @@ pub(super) fn vanished(
     vanished
 }
 
-/// [`remaining`] for a new key, or for the removals among proposed changes.
-pub(crate) fn by_changes(
+/// [`preview_departure`] for a new key, or for the removals among proposed changes.
+pub(crate) fn preview_roster_changes(
     api: Api<'_>,
     page: &Governance,
     changes: &[&RosterChange],
 ) -> Option<Box<Departure>> {
     if let [RosterChange::Replace(replacement)] = changes {
         let member = PublicKey::admit(replacement.old).ok()?;
-        return remaining(api, page, BTreeSet::from([member]), None, Loss::Keys);
+        return preview_departure(api, page, BTreeSet::from([member]), None, Loss::Keys);
     }
 
     let removed = changes.iter().filter_map(|change| match change {
         RosterChange::Remove(member) => PublicKey::admit(*member).ok(),
         _ => None,
     });
-    remaining(api, page, removed.collect_tree(), None, Loss::Members)
+    preview_departure(api, page, removed.collect_tree(), None, Loss::Members)
 }
 
 /// What would remain if members left, or lent to these delegates. `None` if that affects no loan and no proposal.
-pub(super) fn remaining(
+pub(super) fn preview_departure(
     api: Api<'_>,
     page: &Governance,
     mut leavers: BTreeSet<PublicKey>,
@@ -103,14 +103,14 @@ pub(super) fn remaining(
     if let Some(rows) = lends_to {
         for proposal in page.proposals_passing_if_lent(&leavers, rows).into_iter().take(LOAN_NAMES_MAX) {
             passing
-                .push((proposal.statement().id(), operations::subject(page, proposal.operation())));
+                .push((proposal.statement().id(), operations::describe_subject(page, proposal.operation())));
         }
     }
     if lenders == 0 && borrowed == 0 && passing.is_empty() {
         return None;
     }
 
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     let absences = Absences::find(page, &attendance, api.node.timestamp());
     let lost = attendance.lost_nodes(page);
 
@@ -162,7 +162,7 @@ pub(super) fn remaining(
         total = roster.total();
     }
 
-    let mut vanished = absences.vanished(page);
+    let mut vanished = absences.list_gone_members(page);
     vanished.retain(|key| !leavers.contains(key));
     let vanished_count = vanished.len();
     vanished.truncate(ABSENT_REMOVED_MAX);
@@ -173,9 +173,9 @@ pub(super) fn remaining(
         is_leaving,
         lenders,
         borrowed,
-        votes_bp: share(votes, total),
-        seats_bp: share(u128::from(seats) * POWER_UNITS, total),
-        movable_seats_bp: share(u128::from(seats + movable) * POWER_UNITS, total),
+        votes_bp: to_basis_points(votes, total),
+        seats_bp: to_basis_points(u128::from(seats) * POWER_UNITS, total),
+        movable_seats_bp: to_basis_points(u128::from(seats + movable) * POWER_UNITS, total),
         needed_bp: page.page().parameters().track2_bp.into(),
         vanished,
         vanished_count,
@@ -186,6 +186,6 @@ pub(super) fn remaining(
 }
 
 /// Units of power as basis points of a total power, rounded down.
-fn share(units: u128, total: u64) -> u32 {
+fn to_basis_points(units: u128, total: u64) -> u32 {
     (units * u128::from(BASIS_POINTS) / (u128::from(total.max(1)) * POWER_UNITS)) as u32
 }

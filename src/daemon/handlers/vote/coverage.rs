@@ -22,11 +22,11 @@ use crate::{
 };
 
 /// Rivals of an operation that are examined (choice: a name rarely has more than a few).
-const RIVALS_SOUGHT_MAX: usize = 100;
+const RIVALS_EXAMINED_MAX: usize = 100;
 
 /// The fields of [`crate::api::vote::BallotDraft`] with these names.
 #[derive(Default)]
-pub(super) struct Coverage {
+pub(super) struct VoteCoverage {
     pub remainders: Vec<(Id, Vec<Id>)>,
     pub cautions: Vec<Caution>,
     pub partial: Vec<Id>,
@@ -37,10 +37,10 @@ pub(super) struct Coverage {
     pub marks: BTreeMap<String, Vec<Id>>,
 }
 
-impl Coverage {
-    pub(crate) fn of(node: &Node, page: &Governance, voter: RawKey, targets: &[Id]) -> Coverage {
-        let mut coverage = Coverage::default();
-        let mut approved = Approved::default();
+impl VoteCoverage {
+    pub(crate) fn compute(node: &Node, page: &Governance, voter: RawKey, targets: &[Id]) -> VoteCoverage {
+        let mut coverage = VoteCoverage::default();
+        let mut approved = CoveredOperations::default();
 
         for target in targets {
             let Some(item) = AgendaItem::find(page, target) else { continue };
@@ -48,7 +48,7 @@ impl Coverage {
             let correction = item.correcting_batch().map(Statement::id);
             if author.raw() == voter {
                 coverage.own_corrections.extend(correction.map(|later| (*target, later)));
-                coverage.dropped.extend(split_dropped(page, &item).0);
+                coverage.dropped.extend(split_dropped_operations(page, &item).0);
             }
             for later in voted_replacements(page, &item, voter) {
                 coverage.replacements.push(Replacement { batch: *target, later, author });
@@ -56,18 +56,18 @@ impl Coverage {
 
             let is_corrected_in_part = correction.is_some() && item.approvable_operations().is_some();
             let caution = if is_outdated(node, page, &item, voter)
-                || is_corrected_in_part && !stands_alone(node, page, &item)
+                || is_corrected_in_part && !can_remainder_apply_alone(node, page, &item)
             {
                 None
             } else if item.is_stranded() && !item.is_batch() {
                 Some(Caution::WouldSplit(*target))
-            } else if item.is_stranded() && !stands_alone(node, page, &item) {
+            } else if item.is_stranded() && !can_remainder_apply_alone(node, page, &item) {
                 Some(Caution::Incomplete(*target))
-            } else if let Some(rival) = approved.rival_of(page, &item) {
+            } else if let Some(rival) = approved.find_rival_target(page, &item) {
                 Some(Caution::Conflict { target: *target, rival })
             } else {
-                approved.add(&item);
-                coverage.add(node, page, &item, voter);
+                approved.add_item(&item);
+                coverage.add_item(node, page, &item, voter);
                 continue;
             };
 
@@ -77,31 +77,31 @@ impl Coverage {
         coverage
     }
 
-    fn add(&mut self, node: &Node, page: &Governance, item: &AgendaItem<'_>, voter: RawKey) {
+    fn add_item(&mut self, node: &Node, page: &Governance, item: &AgendaItem<'_>, voter: RawKey) {
         let author = item.statement.author();
         if author.raw() != voter && item.is_withdrawn_by_author() {
             self.taken_back.push((item.id(), author));
         }
 
         if item.is_stranded() {
-            self.remainders.push((item.id(), current_rest(node, item)));
+            self.remainders.push((item.id(), viable_batch_operations(node, item)));
             self.partial.push(item.id());
             return;
         }
 
         // An approval reopens a batch that is withdrawn as a whole, but not the names that its author had dropped before.
-        let remainder = remainder(node, page, item).or_else(|| {
-            let (dropped, rest) = split_dropped(page, item);
+        let remainder = approvable_operations(node, page, item).or_else(|| {
+            let (dropped, rest) = split_dropped_operations(page, item);
             (!dropped.is_empty() && !rest.is_empty()).then_some(rest)
         });
         self.remainders.extend(remainder.map(|remainder| (item.id(), remainder)));
-        if let Some(later) = item.correcting_batch().filter(|later| !has_all_of(page, item, later)) {
+        if let Some(later) = item.correcting_batch().filter(|later| !contains_all_operations(page, item, later)) {
             self.cautions.push(Caution::Corrected { target: item.id(), later: later.id() });
         }
     }
 
     /// Notes each batch of which the vote names some operations, and leaves other operations without a vote.
-    pub(crate) fn note_parts(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
+    pub(crate) fn record_partial_batches(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
         let all = BTreeSet::from_iter(covered.iter().copied());
         let mut seen = BTreeSet::new();
 
@@ -122,7 +122,7 @@ impl Coverage {
     }
 
     /// Notes the marks that an approval would overwrite. Without her mark, a co-author is not told of a failure.
-    pub(crate) fn note_marks(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
+    pub(crate) fn record_overwritten_marks(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
         let mut operations = BTreeSet::new();
         for target in covered {
             match self.remainders.iter().find(|(id, _)| id == target) {
@@ -141,21 +141,21 @@ impl Coverage {
 
 /// The operations that the earlier targets of a vote cover, each with its target and whether that is a batch of several.
 #[derive(Default)]
-struct Approved(BTreeMap<Id, (Id, bool)>);
+struct CoveredOperations(BTreeMap<Id, (Id, bool)>);
 
-impl Approved {
-    fn add(&mut self, item: &AgendaItem<'_>) {
+impl CoveredOperations {
+    fn add_item(&mut self, item: &AgendaItem<'_>) {
         for operation in &item.operations {
             self.0.insert(operation.statement().id(), (item.id(), item.operations.len() > 1));
         }
     }
 
     /// An earlier target that changes one of the same names. With a vote for both, each name would get its own winner.
-    fn rival_of(&self, page: &Governance, item: &AgendaItem<'_>) -> Option<Id> {
+    fn find_rival_target(&self, page: &Governance, item: &AgendaItem<'_>) -> Option<Id> {
         let is_stranded = item.is_stranded();
         let rest = item.viable_operations().filter(|_| is_stranded);
         for operation in item.votable_operations().chain(rest).filter(|operation| operation.sets().is_some()) {
-            for rival in page.rivals(operation).take(RIVALS_SOUGHT_MAX) {
+            for rival in page.rivals(operation).take(RIVALS_EXAMINED_MAX) {
                 if let Some(&(target, is_batch)) = self.0.get(&rival.statement().id())
                     && target != item.id()
                     && (is_batch || item.operations.len() > 1)
@@ -176,7 +176,7 @@ fn approval_reason<'p>(page: &'p Governance, operation: &Id, voter: RawKey) -> O
 }
 
 /// The operations that its author has dropped from a batch that she has kept, and the other open operations of that batch.
-fn split_dropped(page: &Governance, item: &AgendaItem<'_>) -> (Vec<Id>, Vec<Id>) {
+fn split_dropped_operations(page: &Governance, item: &AgendaItem<'_>) -> (Vec<Id>, Vec<Id>) {
     let mut dropped = Vec::new();
     let mut rest = Vec::new();
     if !item.is_batch() || page.is_batch_replaced(item.statement) {
@@ -213,21 +213,21 @@ fn voted_replacements(page: &Governance, item: &AgendaItem<'_>, voter: RawKey) -
 }
 
 /// Whether a replaced batch has every operation of the later batch, as after an author of version 0.8 has dropped a name.
-fn has_all_of(page: &Governance, item: &AgendaItem<'_>, later: &Statement) -> bool {
+fn contains_all_operations(page: &Governance, item: &AgendaItem<'_>, later: &Statement) -> bool {
     let shared = BTreeSet::from_iter(item.operations.iter().map(|own| own.statement().id()));
     let Some(later) = AgendaItem::find(page, &later.id()) else { return false };
     later.operations.iter().all(|operation| shared.contains(&operation.statement().id()))
 }
 
 /// The operations of a batch that can still take effect, without the grants of replaced requests.
-fn current_rest(node: &Node, item: &AgendaItem<'_>) -> Vec<Id> {
+fn viable_batch_operations(node: &Node, item: &AgendaItem<'_>) -> Vec<Id> {
     let rest = item.viable_operations().filter(|operation| !is_outdated_grant(node, operation));
     rest.map(|operation| operation.statement().id()).collect()
 }
 
 /// Whether the rest of a batch may take effect without the changes that the batch has lost, as the other names of an import may.
-fn stands_alone(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> bool {
-    let rest = BTreeSet::from_iter(current_rest(node, item));
+fn can_remainder_apply_alone(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> bool {
+    let rest = BTreeSet::from_iter(viable_batch_operations(node, item));
     if rest.is_empty() {
         return false;
     }
@@ -244,11 +244,11 @@ fn stands_alone(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> bool {
     let all = item.statement.as_batch().map_or(&[][..], |batch| &batch.operations);
     let mut lost = all.to_vec();
     lost.retain(|id| !rest.contains(id) && !agenda::is_in_effect(page, id));
-    !may_be_new_names(node, page, &rest, &lost)
+    !may_be_rename_targets(node, page, &rest, &lost)
 }
 
 /// Whether some of these open operations may be the new names of a rename, whose removals are among the `lost` operations.
-fn may_be_new_names(node: &Node, page: &Governance, open: &BTreeSet<Id>, lost: &[Id]) -> bool {
+fn may_be_rename_targets(node: &Node, page: &Governance, open: &BTreeSet<Id>, lost: &[Id]) -> bool {
     let Ok(versions) = EntryVersionLog::read_for_operations(node, page.page(), lost) else { return true };
 
     let mut removed = Vec::new();
@@ -267,7 +267,7 @@ fn may_be_new_names(node: &Node, page: &Governance, open: &BTreeSet<Id>, lost: &
 }
 
 /// [`AgendaItem::approvable_operations`] without the grants of replaced requests. The other requests of their batch stay.
-fn remainder(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> Option<Vec<Id>> {
+fn approvable_operations(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> Option<Vec<Id>> {
     let wanted = item.approvable_operations();
     let all = || item.operations.iter().map(|operation| operation.statement().id()).collect();
 

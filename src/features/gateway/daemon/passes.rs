@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     node::Node,
     page::name::Name,
-    runtime::run_limited,
+    runtime::spawn_blocking_with_permit,
 };
 
 /// The state of the public gateway's passes and players.
@@ -86,7 +86,7 @@ pub(super) async fn check<T: Send + 'static>(
 ) -> Option<T> {
     static CHECKING: Semaphore = Semaphore::const_new(PASS_WORKERS);
     let work = move || Some(work(&node, &node.gateway_scope()?));
-    run_limited(&CHECKING, work).await.ok().flatten()
+    spawn_blocking_with_permit(&CHECKING, work).await.ok().flatten()
 }
 
 /// Returns soon after a pass has ended, or its member has left one of the bearer's pages.
@@ -102,7 +102,7 @@ pub(super) fn until_ended(node: Arc<Node>, domain: Name, bearer: Bearer) -> BoxF
         loop {
             sleep(PASS_CHECK).await;
             let is_valid = is_valid.clone();
-            if !run_limited(&RECHECKING, move || is_valid()).await.unwrap_or(false) {
+            if !spawn_blocking_with_permit(&RECHECKING, move || is_valid()).await.unwrap_or(false) {
                 return;
             }
         }

@@ -35,7 +35,7 @@ use crate::{
         web::{Destination, WebName, http::body::full},
     },
     page::name::Name,
-    runtime::run_limited,
+    runtime::spawn_blocking_with_permit,
 };
 
 /// Answers a request for the domain itself. `client` is the address that the limits count.
@@ -83,7 +83,7 @@ async fn start_page(
         let settings = settings.clone();
         move || overview(&passes, &settings, bearer)
     };
-    let Ok(mut overview) = run_limited(queue, collect).await else {
+    let Ok(mut overview) = spawn_blocking_with_permit(queue, collect).await else {
         let text = "The log of the gateway has the cause.";
         return view::failure(StatusCode::INTERNAL_SERVER_ERROR, "This page cannot be shown", text);
     };

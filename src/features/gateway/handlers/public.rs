@@ -60,6 +60,6 @@ struct PublicListener(OnceLock<Result<SocketAddr, BindFailure>>);
 
 impl DaemonHandle {
     pub(crate) fn public_listener(&self) -> &OnceLock<Result<SocketAddr, BindFailure>> {
-        &self.features.get::<PublicListener>().0
+        &self.features.get_or_default::<PublicListener>().0
     }
 }

@@ -27,9 +27,9 @@ pub(crate) struct Waiting {
 /// The proposals and requests that wait in the served pages of a bearer.
 pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure> {
     let pages = bearer.pages.iter().filter_map(|id| api.node.page(id));
-    let names = pages.flat_map(|page| keys::names_on(api.node, &page));
+    let names = pages.flat_map(|page| keys::list_key_names_on_page(api.node, &page));
     let mut waiting = Waiting { people: People::chosen(names), votes: Vec::new(), more: 0 };
-    let mut clubs = news::of(api, &[bearer.key])?;
+    let mut clubs = news::collect_news(api, &[bearer.key])?;
     clubs.retain(|club| bearer.pages.contains(&club.page_id));
     for club in clubs {
         let items = club.items.iter().filter(|item| {
@@ -41,7 +41,7 @@ pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure>
         ids.truncate(room);
         let page = club.page_id.to_string();
         let request = ReviewRequest::Describe { page, ids, viewers: Vec::new() };
-        if let ReviewAnswer::Reviews(changes) = review::handle(api, request)? {
+        if let ReviewAnswer::Reviews(changes) = review::collect_changes(api, request)? {
             let reviews = Review::all(changes).into_iter();
             waiting.votes.extend(reviews.map(|review| (club.page.clone(), review)));
         }

@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use super::backend::SiteFiles;
 use crate::{
     features::sites::{File, limits::SITE_FETCHES_OF_ONE_MAX},
-    runtime::{self, OwnedTask},
+    runtime::{self, AbortOnDropTask},
 };
 
 /// The least bytes per second at which parts are read ahead (choice: parts that share such a line arrive within 20 s).
@@ -29,7 +29,7 @@ pub(super) struct ReadAhead {
     /// The site's count of fetched parts when the response began.
     fetched_before: usize,
     /// Each fetch, with the offset at which its part ends.
-    fetches: VecDeque<(u64, OwnedTask<()>)>,
+    fetches: VecDeque<(u64, AbortOnDropTask<()>)>,
 }
 
 impl ReadAhead {
@@ -54,7 +54,7 @@ impl ReadAhead {
             // The visitor's own read reports a failure.
             let fetch = runtime::spawn(async move { drop(site.read(&file, offset, 0).await) });
             offset += range.len() as u64;
-            self.fetches.push_back((offset, OwnedTask(fetch)));
+            self.fetches.push_back((offset, AbortOnDropTask(fetch)));
         }
     }
 }

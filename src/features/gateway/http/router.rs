@@ -37,7 +37,7 @@ use crate::{
     id::Id,
     limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
     page::{name::Name, rdata::SiteRecord},
-    runtime::{run_limited, spawn_blocking},
+    runtime::{spawn_blocking_with_permit, spawn_blocking},
     util::mutex::lock,
 };
 
@@ -228,7 +228,7 @@ impl Router {
             Target::Introduction if request.uri().path() == "/" => {
                 static LISTING: Semaphore = Semaphore::const_new(1);
                 let backend = self.backend.clone();
-                let names = run_limited(&LISTING, move || backend.list()).await.unwrap_or_default();
+                let names = spawn_blocking_with_permit(&LISTING, move || backend.list()).await.unwrap_or_default();
                 introduction::page(&names, port, &|name| self.backend.is_enabled(name))
             }
             Target::Introduction => {

@@ -118,7 +118,7 @@ pub(super) fn keep(
 ) -> Result<KeepResult, Failure> {
     let node = api.node;
     let store = node.content()?;
-    let page = api.select(page)?.page().id();
+    let page = api.select_or_fetch_page(page)?.page().id();
 
     // After `--copies 0`, a request without a number starts to keep copies again.
     let earlier = node.chosen_keep(&page);

@@ -127,7 +127,7 @@ impl KeepChoices {
 
 impl Node {
     pub(crate) fn copy_state(&self) -> &CopyState {
-        self.features.get()
+        self.features.get_or_default()
     }
 
     fn keep_choices(&self) -> KeepChoices {

@@ -7,7 +7,7 @@ use crate::{
     },
     daemon::handlers::{
         Api,
-        grants::{GrantSearch, entries_with},
+        grants::{GrantSearch, entries_with_type},
     },
     key::PublicKey,
     page::{rdata::ServiceRecord, record::RecordType},
@@ -15,7 +15,7 @@ use crate::{
 
 pub(crate) fn recorded(search: &mut GrantSearch<'_>) {
     for page in search.pages() {
-        for (owner, sets) in entries_with(&page, RecordType::SERVICE) {
+        for (owner, sets) in entries_with_type(&page, RecordType::SERVICE) {
             let Ok(name) = owner.at(page.page().name()) else { continue };
             let services = sets.as_slice().iter().filter(|set| set.rtype == RecordType::SERVICE);
             let records = services.flat_map(|set| &set.rdata);

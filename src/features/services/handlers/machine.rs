@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::shares;
 use crate::{
     api::trace::{MachineState, ServiceMachine},
-    daemon::handlers::{Api, quorum::Attendance},
+    daemon::handlers::{Api, quorum::NodeAttendance},
     features::services::{Target, limits::SERVICE_JUST_PARTED, node::only_member},
     governance::{Governance, operation::Register},
     key::PublicKey,
@@ -31,7 +31,7 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let Some(peers) = api.peers() else {
         return Some(ServiceMachine { owner, state: MachineState::Unknown });
     };
-    let attendance = Attendance::of(api);
+    let attendance = NodeAttendance::collect(api);
     let now = node.timestamp();
     let sighting = Sighting {
         is_connected: peers.is_connected(&key),

@@ -12,7 +12,7 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::runtime::OwnedTask;
+use crate::runtime::AbortOnDropTask;
 
 /// The local end of an admitted stream.
 pub(crate) enum ServiceSocket {
@@ -20,7 +20,7 @@ pub(crate) enum ServiceSocket {
     /// The task serves the other end.
     Proxy {
         stream: DuplexStream,
-        _task: OwnedTask<()>,
+        _task: AbortOnDropTask<()>,
     },
 }
 

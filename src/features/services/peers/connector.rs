@@ -38,7 +38,7 @@ use crate::{
         tcp_owner::{self, ListenerId},
     },
     page::{name::Name, record::RecordType},
-    runtime::{run_limited, spawn_blocking},
+    runtime::{spawn_blocking_with_permit, spawn_blocking},
     util::{mutex::lock, octets},
 };
 
@@ -139,7 +139,7 @@ impl Connector {
         let view = self.view.load_full();
         let resolver = self.resolver.clone();
         let name = name.clone();
-        let found = run_limited(&LOOKUPS, move || addresses_of(&name, &view, resolver.get())).await;
+        let found = spawn_blocking_with_permit(&LOOKUPS, move || addresses_of(&name, &view, resolver.get())).await;
         found.unwrap_or(Err(ServiceFault::NoAddress))
     }
 

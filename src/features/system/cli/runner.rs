@@ -11,7 +11,7 @@ use crate::{
     clock,
     daemon::{
         log_output,
-        ports::{Port53, SECOND_LOOPBACK},
+        ports::{Port53Conflicts, SECOND_LOOPBACK},
         systemd::notify,
     },
     features::system::{
@@ -51,7 +51,7 @@ pub(crate) fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send +
 fn extend_watchdog(list: &Path) {
     let start = clock::tick();
     while !list.exists() && clock::tick().since(start) < SERVICE_START_TIMEOUT {
-        notify::alive();
+        notify::ping_watchdog();
         clock::pause(ROUTES_INTERVAL);
     }
 }
@@ -60,17 +60,17 @@ fn extend_watchdog(list: &Path) {
 fn wait_for_data_dir(report: &Path, cause: SystemError) -> Result<()> {
     tracing::warn!("the service waits, because {cause}");
     let _ = write_public(report, &cause.to_string());
-    notify::ready(&format!("waiting, because {cause}"));
+    notify::report_ready(&format!("waiting, because {cause}"));
 
     while systemd::missing_data_dir().is_some() {
-        notify::alive();
+        notify::ping_watchdog();
         clock::pause(ROUTES_INTERVAL);
     }
     Err(ClientError::refused("the data directory is available now, so the service starts again"))
 }
 
 /// Adds port 53 to the service's addresses for DNS, because resolv.conf can name no other port.
-pub(crate) fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
+pub(crate) fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53Conflicts) {
     let is_usable = |address: &SocketAddr| {
         address.port() == 53 && (address.ip().is_loopback() || address.ip().is_unspecified())
     };
@@ -81,7 +81,7 @@ pub(crate) fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
     }
 
     let is_free = |address: &SocketAddr| {
-        !port_53.is_left(address.ip())
+        !port_53.belongs_to_other_server(address.ip())
             && UdpSocket::bind(address).is_ok()
             && TcpListener::bind(address).is_ok()
     };
@@ -103,7 +103,7 @@ pub(crate) fn run(
     work: impl FnOnce() -> Result<()> + Send + 'static,
 ) -> Result<()> {
     let logged = move || {
-        log_output::use_file(log);
+        log_output::redirect_to_file(log);
         let result = work().inspect_err(|error| tracing::error!("{error}"));
         log_output::flush();
         result.is_ok()

@@ -52,7 +52,7 @@ pub(crate) struct Cached {
 impl Node {
     /// The credential with this id, once [`Node::credentials`] has read the file.
     pub(crate) fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        let found = self.features.get::<Cached>().all.load().as_ref()?.get(id).cloned();
+        let found = self.features.get_or_default::<Cached>().all.load().as_ref()?.get(id).cloned();
         found.filter(|credential| self.name_key(&credential.page).is_some())
     }
 
@@ -61,7 +61,7 @@ impl Node {
     /// # Errors
     /// If a file is damaged or cannot be read.
     pub(crate) fn credentials(&self) -> Result<Vec<Arc<Credential>>, Failure> {
-        let _file = lock(&self.features.get::<Cached>().file);
+        let _file = lock(&self.features.get_or_default::<Cached>().file);
         Ok(self.valid_credentials()?.into_values().collect())
     }
 
@@ -91,7 +91,7 @@ impl Node {
                 "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
             )));
         }
-        let _file = lock(&self.features.get::<Cached>().file);
+        let _file = lock(&self.features.get_or_default::<Cached>().file);
         let mut all = self.valid_credentials()?;
         if all.len() >= CREDENTIALS_MAX {
             return Err(SecretError::TooMany.into());
@@ -112,19 +112,19 @@ impl Node {
     /// # Errors
     /// If there is no such credential, or the file cannot be written. The credential is then revoked in memory.
     pub(crate) fn revoke_credential(&self, id: &str) -> Result<Arc<Credential>, Failure> {
-        let _file = lock(&self.features.get::<Cached>().file);
+        let _file = lock(&self.features.get_or_default::<Cached>().file);
         let mut all = self.valid_credentials()?;
         let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
             return Err(SecretError::Unknown { id: id.to_owned() }.into());
         };
         let stored = self.save_restrictive_change(UPDATE_SECRETS, &encode(&all));
-        self.features.get::<Cached>().all.store(Some(Arc::new(all)));
+        self.features.get_or_default::<Cached>().all.store(Some(Arc::new(all)));
         stored.map(|()| revoked)
     }
 
     /// The credentials whose pages have a name key. The caller holds the file's lock.
     fn valid_credentials(&self) -> Result<ById, Failure> {
-        let cached = &self.features.get::<Cached>().all;
+        let cached = &self.features.get_or_default::<Cached>().all;
         let mut all = match cached.load_full() {
             Some(all) => ById::clone(&all),
             None => {
@@ -157,7 +157,7 @@ impl Node {
 
     fn replace_credentials(&self, all: ById) -> Result<(), Failure> {
         self.store.save(UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
-        self.features.get::<Cached>().all.store(Some(Arc::new(all)));
+        self.features.get_or_default::<Cached>().all.store(Some(Arc::new(all)));
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 use super::{network::TestNetwork, *};
 use crate::{
     api::problem::ProblemKind,
-    daemon::handlers::{Api, forget::forget},
+    daemon::handlers::{Api, forget::forget_page},
     limits::{ROOM_WAIT, ROOM_WAIT_MAX},
     page::entry::RecordSets,
     sync::Event,
@@ -76,7 +76,7 @@ fn a_download_is_forgotten_by_its_trusted_name() {
     let node = Home::on(FakeDisk::new(), 12, &clock).node;
     let name = Name::parse("club.ct").unwrap();
     let assert_reported = |forgotten: &str| {
-        let failure = forget(Api::offline(&node), &"club.ct".to_owned(), false).unwrap_err();
+        let failure = forget_page(Api::offline(&node), &"club.ct".to_owned(), false).unwrap_err();
         assert!(failure.message.contains(forgotten), "{failure}");
     };
     assert_reported("there is no page `club.ct`");
@@ -84,13 +84,13 @@ fn a_download_is_forgotten_by_its_trusted_name() {
     assert_reported("--untrust");
     for selector in ["club.ct".to_owned(), id.to_string()] {
         node.stash(&id, Some(&raw.genesis), &[]).unwrap();
-        let forgotten = forget(Api::offline(&node), &selector, false).unwrap();
+        let forgotten = forget_page(Api::offline(&node), &selector, false).unwrap();
         assert!(forgotten.unfinished && forgotten.trusted.is_some(), "{forgotten:?}");
         assert_eq!(forgotten.name.as_deref(), Some("club.ct."));
         assert!(node.stashed(&id).genesis.is_none());
     }
     node.stash(&id, Some(&raw.genesis), &[]).unwrap();
-    let forgotten = forget(Api::offline(&node), &"club.ct".to_owned(), true).unwrap();
+    let forgotten = forget_page(Api::offline(&node), &"club.ct".to_owned(), true).unwrap();
     assert!(forgotten.unfinished && forgotten.trusted.is_none(), "{forgotten:?}");
     assert_eq!(forgotten.name.as_deref(), Some("club.ct."));
     assert!(node.anchors().is_empty());
@@ -104,7 +104,7 @@ fn a_page_removed_meanwhile_is_not_shown() {
     let home = Home::on(FakeDisk::new(), 12, &clock);
     home.hold(&raw);
     let page = home.page(&id);
-    forget(Api::offline(&home.node), &id.to_string(), true).unwrap();
+    forget_page(Api::offline(&home.node), &id.to_string(), true).unwrap();
     home.node.serve_page(page);
     assert!(home.node.page(&id).is_none());
 }

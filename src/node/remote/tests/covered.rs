@@ -8,7 +8,7 @@ use super::{
 use crate::{
     daemon::handlers::{
         Api,
-        session::{carry, choose},
+        session::{import_and_report, resolve_fork_and_report},
     },
     governance::{
         ballot::Batch,
@@ -39,7 +39,7 @@ fn network(followers: u8) -> (TestNetwork, Id) {
 }
 
 fn import(home: &Home, log: PageLog) -> Result<(), String> {
-    carry(Api::offline(&home.node), log, &mut |_, _, _| {})
+    import_and_report(Api::offline(&home.node), log, &mut |_, _, _| {})
         .map(drop)
         .map_err(|failure| failure.message)
 }
@@ -295,7 +295,7 @@ fn covered_operations_leave_with_their_seal() {
         let home = &network.members[n].home;
         let log = || twin.node.read_whole(&id).unwrap();
         import(home, log()).unwrap();
-        choose(
+        resolve_fork_and_report(
             Api::offline(&home.node),
             &id.to_string(),
             &twin.page(&id).page().seal().to_string(),

@@ -7,7 +7,7 @@ use crate::{
     api::{report::Kept, request::WishChange},
     clock,
     config::peers::Lan,
-    daemon::handlers::{Api, session::carry},
+    daemon::handlers::{Api, session::import_and_report},
     dns::{Answer, Lacking, query_name::QueryName as NamePath},
     node::{follow_policy, retention::policy::RetentionLimits},
     page::entry::RecordSets,
@@ -267,7 +267,7 @@ fn a_queried_page_stays_once_it_is_imported() {
         for expect in [expect, ("nothing", 0)] {
             let page_log = giver.node.read_whole(&page).unwrap();
             let carried =
-                carry(Api::offline(scenario.node()), page_log, &mut |_, _, _| {}).unwrap();
+                import_and_report(Api::offline(scenario.node()), page_log, &mut |_, _, _| {}).unwrap();
             assert_eq!((carried.0.outcome.as_str(), carried.0.statements), expect);
             assert_eq!(carried.0.page.kept, Some(Kept::Brought));
         }

@@ -9,7 +9,7 @@ use crate::{
     api::{report::Chosen, request::Failure},
     daemon::handlers::{
         Api, attestations, proposal_list,
-        session::{carry, choose},
+        session::{import_and_report, resolve_fork_and_report},
     },
     limits::SEALS_REPLAYED_MAX,
     node::verify::verify_page,
@@ -37,7 +37,7 @@ fn two_seals_by_copies_of_a_key_are_detected() {
         let twin = Home::on(a.disk.reboot(KEPT), 11, &clock);
         let [b, c, behind, new] = [12, 13, 14, 15].map(|number| home(number, &clock));
         behind.hold(&raw);
-        carry(Api::offline(&behind.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+        import_and_report(Api::offline(&behind.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
             .unwrap();
         let mut one = TestNetwork::new([a, b]);
         let mut two = TestNetwork::new([twin, c]);
@@ -114,7 +114,7 @@ fn parted_with_twin(seals: u8) -> (TestNetwork, Home, Id, [Id; 2], Arc<AtomicU64
     let others: Vec<Home> = (12..17).map(|number| home(number, &clock)).collect();
     for other in &others {
         other.hold(&raw);
-        carry(Api::offline(&other.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+        import_and_report(Api::offline(&other.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
             .unwrap();
     }
     let [b, c, behind, e, f] = others.try_into().ok().unwrap();
@@ -122,7 +122,7 @@ fn parted_with_twin(seals: u8) -> (TestNetwork, Home, Id, [Id; 2], Arc<AtomicU64
     for (sealer, followers, last) in [(&a, [&b, &e], 100), (&twin, [&c, &f], 200)] {
         (0..seals).for_each(|n| seal(sealer, &id, last + n));
         for follower in followers {
-            carry(
+            import_and_report(
                 Api::offline(&follower.node),
                 sealer.node.read_whole(&id).unwrap(),
                 &mut |_, _, _| {},
@@ -148,7 +148,7 @@ fn seals_of(home: &Home, id: &Id) -> Vec<SealRecord> {
 }
 
 fn decide(home: &Home, page: &Id, seal: &Id) -> Result<Chosen, Failure> {
-    choose(Api::offline(&home.node), &page.to_string(), &seal.to_string()[..12])
+    resolve_fork_and_report(Api::offline(&home.node), &page.to_string(), &seal.to_string()[..12])
         .map(crate::api::page::ChosenPage::described)
 }
 
@@ -249,9 +249,9 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let page = home.page(&id);
     assert!(!home.node.view().load().page(&id).unwrap().meta().fresh, "a better one is known");
     let words = format!("waits for the seal {} at height 3", theirs.short());
-    let freshness = attestations::report(Api::offline(&home.node), &page).1.to_string();
+    let freshness = attestations::build_report(Api::offline(&home.node), &page).1.to_string();
     let shown = Api::offline(&home.node).page_details(&page, 0).described();
-    let list = proposal_list::proposals(Api::offline(&home.node), &page, false, 0);
+    let list = proposal_list::list_proposals(Api::offline(&home.node), &page, false, 0);
     let unsealed =
         list.proposals.iter().find_map(|proposal| proposal.delay.as_ref().map(ToString::to_string));
     for said in [freshness, shown.freshness, remarks::of(&shown.summary), unsealed.unwrap()] {
@@ -260,7 +260,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     // A bundle and a snapshot of the rejected history are refused.
     let other = &network.members[4].home;
     let page_log = || other.node.read_whole(&id).unwrap();
-    let failure = carry(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
+    let failure = import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("but you chose"), "{failure}");
     let refused = Replica::adopt(&*home.node, snapshot(other, &id)).unwrap_err();
     assert!(matches!(&refused, Refused::NotNow(why) if why.contains("you chose")), "{refused:?}");
@@ -269,7 +269,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let again = home.again();
     let right = &network.members[5].home;
     Replica::adopt(&*again.node, snapshot(right, &id)).unwrap();
-    carry(Api::offline(&home.node), right.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+    import_and_report(Api::offline(&home.node), right.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
         .unwrap();
     for home in [home, again] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
@@ -332,7 +332,7 @@ fn a_bundle_of_another_history_is_refused() {
     clean.hold(&furnished().1);
     Replica::adopt(&*clean.node, snapshot(&network.members[0].home, &id)).unwrap();
     let page_log = jumped.node.read_whole(&id).unwrap();
-    let failure = carry(Api::offline(&clean.node), page_log, &mut |_, _, _| {}).unwrap_err();
+    let failure = import_and_report(Api::offline(&clean.node), page_log, &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("contains another history of club.ct."), "{failure}");
 }
 
@@ -356,7 +356,7 @@ fn an_impossible_choice_is_explained() {
     let (network, id, [ours, theirs], clock) = parted(1);
     let home = &network.members[0].home;
     let check = |digits: &str, expect: &str| {
-        let failure = choose(Api::offline(&home.node), &id.to_string(), digits).unwrap_err();
+        let failure = resolve_fork_and_report(Api::offline(&home.node), &id.to_string(), digits).unwrap_err();
         assert!(failure.message.contains(expect), "{digits}: {failure}");
     };
     check("000000", "one of these");
@@ -399,7 +399,7 @@ fn seals_of_a_skipped_height_can_be_chosen() {
         }
         Replica::adopt(&*home.node, snapshot(left, &id)).unwrap();
         assert_eq!(
-            carry(Api::offline(&home.node), page_log(right), &mut |_, _, _| {}).unwrap().0.outcome,
+            import_and_report(Api::offline(&home.node), page_log(right), &mut |_, _, _| {}).unwrap().0.outcome,
             "fork"
         );
         home.again()
@@ -417,11 +417,11 @@ fn seals_of_a_skipped_height_can_be_chosen() {
             "{refused:?}"
         );
         let failure =
-            carry(Api::offline(&home.node), page_log(left), &mut |_, _, _| {}).unwrap_err();
+            import_and_report(Api::offline(&home.node), page_log(left), &mut |_, _, _| {}).unwrap_err();
         assert!(failure.message.contains("but you chose"), "{failure}");
     }
     let again = home.again();
-    carry(Api::offline(&home.node), page_log(right), &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&home.node), page_log(right), &mut |_, _, _| {}).unwrap();
     Replica::adopt(&*again.node, snapshot(right, &id)).unwrap();
     for home in [&home, &home.again(), &again, &again.again()] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
@@ -431,7 +431,7 @@ fn seals_of_a_skipped_height_can_be_chosen() {
     }
     // Back to the first seal, for which there is no certificate among the evidence.
     assert_eq!(decide(&again, &id, &ours).unwrap().at.seal, ours.to_string());
-    carry(Api::offline(&again.node), page_log(left), &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&again.node), page_log(left), &mut |_, _, _| {}).unwrap();
     assert_eq!(again.page(&id).page().seal(), left.page(&id).page().seal());
     // No state below is held.
     let home = jumped(61, false);
@@ -492,7 +492,7 @@ fn a_fork_is_found_however_far_one_side_has_gone() {
     (0..3).for_each(|n| seal(&a, &id, n));
     let left = home(80, &clock);
     left.hold(&raw);
-    carry(Api::offline(&left.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&left.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
     (0..SEALS_REPLAYED_MAX as u8 + 6).for_each(|n| seal(&twin, &id, 100 + n));
     let mut network = TestNetwork::new([twin, left]);
     network.connect(0, 1);
@@ -518,7 +518,7 @@ fn newcomer_reports_other_history(missed: u8, has_diverged: bool) -> bool {
     let peer = home(12, &clock);
     let log = if has_diverged { &twin } else { &host }.node.read_whole(&id).unwrap();
     peer.hold(&raw);
-    carry(Api::offline(&peer.node), log, &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&peer.node), log, &mut |_, _, _| {}).unwrap();
     (0..missed).for_each(|n| seal(&host, &id, 101 + n));
 
     clock.fetch_add(90 * 24 * 3600, Ordering::Relaxed);

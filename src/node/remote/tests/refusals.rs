@@ -5,7 +5,7 @@ use super::{
     *,
 };
 use crate::{
-    daemon::handlers::{Api, session::choose},
+    daemon::handlers::{Api, session::resolve_fork_and_report},
     node::verify::verify_page,
     page::bundle::{self, Landing},
 };
@@ -96,7 +96,7 @@ fn a_rejected_seal_is_not_taken_again() {
     let fork = Fork::new();
     assert_eq!(fork.send_evidence(&fork.rival), Verdict::New);
     let chosen = fork.rival.seal.id().to_string();
-    choose(Api::offline(&fork.reader.node), &fork.id.to_string(), &chosen).unwrap();
+    resolve_fork_and_report(Api::offline(&fork.reader.node), &fork.id.to_string(), &chosen).unwrap();
     fork.check_not_followed();
 }
 

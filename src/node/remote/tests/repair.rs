@@ -8,7 +8,7 @@ use super::{
     *,
 };
 use crate::{
-    daemon::handlers::{Api, session::carry},
+    daemon::handlers::{Api, session::import_and_report},
     dns::Trouble,
     limits::SEALS_REPLAYED_MAX,
     node::verify::verify_page,
@@ -52,7 +52,7 @@ fn pair() -> (Home, Home, Id, Vec<Statement>) {
     clock.fetch_add(61, Ordering::Relaxed);
     let listed = a.pass(&id, 3, &[1, 2, 3]);
     seal(&a, &id, 4);
-    carry(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
     (a, b, id, listed)
 }
 
@@ -163,7 +163,7 @@ fn a_bundle_repairs_a_page() {
     for lost in [0, 1] {
         let (a, b, id, listed) = pair();
         let b = restarted_without(&b, &id, &listed[lost].id());
-        carry(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
+        import_and_report(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
         assert_eq!(b.page(&id).page().head(), a.page(&id).page().head());
         check_sound(&b, &id);
     }

@@ -3,7 +3,7 @@
 use super::{network::TestNetwork, *};
 use crate::{
     api::report::Superseded,
-    daemon::handlers::{Api, attestations, proposal_list, session::carry},
+    daemon::handlers::{Api, attestations, proposal_list, session::import_and_report},
     governance::chain::certificate_chain::{Standpoint, climb},
     limits::SUPERSEDED_TOLD,
     sync::Event,
@@ -85,7 +85,7 @@ fn every_new_seal_extends_the_certificates() {
     followed.hold(&raw);
     carried.hold(&raw);
     let page_log = |home: &Home| home.node.read_whole(&id).unwrap();
-    carry(Api::offline(&carried.node), page_log(&a), &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&carried.node), page_log(&a), &mut |_, _, _| {}).unwrap();
     let mut network = TestNetwork::new([a, followed, home(14, &clock)]);
     network.connect(0, 1);
     network.connect(0, 2);
@@ -106,7 +106,7 @@ fn every_new_seal_extends_the_certificates() {
         }
         seal(&network.members[0].home, &id, 90);
         network.run(60);
-        carry(Api::offline(&carried.node), page_log(&network.members[0].home), &mut |_, _, _| {})
+        import_and_report(Api::offline(&carried.node), page_log(&network.members[0].home), &mut |_, _, _| {})
             .unwrap();
     }
     // A held page that is behind takes a snapshot.
@@ -166,7 +166,7 @@ fn a_bundle_of_a_synced_page_adds_only_history() {
         for home in [home, &home.again()] {
             for outcome in ["newer", "nothing"] {
                 let carried =
-                    carry(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap();
+                    import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap();
                 assert_eq!((carried.0.outcome.as_str(), carried.0.statements), (outcome, 0), "{n}");
             }
         }
@@ -325,7 +325,7 @@ fn authors_see_that_an_operation_was_superseded() {
     let home = sealer(11, &clock, &raw, &id, 2);
     let inbox_of = |home: &Home, who: u8| {
         let raw = key(who).public().raw();
-        let inbox = Api::offline(&home.node).awaiting(raw, home.node.timestamp()).unwrap();
+        let inbox = Api::offline(&home.node).list_inbox(raw, home.node.timestamp()).unwrap();
         let pages = inbox.pages.into_iter();
         pages.flat_map(|page| page.superseded_rows()).collect::<Vec<Superseded>>()
     };
@@ -369,7 +369,7 @@ fn a_host_reports_its_seal_dated_ahead() {
     let said = Api::offline(&home.node).status().stale;
     assert!(said.len() == 1 && said[0].contains(&expect), "{said:?}");
     assert!(said[0].contains("is served as stale") && !said[0].contains("out of date"), "{said:?}");
-    assert!(attestations::report(Api::offline(&home.node), &page).1.to_string().contains(&expect));
+    assert!(attestations::build_report(Api::offline(&home.node), &page).1.to_string().contains(&expect));
 }
 
 /// A clock ahead of those of peers stops seals for an hour, however often they report the
@@ -384,7 +384,7 @@ fn a_shifting_clock_difference_stops_seals_once() {
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     let page = home.page(&id);
     let passed = page.proposals().next().unwrap().statement().id().to_string();
-    let found = proposal_list::proposal(Api::offline(&home.node), &page, &passed).unwrap();
+    let found = proposal_list::find_proposal_by_prefix(Api::offline(&home.node), &page, &passed).unwrap();
     let why = found.proposals[0].delay.as_ref().unwrap().to_string();
     assert!(why.contains("clock is ahead"), "{why}");
     clock.fetch_add(1800, Ordering::Relaxed);

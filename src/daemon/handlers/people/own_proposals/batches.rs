@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{History, Row};
+use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::{
         people::{BatchParts, Setback},
@@ -21,26 +21,26 @@ use crate::{
 };
 
 /// The setback of an operation outside batches, or of a whole batch.
-pub(super) struct Joined {
-    pub row: Row,
+pub(super) struct GroupedSetback {
+    pub row: SetbackRow,
     pub parts: BatchParts,
 }
 
-impl History<'_> {
+impl ProposalHistory<'_> {
     /// The setbacks that are not settled, with one row for each batch.
-    pub(super) fn join_batches(&self, author: &PublicKey, rows: &[Row]) -> Vec<Joined> {
+    pub(super) fn group_by_batch(&self, author: &PublicKey, rows: &[SetbackRow]) -> Vec<GroupedSetback> {
         let mut joined = Vec::new();
         for row in rows.iter().filter(|row| !row.is_settled) {
-            joined.push(Joined { row: *row, parts: BatchParts::default() });
+            joined.push(GroupedSetback { row: *row, parts: BatchParts::default() });
         }
         if joined.is_empty() {
             return joined;
         }
 
-        for batch in self.batches(author, rows) {
-            let is_part = |group: &Joined| has_part(&batch, &group.row.id);
+        for batch in self.find_author_batches(author, rows) {
+            let is_part = |group: &GroupedSetback| contains_operation(&batch, &group.row.id);
             let Some(place) = joined.iter().position(is_part) else { continue };
-            let members: Vec<Row> =
+            let members: Vec<SetbackRow> =
                 joined.iter().filter(|group| is_part(group)).map(|group| group.row).collect();
 
             // The failure that has caused the other setbacks explains the batch.
@@ -52,67 +52,67 @@ impl History<'_> {
             });
             let Some(first) = first else { continue };
 
-            let mut parts = self.parts(author, &batch, &members, rows);
+            let mut parts = self.summarize_batch_parts(author, &batch, &members, rows);
             parts.setback = Some(first.setback);
-            joined[place] = Joined { row: Row { id: batch.id(), ..*first }, parts };
+            joined[place] = GroupedSetback { row: SetbackRow { id: batch.id(), ..*first }, parts };
             joined.retain(|group| !is_part(group));
         }
         joined
     }
 
     /// The batches of an author or co-author. An operation can be in several, so the batch that fits best comes first.
-    fn batches(&self, author: &PublicKey, rows: &[Row]) -> Vec<Statement> {
+    fn find_author_batches(&self, author: &PublicKey, rows: &[SetbackRow]) -> Vec<Statement> {
         let page = self.page;
         let mut batches: Vec<Statement> = page.batches().cloned().collect();
-        let ended = self.recent().filter(|(_, ended)| ended.author.is_none());
-        batches.extend(ended.take(INBOX_OPERATIONS_MAX).filter_map(|(id, _)| self.statement(id)));
+        let ended = self.recently_ended().filter(|(_, ended)| ended.author.is_none());
+        batches.extend(ended.take(INBOX_OPERATIONS_MAX).filter_map(|(id, _)| self.find_statement(id)));
 
         // She is the co-author of another member's batch only if she has proposed all of it.
         let ids = BTreeSet::from_iter(rows.iter().map(|row| row.id));
         batches.retain(|batch| {
             batch.author() == *author
-                || operations(batch).iter().all(|id| ids.contains(id) || is_in_effect(page, id))
+                || batch_operations(batch).iter().all(|id| ids.contains(id) || is_in_effect(page, id))
         });
 
         batches.order_by_key(|batch| {
-            let missed = rows.iter().filter(|row| !row.is_settled && !has_part(batch, &row.id));
+            let missed = rows.iter().filter(|row| !row.is_settled && !contains_operation(batch, &row.id));
             (page.is_batch_replaced(batch), missed.count())
         });
         batches
     }
 
-    fn parts(
+    fn summarize_batch_parts(
         &self,
         author: &PublicKey,
         batch: &Statement,
-        members: &[Row],
-        rows: &[Row],
+        members: &[SetbackRow],
+        rows: &[SetbackRow],
     ) -> BatchParts {
         let mut parts = BatchParts::default();
         parts.set_back.extend(members.iter().map(|row| row.id));
 
         // Members are admitted one after another, so that is no fault of their batch.
-        let first = members.first().and_then(|row| self.change(&row.id));
+        let first = members.first().and_then(|row| self.find_change(&row.id));
         if first.is_none_or(|change| change.register() == Register::Roster) {
             return parts;
         }
-        parts.total = operations(batch).len();
-        parts.in_effect = operations(batch).iter().filter(|id| is_in_effect(self.page, id)).count();
+        parts.total = batch_operations(batch).len();
+        parts.in_effect = batch_operations(batch).iter().filter(|id| is_in_effect(self.page, id)).count();
 
         let mut settled = Vec::new();
-        for row in rows.iter().filter(|row| row.is_settled && has_part(batch, &row.id)) {
-            settled.extend(self.change(&row.id));
+        for row in rows.iter().filter(|row| row.is_settled && contains_operation(batch, &row.id)) {
+            settled.extend(self.find_change(&row.id));
         }
 
         // A change that is only settled because it has failed twice is still wanted.
         if !settled.is_empty() {
             let unsettled = rows.iter().filter(|row| !row.is_settled);
-            let wanted = unsettled.filter_map(|row| Some(fingerprint(&self.change(&row.id)?)));
+            let wanted = unsettled.filter_map(|row| Some(fingerprint(&self.find_change(&row.id)?)));
             let wanted = BTreeSet::from_iter(wanted);
             settled.retain(|change| !wanted.contains(&fingerprint(change)));
         }
 
-        for open in operations(batch).iter().filter_map(|id| self.page.proposal(id)) {
+        for open in batch_operations(batch).iter().filter_map(|id| self.page.proposal(id)) {
             if open.last_vote(author).is_some_and(|vote| vote.choice != Choice::Approve) {
                 settled.push(open.operation().change.clone());
             }
@@ -125,15 +125,15 @@ impl History<'_> {
         parts
     }
 
-    fn change(&self, id: &Id) -> Option<Change> {
-        Some(self.statement(id)?.as_operation()?.change.clone())
+    fn find_change(&self, id: &Id) -> Option<Change> {
+        Some(self.find_statement(id)?.as_operation()?.change.clone())
     }
 }
 
-fn operations(statement: &Statement) -> &[Id] {
+fn batch_operations(statement: &Statement) -> &[Id] {
     statement.as_batch().map_or(&[], |batch| &batch.operations)
 }
 
-fn has_part(batch: &Statement, id: &Id) -> bool {
-    operations(batch).binary_search(id).is_ok()
+fn contains_operation(batch: &Statement, id: &Id) -> bool {
+    batch_operations(batch).binary_search(id).is_ok()
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{History, Row};
+use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::report::effect::fingerprint,
-    daemon::handlers::{entry_version::at_version, superseded::last_choices},
+    daemon::handlers::{entry_version::find_records_at_version, superseded::read_last_choices},
     governance::{
         BlockingOperation, Proposal, State,
         ballot::Choice,
@@ -21,13 +21,13 @@ use crate::{
     util::collect::CollectTree as _,
 };
 
-impl History<'_> {
+impl ProposalHistory<'_> {
     /// Marks the failed operations that were withdrawn or made again. Of equal operations only the first stays.
-    pub(super) fn settle(&self, author: &PublicKey, rows: &mut [Row]) {
+    pub(super) fn mark_settled_rows(&self, author: &PublicKey, rows: &mut [SetbackRow]) {
         // Only the log has the ballots and the earlier records of ended operations.
         let read_choices = |ids: &BTreeSet<Id>| {
             let ended = ids.iter().copied().filter(|id| self.page.proposal(id).is_none());
-            last_choices(self.node, &self.page.page().id(), author, &ended.collect_tree())
+            read_last_choices(self.node, &self.page.page().id(), author, &ended.collect_tree())
         };
         let failed = rows.iter().filter(|row| row.has_failed()).map(|row| row.id);
         let own_choices = read_choices(&failed.collect_tree());
@@ -41,11 +41,11 @@ impl History<'_> {
                 continue;
             }
 
-            let Some(statement) = self.statement(&row.id) else { continue };
+            let Some(statement) = self.find_statement(&row.id) else { continue };
             let Some(operation) = statement.as_operation() else { continue };
             let successors = match &operation.change {
                 Change::SetRoster(_) => Vec::new(),
-                _ => self.successors(row.id, operation),
+                _ => self.find_later_operations(row.id, operation),
             };
 
             ended.insert(row.id);
@@ -155,7 +155,7 @@ impl History<'_> {
     }
 
     /// The other operations on the entry of a failed operation that are on their way, or were sealed since it ended.
-    fn successors(&self, id: Id, failed: &Operation) -> Vec<Statement> {
+    fn find_later_operations(&self, id: Id, failed: &Operation) -> Vec<Statement> {
         let page = self.page;
         let register = failed.change.register();
 
@@ -176,7 +176,7 @@ impl History<'_> {
                 break;
             }
 
-            let Some(statement) = self.statement(&version) else { break };
+            let Some(statement) = self.find_statement(&version) else { break };
             let Some(operation) = statement.as_operation() else { break };
             version = operation.change.parent();
             successors.push(statement);
@@ -188,7 +188,7 @@ impl History<'_> {
         let Change::SetEntry(set) = &self.page.proposal(id)?.operation().change else {
             return None;
         };
-        Some(Delta::new(at_version(self.page, &set.owner, set.parent).as_slice(), &set.sets))
+        Some(Delta::new(find_records_at_version(self.page, &set.owner, set.parent).as_slice(), &set.sets))
     }
 }
 

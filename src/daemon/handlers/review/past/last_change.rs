@@ -1,6 +1,6 @@
 //! Finds the row of the timeline that has the last final change of a name.
 
-use super::{Found, Reviewer, Tail, final_change, timeline_row};
+use super::{KnownOperation, ChangeDescriber, LogTail, build_final_change, build_timeline_row};
 use crate::{
     api::{
         change::{Change, Tense},
@@ -18,16 +18,16 @@ use crate::{
 };
 
 /// `None` if the name is as the page was founded.
-pub(in crate::daemon::handlers::review) fn of(
+pub(in crate::daemon::handlers::review) fn find_last_change(
     api: Api<'_>,
     page: &Governance,
     owner: &Owner,
 ) -> Result<Option<LastChange<Change>>, Failure> {
-    let Some(operation) = last_operation(page, owner).or_else(|| removal_above(api, page, owner))
+    let Some(operation) = last_operation(page, owner).or_else(|| find_wildcard_or_link_removal(api, page, owner))
     else {
         return Ok(None);
     };
-    Ok(Some(LastChange { operation, row: row(api, page, operation)? }))
+    Ok(Some(LastChange { operation, row: build_operation_row(api, page, operation)? }))
 }
 
 /// The operation that wrote the sealed version of an entry. A removed entry keeps its version.
@@ -37,7 +37,7 @@ fn last_operation(page: &Governance, owner: &Owner) -> Option<Id> {
 }
 
 /// For a name that never had an entry, the removal of the wildcard or the link that has answered for it.
-fn removal_above(api: Api<'_>, page: &Governance, owner: &Owner) -> Option<Id> {
+fn find_wildcard_or_link_removal(api: Api<'_>, page: &Governance, owner: &Owner) -> Option<Id> {
     let is_absent = |owner: &Owner| page.ratified(owner).0.is_empty();
     if !is_absent(owner) {
         return None;
@@ -62,7 +62,7 @@ fn removal_above(api: Api<'_>, page: &Governance, owner: &Owner) -> Option<Id> {
 }
 
 /// The row of a sealed operation. `None` if the log lacks the operation or its seal.
-fn row(
+fn build_operation_row(
     api: Api<'_>,
     page: &Governance,
     operation: Id,
@@ -73,42 +73,42 @@ fn row(
 
     // The votes lie between the operation and its seal, however long ago that was.
     let start = node.store.position_in(&page_id, &operation).unwrap_or(Cursor::START);
-    let Some(end) = end_of_seal(node, &page_id, start, &operation)? else { return Ok(None) };
-    let mut tail = Tail::ending_at(node, &page_id, end)?;
+    let Some(end) = find_position_after_seal(node, &page_id, start, &operation)? else { return Ok(None) };
+    let mut tail = LogTail::read_ending_at(node, &page_id, end)?;
     for _ in 0..REVIEW_HISTORY_READS_MAX {
         if tail.start > start {
-            tail.extend(node, &page_id)?;
+            tail.read_further_back(node, &page_id)?;
         }
     }
     tail.seals.retain(|seal| seal.operations.contains(&operation));
-    tail.add_support(node, &page_id, 0..1);
+    tail.load_supporting_ballots(node, &page_id, 0..1);
 
     let Some(seal) = tail.seals.first() else { return Ok(None) };
-    let group = tail.groups(seal).into_iter().find(|(_, ids)| ids.contains(&operation));
+    let group = tail.group_operations_by_batch(seal).into_iter().find(|(_, ids)| ids.contains(&operation));
     let Some((id, ids)) = group else { return Ok(None) };
 
-    let mut reviewer = Reviewer::new(api, page);
+    let mut reviewer = ChangeDescriber::new(api, page);
     if ids.len() <= REVIEW_PARTS_MAX {
-        reviewer.load(ids.clone())?;
-        return Ok(final_change(&reviewer, &tail, seal, id, &ids));
+        reviewer.load_ended_operations(ids.clone())?;
+        return Ok(build_final_change(&reviewer, &tail, seal, id, &ids));
     }
 
     // The sentence about a large batch may leave this name out. Undoing would cover more than the row shows.
-    reviewer.load(vec![operation])?;
-    if matches!(reviewer.find(&operation), Found::Unknown) {
+    reviewer.load_ended_operations(vec![operation])?;
+    if matches!(reviewer.find_operation(&operation), KnownOperation::Unknown) {
         return Ok(None);
     }
     let author = statement.author();
-    let mut review = reviewer.of_operations(id, author, Tense::Done, &[operation]);
+    let mut review = reviewer.describe_operations(id, author, Tense::Done, &[operation]);
     tail.add_votes(page, &mut review, &[]);
     review.requests =
-        reviewer.requests(&[operation], &tail.approvals(&[operation], &author), Tense::Done);
+        reviewer.find_cited_requests(&[operation], &tail.find_approvals(&[operation], &author), Tense::Done);
     review.more_in_seal = ids.len() - 1;
-    Ok(Some(timeline_row(&reviewer, seal, review)))
+    Ok(Some(build_timeline_row(&reviewer, seal, review)))
 }
 
 /// The position after the seal that applied an operation, searched from `start` on.
-fn end_of_seal(
+fn find_position_after_seal(
     node: &Node,
     page: &Id,
     start: Cursor,

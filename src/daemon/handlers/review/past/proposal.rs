@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Reviewer, Tail, replaced_keys};
+use super::{ChangeDescriber, LogTail, replaced_keys};
 use crate::{
     api::{
         change::{Tense, Withdrawal},
@@ -79,14 +79,14 @@ pub(in crate::daemon::handlers) fn card(
 ) -> Result<ProposalCard, Failure> {
     let node = api.node;
     let unknown = || Failure::not_found(format!("there is no proposal {id} here"));
-    let mut reviewer = Reviewer::new(api, page);
-    let statement = reviewer.statement(&id).ok_or_else(unknown)?;
+    let mut reviewer = ChangeDescriber::new(api, page);
+    let statement = reviewer.find_statement(&id).ok_or_else(unknown)?;
     let ids = statement.as_batch().map_or(vec![id], |batch| batch.operations.clone());
-    let mut change = reviewer.complete(&[id], &[])?.pop().ok_or_else(unknown)?;
+    let mut change = reviewer.describe_with_details(&[id], &[])?.pop().ok_or_else(unknown)?;
 
     let is_open = change.votes.is_some();
     let end = if is_open { None } else { Some(VoteEnd::find(node, page, &ids)?) };
-    let state_of = |id: &Id| match operations::state(page, id) {
+    let state_of = |id: &Id| match operations::find_operation_state(page, id) {
         Some(state) => state,
         None if end.as_ref().is_some_and(|end| end.applied.contains(id)) => ProposalState::Sealed,
         None => ProposalState::Unknown,
@@ -120,7 +120,7 @@ pub(in crate::daemon::handlers) fn card(
         is_open,
         final_since: end.and_then(|end| end.applied_at).filter(|_| is_final),
         not_voted,
-        replaced_keys: replaced_keys::mentioned(&replaced_keys::of_page(node, page), &change),
+        replaced_keys: replaced_keys::filter_mentioned_in_change(&replaced_keys::list_for_page(node, page), &change),
         change,
     })
 }
@@ -134,11 +134,11 @@ pub(in crate::daemon::handlers) fn outvoted_ballots(
     let tail = VoteEnd::find(node, page, ids)?.read_tail(node, page)?;
 
     let mut proposals = BTreeMap::new();
-    for (proposal, members) in tail.seals.iter().flat_map(|seal| tail.groups(seal)) {
+    for (proposal, members) in tail.seals.iter().flat_map(|seal| tail.group_operations_by_batch(seal)) {
         let mut ballots = BTreeMap::new();
         for id in ids.iter().filter(|id| members.contains(id)) {
             let author = page.ended(id).and_then(|ended| ended.author);
-            for (voter, (_, choice, ballot)) in tail.cast_on(id) {
+            for (voter, (_, choice, ballot)) in tail.latest_votes_on(id) {
                 if *choice == Choice::Reject && author != Some(*voter) {
                     ballots.insert(*voter, ballot.clone());
                 }
@@ -219,25 +219,25 @@ impl VoteEnd {
     }
 
     /// The statements of this part, and only the seals that have applied one of the operations.
-    fn read_tail(&self, node: &Node, page: &Governance) -> Result<Tail, Failure> {
+    fn read_tail(&self, node: &Node, page: &Governance) -> Result<LogTail, Failure> {
         let page_id = page.page().id();
-        let mut tail = Tail::ending_at(node, &page_id, self.end)?;
+        let mut tail = LogTail::read_ending_at(node, &page_id, self.end)?;
         for _ in 0..REVIEW_HISTORY_READS_MAX {
             if tail.start > self.start {
-                tail.extend(node, &page_id)?;
+                tail.read_further_back(node, &page_id)?;
             }
         }
 
         tail.seals.retain(|seal| seal.operations.iter().any(|id| self.applied.contains(id)));
-        tail.add_support(node, &page_id, 0..1);
+        tail.load_supporting_ballots(node, &page_id, 0..1);
         Ok(tail)
     }
 
     /// The present members who could have voted, and did not. Empty if this machine may lack some ballots.
-    fn not_voted(&self, node: &Node, page: &Governance, tail: &Tail, id: &Id) -> Group {
-        let cast = tail.cast_on(id);
+    fn not_voted(&self, node: &Node, page: &Governance, tail: &LogTail, id: &Id) -> Group {
+        let cast = tail.latest_votes_on(id);
         let approvals = cast.values().filter(|(_, choice, _)| *choice == Choice::Approve);
-        if approvals.count() < self.approvers || tail.start > self.start && !tail.is_whole() {
+        if approvals.count() < self.approvers || tail.start > self.start && !tail.covers_entire_log() {
             return Group::default();
         }
 

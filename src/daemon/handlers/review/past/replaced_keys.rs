@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// The replaced keys of a page, as far as its log has them.
-pub(super) fn of_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> {
+pub(super) fn list_for_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> {
     let mut replaced: Vec<ReplacedKey> = Vec::new();
     for sealed in node.roster_changes(page) {
         let RosterChange::Replace(keys) = sealed.change else { continue };
@@ -25,7 +25,7 @@ pub(super) fn of_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> {
 }
 
 /// The replaced keys that the row of a change mentions.
-pub(super) fn mentioned(replaced: &[ReplacedKey], change: &Change) -> Vec<ReplacedKey> {
+pub(super) fn filter_mentioned_in_change(replaced: &[ReplacedKey], change: &Change) -> Vec<ReplacedKey> {
     if replaced.is_empty() {
         return Vec::new();
     }

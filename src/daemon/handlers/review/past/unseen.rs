@@ -1,13 +1,13 @@
 //! Finds the rows of the timeline that a member has not seen since her admission.
 
-use super::{Reviewer, Sealed, Tail, final_change};
+use super::{ChangeDescriber, AppliedSeal, LogTail, build_final_change};
 use crate::{
     api::{
         change::Change,
         request::Failure,
         timeline::{Seen, Unseen},
     },
-    daemon::handlers::{Api, absences, news::decisions::owner_of, review::pages_of},
+    daemon::handlers::{Api, absences, news::decisions::find_name_owner, review::pages_with_participants},
     governance::{Governance, ballot::Choice, petition::citation::RequestCitation},
     id::Id,
     key::PublicKey,
@@ -15,20 +15,20 @@ use crate::{
 };
 
 /// The unseen changes of each club of these keys that has had a seal since its mark.
-pub(in crate::daemon::handlers::review) fn of(
+pub(in crate::daemon::handlers::review) fn list_unseen_changes(
     api: Api<'_>,
     keys: &[PublicKey],
     seen: &[Seen],
     count: usize,
 ) -> Result<Vec<Unseen<Change>>, Failure> {
     let mut pages = Vec::new();
-    for (page, own) in pages_of(api.node, keys) {
+    for (page, own) in pages_with_participants(api.node, keys) {
         let id = page.page().id();
         if page.page().is_demonstration() || api.node.name_key(&id).is_some() {
             continue;
         }
         // A lender reads the changes when she takes her vote back.
-        let Some(key) = own.iter().find(|key| absences::asks_to_vote(api, &page, key)) else {
+        let Some(key) = own.iter().find(|key| absences::should_ask_to_vote(api, &page, key)) else {
             continue;
         };
 
@@ -39,8 +39,8 @@ pub(in crate::daemon::handlers::review) fn of(
         }
 
         let admission = api.node.first_admission(&page, &[*key]).map(|sealed| sealed.id);
-        let member = Member { key: *key, own: &own, height, admission };
-        pages.extend(member.unseen(api, &page, count.clamp(1, REVIEW_ENDED_MAX))?);
+        let member = ReadingMember { key: *key, own: &own, height, admission };
+        pages.extend(member.find_unseen_changes(api, &page, count.clamp(1, REVIEW_ENDED_MAX))?);
         if pages.len() == UNSEEN_PAGES_MAX {
             break;
         }
@@ -49,7 +49,7 @@ pub(in crate::daemon::handlers::review) fn of(
 }
 
 /// A member who reads the changes of one page.
-struct Member<'a> {
+struct ReadingMember<'a> {
     key: PublicKey,
     /// All her keys in the page.
     own: &'a [PublicKey],
@@ -58,9 +58,9 @@ struct Member<'a> {
     admission: Option<Id>,
 }
 
-impl Member<'_> {
+impl ReadingMember<'_> {
     /// `None` while the only unseen changes are missing from the log, so that her mark stays until they arrive.
-    fn unseen(
+    fn find_unseen_changes(
         &self,
         api: Api<'_>,
         page: &Governance,
@@ -68,20 +68,20 @@ impl Member<'_> {
     ) -> Result<Option<Unseen<Change>>, Failure> {
         let node = api.node;
         let id = page.page().id();
-        let mut tail = Tail::read(node, &id)?;
+        let mut tail = LogTail::read(node, &id)?;
         for _ in 0..REVIEW_HISTORY_READS_MAX {
-            if self.known_height(&tail).is_none() {
-                tail.extend(node, &id)?;
+            if self.last_seen_height(&tail).is_none() {
+                tail.read_further_back(node, &id)?;
             }
         }
-        let known = self.known_height(&tail).unwrap_or(self.height);
+        let known = self.last_seen_height(&tail).unwrap_or(self.height);
         tail.seals.retain(|seal| seal.height > known);
-        tail.add_support(node, &id, 0..count);
+        tail.load_supporting_ballots(node, &id, 0..count);
 
-        let mut reviewer = Reviewer::new(api, page);
-        let mut groups: Vec<(&Sealed, Id, Vec<Id>)> = Vec::new();
+        let mut reviewer = ChangeDescriber::new(api, page);
+        let mut groups: Vec<(&AppliedSeal, Id, Vec<Id>)> = Vec::new();
         for seal in &tail.seals {
-            let mut news = tail.groups(seal);
+            let mut news = tail.group_operations_by_batch(seal);
             news.retain(|(id, ids)| self.is_news(&reviewer, &tail, id, ids));
             groups.extend(news.into_iter().map(|(id, ids)| (seal, id, ids)));
             if groups.len() > count {
@@ -93,17 +93,17 @@ impl Member<'_> {
         let newest = page.page().height();
         let read = tail.heights.iter().filter(|height| **height > known).count() as u64;
         let lacks_seals = read < newest.saturating_sub(known);
-        if groups.is_empty() && lacks_seals && tail.is_whole() {
+        if groups.is_empty() && lacks_seals && tail.covers_entire_log() {
             return Ok(None);
         }
         let has_more = groups.len() > count || lacks_seals;
         groups.truncate(count);
 
-        let small = groups.iter().filter(|(.., ids)| tail.is_read(ids));
-        reviewer.load(small.flat_map(|(.., ids)| ids.iter().copied()).collect())?;
+        let small = groups.iter().filter(|(.., ids)| tail.is_small_enough_to_describe(ids));
+        reviewer.load_ended_operations(small.flat_map(|(.., ids)| ids.iter().copied()).collect())?;
         let mut changes = Vec::new();
         for (seal, id, ids) in &groups {
-            changes.extend(final_change(&reviewer, &tail, seal, *id, ids));
+            changes.extend(build_final_change(&reviewer, &tail, seal, *id, ids));
         }
 
         Ok(Some(Unseen {
@@ -116,9 +116,9 @@ impl Member<'_> {
     }
 
     /// The height of her admission or her mark, whichever is later. `None` if the tail reaches neither.
-    fn known_height(&self, tail: &Tail) -> Option<u64> {
+    fn last_seen_height(&self, tail: &LogTail) -> Option<u64> {
         let admits =
-            |seal: &&Sealed| self.admission.is_some_and(|id| seal.operations.contains(&id));
+            |seal: &&AppliedSeal| self.admission.is_some_and(|id| seal.operations.contains(&id));
         if let Some(seal) = tail.seals.iter().find(admits) {
             return Some(seal.height.max(self.height));
         }
@@ -127,18 +127,18 @@ impl Member<'_> {
 
     /// Her own proposals are news only if a member has objected. The updates that owners have requested for their own names are
     /// no news.
-    fn is_news(&self, reviewer: &Reviewer<'_>, tail: &Tail, id: &Id, operations: &[Id]) -> bool {
-        let Some(author) = reviewer.statement(id).map(|statement| statement.author()) else {
+    fn is_news(&self, reviewer: &ChangeDescriber<'_>, tail: &LogTail, id: &Id, operations: &[Id]) -> bool {
+        let Some(author) = reviewer.find_statement(id).map(|statement| statement.author()) else {
             return false;
         };
         if self.own.contains(&author) {
-            let mut cast = tail.cast_on(id).into_iter();
+            let mut cast = tail.latest_votes_on(id).into_iter();
             return cast
                 .any(|(voter, (_, choice, _))| *choice == Choice::Reject && *voter != author);
         }
 
         let is_update = |operation: &Id| {
-            let approvals = tail.approvals(std::slice::from_ref(operation), &author);
+            let approvals = tail.find_approvals(std::slice::from_ref(operation), &author);
             let mut reasons = approvals.iter().filter_map(|ballot| ballot.as_ballot());
             let Some((citation, _)) = reasons.find_map(|ballot| RequestCitation::parse_ballot_reason(&ballot.reason))
             else {
@@ -146,7 +146,7 @@ impl Member<'_> {
             };
 
             // A citation is only its voter's claim.
-            let owner = || owner_of(reviewer.page, &reviewer.statement(operation)?);
+            let owner = || find_name_owner(reviewer.page, &reviewer.find_statement(operation)?);
             citation.from_owner == Some(true) && owner() == Some(citation.requester)
         };
         !operations.iter().all(is_update)

@@ -26,7 +26,7 @@ use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
 use crate::{
-    daemon::certificate::{is_of_key, pem},
+    daemon::certificate::{matches_key, encode_pem},
     features::gateway::limits::https::{
         HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFE, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
         HTTPS_ROOT_LIFE, HTTPS_ROOT_RENEWAL,
@@ -95,7 +95,7 @@ impl Authority {
             intermediate.use_authority_key_identifier_extension = true;
             let intermediate = intermediate.signed_by(&key, &Issuer::new(root, root_key))?;
             authority.intermediate = BASE64.encode(intermediate.der());
-            Ok((authority, Zeroizing::new(pem("PRIVATE KEY", key.serialized_der()))))
+            Ok((authority, Zeroizing::new(encode_pem("PRIVATE KEY", key.serialized_der()))))
         };
         create().map_err(|error: rcgen::Error| format!("cannot create a certificate: {error}"))
     }
@@ -107,7 +107,7 @@ impl Authority {
 
     /// The root in PEM.
     pub(crate) fn root_pem(&self) -> String {
-        pem("CERTIFICATE", &der(&self.root))
+        encode_pem("CERTIFICATE", &der(&self.root))
     }
 
     /// Whether it expires soon, or is not valid yet because the clock was wrong when it was made.
@@ -168,7 +168,7 @@ impl Signer {
     /// `None` if `key_pem` is not the key of the intermediate.
     pub(crate) fn new(authority: Authority, key_pem: &[u8]) -> Option<Signer> {
         let key = KeyPair::try_from(&PrivateKeyDer::from_pem_slice(key_pem).ok()?).ok()?;
-        is_of_key(&der(&authority.intermediate), &key).then_some(())?;
+        matches_key(&der(&authority.intermediate), &key).then_some(())?;
         let issuer = Issuer::new(authority.params("intermediate", 0), key);
         let leaves = Mutex::new(LruCache::new(NonZeroUsize::new(HTTPS_LEAVES_MAX)?));
         Some(Signer { authority, issuer, leaves })

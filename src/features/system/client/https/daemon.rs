@@ -9,7 +9,7 @@ use crate::{
         Client, ClientError, Result,
         session::{SERVICE, call_daemon_at},
     },
-    control::calls::Call,
+    control::calls::TypedCall,
     features::{gateway::api::https::HttpsReport, system::client::probe},
     node,
     os::permissions,
@@ -87,7 +87,7 @@ pub(crate) fn find(client: &Client, present: Option<&Path>, labels: &[String]) -
 }
 
 /// Sends a call to the daemon of a data directory. `None` if it is not running.
-pub(crate) fn call(data_dir: &Path, call: Call<HttpsReport>) -> Option<Result<HttpsReport, String>> {
+pub(crate) fn call(data_dir: &Path, call: TypedCall<HttpsReport>) -> Option<Result<HttpsReport, String>> {
     Some(call_daemon_at(data_dir, call)?.map_err(|_| {
         "the daemon did not respond to a request about https\n\
          It may be an older version of djdns. Restart it"

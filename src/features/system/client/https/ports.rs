@@ -320,7 +320,7 @@ pub(crate) fn serve() -> Result<()> {
         service::https::add_alias(&machine, address)
             .map_err(|error| ClientError::refused(format!("{error:#}")))?;
     }
-    notify::ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
+    notify::report_ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
     // A daemon that started first has no ports yet. It requests them before it responds.
     std::thread::spawn(move || daemon::call(&data_dir, gateway::calls::reload_https()));
     let open = || match &reserved {

@@ -326,9 +326,9 @@ pub(crate) fn run(root: &Root) -> Result<()> {
 
         // Services that wait for nss-lookup.target start now.
         if !std::mem::replace(&mut is_ready, true) {
-            notify::ready("watching the daemon");
+            notify::report_ready("watching the daemon");
         }
-        notify::alive();
+        notify::ping_watchdog();
         if !monitor.is_in_doubt() {
             clock::pause(ROUTES_INTERVAL);
         }

@@ -77,7 +77,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
 
     // Capabilities belong to threads, so this comes before `notify` starts its thread.
     privileges::give_up()?;
-    notify::ready("relaying the queries of containers");
+    notify::report_ready("relaying the queries of containers");
 
     let executor = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     executor.block_on(async {
